@@ -30,6 +30,7 @@ const modules = await Promise.all([
   import('./features/certificates.ts'),
   import('./features/backup.ts'),
   import('./features/store.ts'),
+  import('./features/clock.ts'),
   import('./features/object-storage.ts'),
   import('./features/cluster.ts'),
   import('./features/discovery.ts'),

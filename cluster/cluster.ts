@@ -71,6 +71,7 @@ export class Cluster implements CoreCluster {
   readonly mayTier = (): boolean => isOn(this.membership.map, feature.objectStorage);
   readonly mayConvertStore = (): boolean => isOn(this.membership.map, feature.storeFrames);
   readonly needsFullNode = (shard: ShardId): boolean => this.#fullReplicas.needsFullNode(shard);
+  readonly peerClockOffsets = (): readonly number[] => this.liveness.clockOffsets();
   readonly calls: PeerCalls;
   readonly #fullReplicas: FullReplicas;
   readonly #ages: ReplicaAges;

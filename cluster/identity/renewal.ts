@@ -6,7 +6,7 @@
  * Leaves to others: scheduling (`authority-keeper.ts`), using the new certificate (`../mesh/`).
  */
 import { X509Certificate } from 'node:crypto';
-import type { Clock } from '../../runtime/base/clock.ts';
+import { type Clock, timeRangeOf } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
@@ -41,7 +41,9 @@ export function isRenewalDue(certificate: string, nowMs: number): boolean {
  */
 export async function renewIfDue(options: RenewalOptions): Promise<Identity | null> {
   const { identity, node, dataDirectory, commands, clock, map } = options;
-  const nowMs = clock.nowMs();
+  const { nowMs, earliestMs, latestMs } = timeRangeOf(clock);
+  // Peers would reject a certificate with wrong dates, and the node needs them to get another.
+  if (earliestMs !== latestMs) return null;
   const isOfNow = issuerIn([map.caCertificate], identity.certificate) !== null;
   if (isOfNow && !isRenewalDue(identity.certificate, nowMs)) return null;
   const ca = await openCa(commands, identity.key);

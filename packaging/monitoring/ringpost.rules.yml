@@ -135,6 +135,25 @@ groups:
           summary: A message has waited {{ $value | humanizeDuration }} for delivery.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#queueold
 
+      - alert: RingpostQueueHeld
+        expr: max by (job, cluster) (ringpost_queue_oldest_seconds{state="held"}) > 24 * 3600
+        for: 5m
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A message that was queued {{ $value | humanizeDuration }} ago is still held.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#queueheld
+
+      - alert: RingpostClockJump
+        expr: ringpost_clock_jump_seconds != 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The time of {{ $labels.node }} is not confirmed, so scheduled mail waits.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#clockjump
+
       - alert: RingpostSenderPaused
         expr: sum by (job, cluster) (ringpost_senders_paused{cause!="operator"}) > 0
         for: 5m

@@ -57,7 +57,12 @@ export async function actorKeys(
   return keys;
 }
 
-function firstActor(store: ReadableStore, shard: ShardId, kind: string, behind: string | null): Candidate | undefined {
+export function firstActor(
+  store: ReadableStore,
+  shard: ShardId,
+  kind: string,
+  behind: string | null,
+): Candidate | undefined {
   const all = below(rowKey([keyspace.state, shard, kind]));
   const start = behind === null ? all.start : below(rowKey([keyspace.state, shard, kind, behind])).end;
   const [row] = store.range({ start, end: all.end, limit: 1 });

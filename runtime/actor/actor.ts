@@ -20,6 +20,7 @@
  */
 import type { KeyPart } from '../store/keys.ts';
 import type { CommandId, Copies } from './request.ts';
+import type { TimeRange } from '../base/time-range.ts';
 
 interface Kinded {
   readonly kind: string;
@@ -97,10 +98,8 @@ export interface ActorRow<T> {
 }
 
 /** A query's view of the actor's own committed rows. A value that was read must not be modified in place. */
-export interface View {
+export interface View extends TimeRange {
   readonly key: string;
-  /** The time of the turn in ms since 1970. For a command it is the entry time, which increases within a shard. */
-  readonly nowMs: number;
   readonly principal: Principal;
   get<T>(key: readonly KeyPart[]): T | undefined;
   range<T>(query: RangeQuery): ActorRow<T>[];
@@ -114,13 +113,18 @@ export interface Turn extends View {
   readonly trace: string;
   /** The command's ID, which is the same in every turn of a chain and in a retry. Null for a notice or a timer. */
   readonly commandId: CommandId | null;
-  /** Returns a cluster-unique ID. IDs sort by creation time. */
+  /** How long this node has been running. */
+  readonly uptimeMs: number;
+  /** Returns a cluster-unique ID. The IDs of a shard sort by creation, even if a clock goes back. */
   newId(): string;
   put(key: readonly KeyPart[], value: unknown): void;
   delete(key: readonly KeyPart[]): void;
   /** Sends a notice after this turn is committed. `bodies` stay referenced until it is delivered. */
   tell<P extends Protocol>(ref: ActorRef<P>, notice: P['notice'], bodies?: readonly BodyRef[]): void;
-  /** Sets (or moves) the timer of that name. Survives restarts; fires once, not before `dueMs`. */
+  /**
+   * Sets (or moves) the timer of that name. It survives restarts and fires once, when `nowMs` reaches `dueMs`. If the clock goes
+   * back, it keeps its delay instead. So a handler checks its deadline against `earliestMs` before a step that cannot be undone.
+   */
   setTimer(name: string, dueMs: number): void;
   clearTimer(name: string): void;
   record(event: ActorEvent): void;
@@ -183,6 +187,11 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   query(view: View, query: P['query']): unknown;
   notice?(turn: Turn, notice: P['notice'], activation: A): void;
   timer?(turn: Turn, name: string, activation: A): void;
+  /**
+   * Corrects the times in the actor's rows after a clock has gone back. It must change nothing when it is repeated, and lose
+   * nothing if the clock is now behind. Returns a cursor to continue from in another turn.
+   */
+  repairTimes?(turn: Turn, cursor: string | null, activation: A): string | void;
 }
 
 export interface BodyAttachment {

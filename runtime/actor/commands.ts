@@ -185,7 +185,7 @@ export class Commands {
     // Only a command that had an effect needs a dedup record. Repeating any other command is harmless.
     const isRecorded = !(answer instanceof Continue) && (isContinued || turn.hasChanges);
     try {
-      const rows = isRecorded ? state.dedup.record(id, settledBelow, answer, turn.nowMs) : undefined;
+      const rows = isRecorded ? state.dedup.record(id, settledBelow, answer, turn.latestMs) : undefined;
       const index = runner.seal(activation, turn, rows === undefined ? { bodies } : { bodies, rows });
       return { index, answer, isRecorded };
     } catch (error) {

@@ -9,6 +9,7 @@ import { damagedNotice, decodeIfIntact } from './damaged-rows.ts';
 import type { BodyHold, WriteSet } from './log.ts';
 import type { StoredNotice } from './outbox.ts';
 import { runtimeRowVersion } from './turn.ts';
+import type { ShardTime } from './shard-state.ts';
 
 export interface DeadLetter {
   readonly notice: StoredNotice;
@@ -32,11 +33,11 @@ function holdsOf(shard: number, index: number, notice: StoredNotice, held: boole
 export function deadLetterEntry(
   shard: ShardId,
   index: number,
-  timeMs: number,
+  { entryMs: timeMs, nowMs }: Pick<ShardTime, 'entryMs' | 'nowMs'>,
   notice: StoredNotice,
   error: ErrorData,
 ): WriteSet {
-  const letter: DeadLetter = { notice, error, atMs: Math.floor(timeMs) };
+  const letter: DeadLetter = { notice, error, atMs: nowMs };
   return {
     timeMs,
     rows: [{ key: rowKey([keyspace.deadLetter, shard, index]), value: encodeRow(runtimeRowVersion, letter) }],

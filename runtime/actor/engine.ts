@@ -30,11 +30,12 @@ import type { NoticeRoute, ReceivedNotice } from './notice-route.ts';
 import { Queries } from './queries.ts';
 import type { CommandRequest, QueryRequest, Settle } from './request.ts';
 import { shardOf } from './shard.ts';
-import { ShardTable } from './shard-state.ts';
+import { ShardTable, type ShardState } from './shard-state.ts';
 import { Timers } from './timers.ts';
 import { TurnRunner } from './turn-runner.ts';
 import { withCommandSpan } from './turn-spans.ts';
 import { type EventListener, Watchers } from './watchers.ts';
+import { TimeRepair } from './time-repair.ts';
 
 /** Events that the engine reports to the node's logger and metrics. */
 export interface EngineReports {
@@ -68,6 +69,8 @@ export interface EngineOptions {
   readonly mayReuseSlots?: () => boolean;
   /** True if every node supports bodies in an object store (`runtime/tiering/`). Default: true. */
   readonly mayTier?: () => boolean;
+  /** True at the first start of a restored store, whose rows may have times that its log does not show. */
+  readonly isRestored?: boolean;
   /** A broken invariant: the node must stop. */
   readonly fatal: (error: unknown) => void;
 }
@@ -96,6 +99,7 @@ export class Engine {
   readonly #channels: NoticeChannels;
   readonly #timers: Timers;
   readonly #janitor: Janitor;
+  readonly #timeRepair: TimeRepair;
   readonly #inbox: Inbox;
   readonly #queries: Queries;
   readonly #deadLetters: DeadLetterAdmin;
@@ -108,7 +112,8 @@ export class Engine {
     const { shardCount, store, clock, limits, reports, fatal } = options;
     const { mayReuseSlots = () => true } = options;
     const report = (what: string, error: unknown): void => reports.bug(what, error);
-    const shards = new ShardTable(shardCount, { store, log: options.log, mayReuseSlots, report });
+    const wentBack = (state: ShardState): void => this.#timeRepair.request(state);
+    const shards = new ShardTable(shardCount, { store, log: options.log, mayReuseSlots, report, clock, wentBack });
     this.#shards = shards;
     // Tiering is nearest to the log, because it must also see the references that a cut adds to an entry.
     this.tiering = this.#newTiering(options);
@@ -145,7 +150,8 @@ export class Engine {
     });
     this.#queries = new Queries({ activations: this.#activations, shards, log, store, clock, limits, reports, fatal });
     this.#deadLetters = new DeadLetterAdmin({ store, log, shards, activations: this.#activations, runner, enqueue });
-    this.#janitor = new Janitor({ store, log, shards, clock, runner, enqueue });
+    this.#janitor = new Janitor({ store, log, shards, clock, enqueue });
+    this.#timeRepair = this.#newTimeRepair(enqueue);
     log.onCommitted((commits) => this.#committed(commits));
   }
 
@@ -165,6 +171,7 @@ export class Engine {
     this.#channels.stop();
     this.#timers.stop();
     this.#janitor.stop();
+    this.#timeRepair.stop();
     this.#cuts.stop();
     this.tiering.stop();
     this.#cancelCollect?.();
@@ -282,6 +289,9 @@ export class Engine {
       this.#timers.served(shard);
       this.#watchers.served(shard);
       this.#announcements.served(shard);
+      // Reading the time starts a repair if the entries are ahead of it.
+      this.#shards.of(shard).time();
+      if (this.#o.isRestored === true) this.#timeRepair.request(this.#shards.of(shard));
     });
     this.#dispatcher.wake();
   }
@@ -324,7 +334,6 @@ export class Engine {
       hasBody,
       mayTier,
       lacksSpace: (shard) => this.#lacksSpace(shard, true),
-      entryTime: (shard) => this.#runner.entryTime(shard),
       enqueue: (work) => this.#dispatcher.enqueue(work),
     });
   }
@@ -387,6 +396,17 @@ export class Engine {
       runner: () => this.#runner,
       enqueue,
       failed: (kind, name, error) => reports.bug(`timer ${name} of ${kind}`, error),
+    });
+  }
+
+  #newTimeRepair(enqueue: (work: () => void) => void): TimeRepair {
+    return new TimeRepair({
+      ...this.#o,
+      runner: this.#runner,
+      activate: (kind, key) => this.#activations.of(kind, key),
+      enqueue,
+      failed: (what, error) => this.#o.reports.bug(what, error),
+      done: ({ shard }) => this.#timers.served(shard),
     });
   }
 

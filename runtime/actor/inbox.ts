@@ -156,8 +156,8 @@ export class Inbox {
       if (!isDead) return undefined;
       const { log } = this.#o;
       const { shard } = state;
-      const timeMs = this.#o.runner().entryTime(shard);
-      const entry = deadLetterEntry(shard, log.lastIndex(shard) + 1, timeMs, notice, errorData(error));
+      const time = this.#o.shards.of(shard).time();
+      const entry = deadLetterEntry(shard, log.lastIndex(shard) + 1, time, notice, errorData(error));
       const kept = bodies.filter(({ hash }) => notice.bodies.some((body) => body.hash === hash));
       return log.append(shard, { ...entry, rows: [...entry.rows, inboxRow()], bodies: kept });
     }

@@ -1,6 +1,6 @@
 /**
- * Deletes expired events, and the dedup records of silent callers, one shard at a time. The deletions go through the log and
- * use entry time, so no replica decides by its own clock.
+ * Deletes expired events, and the dedup records of silent callers, one shard at a time. The deletions go through the log,
+ * so no replica decides by its own clock.
  */
 import type { Clock } from '../base/clock.ts';
 import { type ShardId, shardId } from '../base/ids.ts';
@@ -11,7 +11,8 @@ import { decodeIfIntact } from './damaged-rows.ts';
 import type { StoredDedup } from './dedup.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardTable } from './shard-state.ts';
-import type { TurnRunner, StoredEvents } from './turn-runner.ts';
+import type { StoredEvents } from './turn-runner.ts';
+import { isFuture, type TimeRange } from '../base/time-range.ts';
 
 const dayMs = 86_400_000;
 /** How long a mail's history can be asked for. */
@@ -33,7 +34,6 @@ export interface JanitorOptions {
   readonly log: ShardLog;
   readonly shards: ShardTable;
   readonly clock: Clock;
-  readonly runner: TurnRunner;
   readonly enqueue: (work: () => void) => void;
 }
 
@@ -72,31 +72,35 @@ export class Janitor {
 
   /** One stride over one shard, where it is served. */
   #sweep(shard: ShardId): void {
-    if (this.#o.shards.find(shard) === undefined) return;
-    const timeMs = this.#o.runner.entryTime(shard);
-    const rows = [...this.#oldEvents(shard, timeMs), ...this.#oldDedup(shard, timeMs)];
-    if (rows.length > 0) this.#o.log.append(shard, { timeMs, rows, holds: [], bodies: [] });
+    const time = this.#o.shards.find(shard)?.time();
+    if (time === undefined) return;
+    const rows = [...this.#oldEvents(shard, time), ...this.#oldDedup(shard, time.earliestMs)];
+    if (rows.length > 0) this.#o.log.append(shard, { timeMs: time.entryMs, rows, holds: [], bodies: [] });
     if (rows.length < rowsMax) return;
     this.#next = shard;
     this.#sweepIn(againMs);
   }
 
   /** Subjects sort by their time, so the oldest stand in front. */
-  #oldEvents(shard: ShardId, nowMs: number): StoreOp[] {
+  #oldEvents(shard: ShardId, time: TimeRange): StoreOp[] {
     const ops: StoreOp[] = [];
     /** They are as old as the next one that can be read. */
     let rotten: StoreOp[] = [];
     const all = below(rowKey([keyspace.event, shard]));
     const start = this.#eventsFrom[shard] ?? all.start;
-    for (const row of this.#o.store.range({ start, end: all.end, limit: rowsMax })) {
+    const rows = this.#o.store.range({ start, end: all.end, limit: rowsMax });
+    this.#eventsFrom[shard] = undefined;
+    for (const row of rows) {
       const op = { key: row.key, value: null };
       const stored = decodeIfIntact<StoredEvents>(row.value, () => void rotten.push(op));
       if (stored === undefined) continue;
-      if (stored.atMs > nowMs - eventsKeptMs) break;
+      // A row with a wrong date must not keep those behind it.
+      if (isFuture(time, stored.atMs)) continue;
+      if (stored.atMs > time.earliestMs - eventsKeptMs) return ops;
       ops.push(...rotten, op);
       rotten = [];
     }
-    this.#eventsFrom[shard] = ops.length < rowsMax ? undefined : ops.at(-1)!.key;
+    if (rows.length === rowsMax) this.#eventsFrom[shard] = rows.at(-1)!.key;
     return ops;
   }
 

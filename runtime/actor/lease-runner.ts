@@ -10,7 +10,7 @@
  * Two cases remain in which only the actor's check of the lease's id protects: a pause between `isHeld` and the action that it
  * guards, and a claim that is overtaken both by another node's claim or renewal and by a forward step of the actor's clock.
  */
-import type { Clock } from '../base/clock.ts';
+import { type Clock, machineTimeOf } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import { InvariantError, invariant } from '../base/invariant.ts';
 import { Sleeper } from '../base/waiting.ts';
@@ -152,7 +152,7 @@ interface Moment {
   readonly wallMs: number;
 }
 
-const momentOf = (clock: Clock): Moment => ({ monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() });
+const momentOf = (clock: Clock): Moment => ({ monotonicMs: clock.monotonicMs(), wallMs: machineTimeOf(clock) });
 
 class RenewingLease implements HeldLease {
   readonly #clock: Clock;
@@ -176,7 +176,7 @@ class RenewingLease implements HeldLease {
   get isHeld(): boolean {
     const { monotonicMs, wallMs } = this.#confirmed;
     // The monotonic clock stands still while the machine is suspended.
-    const ageMs = Math.max(this.#clock.monotonicMs() - monotonicMs, this.#clock.nowMs() - wallMs);
+    const ageMs = Math.max(this.#clock.monotonicMs() - monotonicMs, machineTimeOf(this.#clock) - wallMs);
     return !this.signal.aborted && ageMs < this.#usableMs;
   }
 

@@ -22,6 +22,9 @@ export function renewedLease<Lease extends StoredLease>(lease: Lease, nowMs: num
   return { ...lease, expiresMs: nowMs + leaseMs };
 }
 
+/** No lease is this long, so a clock that was ahead has dated it. */
+const leftMsMax = 120_000;
+
 export function isExpired(lease: StoredLease, nowMs: number): boolean {
-  return lease.expiresMs <= nowMs;
+  return lease.expiresMs <= nowMs || lease.expiresMs > nowMs + leftMsMax;
 }

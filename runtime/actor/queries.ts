@@ -2,7 +2,7 @@
  * Runs queries on committed rows, after a majority has confirmed that this node is the leader (Raft ReadIndex). A single node
  * answers immediately.
  */
-import type { Clock } from '../base/clock.ts';
+import { type Clock, timeRangeOf } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';
 import { type ShardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
@@ -66,7 +66,7 @@ export class Queries {
         key,
         prefix: statePrefix(shard, kind, key),
         store,
-        nowMs: clock.nowMs(),
+        time: timeRangeOf(clock),
         principal,
         rowsReadMax: limits.turnRowsReadMax,
       });

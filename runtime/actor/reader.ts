@@ -6,6 +6,7 @@ import { after, below, joinKey, type KeyPart, keyParts, type RowKey } from '../s
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { ActorKind, ActorRow, Principal, RangeQuery, View } from './actor.ts';
 import { rowDamaged, turnTooLarge } from './codes.ts';
+import type { TimeRange } from '../base/time-range.ts';
 
 /** Number of parts in front of an actor's own: keyspace, shard, kind, actor key. */
 const prefixParts = 4;
@@ -55,6 +56,8 @@ export function keyRange(prefix: RowKey, query: RangeQuery): KeyRange {
 export class CommittedView implements View {
   readonly key: string;
   readonly nowMs: number;
+  readonly earliestMs: number;
+  readonly latestMs: number;
   readonly principal: Principal;
   readonly #kind: ActorKind;
   readonly #prefix: RowKey;
@@ -66,12 +69,14 @@ export class CommittedView implements View {
     readonly key: string;
     readonly prefix: RowKey;
     readonly store: ReadableStore;
-    readonly nowMs: number;
+    readonly time: TimeRange;
     readonly principal: Principal;
     readonly rowsReadMax: number;
   }) {
     this.key = options.key;
-    this.nowMs = options.nowMs;
+    this.nowMs = options.time.nowMs;
+    this.earliestMs = options.time.earliestMs;
+    this.latestMs = options.time.latestMs;
     this.principal = options.principal;
     this.#kind = options.kind;
     this.#prefix = options.prefix;

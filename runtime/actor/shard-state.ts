@@ -10,6 +10,16 @@ import { DedupTable } from './dedup.ts';
 import { OutputGate } from './gate.ts';
 import { groupCount } from './shard.ts';
 import type { Damage, ShardLog } from './log.ts';
+import { type Clock, timeRangeOf } from '../base/clock.ts';
+import { skewMsMax, type TimeRange } from '../base/time-range.ts';
+
+/** The smallest increment of entry time. Entries within one millisecond must still have increasing times. */
+const entryStepMs = 0.001;
+
+export interface ShardTime extends TimeRange {
+  /** The time of the next entry, with fractions. It strictly increases, so it stays ahead after a clock was ahead. */
+  readonly entryMs: number;
+}
 
 export class ShardState {
   readonly shard: ShardId;
@@ -26,14 +36,21 @@ export class ShardState {
   readonly noticeFailures = new Map<ShardId, number>();
   #timeMs = 0;
   #timeReadMs = 0;
+  /** The highest times since the last repair. */
+  readonly #highest: { nowMs: number; latestMs: number };
+  readonly #clock: Clock;
+  readonly #wentBack: ShardTableOptions['wentBack'];
   readonly #store: ReadableStore;
   readonly #log: ShardLog;
   readonly #report: ShardTableOptions['report'];
   readonly #outboxHeads = new Map<ShardId, number>();
   readonly #inboxLasts = new Map<ShardId, number>();
 
-  constructor(shard: ShardId, { store, log, mayReuseSlots, report }: ShardTableOptions) {
+  constructor(shard: ShardId, { store, log, mayReuseSlots, report, clock, wentBack }: ShardTableOptions) {
     this.shard = shard;
+    this.#clock = clock;
+    this.#wentBack = wentBack;
+    this.#highest = { nowMs: log.lastTimeMs(shard), latestMs: 0 };
     this.#store = store;
     this.#log = log;
     this.#report = report;
@@ -42,15 +59,22 @@ export class ShardState {
   }
 
   /**
-   * The shard's time: the wall clock's, unless entries are ahead of it, since that clock, or an earlier leader's, was wrong and has
-   * been set back. Then it goes on at half the speed until the wall clock is there: what waits for a time takes twice as long,
-   * and not as many hours as the clock was wrong.
+   * Entry time that is ahead of the clock runs at half speed until the clock has caught up. Actors see it only within the usual
+   * skew between leaders, so that their time does not go back at a failover. Beyond that they see the clock.
    */
-  timeMs(wallMs: number, monotonicMs: number): number {
-    const goneOnMs = this.#timeMs + (monotonicMs - this.#timeReadMs) / 2;
-    this.#timeMs = Math.max(wallMs, this.#log.lastTimeMs(this.shard), goneOnMs);
+  time(): ShardTime {
+    const { nowMs: wallMs, earliestMs, latestMs } = timeRangeOf(this.#clock);
+    const [monotonicMs, lastMs] = [this.#clock.monotonicMs(), this.#log.lastTimeMs(this.shard)];
+    this.#timeMs = Math.max(wallMs, lastMs, this.#timeMs + (monotonicMs - this.#timeReadMs) / 2);
     this.#timeReadMs = monotonicMs;
-    return this.#timeMs;
+    const entryMs = Math.max(this.#timeMs, lastMs + entryStepMs);
+    const nowMs = Math.floor(entryMs - wallMs > skewMsMax ? wallMs : entryMs);
+    const highest = this.#highest;
+    const hasGoneBack = Math.max(highest.nowMs - wallMs, highest.latestMs - latestMs) > skewMsMax;
+    highest.nowMs = hasGoneBack ? wallMs : Math.max(highest.nowMs, wallMs);
+    highest.latestMs = hasGoneBack ? latestMs : Math.max(highest.latestMs, latestMs);
+    if (hasGoneBack) this.#wentBack(this);
+    return { entryMs, nowMs, earliestMs: nowMs - (wallMs - earliestMs), latestMs: nowMs + (latestMs - wallMs) };
   }
 
   /** Reports a row that has rotted, and asks what it means. */
@@ -141,6 +165,9 @@ export interface ShardTableOptions {
   readonly store: ReadableStore;
   readonly log: ShardLog;
   readonly mayReuseSlots: () => boolean;
+  readonly clock: Clock;
+  /** The clock is behind times that the shard may have stored. */
+  readonly wentBack: (state: ShardState) => void;
   /** A row has rotted. */
   readonly report: (what: string, error: unknown) => void;
 }

@@ -116,7 +116,6 @@ export class Timers {
     if (this.#isStopped) return;
     const { clock, shards } = this.#o;
     const wallMs = clock.nowMs();
-    const monotonicMs = clock.monotonicMs();
     this.#isAhead = false;
     const served = shards.served();
     const from = Math.max(
@@ -125,7 +124,7 @@ export class Timers {
     );
     let left = burstMax;
     for (const state of [...served.slice(from), ...served.slice(0, from)]) {
-      const nowMs = state.timeMs(wallMs, monotonicMs);
+      const { nowMs } = state.time();
       if (nowMs > wallMs + aheadAlarmMsMax) this.#isAhead = true;
       if (this.#nextDueMs[state.shard]! > nowMs) continue;
       if (left === 0) {
@@ -190,19 +189,19 @@ export class Timers {
 
   /** It may be of a newer program: it is kept, and out of the way of those behind it. */
   #postpone(actor: TimedActor, name: string, dueMs: number, error: unknown, byMs: number): void {
-    const { log, shards, runner, failed } = this.#o;
+    const { log, shards, failed } = this.#o;
     const { shard } = actor;
     const was = timerKeys(actor, name, dueMs);
     if (this.#postponed.has(was.byTime)) return;
     this.#postponed.add(was.byTime);
     failed(actor.kind.kind, name, error);
-    const timeMs = runner().entryTime(shard);
-    const laterMs = Math.floor(timeMs) + byMs;
+    const { entryMs: timeMs, nowMs } = shards.of(shard).time();
+    const laterMs = nowMs + byMs;
     const later = timerKeys(actor, name, laterMs);
     const value = encodeRow(runtimeRowVersion, laterMs);
     const rows = [
       { key: was.byTime, value: null },
-      { key: later.byTime, value },
+      { key: later.byTime, value: encodeRow(runtimeRowVersion, nowMs) },
       { key: later.byName, value },
     ];
     const index = log.append(shard, { timeMs, rows, holds: [], bodies: [] });

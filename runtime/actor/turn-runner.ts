@@ -62,9 +62,6 @@ export interface SealExtras {
   readonly bodies?: readonly BodyAttachment[];
 }
 
-/** The smallest increment of entry time. Entries within one millisecond must still have increasing times. */
-const entryStepMs = 0.001;
-
 /** The stored events of one entry about one subject. */
 export interface StoredEvents {
   readonly atMs: number;
@@ -75,14 +72,16 @@ export interface StoredEvents {
 
 export class TurnRunner {
   readonly #o: TurnRunnerOptions;
+  readonly #startedMs: number;
 
   constructor(options: TurnRunnerOptions) {
     this.#o = options;
+    this.#startedMs = options.clock.monotonicMs();
   }
 
   begin(activation: Activation, principal: Principal, trace: string, commandId: CommandId | null = null): ActorTurn {
-    const { log, clock, random, store, limits } = this.#o;
-    const timeMs = this.entryTime(activation.shard);
+    const { log, clock, random, store, limits, shards } = this.#o;
+    const time = shards.of(activation.shard).time();
     activation.lastUsedMs = clock.monotonicMs();
     // Read-only turns leave rows in the cache and have no commit that would trim it.
     if (activation.uncommittedEntries === 0) activation.trim(log.committedIndex(activation.shard));
@@ -90,20 +89,19 @@ export class TurnRunner {
       activation,
       store,
       committed: log.committedIndex(activation.shard),
-      timeMs,
+      time,
+      uptimeMs: activation.lastUsedMs - this.#startedMs,
       principal,
       trace,
       commandId,
-      newId: () => timeOrderedId(Math.floor(timeMs), random),
+      newId: () => timeOrderedId(Math.floor(time.entryMs), random),
       rowsReadMax: limits.turnRowsReadMax,
     });
   }
 
   /** Returns the next entry time, which strictly increases within a shard even if the wall clock does not. */
   entryTime(shard: Activation['shard']): number {
-    const { clock, log, shards } = this.#o;
-    const timeMs = shards.of(shard).timeMs(clock.nowMs(), clock.monotonicMs());
-    return Math.max(timeMs, log.lastTimeMs(shard) + entryStepMs);
+    return this.#o.shards.of(shard).time().entryMs;
   }
 
   /**
@@ -188,7 +186,7 @@ export class TurnRunner {
     }
     for (const [subject, events] of bySubject) {
       const key: RowKey = rowKey([keyspace.event, activation.shard, subject, index]);
-      const stored: StoredEvents = { atMs: turn.nowMs, actor: activation.kind.kind, key: activation.key, events };
+      const stored: StoredEvents = { atMs: turn.latestMs, actor: activation.kind.kind, key: activation.key, events };
       rows.push({ key, value: encodeRow(runtimeRowVersion, stored) });
     }
   }

@@ -12,6 +12,7 @@ import { turnTooLarge } from './codes.ts';
 import type { BodyHold } from './log.ts';
 import type { CommandId } from './request.ts';
 import { decodeActorRow, keyRange, ownParts } from './reader.ts';
+import type { ShardTime } from './shard-state.ts';
 
 export interface Tell {
   readonly kind: string;
@@ -27,7 +28,7 @@ export interface TimedActor {
   readonly key: string;
 }
 
-/** Returns the keys of a timer's two rows: one for lookup by name, and one that orders timers by due time. */
+/** Returns the keys of a timer's two rows. `byName` holds the due time. `byTime` orders the timers, and holds when this one was set. */
 export function timerKeys(actor: TimedActor, name: string, dueMs: number): { byName: RowKey; byTime: RowKey } {
   const { shard, kind, key } = actor;
   return {
@@ -40,8 +41,8 @@ export interface TurnOptions {
   readonly activation: Activation;
   readonly store: ReadableStore;
   readonly committed: LogIndex;
-  /** Entry time, with fractions. */
-  readonly timeMs: number;
+  readonly time: ShardTime;
+  readonly uptimeMs: number;
   readonly principal: Principal;
   readonly trace: string;
   readonly commandId: CommandId | null;
@@ -52,6 +53,10 @@ export interface TurnOptions {
 export class ActorTurn implements Turn {
   readonly key: string;
   readonly nowMs: number;
+  readonly earliestMs: number;
+  readonly latestMs: number;
+  readonly uptimeMs: number;
+  /** Entry time, with fractions. */
   readonly timeMs: number;
   readonly principal: Principal;
   readonly trace: string;
@@ -80,8 +85,11 @@ export class ActorTurn implements Turn {
     this.#committed = options.committed;
     this.#rowsLeft = options.rowsReadMax;
     this.key = options.activation.key;
-    this.timeMs = options.timeMs;
-    this.nowMs = Math.floor(options.timeMs);
+    this.timeMs = options.time.entryMs;
+    this.nowMs = options.time.nowMs;
+    this.earliestMs = options.time.earliestMs;
+    this.latestMs = options.time.latestMs;
+    this.uptimeMs = options.uptimeMs;
     this.principal = options.principal;
     this.trace = options.trace;
     this.commandId = options.commandId;
@@ -154,7 +162,7 @@ export class ActorTurn implements Turn {
     this.clearTimer(name);
     const { byName, byTime } = timerKeys(this.#activation, name, dueMs);
     this.timerRows.set(byName, dueMs);
-    this.timerRows.set(byTime, dueMs);
+    this.timerRows.set(byTime, this.nowMs);
     this.timersSet.push(dueMs);
   }
 

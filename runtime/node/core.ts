@@ -31,6 +31,7 @@ import { SpaceGuard } from '../store/space-guard.ts';
 import type { Store } from '../store/store.ts';
 import { dataForeign } from '../store/store-errors.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
+import { readSavedTime, savedTimeRow, TimeKeeper } from './time-keeper.ts';
 
 /** Fixed when a cluster is created, because the shard of an actor is derived from its key and this count. */
 export const shardCountOfNewCluster = 256;
@@ -53,6 +54,8 @@ export interface CoreCluster {
   mayConvertStore?(): boolean;
   /** True if the shard can commit only with a node whose disk is full. */
   needsFullNode?(shard: ShardId): boolean;
+  /** Returns the wall clocks of the peers that are up, each less this node's monotonic clock. */
+  peerClockOffsets?(): readonly number[];
   /** Enforces a durability level above the majority. */
   readonly durability?: DurabilityGate;
   /** The engine is there, and does not run yet. */
@@ -101,6 +104,7 @@ export interface Core {
   readonly log: NodeLog;
   readonly cluster: CoreCluster;
   readonly guard: SpaceGuard;
+  readonly time: TimeKeeper;
   /** Sets disk space aside for the time when the disk is full. Call it periodically. */
   readonly refillReserves: () => void;
   /** Returns the compactor of the store's file, which is loaded at the first call. */
@@ -160,7 +164,10 @@ export async function openCore(options: CoreOptions): Promise<Core> {
     });
     opened.push({ close: () => cluster.stop() });
     const { log, route } = cluster;
+    const { time, isRestored } = openTime(options, tree, guard, cluster);
+    opened.push({ close: () => time.stop() });
     const engine = new Engine({
+      isRestored,
       kinds,
       shardCount,
       store,
@@ -193,11 +200,43 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       keepSpare(directory.path, directory.journalPath);
       reserving.refill();
     };
-    return { directory, store, framed, ring, converter, engine, log, cluster, guard, refillReserves, compactor, close };
+    return {
+      directory,
+      store,
+      framed,
+      ring,
+      converter,
+      engine,
+      log,
+      cluster,
+      guard,
+      time,
+      refillReserves,
+      compactor,
+      close,
+    };
   } catch (error) {
     await closeAll();
     throw error;
   }
+}
+
+function openTime(
+  { clock, fatal }: CoreOptions,
+  tree: Store,
+  guard: SpaceGuard,
+  cluster: CoreCluster,
+): { readonly time: TimeKeeper; readonly isRestored: boolean } {
+  const saved = readSavedTime(tree);
+  const isRestored = saved?.isRestored === true;
+  let saves = 0;
+  const save = (confirmedMs: number): void => {
+    // The first save can precede the repair of a restored store.
+    const row = savedTimeRow({ confirmedMs, ...(isRestored && saves++ === 0 && { isRestored }) });
+    if (!guard.isFull()) tree.write([row]).catch(fatal);
+  };
+  const peerOffsets = (): readonly number[] => cluster.peerClockOffsets?.() ?? [];
+  return { time: new TimeKeeper({ clock, savedMs: saved?.confirmedMs, peerOffsets, save }), isRestored };
 }
 
 function openDirectory({ dataPath, clock, random, nodeId, mayCreate, newClusterSettings }: CoreOptions): DataDirectory {

@@ -15,6 +15,7 @@ import type { ReadableStore } from '../store/layered-store.ts';
 import { type Candidate, type CandidateCursor, pageMax, type Plan, type PlanRequest } from './protocol.ts';
 import { isTieredKind, type ShardTiering } from './shard-tiering.ts';
 import type { Change, Policy } from './tiering-rows.ts';
+import { isFuture, skewMsMax } from '../base/time-range.ts';
 
 export interface PlannerOptions {
   readonly store: ReadableStore;
@@ -40,6 +41,7 @@ export class Planner {
     const isScanning = this.#scan();
     const isChecking = this.#retireUnreferenced();
     this.#expireUploads(request.uploadMsMax);
+    this.#repairTimes();
     const { candidates, next } = this.#candidates(request);
     const deletions = this.#deletions(request);
     this.#tiering.write(this.#change);
@@ -82,14 +84,14 @@ export class Planner {
   #heldSinceMs(hash: string, kindName: string): number {
     const { store, kinds } = this.#o;
     const { shard } = this.#tiering.shard;
-    const { nowMs } = this.#change;
+    const { nowMs, time } = this.#change;
     const kind = kinds.get(kindName);
     const [row] = store.range({ ...below(rowKey([keyspace.bodyReference, hash, shard, kindName])), limit: 1 });
     if (row === undefined || kind?.bodyHeldSinceMs === undefined) return nowMs;
     const [key, tag] = keyParts(row.key).slice(4) as [string, string];
     const prefix = statePrefix(shard, kindName, key);
     const principal = { kind: 'node', id: 'tiering' } as const;
-    const view = new CommittedView({ kind, key, prefix, store, nowMs, principal, rowsReadMax: datingRowsMax });
+    const view = new CommittedView({ kind, key, prefix, store, time, principal, rowsReadMax: datingRowsMax });
     try {
       const sinceMs = kind.bodyHeldSinceMs(view, tag) ?? nowMs;
       return sinceMs < nowMs ? Math.max(0, sinceMs) : nowMs;
@@ -116,7 +118,24 @@ export class Planner {
   #expireUploads(uploadMsMax: number): void {
     const change = this.#change;
     for (const [name] of this.#tiering.rows.page<[string]>('upload', pageMax)) {
-      if ((change.get<number>(['upload', name]) ?? 0) + uploadMsMax <= change.nowMs) change.retireUpload(name);
+      const beganMs = change.get<number>(['upload', name]) ?? 0;
+      if (beganMs + uploadMsMax <= change.nowMs || isFuture(change.time, beganMs)) change.retireUpload(name);
+    }
+  }
+
+  /** Starts the periods again that a clock which was ahead has dated. */
+  #repairTimes(): void {
+    const change = this.#change;
+    const { latestMs } = change.time;
+    for (const table of ['queue', 'retired'] as const) {
+      for (const [sinceMs, name] of this.#tiering.rows.page<[number, string]>(table, pageMax, [
+        latestMs + skewMsMax,
+        '0',
+      ])) {
+        if (!change.has([table, sinceMs, name])) continue;
+        change.delete([table, sinceMs, name]);
+        change.put([table, latestMs, name]);
+      }
     }
   }
 
@@ -144,7 +163,9 @@ export class Planner {
     const change = this.#change;
     return this.#tiering.rows
       .page<[number, string]>('retired', limit)
-      .filter(([sinceMs, name]) => sinceMs + graceMs <= change.nowMs && change.has(['retired', sinceMs, name]))
+      .filter(
+        ([sinceMs, name]) => sinceMs + graceMs <= change.time.earliestMs && change.has(['retired', sinceMs, name]),
+      )
       .map(([, name]) => name);
   }
 

@@ -8,7 +8,7 @@ import { cutActors } from '../actor/cut/protocol.ts';
 import { allReferences, type HashPrefixes } from '../actor/cut/reference-index.ts';
 import type { BodyHold, ShardLog, WriteSet } from '../actor/log.ts';
 import type { ShardState } from '../actor/shard-state.ts';
-import type { LogIndex, ShardId } from '../base/ids.ts';
+import type { LogIndex } from '../base/ids.ts';
 import { readableSize } from '../store/bodies.ts';
 import { isCoveredKind, locationKey, tieringKind } from '../store/body-locations.ts';
 import type { KeyPart } from '../store/keys.ts';
@@ -22,7 +22,6 @@ export interface ShardTieringOptions {
   /** The log itself, which adds nothing to entries. */
   readonly log: ShardLog;
   readonly hasBody: (hash: string) => boolean;
-  readonly entryTime: (shard: ShardId) => number;
 }
 
 /** True for the references that make a body a candidate. A backup holds a body only briefly. */
@@ -53,14 +52,17 @@ export class ShardTiering {
   }
 
   begin(): Change {
-    return new Change(this.rows, this.#o.entryTime(this.shard.shard));
+    return new Change(this.rows, this.shard.time());
   }
 
   /** Appends a change as an entry of its own, unless it is empty. */
   write(change: Change, { holds = [], bodies = [] }: Partial<Pick<WriteSet, 'holds' | 'bodies'>> = {}): void {
     const rows = change.ops;
     if (rows.length === 0) return;
-    this.rows.appended(rows, this.#o.log.append(this.shard.shard, { timeMs: change.timeMs, rows, holds, bodies }));
+    this.rows.appended(
+      rows,
+      this.#o.log.append(this.shard.shard, { timeMs: change.time.entryMs, rows, holds, bodies }),
+    );
   }
 
   /** Appends an entry of the engine, with the tiering rows that its references call for. */
@@ -68,7 +70,7 @@ export class ShardTiering {
     const { log } = this.#o;
     const { shard } = this.shard;
     if (writeSet.holds.length === 0) return log.append(shard, writeSet);
-    const change = new Change(this.rows, writeSet.timeMs);
+    const change = this.begin();
     // New mail must not depend on an old object, which may be lost. This also lets a restored message repair such a loss.
     for (const { hash } of writeSet.bodies) if (change.has(['location', hash])) takeBack(change, hash);
     const holds = writeSet.holds.map((hold) => this.#note(change, hold, writeSet));

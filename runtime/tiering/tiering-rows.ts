@@ -23,6 +23,7 @@ import { after, below, type KeyPart, keyParts, type RowKey } from '../store/keys
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoreOp } from '../store/store.ts';
 import type { Location, Totals } from './protocol.ts';
+import type { ShardTime } from '../actor/shard-state.ts';
 
 export interface Policy {
   readonly minBytes: number;
@@ -80,16 +81,15 @@ export class TieringRows {
 
 /** The changes of one entry. Reads include them. */
 export class Change {
-  /** The entry time, with fractions. */
-  readonly timeMs: number;
+  readonly time: ShardTime;
   readonly nowMs: number;
   readonly #rows: TieringRows;
   readonly #writes = new Map<RowKey, Uint8Array | null>();
 
-  constructor(rows: TieringRows, timeMs: number) {
+  constructor(rows: TieringRows, time: ShardTime) {
     this.#rows = rows;
-    this.timeMs = timeMs;
-    this.nowMs = Math.floor(timeMs);
+    this.time = time;
+    this.nowMs = time.nowMs;
   }
 
   get ops(): StoreOp[] {
@@ -147,7 +147,7 @@ export class Change {
   }
 
   #retire(name: string): void {
-    this.put(['retired', this.nowMs, name]);
+    this.put(['retired', this.time.latestMs, name]);
     this.count({ retired: 1 });
   }
 

@@ -64,14 +64,13 @@ const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
 
   suddenFull: fillSuddenly,
 
-  jump(world, machine, { size }) {
-    // Some are of hours, as when a battery is empty.
-    const byMs = Math.round((size - 0.4) * (Math.round(size * 1_000) % 3 === 0 ? 12_000_000 : 40_000));
-    machine.hardware.skewMs += byMs;
-    world.aheadMsMax = Math.max(world.aheadMsMax, machine.hardware.skewMs);
-    // Timers that were dated while it was behind are due now, and that is noticed some time later.
-    world.clocksSetByMs = Math.max(world.clocksSetByMs, byMs);
+  jump(world, machine, { size, forMs }) {
+    // Seconds, hours as with a wrong time zone, or years as with an empty battery.
+    const choice = Math.round(size * 1_000);
+    const byMs = Math.round((size - 0.4) * [40_000, 12_000_000, 100_000_000_000][choice % 3]!);
+    setClock(world, machine, machine.hardware.skewMs + byMs);
     world.tell('jump', `the wall clock of ${machine.id} jumps by ${seconds(byMs)}`);
+    if (choice % 2 === 0) world.timeline.after(forMs, nature, () => setClock(world, machine, 0));
   },
 
   skew(world, machine) {
@@ -296,6 +295,12 @@ function cutAll(world: SimWorld, ways: readonly (readonly [Machine, Machine])[],
   });
 }
 
+function setClock(world: SimWorld, { hardware }: Machine, skewMs: number): void {
+  // A small step back delays timers by up to twice its size.
+  world.clocksSetByMs = Math.max(world.clocksSetByMs, 2 * Math.abs(skewMs - hardware.skewMs));
+  hardware.skewMs = skewMs;
+}
+
 export function scheduleFaults(world: SimWorld, faults: readonly Fault[], fromMs: number, victims: Victims): void {
   for (const fault of faults) {
     world.timeline.at(fromMs + fault.atMs, nature, () => {
@@ -311,9 +316,7 @@ export function healAll(world: SimWorld): void {
   world.oracle.raft.onVote = null;
   world.network.healAll();
   for (const machine of world.machines) {
-    // To the latest: timers that were dated by a clock that was ahead come due, as they would some hours later.
-    world.clocksSetByMs = Math.max(world.clocksSetByMs, world.aheadMsMax - machine.hardware.skewMs);
-    machine.hardware.skewMs = world.aheadMsMax;
+    setClock(world, machine, 0);
     machine.pausedUntilMs = 0;
     if (machine.life !== null) world.timeline.hurry(machine.life);
     machine.node?.cluster.liveness.stepAside(null);

@@ -22,6 +22,7 @@ import type {
 import { invariant } from '../../runtime/base/invariant.ts';
 import { pack, unpack } from '../../runtime/codec/codec.ts';
 import { after, below, joinKey, type KeyPart, keyParts, type RowKey, rowKey } from '../../runtime/store/keys.ts';
+import type { RestoredActor } from '../../runtime/backup/restore/protocol.ts';
 
 export interface Told {
   readonly kind: string;
@@ -47,6 +48,10 @@ export class ActorBench<P extends Protocol> {
   readonly kind: ActorKind<P>;
   readonly key: string;
   nowMs: number;
+  /** How far `nowMs` has jumped without confirmation. */
+  jumpMs = 0;
+  startedMs: number;
+  readonly #timersSetMs = new Map<string, number>();
   principal: Principal = { kind: 'operator', id: 'test' };
   /** What was recorded, told and is held, by turns that did not throw. */
   readonly events: ActorEvent[] = [];
@@ -78,6 +83,7 @@ export class ActorBench<P extends Protocol> {
     this.kind = kind;
     this.key = options.key ?? 'key';
     this.nowMs = options.nowMs ?? Date.UTC(2026, 10, 3, 12);
+    this.startedMs = this.nowMs;
     this.#activation = kind.activate?.();
     this.#rowsPerTurn = options.rowsPerTurn ?? 10_000;
     this.#rowsPerQuery = options.rowsPerQuery ?? 10_000;
@@ -122,6 +128,42 @@ export class ActorBench<P extends Protocol> {
     return fired;
   }
 
+  /** Sets the clock, and repairs the times as the engine does. The jump counts as unconfirmed until `confirmTime`. */
+  jump(byMs: number): void {
+    this.nowMs += byMs;
+    this.startedMs += byMs;
+    this.jumpMs += byMs;
+    if (byMs < 0) this.#repairTimes();
+  }
+
+  confirmTime(): void {
+    const wentBack = this.jumpMs < 0;
+    this.jumpMs = 0;
+    if (wentBack) this.#repairTimes();
+  }
+
+  #repairTimes(): void {
+    for (const [name, dueMs] of Array.from(this.timers)) {
+      const aheadMs = (this.#timersSetMs.get(name) ?? 0) - this.nowMs;
+      if (aheadMs > 0) this.#turn((turn) => turn.setTimer(name, dueMs - aheadMs));
+    }
+    let cursor: string | null = null;
+    do cursor = this.#turn((turn) => this.kind.repairTimes?.(turn, cursor, this.#activation)) ?? null;
+    while (cursor !== null);
+  }
+
+  /** Returns the rows as the step of a restore sees them. */
+  restoredActor(): RestoredActor {
+    const actor = {
+      nowMs: this.nowMs,
+      rows: (prefix: KeyPart[]) => this.rows(...prefix),
+      put: (key: KeyPart[], value: unknown) => this.#turn((turn) => turn.put(key, value)),
+      delete: (key: KeyPart[]) => this.#turn((turn) => turn.delete(key)),
+      setTimer: (name: string, dueMs: number) => this.timers.set(name, dueMs),
+    };
+    return actor as unknown as RestoredActor;
+  }
+
   /** What was told since the last call. */
   takeTold(): Told[] {
     return this.told.splice(0);
@@ -150,6 +192,7 @@ export class ActorBench<P extends Protocol> {
         return view.rowsLeft();
       },
       trace: 'trace',
+      uptimeMs: this.nowMs - this.startedMs,
       commandId: { caller: 'bench', seq: this.#seq },
       newId: () => `id${String(++this.#ids).padStart(6, '0')}`,
       put: (key, value) => write(key, pack(value)),
@@ -157,7 +200,10 @@ export class ActorBench<P extends Protocol> {
       tell: <Q extends Protocol>(ref: ActorRef<Q>, notice: Q['notice'], bodies: readonly BodyRef[] = []) => {
         kept.push(() => this.told.push({ kind: ref.kind, key: ref.key, notice: notice as Told['notice'], bodies }));
       },
-      setTimer: (name, dueMs) => void timers.set(name, dueMs),
+      setTimer: (name, dueMs) => {
+        timers.set(name, dueMs);
+        kept.push(() => this.#timersSetMs.set(name, this.nowMs));
+      },
       clearTimer: (name) => void timers.delete(name),
       record: (event) => void kept.push(() => this.events.push(event)),
       announce: () => void kept.push(() => this.announcements++),
@@ -197,6 +243,8 @@ export class ActorBench<P extends Protocol> {
     return {
       key: this.key,
       nowMs: this.nowMs,
+      earliestMs: this.nowMs - Math.max(0, this.jumpMs),
+      latestMs: this.nowMs - Math.min(0, this.jumpMs),
       principal: this.principal,
       rowsLeft: () => left,
       get: <T>(key: readonly KeyPart[]) => {

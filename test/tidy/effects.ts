@@ -68,7 +68,7 @@ export interface Allowance {
 
 /** The files that may use an effect directly. An unused row is a finding too. */
 export const allowances: readonly Allowance[] = [
-  { place: 'runtime/base/clock.ts', effects: ['time'], because: 'it is the clock' },
+  { place: 'runtime/base/clock.ts', effects: ['time', 'threads'], because: 'it is the clock of all threads' },
   { place: 'runtime/base/random.ts', effects: ['randomness'], because: 'it is the source of randomness' },
   { place: 'bin/program-name.mjs', effects: ['files'], because: 'it looks for the program on the PATH' },
   {

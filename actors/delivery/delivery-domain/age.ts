@@ -4,20 +4,28 @@
  * Few of these messages are attempted, so their age alone decides. Each is visited once per purpose, oldest first, one page per
  * turn. For a reachable domain, `results.ts` does the same after each attempt.
  */
-import { expire, lastWords, warnOfDelay } from './expiry.ts';
+import { expire, lastWords, warnOfDelay, ageStartMs } from './expiry.ts';
 import type { DeliveryPolicy } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { stateKey, type StateRow } from './rows.ts';
+import { isFuture } from '../../../runtime/base/time-range.ts';
 
 const itemsPerTurnMax = 200;
 /** The timer fires for this no more often. */
 const stepMs = 60_000;
+/** Each revisit reads the whole queue, so one serves many messages. */
+const revisitsPerAge = 50;
 
 export function age(queue: Queue, policy: DeliveryPolicy): void {
   const { head, turn } = queue;
+  if (head.revisitMs !== undefined && head.revisitMs <= turn.earliestMs) {
+    delete head.oldTo;
+    delete head.lateTo;
+    delete head.revisitMs;
+  }
   const next = [walk(queue, 'oldTo', policy.expireMs, (item) => expire(queue, item))];
   if (policy.delayWarnMs > 0) next.push(walk(queue, 'lateTo', policy.delayWarnMs, (item) => warn(queue, item, policy)));
-  const times = next.filter((each) => each !== null);
+  const times = [...next, head.revisitMs ?? null].filter((each) => each !== null);
   if (times.length === 0) delete head.agesMs;
   else head.agesMs = Math.max(turn.nowMs + stepMs, Math.min(...times));
 }
@@ -37,10 +45,12 @@ function walk(queue: Queue, cursor: 'oldTo' | 'lateTo', ageMs: number, act: (ite
   const rows = turn.range<StateRow>({ prefix: ['s'], ...from, limit: itemsPerTurnMax });
   for (const { key } of rows) {
     const item = queue.item(String(key[1]))!;
-    const atMs = item.row.enqueuedMs + ageMs;
-    if (atMs > turn.nowMs) return atMs;
+    const atMs = ageStartMs(turn, head, item) + ageMs;
+    const isYoung = atMs > turn.earliestMs;
+    if (isYoung && item.state.ageFromMs === undefined && !isFuture(turn, item.row.enqueuedMs)) return atMs;
+    if (isYoung) head.revisitMs = Math.min(head.revisitMs ?? Infinity, atMs + Math.ceil(ageMs / revisitsPerAge));
     // One that is being tried hears of its age by its result; one that is held has no end.
-    if (item.state.state === 'queued' || item.state.state === 'inDoubt') {
+    else if (item.state.state === 'queued' || item.state.state === 'inDoubt') {
       if (!queue.mayGoOn(item)) return null;
       act(item);
     }

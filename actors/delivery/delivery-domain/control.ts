@@ -18,7 +18,7 @@ type Changes = (queue: Queue, item: Item, command: Control) => Partial<StateRow>
 
 const itemsPerTurn = 100;
 /** How long a drop can be undone. */
-const dropHoldMs = 3_600_000;
+export const dropHoldMs = 3_600_000;
 
 /** Waits for its time. */
 const rests = ({ state }: Item): boolean => state.state === 'queued' || state.state === 'inDoubt';
@@ -32,7 +32,7 @@ const actions: Readonly<Record<Control['action'], Changes>> = {
   release: (queue, item) => (item.state.state === 'held' && !isDropped(item) ? dueNow(queue) : null),
   drop: (queue, item) =>
     rests(item) || (item.state.state === 'held' && !isDropped(item))
-      ? { state: 'held', dueMs: null, droppedUntilMs: queue.turn.nowMs + dropHoldMs }
+      ? { state: 'held', dueMs: null, droppedUntilMs: queue.turn.latestMs + dropHoldMs }
       : null,
   undrop: (queue, item, { staysHeld = false }) =>
     isDropped(item) ? { ...(staysHeld ? {} : dueNow(queue)), droppedUntilMs: null } : null,

@@ -27,6 +27,10 @@ import { reported, reportOfMailbox } from './reports.ts';
 import { callBorrowers, lend } from './site.ts';
 import { hasWorkNow, wakeTimer } from './wake.ts';
 import { begin, endDrops, finish, keepHouse } from './work.ts';
+import { repairTimes } from './repair-times.ts';
+
+/** The head is written by every command, so it stays small. */
+const pausesMax = 16;
 
 const commands: CommandTable<Queue, DeliveryDomainCommand, DeliveryDomainAnswers> = {
   enqueue: (queue, { message, recipients }) => enqueue(queue, { message, recipients }, true),
@@ -91,6 +95,15 @@ export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
     if (name === wakeTimer) wake(queue);
     queue.save();
   },
+
+  repairTimes(turn, cursor, inHand) {
+    const queue = new Queue(turn, inHand);
+    const before = { ...queue.head };
+    const next = repairTimes(queue, cursor);
+    if (cursor !== null || !isDeepStrictEqual(queue.head, before)) queue.save();
+    if (hasWorkNow(queue)) turn.announce();
+    return next;
+  },
 };
 
 function wake(queue: Queue): void {
@@ -120,6 +133,11 @@ function leavesWork(command: DeliveryDomainCommand, answer: unknown): boolean {
 function setPaused({ head, turn }: Queue, isPaused: boolean): { readonly changed: boolean } {
   const changed = head.isPaused !== isPaused;
   head.isPaused = isPaused;
+  if (changed && isPaused) head.pausedMs = turn.earliestMs;
+  if (changed && !isPaused) {
+    head.pauses = [...(head.pauses ?? []), [head.pausedMs ?? 0, turn.latestMs] as const].slice(-pausesMax);
+    delete head.pausedMs;
+  }
   if (!isPaused) {
     head.unreached = 0;
     head.unreachedUntilMs = 0;

@@ -16,6 +16,9 @@ import { viaDetail, viaList } from './via.ts';
 /** Looked at in one turn; more than a turn may work through (`Queue.mayGoOn`). */
 export const attemptsPerTurnMax = 1_000;
 
+/** A lease that is found to be over much later may have ended by a jump of the clock. Its message is not dropped. */
+const lateMsMax = 300_000;
+
 export interface Doubt {
   readonly cause: InDoubtEntry['cause'];
   readonly mx: string | null;
@@ -32,7 +35,7 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
   const doubted = positions.map((position) => recipients[position]!);
   enterLedger(queue, {
     entryId: turn.newId(),
-    atMs: turn.nowMs,
+    atMs: turn.latestMs,
     itemId: item.id,
     mailId: message.mailId,
     attemptId: attempt.id,
@@ -92,9 +95,11 @@ const causes: Readonly<Record<InDoubtEntry['cause'], string>> = {
 export function timeOut(queue: Queue, policy: DeliveryPolicy): void {
   const { turn, head } = queue;
   if (head.attempting === 0) return;
-  for (const { id } of queue.earliest('a', attemptsPerTurnMax, turn.nowMs)) {
+  for (const { id, timeMs } of queue.earliest('a', attemptsPerTurnMax, turn.nowMs)) {
     const item = queue.item(id);
-    if (item !== null && !abandon(queue, item, 'timeout', policy)) return;
+    const mayStillRun = policy.inDoubt === 'drop' && turn.nowMs - timeMs > lateMsMax;
+    if (item !== null && !abandon(queue, item, 'timeout', mayStillRun ? { ...policy, inDoubt: 'hold' } : policy))
+      return;
   }
 }
 

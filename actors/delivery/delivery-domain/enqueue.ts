@@ -69,7 +69,12 @@ export function enqueue(
     if (isHandedToPool(queue, { message: own, recipients: part, isHeld })) continue;
     const itemId = turn.newId();
     if (!isHeld && isHandedOn(queue, itemId, own, part)) continue;
-    queue.add(itemId, { message: own, recipients: part, enqueuedMs: turn.nowMs }, newState(turn.nowMs, isHeld));
+    const state = newState(turn.nowMs, isHeld);
+    queue.add(
+      itemId,
+      { message: own, recipients: part, enqueuedMs: turn.nowMs },
+      turn.latestMs > turn.nowMs ? { ...state, ageFromMs: turn.latestMs } : state,
+    );
     const [first] = part;
     const to = part.length === 1 && first !== undefined ? first.address : null;
     const detail = { domain: queue.domain, item: itemId, recipients: part.length, to, ...viaDetail(part) };

@@ -8,6 +8,8 @@ import { lastReplyOf } from './replies.ts';
 import { report } from './reports.ts';
 import { recipientLines, resultLines } from './log-lines.ts';
 import { isMixed, viaDetail } from './via.ts';
+import { isFuture, type TimeRange } from '../../../runtime/base/time-range.ts';
+import type { HeadRow } from './rows.ts';
 
 /** One recipient's result. */
 export interface Settled {
@@ -21,8 +23,19 @@ export function retryMs({ retryMs: schedule }: DeliveryPolicy, attempts: number)
   return schedule[Math.min(attempts, schedule.length) - 1] ?? 3_600_000;
 }
 
-export function isTooOld({ turn }: Queue, { row }: Item, { expireMs }: DeliveryPolicy): boolean {
-  return turn.nowMs - row.enqueuedMs >= expireMs;
+/** Returns the time from which the age of a message counts. */
+export function ageStartMs(
+  time: TimeRange,
+  { pauses = [] }: Pick<HeadRow, 'pauses'>,
+  { row, state }: Omit<Item, 'id'>,
+): number {
+  const storedMs = state.ageFromMs ?? row.enqueuedMs;
+  const startMs = isFuture(time, storedMs) ? (state.repairedMs ?? storedMs) : storedMs;
+  return pauses.reduce((sum, [fromMs, toMs]) => sum + Math.max(0, toMs - Math.max(fromMs, startMs)), startMs);
+}
+
+export function isTooOld({ turn, head }: Queue, item: Item, { expireMs }: DeliveryPolicy): boolean {
+  return turn.earliestMs - ageStartMs(turn, head, item) >= expireMs;
 }
 
 /**
@@ -76,10 +89,10 @@ export function lastWords(
 /** One warning a mail (RFC 5321 §4.5.4.1 advises it after hours). Returns whether it was said by now. */
 export function warnOfDelay(queue: Queue, item: Item, left: readonly Settled[], policy: DeliveryPolicy): boolean {
   const { delayWarnMs, expireMs } = policy;
-  const { enqueuedMs } = item.row;
-  if (item.state.isWarned || delayWarnMs === 0 || queue.turn.nowMs - enqueuedMs < delayWarnMs) {
+  const startMs = ageStartMs(queue.turn, queue.head, item);
+  if (item.state.isWarned || delayWarnMs === 0 || queue.turn.earliestMs - startMs < delayWarnMs) {
     return item.state.isWarned;
   }
-  report(queue, 'delay', item, left, enqueuedMs + expireMs);
+  report(queue, 'delay', item, left, startMs + expireMs);
   return true;
 }

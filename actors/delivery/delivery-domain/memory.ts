@@ -4,6 +4,7 @@ import { siteOf } from './lanes.ts';
 import { deliveryDomains } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { fingerprintKey, type LedgerRow, ledgerKey } from './rows.ts';
+import { currentPeriods, isFuture } from '../../../runtime/base/time-range.ts';
 
 export const forgetTimer = 'forget';
 
@@ -17,9 +18,9 @@ const dayOf = (ms: number): number => Math.floor(ms / dayMs);
 export function knownMail(turn: Turn, fingerprint: string | null): string | null {
   // The domain's own queue has asked before it handed the mail on.
   if (fingerprint === null || siteOf(turn.key) !== turn.key) return null;
-  const today = dayOf(turn.nowMs);
-  for (const day of [today, today - 1]) {
-    const known = turn.get<string>(fingerprintKey(day, fingerprint));
+  for (const day of currentPeriods(turn, dayMs)) {
+    const known =
+      turn.get<string>(fingerprintKey(day, fingerprint)) ?? turn.get<string>(fingerprintKey(day - 1, fingerprint));
     if (known !== undefined) return known;
   }
   return null;
@@ -27,7 +28,7 @@ export function knownMail(turn: Turn, fingerprint: string | null): string | null
 
 export function rememberMail(queue: Queue, fingerprint: string | null, mailId: string): void {
   if (fingerprint === null || siteOf(queue.turn.key) !== queue.turn.key) return;
-  queue.turn.put(fingerprintKey(dayOf(queue.turn.nowMs), fingerprint), mailId);
+  for (const day of currentPeriods(queue.turn, dayMs)) queue.turn.put(fingerprintKey(day, fingerprint), mailId);
   willForget(queue);
 }
 
@@ -44,10 +45,15 @@ export function forgetMail(queue: Queue, { row }: Item, positions: readonly numb
 
 /** @param sinceMs when the mail came to its queue: it was remembered then or, where that is a lane, shortly before */
 export function forgetPrints({ turn }: Queue, fingerprints: readonly string[], sinceMs: number): void {
-  const day = dayOf(sinceMs);
+  // After a jump of the clock it is also stored under the other day. That copy would make a resend vanish.
+  const days = new Set([dayOf(sinceMs), ...currentPeriods(turn, dayMs)].flatMap((day) => [day, day - 1]));
   for (const fingerprint of fingerprints) {
-    turn.delete(fingerprintKey(day, fingerprint));
-    turn.delete(fingerprintKey(day - 1, fingerprint));
+    const mailId = days.size > 2 ? turn.get(fingerprintKey(dayOf(sinceMs), fingerprint)) : undefined;
+    for (const day of days) {
+      const key = fingerprintKey(day, fingerprint);
+      const isOwnDay = day === dayOf(sinceMs) || day === dayOf(sinceMs) - 1;
+      if (isOwnDay || (mailId !== undefined && turn.get(key) === mailId)) turn.delete(key);
+    }
   }
 }
 
@@ -65,7 +71,7 @@ function willForget({ turn, head }: Queue): void {
 /** On the timer. */
 export function forget(queue: Queue): void {
   const { turn, head } = queue;
-  const oldestDay = dayOf(turn.nowMs) - 1;
+  const oldestDay = dayOf(turn.earliestMs) - 1;
   let removed = 0;
   const prints = turn.range({ prefix: ['f'], limit: forgottenPerTurnMax });
   for (const { key } of prints) {
@@ -75,7 +81,8 @@ export function forget(queue: Queue): void {
   }
   const entries = turn.range<LedgerRow>({ prefix: ['l'], limit: forgottenPerTurnMax });
   for (const { key, value } of entries) {
-    if (value.atMs > turn.nowMs - ledgerMs) break;
+    if (isFuture(turn, value.atMs)) continue;
+    if (value.atMs > turn.earliestMs - ledgerMs) break;
     turn.delete(key);
     removed++;
   }

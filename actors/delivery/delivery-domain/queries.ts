@@ -27,6 +27,8 @@ import { slowedPerMinute } from './slowdown.ts';
 import { replyList } from './replies.ts';
 import { isMixed, viaList } from './via.ts';
 import { waitingCount } from './waitlist.ts';
+import { ageStartMs } from './expiry.ts';
+import type { Item } from './queue.ts';
 
 const pageMax = 500;
 
@@ -47,11 +49,11 @@ export function items(view: View, { after, limit }: Asked<'items'>): DeliveryDom
   });
   const found = view.range<ItemRow>({ prefix: ['i'], ...from, limit: rowsMax });
   const states = new Map(rows.map(({ key, value }) => [String(key[1]), value]));
-  const expireMs = view.get<HeadRow>(headKey)?.policy?.expireMs ?? null;
+  const head = view.get<HeadRow>(headKey);
   const page = found.flatMap(({ key, value }): QueueItem[] => {
     const id = String(key[1]);
     const state = states.get(id);
-    return state === undefined ? [] : [queueItem(id, value, state, expireMs)];
+    return state === undefined ? [] : [queueItem(view, head, { id, row: value, state })];
   });
   return { items: page, next: found.length < rowsMax ? null : String(found.at(-1)!.key[1]) };
 }
@@ -60,7 +62,7 @@ export function item(view: View, { itemId }: Asked<'item'>): DeliveryDomainAnswe
   const row = view.get<ItemRow>(itemKey(itemId));
   const state = view.get<StateRow>(stateKey(itemId));
   if (row === undefined || state === undefined) return null;
-  return queueItem(itemId, row, state, view.get<HeadRow>(headKey)?.policy?.expireMs ?? null);
+  return queueItem(view, view.get<HeadRow>(headKey), { id: itemId, row, state });
 }
 
 /** Newest last, as they came. */
@@ -143,7 +145,7 @@ function oldestByState(view: View, head: HeadRow): DeliveryDomainAnswers['summar
   return oldest;
 }
 
-function queueItem(itemId: ItemId, row: ItemRow, state: StateRow, expireMs: number | null): QueueItem {
+function queueItem(view: View, head: HeadRow | undefined, { id: itemId, row, state }: Item): QueueItem {
   const { message, recipients, enqueuedMs } = row;
   const left = state.left?.map((position) => recipients[position]!) ?? recipients;
   return {
@@ -157,7 +159,7 @@ function queueItem(itemId: ItemId, row: ItemRow, state: StateRow, expireMs: numb
     attempts: state.attempts,
     enqueuedAtMs: enqueuedMs,
     nextAttemptAtMs: state.droppedUntilMs === null ? state.dueMs : null,
-    expiresAtMs: expireMs === null ? null : enqueuedMs + expireMs,
+    expiresAtMs: head?.policy == null ? null : ageStartMs(view, head, { row, state }) + head.policy.expireMs,
     lastReply: state.lastReply,
     ...replyList(state),
     ...(isMixed(recipients) && { isMixed: true }),

@@ -19,6 +19,10 @@ export function queueService(clock: Clock, log: Pick<Logger, 'error'>): Service 
       core.engine.watchEvents(outcomeCounter(counts as Parameters<typeof outcomeCounter>[0], clock));
     },
     readings: () => gauges.read(),
+    async levels() {
+      const { ringpost_queue_oldest_seconds: ages } = await gauges.read();
+      return { queueHeldSeconds: new Map(ages).get('held') ?? 0 };
+    },
     detach: () => gauges.close(),
   };
 }

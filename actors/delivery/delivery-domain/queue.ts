@@ -27,6 +27,7 @@ import {
   timeIndexes,
 } from './rows.ts';
 import { firesSoon, nextCallMs, nextWakeMs, wakeTimer } from './wake.ts';
+import { ageStartMs } from './expiry.ts';
 
 /** Recipients of one turn's housework: at some 1.5 KB each, report and ledger, half of what a turn may write. */
 const houseworkMax = 1_200;
@@ -101,7 +102,7 @@ export class Queue {
 
   /** Moves the item into another state. */
   change(item: Item, changes: Partial<StateRow>): void {
-    const state = { ...item.state, ...changes };
+    const state = this.#withHoldTime(item, { ...item.state, ...changes });
     // A due message keeps its position when only its route or its warning changes.
     const keepsRank = state.rank !== undefined && state.dueMs === item.state.dueMs;
     this.#leave(item);
@@ -173,6 +174,15 @@ export class Queue {
       turn.setTimer(wakeTimer, wakeMs);
     }
     turn.put(headKey, head);
+  }
+
+  /** Time on hold does not count as age. */
+  #withHoldTime(item: Item, next: StateRow): StateRow {
+    if ((item.state.state === 'held') === (next.state === 'held')) return next;
+    const { turn } = this;
+    if (next.state === 'held') return { ...next, heldMs: turn.earliestMs };
+    const { heldMs = 0, repairedMs: _repairedMs, ...released } = next;
+    return { ...released, ageFromMs: turn.latestMs - Math.max(0, heldMs - ageStartMs(turn, this.head, item)) };
   }
 
   #enter(id: ItemId, state: StateRow): void {

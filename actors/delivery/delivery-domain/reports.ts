@@ -51,7 +51,7 @@ function enter(queue: Queue, report: Omit<Report, 'reportId' | 'atMs'>): void {
   const { kind, mailId, envelope, dsn, body, arrivedAtMs, recipients } = report;
   if (recipients.length === 0 || envelope.reversePath === '') return;
   const reportId = turn.newId();
-  const row = { reportId, kind, atMs: turn.nowMs, mailId, envelope, dsn, body, arrivedAtMs, recipients };
+  const row = { reportId, kind, atMs: turn.latestMs, mailId, envelope, dsn, body, arrivedAtMs, recipients };
   turn.put(reportKey(reportId), row satisfies ReportRow);
   turn.put(reportTimesKey(reportId), { dueMs: turn.nowMs, handed: 0 } satisfies ReportTimesRow);
   turn.put(reportDueKey(turn.nowMs, reportId), null);
@@ -74,7 +74,8 @@ export function dueReports(queue: Queue, policy: DeliveryPolicy): readonly Repor
     recipients += row.recipients.length;
     // An answer is kept with its command, so it is bounded as rows are.
     if (page.length > 0 && recipients > recipientsMax) break;
-    if (turn.nowMs - row.atMs >= policy.expireMs) {
+    const { handed, dueMs } = turn.get<ReportTimesRow>(reportTimesKey(id))!;
+    if (handed > 0 && turn.earliestMs - row.atMs >= policy.expireMs) {
       turn.record({
         subject: row.mailId,
         kind: 'reportDropped',
@@ -83,7 +84,6 @@ export function dueReports(queue: Queue, policy: DeliveryPolicy): readonly Repor
       reported(queue, [id]);
       continue;
     }
-    const { handed, dueMs } = turn.get<ReportTimesRow>(reportTimesKey(id))!;
     const nextMs = turn.nowMs + backoffMs(againMsMin, Math.min(handed, 10), againMsMax);
     turn.delete(reportDueKey(dueMs, id));
     turn.put(reportDueKey(nextMs, id), null);

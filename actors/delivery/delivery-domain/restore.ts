@@ -50,8 +50,14 @@ export const queueRestore: ActorRestore = {
 };
 
 async function holdQueue(actor: RestoredActor): Promise<void> {
-  const { isPaused, policy, forgets } = { ...firstHead, ...actor.get<HeadRow>(headKey) };
-  const head: Mutable<HeadRow> = { ...firstHead, isPaused, policy, forgets: forgets && !actor.isDamaged };
+  const { isPaused, policy, forgets, pauses } = { ...firstHead, ...actor.get<HeadRow>(headKey) };
+  const head: Mutable<HeadRow> = {
+    ...firstHead,
+    ...(pauses && { pauses }),
+    isPaused,
+    policy,
+    forgets: forgets && !actor.isDamaged,
+  };
   for (const name of derivedRows) for await (const { key } of actor.rows([name])) actor.delete(key);
   for await (const { key, value } of actor.rows<ItemRow>(['i'])) holdItem(actor, head, String(key[1]), value);
   for await (const { value } of actor.rows<ReportRow>(['p'])) keepReport(actor, head, value);
@@ -71,7 +77,8 @@ function holdItem(actor: RestoredActor, head: Mutable<HeadRow>, id: ItemId, row:
   }
   const { rank: _rank, ...before } = actor.get<StateRow>(stateKey(id)) ?? newState(actor.nowMs, false);
   // No result of an earlier attempt can arrive any more.
-  const state: StateRow = { ...before, state: 'held', dueMs: null, attempt: null };
+  const since = before.state === 'held' ? {} : { heldMs: actor.nowMs - actor.lag.elapsedMs };
+  const state: StateRow = { ...before, ...since, state: 'held', dueMs: null, attempt: null };
   actor.put(stateKey(id), state);
   head[countedAs(state)]++;
   if (state.droppedUntilMs !== null) return actor.put(droppedKey(state.droppedUntilMs, id), null);

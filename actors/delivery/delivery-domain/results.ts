@@ -3,7 +3,7 @@ import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import { takeFromDialogue } from './dialogues.ts';
 import { enterDoubt } from './doubt.ts';
 import { tellResults } from './events.ts';
-import { expire, isTooOld, retryMs, type Settled, warnOfDelay } from './expiry.ts';
+import { expire, isTooOld, retryMs, type Settled, warnOfDelay, ageStartMs } from './expiry.ts';
 import { isFenceable } from './fence.ts';
 import { forgetMail } from './memory.ts';
 import type { AttemptResult, DeliveryPolicy, RecipientResult } from './protocol.ts';
@@ -149,7 +149,9 @@ function deferredState(queue: Queue, item: Item, left: readonly Settled[], polic
     attempt: null,
     attempts,
     // No later than its end, so that the sender hears of that in time.
-    dueMs: Math.min(turn.nowMs + retryMs(policy, attempts), item.row.enqueuedMs + policy.expireMs),
+    dueMs:
+      turn.nowMs +
+      Math.min(retryMs(policy, attempts), ageStartMs(turn, queue.head, item) + policy.expireMs - turn.earliestMs),
     left: positionsOf(left),
     ...keptReplies(left, attempts),
     isWarned: warnOfDelay(queue, item, left, policy),

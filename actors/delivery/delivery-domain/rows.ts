@@ -56,6 +56,10 @@ export interface HeadRow {
   readonly reports: number;
   readonly dialogues: number;
   readonly isPaused: boolean;
+  /** When the current pause began. */
+  readonly pausedMs?: number;
+  /** The latest pauses. They do not count as age. */
+  readonly pauses?: readonly (readonly [fromMs: number, toMs: number])[];
   /** Rate limit: when the next attempt would be due if all had come evenly (GCRA's theoretical arrival time). */
   readonly arrivalMs: number;
   /** Attempts in a row that reached no server, and until when none is made. */
@@ -66,6 +70,8 @@ export interface HeadRow {
   readonly lateTo?: ItemId;
   /** When the next one may be either. Left out: there is none yet. */
   readonly agesMs?: number;
+  /** When the check starts from the front again, for a message that is younger than its position says. */
+  readonly revisitMs?: number;
   /** When the timer `wake` fires; null: it is not set. */
   readonly wakeMs: number | null;
   /** Announcements since a courier last came. */
@@ -172,6 +178,12 @@ export interface StateRow {
   readonly isWarned: boolean;
   /** Dropped by an operator: gone at that time; `state` is held meanwhile. */
   readonly droppedUntilMs: number | null;
+  /** When the current hold began. Absent if it began with the item, or under an earlier release. */
+  readonly heldMs?: number;
+  /** The start of its age, without the time on hold. Default: `enqueuedMs`. */
+  readonly ageFromMs?: number;
+  /** Replaces that start while it is in the future. Both are kept, because either clock may be the wrong one. */
+  readonly repairedMs?: number;
   /** Attempts that were fenced since the last one with a result. */
   readonly fences?: number;
   /** Ids of the latest attempts that ended in doubt and were followed by another. Their results still count. */

@@ -10,6 +10,7 @@ import type { Queue } from './queue.ts';
 import type { HeadRow } from './rows.ts';
 import { announceMsMax, type DeliveryPolicy, type Priority, priorities } from './protocol.ts';
 import { countAttempts, perMinuteNow } from './slowdown.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 export const wakeTimer = 'wake';
 
@@ -45,7 +46,7 @@ export function nextWakeMs(queue: Queue): number | null {
   if (attempt !== undefined) times.push(attempt.timeMs);
   if (head.dialogues > 0 && head.lapseMs !== undefined) times.push(head.lapseMs);
   const dropped = head.dropped > 0 ? first('x') : null;
-  if (dropped !== null) times.push(dropped);
+  if (dropped !== null) times.push(nextCheckMs(turn, dropped));
   if (head.queued + head.inDoubt > 0 && !head.isPaused) {
     const due = queue.firstDueMs;
     if (due !== null) times.push(Math.max(due, mayTryAtMs(queue)));

@@ -158,7 +158,7 @@ export function keepHouse(queue: Queue, courier: CourierId | null, policy: Deliv
 export function endDrops(queue: Queue): void {
   const { turn, head } = queue;
   if (head.dropped === 0) return;
-  const due = turn.range({ prefix: ['x'], to: ['x', turn.nowMs + 1], limit: droppedPerTurnMax });
+  const due = turn.range({ prefix: ['x'], to: ['x', turn.earliestMs + 1], limit: droppedPerTurnMax });
   for (const { key } of due) {
     const item = queue.item(String(key[2]));
     if (item === null || !queue.mayGoOn(item)) continue;

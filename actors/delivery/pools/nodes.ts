@@ -48,11 +48,14 @@ export function report(turn: Turn, command: PoolsCommand & { readonly kind: 'rep
 function markSilentNodes(turn: Turn): void {
   const { nowMs } = turn;
   const before = turn.get<ListeningRow>(listeningKey);
-  const sinceMs = before !== undefined && nowMs - before.lastMs <= 3 * reportIntervalMs ? before.sinceMs : nowMs;
+  const sinceMs =
+    before !== undefined && Math.abs(nowMs - before.lastMs) <= 3 * reportIntervalMs ? before.sinceMs : nowMs;
   turn.put(listeningKey, { sinceMs, lastMs: nowMs } satisfies ListeningRow);
   for (const row of nodeRows(turn)) {
     if (!row.isUp && nowMs - row.seenMs > keptMs) turn.delete(nodeKey(row.node));
-    if (!row.isUp || nowMs - Math.max(row.seenMs, sinceMs) <= silenceMsMax) continue;
+    // A report from the future is one of a clock that was ahead.
+    if (!row.isUp || nowMs - Math.max(row.seenMs > nowMs + silenceMsMax ? 0 : row.seenMs, sinceMs) <= silenceMsMax)
+      continue;
     turn.put(nodeKey(row.node), { ...row, isUp: false } satisfies NodeRow);
     turn.delete(offersKey(row.node));
   }

@@ -9,6 +9,7 @@ import {
   type ReportFacts,
   reportArchives,
 } from './protocol.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 export const archiveLimits = {
   /** Above it, the oldest reports are removed early. */
@@ -48,9 +49,9 @@ const commands: CommandTable<Turn, ReportArchiveCommand, ReportArchiveAnswers> =
     if (turn.get(indexKey(given.id)) !== undefined) return { outcome: 'duplicate' };
     const size = factsSize + rows.length;
     if (given.trust !== 'imported' && !chargeQuota(turn, given.reporter, size)) return { outcome: 'overQuota' };
-    const facts: ReportFacts = { ...given, receivedMs: turn.nowMs };
+    const facts: ReportFacts = { ...given, receivedMs: turn.latestMs };
     turn.put(factsKey(facts), facts);
-    turn.put(indexKey(facts.id), { receivedMs: turn.nowMs, size } satisfies IndexRow);
+    turn.put(indexKey(facts.id), { receivedMs: turn.latestMs, size } satisfies IndexRow);
     turn.put(rowsKey(facts.id), rows);
     prune(turn, { size: (turn.get<StateRow>(stateKey)?.size ?? 0) + size, keepMs });
     return { outcome: 'stored' };
@@ -111,8 +112,8 @@ function prune(turn: Turn, { size, keepMs }: StateRow): void {
       return;
     }
     const { id, receivedMs } = oldest.value;
-    if (size <= archiveLimits.sizeMax && receivedMs + keepMs > turn.nowMs) {
-      dueMs = receivedMs + keepMs;
+    if (size <= archiveLimits.sizeMax && receivedMs + keepMs > turn.earliestMs) {
+      dueMs = nextCheckMs(turn, receivedMs + keepMs);
       break;
     }
     size -= turn.get<IndexRow>(indexKey(id))?.size ?? 0;

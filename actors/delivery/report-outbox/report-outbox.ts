@@ -14,6 +14,7 @@ import {
   type ReportType,
   reportOutbox,
 } from './protocol.ts';
+import { isFuture, nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 export const outboxLimits = {
   rowsPerReportMax: 1_000,
@@ -68,7 +69,7 @@ const commands: CommandTable<Turn, ReportOutboxCommand, ReportOutboxAnswers> = {
     const submitter = head.submitter ?? offered;
     const retryMs = backoffMs(Math.min(endMs - beginMs, 5 * 60_000), Math.min(attempts, 5));
     turn.delete(dueKey(head));
-    schedule(turn, { ...head, submitter, attempts: attempts + 1, dueMs: turn.nowMs + retryMs });
+    schedule(turn, { ...head, submitter, attempts: attempts + 1, dueMs: turn.earliestMs + retryMs });
     return { report: { type, domain, beginMs, endMs, policy, omitted, submitter } };
   },
 
@@ -91,8 +92,16 @@ export const reportOutboxKind: ActorKind<ReportOutboxProtocol> = {
   query: (view, query) => runCommand(queries, view, query),
   timer(turn) {
     const head = oldest(turn);
-    if (head !== undefined && head.endMs + outboxLimits.unsentMsMax <= turn.nowMs) remove(turn, head);
+    if (head !== undefined && head.endMs + outboxLimits.unsentMsMax <= turn.earliestMs) remove(turn, head);
     setExpiryTimer(turn);
+  },
+  /** A report on a period in the future is of no use to its receiver. */
+  repairTimes(turn) {
+    if (isFuture(turn, turn.get<PeriodRow>(periodKey)?.beginMs ?? 0)) turn.delete(periodKey);
+    const [newest] = turn.range<HeadRow>({ prefix: ['h'], reverse: true, limit: 1 });
+    if (newest === undefined || !isFuture(turn, newest.value.beginMs)) return undefined;
+    remove(turn, newest.value);
+    return 'more';
   },
 };
 
@@ -155,7 +164,7 @@ function remove(turn: Turn, head: HeadRow): void {
 
 function nextDue(view: View): ReportKey | undefined {
   const [first] = view.range<ReportKey>({ prefix: ['d'], limit: 1 });
-  return first !== undefined && Number(first.key[1]) <= view.nowMs ? first.value : undefined;
+  return first !== undefined && Number(first.key[1]) <= view.earliestMs ? first.value : undefined;
 }
 
 const rowsOf = (view: View, report: ReportKey) =>
@@ -165,5 +174,5 @@ const oldest = (view: View): HeadRow | undefined => view.range<HeadRow>({ prefix
 
 function setExpiryTimer(turn: Turn): void {
   const head = oldest(turn);
-  if (head !== undefined) turn.setTimer(expiryTimer, head.endMs + outboxLimits.unsentMsMax);
+  if (head !== undefined) turn.setTimer(expiryTimer, nextCheckMs(turn, head.endMs + outboxLimits.unsentMsMax));
 }

@@ -1,6 +1,6 @@
 /**
- * Adjusts scheduled mail that was restored from a backup. The lost cluster has probably sent the messages whose time has passed, so
- * they enter the queue as held. The others keep their time.
+ * Adjusts scheduled mail that was restored from a backup. The lost cluster has probably sent the messages whose time has passed when
+ * the restored node starts, so they enter the queue as held. The others keep their time.
  */
 import type { ActorRestore, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
 import { bodiesOf, dueKey, type HeldRow, knownKey, releaseTimer, summaryOf, wakeKey } from './rows.ts';
@@ -15,7 +15,7 @@ export const scheduledMailRestore: ActorRestore = {
         continue;
       }
       actor.put(dueKey(value.sendAtMs, value.accept.message.mailId), summaryOf(value));
-      if (value.sendAtMs <= actor.nowMs) actor.put(key, { ...value, accept: { ...value.accept, isHeld: true } });
+      actor.put(key, { ...value, isRestored: true } satisfies HeldRow);
     }
     actor.put(wakeKey, actor.nowMs);
     actor.setTimer(releaseTimer, actor.nowMs);

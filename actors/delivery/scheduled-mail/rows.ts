@@ -9,6 +9,8 @@ export interface HeldRow {
   readonly sendAtMs: number;
   readonly spoolKey: string;
   readonly accept: SpoolCommand;
+  /** It came from a backup, so the original cluster may have sent it. */
+  readonly isRestored?: true;
 }
 
 export const heldKey = (mailId: string) => ['m', mailId];

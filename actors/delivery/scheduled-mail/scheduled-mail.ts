@@ -34,12 +34,15 @@ import {
   summaryOf,
   wakeKey,
 } from './rows.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 /** A turn releases messages until it has passed this many recipients, so that its notices fit into one log entry. */
 const recipientsPerTurn = 100;
 const forgottenPerTurnMax = 500;
 const listedMax = 1_000;
 const repeatCheckMs = hourMs;
+/** How often due messages check whether a jump of the clock has been confirmed. */
+const jumpCheckMs = 10_000;
 
 const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> = {
   hold(turn, { sendAtMs, spoolKey, accept }) {
@@ -103,6 +106,9 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
     if (times.length === 0) turn.delete(wakeKey);
     else wakeAt(turn, Math.min(...times));
   },
+  repairTimes(turn) {
+    if (turn.get(wakeKey) !== undefined) wakeAt(turn, 0);
+  },
 };
 
 function list(view: View, { after, limit }: ScheduledMailQuery): ScheduledMessage[] {
@@ -112,7 +118,7 @@ function list(view: View, { after, limit }: ScheduledMailQuery): ScheduledMessag
 }
 
 function wakeAt(turn: Turn, atMs: number): void {
-  const dueMs = Math.max(atMs, turn.nowMs + 1);
+  const dueMs = Math.max(nextCheckMs(turn, atMs, jumpCheckMs), turn.nowMs + 1);
   turn.put(wakeKey, dueMs);
   turn.setTimer(releaseTimer, dueMs);
 }
@@ -120,7 +126,7 @@ function wakeAt(turn: Turn, atMs: number): void {
 function releaseDue(turn: Turn): void {
   let recipients = 0;
   for (const index of ['d', 'r']) {
-    for (const { key } of turn.range({ prefix: [index], to: [index, turn.nowMs + 1], limit: recipientsPerTurn })) {
+    for (const { key } of turn.range({ prefix: [index], to: [index, turn.earliestMs + 1], limit: recipientsPerTurn })) {
       if (recipients >= recipientsPerTurn) return;
       const row = turn.get<HeldRow>(heldKey(String(key[2])))!;
       recipients += summaryOf(row).recipientCount;
@@ -137,7 +143,7 @@ function askSuppressionList(turn: Turn, { accept }: HeldRow): boolean {
   if (shares.size === 0) return false;
   const check = { kind: 'check', schedule: turn.key, mailId, accountId: envelope.tracking!.sender } as const;
   for (const [partition, addresses] of shares) turn.tell(suppressionPartition(partition), { ...check, addresses });
-  const repeatAtMs = turn.nowMs + repeatCheckMs;
+  const repeatAtMs = turn.earliestMs + repeatCheckMs;
   turn.put(checkKey(mailId), { partitions: [...shares.keys()], entries: [], repeatAtMs } satisfies CheckRow);
   turn.put(repeatKey(repeatAtMs, mailId), null);
   return true;
@@ -154,17 +160,18 @@ function checked(turn: Turn, { mailId, partition, entries: found }: ScheduledMai
 }
 
 function release(turn: Turn, row: HeldRow, entries: readonly Suppression[]): void {
-  const accept = withoutSuppressed(row.accept, entries);
+  const isHeld = row.isRestored === true && row.sendAtMs <= turn.latestMs - turn.uptimeMs;
+  const accept = { ...withoutSuppressed(row.accept, entries), ...(isHeld && { isHeld }) };
   const bodies = bodiesOf(accept).map(({ body }) => body);
   // A mailbox shows this time as the arrival.
   turn.tell(spools.ref(row.spoolKey), { ...accept, message: { ...accept.message, receivedAtMs: turn.nowMs } }, bodies);
   remove(turn, row);
   // After a check, the timer is still set for its repetition, which is sooner than this.
-  turn.put(forgetKey(turn.nowMs + dayMs, row.spoolKey), null);
+  turn.put(forgetKey(turn.latestMs + dayMs, row.spoolKey), null);
 }
 
 function forget(turn: Turn): void {
-  for (const { key } of turn.range({ prefix: ['x'], to: ['x', turn.nowMs + 1], limit: forgottenPerTurnMax })) {
+  for (const { key } of turn.range({ prefix: ['x'], to: ['x', turn.earliestMs + 1], limit: forgottenPerTurnMax })) {
     turn.delete(key);
     turn.delete(knownKey(String(key[2])));
   }

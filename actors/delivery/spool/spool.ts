@@ -19,8 +19,11 @@ import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { tellAccepted } from '../../tracking/client/tell-events.ts';
 import type { RemoteShare, SpoolAnswers, SpoolProtocol } from './protocol.ts';
 import { addToReceipt, claimRecipients, expireReceipt } from './receipt.ts';
+import { nextCheckMs, isFuture } from '../../../runtime/base/time-range.ts';
 
 interface AcceptedRow {
+  /** Absent in rows of earlier releases. */
+  readonly atMs?: number;
   readonly mailId: string;
 }
 
@@ -44,7 +47,7 @@ const commands: CommandTable<Turn, SpoolProtocol['command'], SpoolAnswers> = {
     if (callMask !== undefined) claimRecipients(turn, callMask);
     // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
     else if (known === undefined && message.header.messageId !== null) {
-      turn.put(acceptedKey, { mailId: message.mailId } satisfies AcceptedRow);
+      turn.put(acceptedKey, { mailId: message.mailId, atMs: turn.latestMs } satisfies AcceptedRow);
       turn.setTimer(forgetTimer, turn.nowMs + keptMs);
     }
     const delivered = withoutRepeats(message, recipients.length);
@@ -90,7 +93,12 @@ export const spool: ActorKind<SpoolProtocol> = {
   command: (turn, command) => runCommand(commands, turn, command),
   query: () => null,
   notice: (turn, notice) => void runCommand(commands, turn, notice),
-  timer: (turn, name) => (name === forgetTimer ? turn.delete(acceptedKey) : expireReceipt(turn, name)),
+  timer(turn, name) {
+    if (name !== forgetTimer) return expireReceipt(turn, name);
+    const atMs = turn.get<AcceptedRow>(acceptedKey)?.atMs ?? 0;
+    if (atMs + keptMs <= turn.earliestMs || isFuture(turn, atMs)) turn.delete(acceptedKey);
+    else turn.setTimer(forgetTimer, nextCheckMs(turn, atMs + keptMs, keptMs));
+  },
 };
 
 /** Omits a MIME structure that would be too large when repeated in every notice. IMAP then computes it on demand. */

@@ -9,6 +9,7 @@ import {
   stsCaches,
   type StsPolicy,
 } from './protocol.ts';
+import { isFuture, nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 interface PolicyRow {
   readonly id: string;
@@ -20,7 +21,7 @@ const rowKey = ['p'];
 
 const commands: CommandTable<Turn, StsCacheCommand, StsCacheAnswers> = {
   store(turn, { id, policy, ageMs }) {
-    const fetchedMs = turn.nowMs - Math.round(ageMs);
+    const fetchedMs = turn.latestMs - Math.round(ageMs);
     if (fetchedMs < (turn.get<PolicyRow>(rowKey)?.fetchedMs ?? -Infinity)) return {};
     turn.put(rowKey, { id, policy, fetchedMs } satisfies PolicyRow);
     turn.setTimer('expire', Math.max(turn.nowMs, fetchedMs + policy.maxAgeSeconds * 1_000));
@@ -31,7 +32,7 @@ const commands: CommandTable<Turn, StsCacheCommand, StsCacheAnswers> = {
 const queries: CommandTable<View, StsCacheQuery, StsCacheAnswers> = {
   cached(view) {
     const row = view.get<PolicyRow>(rowKey);
-    return row == null ? null : { id: row.id, policy: row.policy, ageMs: Math.max(0, view.nowMs - row.fetchedMs) };
+    return row == null ? null : { id: row.id, policy: row.policy, ageMs: Math.max(0, view.earliestMs - row.fetchedMs) };
   },
 };
 
@@ -40,5 +41,14 @@ export const stsCache: ActorKind<StsCacheProtocol> = {
   rowVersion: 1,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
-  timer: (turn) => turn.delete(rowKey),
+  timer(turn) {
+    const row = turn.get<PolicyRow>(rowKey);
+    const endMs = row === undefined ? 0 : row.fetchedMs + row.policy.maxAgeSeconds * 1_000;
+    if (endMs <= turn.earliestMs) turn.delete(rowKey);
+    else turn.setTimer('expire', nextCheckMs(turn, endMs));
+  },
+  repairTimes(turn) {
+    const row = turn.get<PolicyRow>(rowKey);
+    if (row !== undefined && isFuture(turn, row.fetchedMs)) turn.put(rowKey, { ...row, fetchedMs: turn.latestMs });
+  },
 };

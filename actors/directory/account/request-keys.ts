@@ -12,6 +12,7 @@
 import type { Turn } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import type { AccountAnswers, AccountCommand, SuppressedRecipients } from './protocol.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 interface RequestRow {
   readonly payloadHash: string;
@@ -58,7 +59,7 @@ export function beginRequest(
       fix: 'send the request without an Idempotency-Key.',
     });
   }
-  const row: RequestRow = { payloadHash, seed: turn.newId(), atMs: turn.nowMs, mailId: null };
+  const row: RequestRow = { payloadHash, seed: turn.newId(), atMs: turn.latestMs, mailId: null };
   keep(turn, key, row);
   turn.put(countKey, count + 1);
   // The first one's time comes first, and the timer then goes on to the next.
@@ -87,12 +88,12 @@ export function releaseRequest(turn: Turn, { key }: Command<'releaseRequest'>): 
 /** On the timer. Also for an account that is gone: its rows go in their time. */
 export function forgetRequests(turn: Turn): void {
   const oldest = turn.range({ prefix: ['qt'], limit: forgottenPerTurnMax });
-  const dueMs = turn.nowMs - keptMs;
+  const dueMs = turn.earliestMs - keptMs;
   let next: number | null = oldest.length === forgottenPerTurnMax ? turn.nowMs : null;
   for (const { key } of oldest) {
     const [, atMs, name] = key as readonly [string, number, string];
     if (atMs > dueMs) {
-      next = atMs + keptMs;
+      next = nextCheckMs(turn, Math.min(atMs, turn.nowMs) + keptMs);
       break;
     }
     forget(turn, name);
@@ -102,7 +103,7 @@ export function forgetRequests(turn: Turn): void {
 
 function liveRow(turn: Turn, key: string): RequestRow | null {
   const row = turn.get<RequestRow>(requestKey(key));
-  return row === undefined || row.atMs <= turn.nowMs - keptMs ? null : row;
+  return row === undefined || row.atMs <= turn.earliestMs - keptMs ? null : row;
 }
 
 function keep(turn: Turn, key: string, row: RequestRow): void {

@@ -11,6 +11,7 @@ import {
   type LocalDomainQuery,
   relayListPageMax,
 } from './protocol.ts';
+import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
 
 type RelayCommand = Extract<
   LocalDomainCommand,
@@ -88,7 +89,7 @@ export const relayQueries: CommandTable<View, RelayQuery, LocalDomainAnswers> = 
     return {
       isListed: listedAs.some((local) => view.get(listedKey(local)) !== undefined),
       hasList: countsOf(view).listed > 0,
-      verifiedAgoMs: agoMs < verifiedKeptMs ? agoMs : null,
+      verifiedAgoMs: agoMs < verifiedKeptMs && agoMs >= -skewMsMax ? agoMs : null,
     };
   },
 
@@ -110,7 +111,7 @@ const countsOf = (view: View): CountsRow => view.get<CountsRow>(countsKey) ?? { 
 function sweep(turn: Turn, counts: CountsRow): CountsRow {
   const from = counts.sweptTo === null ? {} : { from: verifiedKey(counts.sweptTo) };
   const rows = turn.range<number>({ prefix: ['v'], ...from, limit: sweptPerTurn });
-  const expired = rows.filter(({ value }) => turn.nowMs - value >= verifiedKeptMs);
+  const expired = rows.filter(({ value }) => turn.earliestMs - value >= verifiedKeptMs || isFuture(turn, value));
   for (const { key } of expired) turn.delete(key);
   const sweptTo = rows.length < sweptPerTurn ? null : String(rows.at(-1)?.key[1]);
   return { ...counts, verified: counts.verified - expired.length, sweptTo };

@@ -9,6 +9,7 @@ import {
   type LoginFailuresQuery,
   loginFailures,
 } from './protocol.ts';
+import { skewMsMax, nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 interface Counter {
   readonly count: number;
@@ -29,6 +30,8 @@ const rowKey = ['f'];
 const expiryTimer = 'expire';
 const knownClientsMax = 32;
 const knownForMs = 30 * 24 * 3_600_000;
+/** No caller counts over a longer window. */
+const windowMsMax = 15 * 60_000;
 const zero: Counter = { count: 0, untilMs: 0 };
 
 const commands: CommandTable<Turn, LoginFailuresCommand, LoginFailuresAnswers> = {
@@ -72,16 +75,23 @@ export const loginFailuresKind: ActorKind<LoginFailuresProtocol> = {
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   timer: (turn) => save(turn, currentRow(turn)),
+  repairTimes(turn) {
+    const { clients, ...all } = currentRow(turn);
+    const isAhead = ({ untilMs }: Counter): boolean => untilMs > turn.nowMs + windowMsMax + skewMsMax;
+    const repaired = <Row extends Counter>(row: Row): Row =>
+      isAhead(row) ? { ...row, untilMs: turn.nowMs + windowMsMax } : row;
+    if ([all, ...clients].some(isAhead)) save(turn, { ...repaired(all), clients: clients.map(repaired) });
+  },
 };
 
 function currentRow(view: View): FailuresRow {
   const row = view.get<FailuresRow>(rowKey) ?? { ...zero, clients: [] };
-  return { ...row, clients: row.clients.filter(({ loginMs }) => loginMs + knownForMs > view.nowMs) };
+  return { ...row, clients: row.clients.filter(({ loginMs }) => loginMs + knownForMs > view.earliestMs) };
 }
 
 function save(turn: Turn, row: FailuresRow): void {
   const expiresMs = Math.max(row.untilMs, ...row.clients.map(({ loginMs }) => loginMs + knownForMs));
-  if (expiresMs <= turn.nowMs) return turn.delete(rowKey);
+  if (expiresMs <= turn.earliestMs) return turn.delete(rowKey);
   turn.put(rowKey, row);
-  turn.setTimer(expiryTimer, expiresMs);
+  turn.setTimer(expiryTimer, nextCheckMs(turn, expiresMs));
 }

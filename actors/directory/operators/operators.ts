@@ -93,7 +93,7 @@ const commands: CommandTable<Turn, OperatorsCommand, OperatorsAnswers> = {
     const tokens = tokensOf(turn, operatorId);
     // Expired tokens stay in the list, where they explain a failing script, until their places are needed.
     if (tokens.length >= tokensMax) {
-      const expired = tokens.filter((token) => isExpired(token, turn.nowMs));
+      const expired = tokens.filter((token) => isExpired(token, turn.earliestMs));
       if (expired.length === 0) throw tooManyOperatorTokens(name, tokensMax);
       for (const { id } of expired) turn.delete(keys.token(operatorId, id));
     }

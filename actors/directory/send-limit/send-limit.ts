@@ -84,6 +84,15 @@ export const sendLimit: ActorKind<SendLimitProtocol> = {
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   timer: (turn) => turn.delete(rowKey),
+  repairTimes(turn) {
+    const endMs = (Math.floor(turn.nowMs / slotMs) + 1) * slotMs;
+    const { ahead, past = [] } = Object.groupBy(slotsOf(turn, 'day'), ([atMs]) => (atMs > endMs ? 'ahead' : 'past'));
+    if (ahead === undefined) return;
+    // The slots keep their distances, so that the mail of a day does not count as that of one hour.
+    const byMs = Math.max(...ahead.map(([atMs]) => atMs)) - endMs;
+    const slots = [...past, ...ahead.map(([atMs, count]): Slot => [atMs - byMs, count])].sort(([a], [b]) => a - b);
+    turn.put(rowKey, { slots, messages: [] } satisfies UsageRow);
+  },
 };
 
 function slotsOf(view: View, period: Period): readonly Slot[] {

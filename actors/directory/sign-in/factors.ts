@@ -3,7 +3,8 @@ import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { passkeyRejected } from './codes.ts';
 import type { FactorFacts, Passkey, PasskeyUse } from './protocol.ts';
-import { matchTotp } from './totp.ts';
+import { matchTotp, stepMs } from './totp.ts';
+import { isFuture } from '../../../runtime/base/time-range.ts';
 
 export interface TotpRow {
   /** In hex. */
@@ -16,6 +17,8 @@ export interface TotpRow {
 interface PasskeyRow extends Passkey {
   /** The `challengeExpiresMs` of the latest use. */
   readonly usedChallengeMs?: number;
+  /** The same for the latest uses. They stay rejected after `repairFactors` has lowered `usedChallengeMs`. */
+  readonly usedChallenges?: readonly number[];
 }
 
 /** Consecutive wrong TOTP codes. */
@@ -35,6 +38,13 @@ export const revisionKey = ['v'];
 const lockAtFailures = 5;
 const lockMsMin = 60_000;
 const lockMsMax = 24 * 3_600_000;
+
+/** No challenge of a passkey is valid for longer. */
+const challengeMsMax = 5 * 60_000;
+const usedChallengesMax = 32;
+
+const lockMsOf = (count: number): number =>
+  count < lockAtFailures ? 0 : backoffMs(lockMsMin, count - lockAtFailures, lockMsMax);
 
 export const passkeysOf = (view: View): readonly PasskeyRow[] => view.get<PasskeyRow[]>(passkeysKey) ?? [];
 
@@ -62,8 +72,7 @@ export function useTotp(turn: Turn, code: string): boolean {
     return true;
   }
   const count = (turn.get<FailuresRow>(failuresKey)?.count ?? 0) + 1;
-  const lockMs = count < lockAtFailures ? 0 : backoffMs(lockMsMin, count - lockAtFailures, lockMsMax);
-  turn.put(failuresKey, { count, lockedUntilMs: turn.nowMs + lockMs } satisfies FailuresRow);
+  turn.put(failuresKey, { count, lockedUntilMs: turn.nowMs + lockMsOf(count) } satisfies FailuresRow);
   return false;
 }
 
@@ -84,13 +93,36 @@ export function usePasskey(turn: Turn, { id, counter, challengeExpiresMs }: Pass
   const passkeys = passkeysOf(turn);
   const stored = passkeys.find((passkey) => passkey.id === id);
   if (stored === undefined || challengeExpiresMs <= (stored.usedChallengeMs ?? 0)) throw passkeyRejected();
+  const { usedChallenges = [] } = stored;
+  if (usedChallenges.includes(challengeExpiresMs)) throw passkeyRejected();
   // WebAuthn §6.1.1: synchronised passkeys always report 0, and all other counters must increase.
   if (stored.counter > 0 && counter <= stored.counter) throw passkeyRejected();
-  const used: PasskeyRow = { ...stored, counter, lastUsedMs: turn.nowMs, usedChallengeMs: challengeExpiresMs };
+  const used: PasskeyRow = {
+    ...stored,
+    counter,
+    lastUsedMs: turn.nowMs,
+    usedChallengeMs: challengeExpiresMs,
+    usedChallenges: [...usedChallenges, challengeExpiresMs].sort((a, b) => b - a).slice(0, usedChallengesMax),
+  };
   turn.put(
     passkeysKey,
     passkeys.map((passkey) => (passkey === stored ? used : passkey)),
   );
+}
+
+/** Moves the lock, and the marks against a replay, back from the future. The marks wait until the time is confirmed. */
+export function repairFactors(turn: Turn): void {
+  const failures = turn.get<FailuresRow>(failuresKey);
+  const lockedUntilMs = turn.nowMs + lockMsOf(failures?.count ?? 0);
+  if (failures !== undefined && failures.lockedUntilMs > lockedUntilMs)
+    turn.put(failuresKey, { ...failures, lockedUntilMs });
+  const totp = turn.get<TotpRow>(totpKey);
+  if (totp !== undefined && isFuture(turn, (totp.usedStep - 1) * stepMs))
+    turn.put(totpKey, { ...totp, usedStep: Math.floor(turn.latestMs / stepMs) } satisfies TotpRow);
+  const isAhead = ({ usedChallengeMs = 0 }: PasskeyRow): boolean => isFuture(turn, usedChallengeMs - challengeMsMax);
+  const repaired = (passkey: PasskeyRow): PasskeyRow =>
+    isAhead(passkey) ? { ...passkey, usedChallengeMs: turn.latestMs + challengeMsMax } : passkey;
+  if (passkeysOf(turn).some(isAhead)) turn.put(passkeysKey, passkeysOf(turn).map(repaired));
 }
 
 export function deleteFactors(turn: Turn): void {

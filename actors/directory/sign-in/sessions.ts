@@ -2,6 +2,8 @@
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { notSignedIn } from './codes.ts';
 import type { NewSession, Session, SignInMethod, Stage } from './protocol.ts';
+import { skewMsMax } from '../../../runtime/base/time-range.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
 
 export interface SessionRow extends Session {
   /** The TOTP key that this session has shown and not yet confirmed. */
@@ -106,6 +108,13 @@ export function endSessions(turn: Turn, shouldEnd: (session: Session) => boolean
 export function endSessionsAndLinks(turn: Turn, exceptId?: string): number {
   for (const { linkHash } of linkRows(turn)) turn.delete(linkKey(linkHash));
   return endSessions(turn, ({ id }) => id !== exceptId);
+}
+
+/** Ends the sessions and links that a clock which was ahead has given too much time. A link lasts at most a day. */
+export function endFutureSessions(turn: Turn): void {
+  const limitMs = turn.latestMs + skewMsMax;
+  endSessions(turn, ({ createdMs, lastSeenMs }) => Math.max(createdMs, lastSeenMs) > limitMs);
+  for (const { linkHash, expiresMs } of linkRows(turn)) if (expiresMs > limitMs + dayMs) turn.delete(linkKey(linkHash));
 }
 
 /** Deletes what has expired, and sets the timer for the next expiry. */

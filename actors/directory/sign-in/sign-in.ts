@@ -32,6 +32,7 @@ import {
   usePasskey,
   useRecoveryCode,
   useTotp,
+  repairFactors,
 } from './factors.ts';
 import {
   type EnrolmentAnswer,
@@ -60,6 +61,7 @@ import {
   sessionRows,
   sweep,
   withoutPendingKey,
+  endFutureSessions,
 } from './sessions.ts';
 import { matchTotp } from './totp.ts';
 
@@ -232,6 +234,10 @@ export const signInKind: ActorKind<SignInProtocol> = {
   query: (view, query) => runCommand(queries, view, query),
   notice: (turn, { kind }) => void (kind === 'erase' ? erase(turn) : endSessionsAndLinks(turn)),
   timer: sweep,
+  repairTimes(turn) {
+    repairFactors(turn);
+    endFutureSessions(turn);
+  },
 };
 
 const isOperator = (view: View): boolean => view.key.startsWith('operator:');

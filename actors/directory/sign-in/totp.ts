@@ -1,7 +1,7 @@
 /** TOTP (RFC 6238) with the parameters that every authenticator app supports: HMAC-SHA-1, six digits and 30 seconds. */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
-const stepMs = 30_000;
+export const stepMs = 30_000;
 
 /** RFC 4226 §5.3. @param key in hex */
 export function totpCode(key: string, step: number): string {

@@ -1,6 +1,7 @@
 /** Keeps the most recent correspondents of a mailbox. Each expires, so nothing stays of a removed account. */
 import type { ActorKind, Turn } from '../../../runtime/actor/actor.ts';
 import { correspondents, type CorrespondentsProtocol } from './protocol.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 const dayMs = 24 * 3_600_000;
 const keptDays = 730;
@@ -40,8 +41,8 @@ function trim(turn: Turn, count: number): void {
   let nextMs = turn.nowMs;
   for (const { key } of turn.range({ prefix: ['o'], limit: expiredPerTurnMax })) {
     const expiresMs = (Number(key[1]) + keptDays) * dayMs;
-    if (left <= correspondentsMax && expiresMs > turn.nowMs) {
-      nextMs = expiresMs;
+    if (left <= correspondentsMax && expiresMs > turn.earliestMs) {
+      nextMs = nextCheckMs(turn, expiresMs, dayMs);
       break;
     }
     turn.delete(key);

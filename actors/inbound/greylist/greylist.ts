@@ -7,6 +7,7 @@
  */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type Attempt, type GreylistProtocol, greylists, type Standing } from './protocol.ts';
+import { nextCheckMs, skewMsMax } from '../../../runtime/base/time-range.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -32,9 +33,20 @@ export const greylist: ActorKind<GreylistProtocol> = {
   timer(turn, name) {
     const list = name as List;
     for (const { addedMs, digest } of oldest(turn, list, expiredPerTurnMax)) {
-      if (addedMs + keptMs[list] <= turn.nowMs) remove(turn, list, digest);
+      if (addedMs + keptMs[list] <= turn.earliestMs) remove(turn, list, digest);
     }
     scheduleExpiry(turn, list);
+  },
+  repairTimes(turn) {
+    for (const list of ['attempts', 'clients'] as const) {
+      const from = [list, 't', (list === 'attempts' ? turn.nowMs : turn.latestMs) + skewMsMax];
+      const ahead = turn.range({ prefix: [list, 't'], from, limit: expiredPerTurnMax });
+      for (const { key } of ahead) add(turn, list, String(key[3]));
+      if (ahead.length === 0) continue;
+      scheduleExpiry(turn, list);
+      return list;
+    }
+    return undefined;
   },
 };
 
@@ -85,5 +97,6 @@ function remove(turn: Turn, list: List, digest: string): void {
 /** Rounds up to the hour, so that one commit deletes many entries. */
 function scheduleExpiry(turn: Turn, list: List): void {
   const [first] = oldest(turn, list, 1);
-  if (first !== undefined) turn.setTimer(list, Math.ceil((first.addedMs + keptMs[list]) / hourMs) * hourMs);
+  if (first !== undefined)
+    turn.setTimer(list, nextCheckMs(turn, Math.ceil((first.addedMs + keptMs[list]) / hourMs) * hourMs));
 }

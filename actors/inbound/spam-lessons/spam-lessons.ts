@@ -87,6 +87,20 @@ export const spamLessonsKind: ActorKind<LessonsProtocol> = {
     save(turn, head);
   },
   timer: announce,
+  repairTimes(turn) {
+    const ahead = turn.range({
+      prefix: ['d'],
+      from: ['d', turn.nowMs + backoffMs(firstLeaseMs, attemptsMax)],
+      limit: 500,
+    });
+    if (ahead.length === 0) return undefined;
+    for (const { key } of ahead) {
+      turn.delete(key);
+      store(turn, { ...turn.get<LessonRow>(lessonKey(Number(key[2])))!, dueMs: turn.nowMs });
+    }
+    announce(turn);
+    return 'more';
+  },
 };
 
 function add(turn: Turn, head: HeadRow, lesson: Lesson): void {

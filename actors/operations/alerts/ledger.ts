@@ -75,14 +75,15 @@ export function merge(ledgers: readonly Ledger[], nowMs: number): Ledger {
   const silences = new Map<string, Silence>();
   for (const ledger of ledgers) {
     for (const episode of ledger.episodes) episodes.set(episode.id, mergeEpisode(episodes.get(episode.id), episode));
-    for (const silence of ledger.silences) {
+    // A silence from a clock that was far ahead would last that much longer, and override later ones.
+    for (const silence of ledger.silences.filter(({ updatedMs }) => updatedMs < nowMs + dayMs)) {
       const known = silences.get(keyOf(silence)) ?? silence;
       const isNewer = (silence.updatedMs - known.updatedMs || silence.untilMs - known.untilMs) >= 0;
       if (isNewer) silences.set(keyOf(silence), silence);
     }
   }
   const recent = [...episodes.values()]
-    .filter(({ updatedMs }) => nowMs - updatedMs < episodeKeptMs)
+    .filter(({ updatedMs }) => Math.abs(nowMs - updatedMs) < episodeKeptMs)
     .sort((a, b) => a.startedMs - b.startedMs || a.id.localeCompare(b.id));
   const resolved = recent.filter((episode) => !isFiring(episode)).sort((a, b) => b.updatedMs - a.updatedMs);
   const surplus = new Set(resolved.slice(resolvedKeptMax));

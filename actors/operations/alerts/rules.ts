@@ -205,6 +205,22 @@ export const nodeAlerts: RuleTable = {
   },
 };
 
+export const clockAlerts: RuleTable = {
+  ClockJump: {
+    severity: 'warning',
+    isPerNode: true,
+    find: ({ readings }) =>
+      [...readings]
+        .filter(([, { levels }]) => (levels['clockJumpSeconds'] ?? 0) !== 0)
+        .map(([node]) => ({
+          node,
+          summary: `${node}: the time is not confirmed after a jump of the clock or a long stop, so scheduled mail waits`,
+          fix: `run "ringpost clock status" on ${node}`,
+        })),
+    isKnown: (facts, node) => isSurveyed(facts, node) && !facts.unmeasured.includes(node ?? ''),
+  },
+};
+
 export const queueAlerts: RuleTable = {
   QueueGrowing: {
     severity: 'warning',
@@ -230,6 +246,19 @@ export const queueAlerts: RuleTable = {
       if (ageMsMax === 0 || ageMs < ageMsMax) return [];
       return [
         { node: null, summary: `the oldest outbound message has waited ${formatDuration(ageMs)}`, fix: queueFix },
+      ];
+    },
+    isKnown: areQueuesKnown,
+  },
+  QueueHeld: {
+    severity: 'warning',
+    find(facts) {
+      const ageMs = 1_000 * Math.max(0, ...levelsOf(facts, 'queueHeldSeconds'));
+      const ageMsMax = facts.setting('alerts.heldAge');
+      if (ageMsMax === 0 || ageMs < ageMsMax) return [];
+      const summary = `an outbound message that was queued ${formatDuration(ageMs)} ago is still held`;
+      return [
+        { node: null, summary, fix: 'run "ringpost queue list --state held", then release or drop the messages' },
       ];
     },
     isKnown: areQueuesKnown,

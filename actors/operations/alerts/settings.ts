@@ -127,6 +127,11 @@ export const alertSettings = {
     4 * hourMs,
     'QueueOld fires when a message has waited this long for delivery. Held messages do not count. With none, it is off.',
   ),
+  'alerts.heldAge': setting(
+    duration('a duration of up to 30 days, such as 1d, or none', 0, 30 * dayMs),
+    dayMs,
+    'QueueHeld fires when a held message has been in the queue for this long. With none, it is off.',
+  ),
   'alerts.webhookBacklogAge': setting(
     duration('a duration of up to 30 days, such as 1h, or none', 0, 30 * dayMs),
     hourMs,

@@ -6,6 +6,7 @@ import type { ActorKind, Turn } from '../../../runtime/actor/actor.ts';
 import { timeText } from '../../../runtime/base/ids.ts';
 import { type AuditLogProtocol, type AuditRecord, auditLogs } from './protocol.ts';
 import { search } from './search.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 const recordKey = (id: string) => ['r', id];
 /** Lists the records whose outcome is `started`. */
@@ -49,7 +50,7 @@ function store(turn: Turn, record: AuditRecord): void {
 }
 
 function closeAbandoned(turn: Turn): void {
-  const to = openKey(timeText(turn.nowMs - openMsMax + 1));
+  const to = openKey(timeText(turn.earliestMs - openMsMax + 1));
   for (const { key } of turn.range({ prefix: ['o'], to, limit: rowsPerTurnMax })) {
     turn.delete(key);
     const started = turn.get<AuditRecord>(recordKey(String(key[1])));
@@ -64,7 +65,7 @@ function closeAbandoned(turn: Turn): void {
 function removeExpired(turn: Turn): void {
   const keepMs = turn.get<number>(keepKey);
   if (keepMs === undefined) return;
-  const to = recordKey(timeText(turn.nowMs - keepMs + 1));
+  const to = recordKey(timeText(turn.earliestMs - keepMs + 1));
   for (const { key } of turn.range({ prefix: ['r'], to, limit: rowsPerTurnMax })) turn.delete(key);
 }
 
@@ -76,5 +77,5 @@ function scheduleUpkeep(turn: Turn): void {
     (oldest?.value.atMs ?? Infinity) + (turn.get<number>(keepKey) ?? Infinity),
   );
   if (dueMs === Infinity) turn.clearTimer(upkeepTimer);
-  else turn.setTimer(upkeepTimer, Math.max(dueMs, turn.nowMs));
+  else turn.setTimer(upkeepTimer, Math.max(nextCheckMs(turn, dueMs), turn.nowMs));
 }

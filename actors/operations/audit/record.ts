@@ -4,7 +4,7 @@
  * A remote request is recorded before it runs, and does not run otherwise. Operators repair a cluster over the local socket, so its
  * requests always run, and their records wait in memory while the cluster cannot take them.
  */
-import type { Clock } from '../../../runtime/base/clock.ts';
+import { type Clock, timeRangeOf } from '../../../runtime/base/clock.ts';
 import { errorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
@@ -106,7 +106,7 @@ export async function recordAudit(
 function newRecord(context: AuditContext, { actor, action, args, target, domains }: AuditedAct): AuditRecord {
   const recorder = recorderOf(context);
   // Ids of the same millisecond would sort at random.
-  const nowMs = context.clock.nowMs();
+  const nowMs = timeRangeOf(context.clock).latestMs;
   const atMs = nowMs <= recorder.lastMs && recorder.lastMs - nowMs < 1_000 ? recorder.lastMs + 1 : nowMs;
   recorder.lastMs = atMs;
   const { kind, name, roles = [], via, credentialId = null } = actor;

@@ -5,7 +5,7 @@
  */
 import type { Actors, ActorRef } from '../../../runtime/actor/actor.ts';
 import { type HeldLease, LeaseRunner } from '../../../runtime/actor/lease-runner.ts';
-import type { Clock } from '../../../runtime/base/clock.ts';
+import { type Clock, largeJumpMs, machineTimeOf, timeRangeOf } from '../../../runtime/base/clock.ts';
 import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import { type Job, type JobOutcome, type Lease, leaseMs, type Plan, type ScheduleProtocol } from './protocol.ts';
@@ -73,9 +73,9 @@ export class BackupRunner {
   async #check(): Promise<number> {
     const { actors, node, schedule } = this.#o;
     const principal = this.#principal;
-    if (this.#o.plan() === null) return checkMs.afterError;
+    if (this.#safePlan() === null) return checkMs.afterError;
     const { state, nowMs } = await actors.query(schedule, { kind: 'state' }, { principal });
-    const plan = this.#o.plan();
+    const plan = this.#safePlan();
     this.#hasPlanChanged = false;
     if (plan === null) return 0;
     const progress = progressUnder(withoutFutureTimes(state, nowMs), plan, nowMs);
@@ -126,6 +126,16 @@ export class BackupRunner {
         if (!this.#runner.isStopped)
           this.#o.log.warn({ err }, 'could not report the end of a backup job; its lease will expire');
       });
+  }
+
+  /** A job reads the machine's clock. While that may be wrong, the node prunes nothing, and leaves backups to nodes that know better. */
+  #safePlan(): Plan | null {
+    const { clock, node } = this.#o;
+    const plan = this.#o.plan();
+    const { nowMs, earliestMs, latestMs } = timeRangeOf(clock);
+    const isOutvoted = Math.abs(machineTimeOf(clock) - nowMs) >= largeJumpMs;
+    if (plan === null || (isOutvoted && plan.node !== node)) return null;
+    return isOutvoted || earliestMs < latestMs ? { ...plan, prunes: false } : plan;
   }
 
   #mayRun(plan: Plan | null): boolean {

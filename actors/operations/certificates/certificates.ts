@@ -30,6 +30,7 @@ import {
   type PendingOrder,
 } from './protocol.ts';
 import { backoffMs, dueMs, emptyRecord, failureUnder, withdrawn } from './timetable.ts';
+import { skewMsMax } from '../../../runtime/base/time-range.ts';
 
 interface Head extends Pick<CertificatesState, 'lease' | 'caFailure'> {
   /** Changes with the list of certificates. It is an ID, since a counter could repeat after a restore. */
@@ -187,6 +188,20 @@ export const certificates: ActorKind<CertificatesProtocol> = {
   query(view, query) {
     if (query.kind !== 'state' && query.kind !== 'httpChallenge' && view.principal.kind !== 'node') throw nodesOnly();
     return runCommand(queries, view, query);
+  },
+  repairTimes(turn) {
+    const { nowMs } = turn;
+    const isAhead = (failure: Failure | null): failure is Failure =>
+      failure !== null && failure.atMs > nowMs + skewMsMax;
+    const moved = (failure: Failure): Failure => ({
+      ...failure,
+      atMs: nowMs,
+      retryAtMs: nowMs + failure.retryAtMs - failure.atMs,
+    });
+    const { caFailure } = headOf(turn);
+    if (isAhead(caFailure)) changeHead(turn, { caFailure: moved(caFailure) });
+    for (const { name, failure } of rowsOf<NameRecord>(turn, 'name'))
+      if (isAhead(failure)) changeRecord(turn, name, { failure: moved(failure), attemptedMs: nowMs });
   },
 };
 

@@ -63,6 +63,6 @@ function tell(turn: Turn, message: IncomingMessage, content: Pick<LogEntry, 'out
     notices.set(partition, (notice = { entries: [], outcomes: 0 }));
     turn.tell(partitionRef(partition), { kind: 'append', entries: notice.entries });
   }
-  notice.entries.push({ atMs: turn.nowMs, mail, ...content });
+  notice.entries.push({ atMs: turn.latestMs, mail, ...content });
   notice.outcomes += content.outcomes.length;
 }

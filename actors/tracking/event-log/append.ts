@@ -47,7 +47,7 @@ export function addLate(turn: Turn, { mailId, index, outcome }: EventLogCommand)
   if (late.includes(mark)) return { status: 'duplicate', mail, recipient };
   turn.put(messageKey(mailId), { ...message, late: [...late, mark] } satisfies MessageRow);
   const text = outcome.text === undefined ? {} : { text: outcome.text.slice(0, lateTextCharactersMax) };
-  append(turn, [{ atMs: turn.nowMs, mail, outcomes: [{ ...outcome, ...text, index, recipient, isLate: true }] }]);
+  append(turn, [{ atMs: turn.latestMs, mail, outcomes: [{ ...outcome, ...text, index, recipient, isLate: true }] }]);
   return { status: 'added', mail, recipient };
 }
 

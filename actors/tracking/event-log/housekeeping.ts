@@ -16,6 +16,7 @@ import {
   outcomesOf,
   senderKey,
 } from './rows.ts';
+import { isFuture } from '../../../runtime/base/time-range.ts';
 
 const timerName = 'housekeeping';
 const countAfterMs = 2_000;
@@ -83,7 +84,11 @@ function countsOf({ type, class: bounceClass, isLate, isSimulated }: Outcome): S
 }
 
 /** @returns the new head, when to continue (null if no event is left), and how many events were deleted early */
-function trim(turn: Turn, head: HeadRow, policy: LogPolicy): { head: HeadRow; nextMs: number | null; evicted: number } {
+function trim(
+  turn: Turn,
+  { aheadSinceMs = turn.latestMs, ...head }: HeadRow,
+  policy: LogPolicy,
+): { head: HeadRow; nextMs: number | null; evicted: number } {
   const storedMax = Math.ceil(policy.eventsMax / partitionCount);
   let { trimmedSeq, stored } = head;
   let evicted = 0;
@@ -91,18 +96,20 @@ function trim(turn: Turn, head: HeadRow, policy: LogPolicy): { head: HeadRow; ne
   for (const limit of [1, rowsPerTurnMax]) {
     for (const { key, value } of turn.range<EntryRow>({ prefix: ['e'], from: entryKey(trimmedSeq), limit })) {
       const seq = Number(key[1]);
-      const expiresMs = value.atMs + policy.retentionMs;
-      if (seq > head.countedSeq || (stored <= storedMax && expiresMs > turn.nowMs)) {
+      const ahead = isFuture(turn, value.atMs) ? { aheadSinceMs } : null;
+      const expiresMs = (ahead?.aheadSinceMs ?? value.atMs) + policy.retentionMs;
+      if (seq > head.countedSeq || (stored <= storedMax && expiresMs > turn.earliestMs)) {
         const nextMs = Math.max(expiresMs, turn.nowMs + trimStepMs);
-        return { head: { ...head, trimmedSeq, stored }, nextMs, evicted };
+        return { head: { ...head, ...ahead, trimmedSeq, stored }, nextMs, evicted };
       }
       turn.delete(key);
       turn.delete(senderKey(value.mail.tracking.sender, seq));
       if (value.recipients !== undefined) turn.delete(messageKey(value.mail.mailId));
       trimmedSeq = seq;
       stored -= eventCount(value);
-      if (expiresMs > turn.nowMs) evicted += eventCount(value);
+      if (expiresMs > turn.earliestMs) evicted += eventCount(value);
     }
   }
-  return { head: { ...head, trimmedSeq, stored }, nextMs: stored === 0 ? null : turn.nowMs + 1, evicted };
+  if (stored === 0) return { head: { ...head, trimmedSeq, stored }, nextMs: null, evicted };
+  return { head: { ...head, aheadSinceMs, trimmedSeq, stored }, nextMs: turn.nowMs + 1, evicted };
 }

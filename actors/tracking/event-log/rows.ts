@@ -28,6 +28,8 @@ export interface HeadRow extends LogBounds {
   readonly wakeMs: number | null;
   /** Null until the first `accepted` event has arrived. */
   readonly policy: LogPolicy | null;
+  /** Since when the oldest event is one that is dated in the future. Its retention counts from then. */
+  readonly aheadSinceMs?: number;
 }
 
 export interface EntryRow extends Omit<LogEntry, 'accepted'> {

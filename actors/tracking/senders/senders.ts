@@ -125,7 +125,8 @@ const forgetLater = (turn: Turn, sender: string): void =>
 function rowOf(view: View, sender: string): SenderRow | null {
   const row = view.get<SenderRow>(senderKey(sender));
   if (row === undefined) return null;
-  const isRecent = ([hour]: Slot): boolean => (hour + 1 + windowHours) * hourMs > view.nowMs;
+  const isRecent = ([hour]: Slot): boolean =>
+    (hour + 1 + windowHours) * hourMs > view.nowMs && (hour - 1) * hourMs <= view.nowMs;
   return { ...row, slots: row.slots.filter(isRecent), forgiven: row.forgiven.filter(isRecent) };
 }
 

@@ -37,6 +37,8 @@ export class ReceiverHealth {
   }
 
   requestsAllowed(nowMs: number): number {
+    // No wait is this long, so the clock has gone back.
+    if (this.#probeMs !== null && this.#probeMs > nowMs + retryAfterMsMax + minuteMs) this.#probeMs = nowMs;
     return this.#probeMs === null ? this.#requests : Number(nowMs >= this.#probeMs);
   }
 

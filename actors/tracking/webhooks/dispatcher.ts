@@ -92,7 +92,7 @@ export class Dispatcher {
     const nowMs = clock.nowMs();
     const allowed = this.#health.requestsAllowed(nowMs);
     const hasRoom = (): boolean => this.#requests.size < allowed;
-    const mayReread = nowMs >= this.#rereadNotBeforeMs;
+    const mayReread = clock.monotonicMs() >= this.#rereadNotBeforeMs;
     // Retries get half of the requests, so that events at which the receiver hangs cannot take them all.
     const share = Math.floor(allowed / 2);
     if (mayReread && hasRoom() && this.#retrying.size < share) {
@@ -136,7 +136,7 @@ export class Dispatcher {
     this.#retrying.add(keyOf(retry));
     const event = await this.#feed.reread(retry);
     if (event === null || this.#state === 'closed' || !this.#o.maySend())
-      this.#rereadNotBeforeMs = clock.nowMs() + rereadPauseMs;
+      this.#rereadNotBeforeMs = clock.monotonicMs() + rereadPauseMs;
     else if (event !== 'gone' && isSelected(webhook, event)) await this.#send(event, false);
     else {
       retries.delete(retry);

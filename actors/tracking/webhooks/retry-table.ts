@@ -1,5 +1,6 @@
 /** The events of one webhook that wait for another attempt, and the changes that its actor does not have yet. */
 import type { EventPosition, Retry } from './protocol.ts';
+import { skewMsMax } from '../../../runtime/base/time-range.ts';
 
 export const keyOf = ({ partition, seq }: EventPosition): string => `${partition}/${seq}`;
 
@@ -11,6 +12,7 @@ export class RetryTable {
   /** A lower bound, which saves scanning the table while nothing is due. */
   #nextDueMs = 0;
   #dueBeforeMs: number;
+  #checkedMs = 0;
 
   /** @param dueBeforeMs events whose last attempt was before this time are due at once */
   constructor(stored: readonly Retry[], dueBeforeMs: number) {
@@ -52,11 +54,15 @@ export class RetryTable {
 
   /** Returns up to `limit` events that are due at `nowMs`. They stay due until they are put again or deleted. */
   due(nowMs: number, limit: number): Retry[] {
+    // After the clock has gone back, the attempts that are dated in the future are due.
+    const futureMs = nowMs + skewMsMax;
+    if (this.#checkedMs > futureMs || this.#dueBeforeMs > futureMs) this.makeAllDue(nowMs);
+    this.#checkedMs = nowMs;
     if (nowMs < this.#nextDueMs) return [];
     const due: Retry[] = [];
     this.#nextDueMs = Infinity;
     for (const retry of this.#retries.values()) {
-      const dueMs = retry.lastMs < this.#dueBeforeMs ? 0 : retry.dueMs;
+      const dueMs = retry.lastMs < this.#dueBeforeMs || retry.lastMs > futureMs ? 0 : retry.dueMs;
       this.#nextDueMs = Math.min(this.#nextDueMs, dueMs);
       if (dueMs <= nowMs && due.push(retry) === limit) break;
     }

@@ -2,6 +2,7 @@
 import { LogWatch, nullIfUnavailable } from './log-watch.ts';
 import { type WebhookLevels, type WebhookWithSecrets, webhookRegistry } from './protocol.ts';
 import { type RunnerOptions, WebhookRunner } from './runner.ts';
+import { skewMsMax } from '../../../runtime/base/time-range.ts';
 
 /** A hint about a change can be lost, so the definitions are also read at this interval. */
 const refreshMs = { regular: 30_000, afterError: 1_000 } as const;
@@ -34,7 +35,7 @@ export class WebhookRunners {
     const nowMs = this.#o.clock.nowMs();
     const reports = [...this.#runners.values()].flatMap(({ latest }) => latest ?? []);
     const secondsSince = (times: readonly number[]): number => Math.max(0, nowMs - Math.max(...times)) / 1_000;
-    const drops = reports.flatMap(({ lastDropMs }) => lastDropMs ?? []);
+    const drops = reports.flatMap(({ lastDropMs }) => lastDropMs ?? []).filter((atMs) => atMs <= nowMs + skewMsMax);
     return {
       webhookBacklog: reports.reduce((sum, { backlog }) => sum + backlog, 0),
       webhooksDown: reports.filter(({ probeMs }) => probeMs !== null).length,

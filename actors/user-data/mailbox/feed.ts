@@ -9,6 +9,7 @@ import { findMailbox, type OpenMailbox } from './open-mailbox.ts';
 import type { Change, FolderId, MailboxAnswers, MailboxQuery, ModSeq, Uid } from './protocol.ts';
 import { rowsAsked } from './bulk.ts';
 import { type FeedRow, feedKey, type HeadRow, headKey, type TombstoneRow, tombstoneKey } from './rows.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 const keptMs = 30 * 24 * 3_600_000;
 /** Tombstones that came in one hour go in one turn. */
@@ -36,8 +37,9 @@ export function forgetTombstones(turn: Turn): void {
   const oldest = turn.range<TombstoneRow>({ prefix: ['g'], limit: forgottenPerTurnMax });
   let next: number | null = oldest.length < forgottenPerTurnMax ? null : turn.nowMs;
   for (const { key, value } of oldest) {
-    if (value[2] + keptMs > turn.nowMs) {
-      next = value[2] + keptMs + forgetEveryMs;
+    // A tombstone that a wrong clock has dated far ahead must not keep the later ones.
+    if (Math.abs(value[2] - turn.earliestMs) < keptMs) {
+      next = nextCheckMs(turn, value[2] + keptMs + forgetEveryMs, forgetEveryMs);
       break;
     }
     turn.delete(key);

@@ -9,6 +9,7 @@ import { isKeyText } from '../../../runtime/store/keys.ts';
 import { findMailbox, type OpenMailbox } from './open-mailbox.ts';
 import { badFingerprint } from './refusals.ts';
 import { type FingerprintRow, fingerprintKey, type TransferRow } from './rows.ts';
+import { currentPeriods, nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 const dayMs = 24 * 3_600_000;
 const forgottenPerTurnMax = 1000;
@@ -42,20 +43,21 @@ export const rememberTransfer = (box: OpenMailbox, at: number, done: TransferRow
 const transferPrint = ({ commandId }: Turn, at: number): string => `${commandId?.caller} ${commandId?.seq} ${at}`;
 
 function known<Row>({ turn, head }: OpenMailbox, fingerprint: string): Row | null {
-  const today = dayOf(turn.nowMs);
-  for (let day = today; day >= Math.max(today - 1, head.fingerprintsFrom); day--) {
-    const row = turn.get<Row>(fingerprintKey(day, fingerprint));
-    if (row !== undefined) return row;
+  for (const today of currentPeriods(turn, dayMs)) {
+    for (let day = today; day >= Math.max(today - 1, head.fingerprintsFrom); day--) {
+      const row = turn.get<Row>(fingerprintKey(day, fingerprint));
+      if (row !== undefined) return row;
+    }
   }
   return null;
 }
 
 function remember(box: OpenMailbox, fingerprint: string, row: FingerprintRow | TransferRow): void {
   const { turn, head } = box;
-  turn.put(fingerprintKey(dayOf(turn.nowMs), fingerprint), row);
-  if (head.forgetsFingerprints) return;
+  for (const day of currentPeriods(turn, dayMs)) turn.put(fingerprintKey(day, fingerprint), row);
+  if (head.forgetsFingerprints && head.fingerprintsFrom <= dayOf(turn.earliestMs)) return;
   head.forgetsFingerprints = true;
-  head.fingerprintsFrom = dayOf(turn.nowMs);
+  head.fingerprintsFrom = dayOf(turn.earliestMs);
   turn.setTimer(fingerprintTimer, forgetAtMs(turn, dayOf(turn.nowMs)));
 }
 
@@ -63,7 +65,7 @@ function remember(box: OpenMailbox, fingerprint: string, row: FingerprintRow | T
 export function forgetFingerprints(turn: Turn): void {
   const box = findMailbox(turn);
   if (box === null) return;
-  const today = dayOf(turn.nowMs);
+  const today = dayOf(turn.earliestMs);
   const oldest = turn.range({ prefix: ['fp'], limit: forgottenPerTurnMax });
   const kept = oldest.find(({ key }) => Number(key[1]) >= today - 1);
   for (const { key } of oldest) {
@@ -73,7 +75,7 @@ export function forgetFingerprints(turn: Turn): void {
   let next: number | null = null;
   if (kept !== undefined) {
     box.head.fingerprintsFrom = Number(kept.key[1]);
-    next = forgetAtMs(turn, box.head.fingerprintsFrom);
+    next = nextCheckMs(turn, forgetAtMs(turn, box.head.fingerprintsFrom), spreadMs);
   } else if (oldest.length === forgottenPerTurnMax) next = turn.nowMs;
   box.head.forgetsFingerprints = next !== null;
   if (next !== null) turn.setTimer(fingerprintTimer, next);

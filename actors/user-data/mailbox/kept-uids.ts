@@ -26,7 +26,10 @@ const sourceModSeqMax = 2 ** 52;
 
 /** RFC 9051 §2.3.1.1 advises the time. Seconds fit into 32 bits until 2106, and two folders may be created in one. */
 export function freshUidValidity({ turn, head }: OpenMailbox): number {
-  head.lastUidValidity = Math.max(Math.floor(turn.nowMs / 1000), head.lastUidValidity + 1);
+  head.lastUidValidity = Math.max(
+    Math.min(Math.floor(turn.earliestMs / 1000), countedUidValidityMax),
+    head.lastUidValidity + 1,
+  );
   return head.lastUidValidity;
 }
 

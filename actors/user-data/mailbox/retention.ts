@@ -11,6 +11,8 @@ import { findMailbox, type OpenFolder, type OpenMailbox } from './open-mailbox.t
 import type { KeptId, MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
 import { badRetention } from './refusals.ts';
 import { type Key, keptIdOf, keptKey, type KeptRow, keptTag, type MessageRow, sizeOf } from './rows.ts';
+import { isFuture, nextCheckMs, skewMsMax } from '../../../runtime/base/time-range.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
@@ -34,7 +36,7 @@ export function keepMessage(
 ): void {
   const { keepDeletedMs = 0 } = head;
   if (keepDeletedMs === 0) return;
-  const id: KeptId = [turn.nowMs, folder.id, uid];
+  const id: KeptId = [turn.latestMs, folder.id, uid];
   const { specialUse, isGone: withFolder } = folder.row;
   turn.put(keptKey(id), { folderName, specialUse, withFolder, message } satisfies KeptRow);
   turn.holdBody(message.body, keptTag(id));
@@ -64,18 +66,39 @@ export function expireKept(turn: Turn): void {
   const { keepDeletedMs = 0 } = box.head;
   const oldest = turn.range<KeptRow>({ prefix: ['k'], limit: rowsRemovedPerTurnMax });
   let nextMs = oldest.length === rowsRemovedPerTurnMax ? turn.nowMs : null;
-  for (const { key, value } of oldest) {
+  for (const [removed, { key, value }] of oldest.entries()) {
     const id = keptIdOf(key);
     const dueMs = id[0] + keepDeletedMs;
-    if (dueMs > turn.nowMs) {
-      nextMs = dueMs;
+    if (dueMs > turn.earliestMs) {
+      nextMs = Math.min(nextCheckMs(turn, dueMs), expireAhead(box, rowsRemovedPerTurnMax - removed));
       break;
     }
     dropKept(turn, id, value);
   }
   box.head.hasKept = nextMs !== null;
+  if (nextMs === null) delete box.head.keptAhead;
   if (nextMs !== null) turn.setTimer(retentionTimer, nextMs);
   box.save();
+}
+
+/**
+ * Removes the messages that were deleted while a clock was ahead, once a full period has passed since they were found. Their dates
+ * stay, because the present clock may be the wrong one. Returns when to check again.
+ */
+function expireAhead({ turn, head }: OpenMailbox, limit: number): number {
+  const [newest] = turn.range({ prefix: ['k'], reverse: true, limit: 1 });
+  const [untilMs] = keptIdOf(newest!.key);
+  const { keptAhead: before, keepDeletedMs = 0 } = head;
+  delete head.keptAhead;
+  // The end of a wait for confirmation can reveal such messages.
+  if (!isFuture(turn, untilMs)) return turn.latestMs > turn.nowMs ? turn.nowMs + dayMs : Number.POSITIVE_INFINITY;
+  const isKnown = before !== undefined && untilMs === before.untilMs && !isFuture(turn, before.seenMs);
+  head.keptAhead = isKnown ? before : { seenMs: turn.latestMs, untilMs };
+  const dueMs = head.keptAhead.seenMs + keepDeletedMs;
+  if (dueMs > turn.earliestMs) return nextCheckMs(turn, dueMs);
+  const rows = turn.range<KeptRow>({ prefix: ['k'], from: ['k', turn.latestMs + skewMsMax], limit });
+  for (const { key, value } of rows) dropKept(turn, keptIdOf(key), value);
+  return turn.nowMs;
 }
 
 /** Removes all kept messages now, in a chain of turns. */

@@ -95,6 +95,8 @@ export interface HeadRow {
   readonly keepDeletedMs?: number;
   /** True while the timer that removes kept messages is set. */
   readonly hasKept?: boolean;
+  /** Kept messages up to `untilMs` are dated in the future. They count as deleted at `seenMs`. */
+  readonly keptAhead?: { readonly seenMs: number; readonly untilMs: number };
   /** True once a folder has taken over the UIDVALIDITY of another server. */
   readonly hasAdoptedUids?: boolean;
   /** The sum of the UID gaps of all restores and quorum recoveries. A lost folder may have used that many UIDs. */

@@ -7,7 +7,7 @@
  * leader's first append, find no claim, and campaign.
  * Leaves to others: dispatching frames (pass on those for which `isLivenessFrame` is true).
  */
-import type { Clock } from '../../../runtime/base/clock.ts';
+import { type Clock, machineTimeOf } from '../../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { Lane, Transport, TransportEvents } from '../../mesh/transport.ts';
@@ -181,9 +181,16 @@ export class Liveness implements TransportEvents, LinkTiming {
     return this.#state.campaigns.wanting();
   }
 
+  /** Returns the measured wall clocks of the peers that are up, each less this node's monotonic clock. */
+  clockOffsets(): number[] {
+    return [...this.#state.detector.peers.values()].flatMap(({ isAlive, wallAheadMs }) =>
+      isAlive ? (wallAheadMs ?? []) : [],
+    );
+  }
+
   peers(): PeerView[] {
     const { clock } = this.#options;
-    const ownAheadMs = clock.nowMs() - clock.monotonicMs();
+    const ownAheadMs = machineTimeOf(clock) - clock.monotonicMs();
     return [...this.#state.detector.peers.values()].map((peer) => {
       const { node, status, incarnation, unfitSinceMs, wallAheadMs } = peer;
       const claims = peer.claims.list();
@@ -225,7 +232,7 @@ export class Liveness implements TransportEvents, LinkTiming {
 
   #wake(): void {
     this.#wakeAtMs = null;
-    this.#take({ kind: 'time', wallMs: this.#options.clock.nowMs(), ...this.#options.work() });
+    this.#take({ kind: 'time', wallMs: machineTimeOf(this.#options.clock), ...this.#options.work() });
   }
 
   #carryOut(effects: readonly LivenessEffect[]): void {

@@ -15,6 +15,7 @@ import { Damage } from './damage.ts';
 import { loadBodies, loadRows } from './load.ts';
 import { restoreNotices } from './notices.ts';
 import type { Loss, QueueCounts, RestoreSteps } from './protocol.ts';
+import { savedTimeRow, usualStopMsMax } from '../../node/time-keeper.ts';
 
 export interface StoreRestore {
   readonly reader: BackupReader;
@@ -60,6 +61,9 @@ export async function restoreStore(restore: StoreRestore, parts: RestoreParts): 
   const lag = { elapsedMs: Math.max(0, nowMs - startedMs), generations };
   await restoreActors({ ...common, nowMs, lag, hasMissingBodies: missing > 0 });
   batches.add(parts.logStart(lastIndexes, Math.max(nowMs, startedMs)));
+  // A backup from the future or from long ago suggests a wrong clock, so the node waits for confirmation as after a jump.
+  const isClockPlausible = nowMs >= startedMs && lag.elapsedMs <= usualStopMsMax;
+  batches.add([savedTimeRow({ confirmedMs: isClockPlausible ? nowMs : startedMs, isRestored: true })]);
   await batches.flush();
   return { bodies: stored, queue, damaged: damage.objects, lost: losses };
 }

@@ -8,6 +8,7 @@ import { pageMax } from '../../tiering/protocol.ts';
 import { isNameIn, keyIdOf, shardFolder } from './names.ts';
 import type { ObjectKey } from './objects.ts';
 import { inParallel, type Policy, type TierParts } from './parts.ts';
+import { timeRangeOf } from '../../base/clock.ts';
 
 const deletionsAtOnce = 4;
 
@@ -44,7 +45,7 @@ export async function sweepOrphans(
     // The listing comes first: an upload that it contains was registered before the shard is asked.
     const listed = await objects.list(key.url, folder);
     const old = listed.filter(
-      ({ name, modifiedMs }) => isNameIn(folder, name) && modifiedMs + policy.graceMs < clock.nowMs(),
+      ({ name, modifiedMs }) => isNameIn(folder, name) && modifiedMs + policy.graceMs < timeRangeOf(clock).earliestMs,
     );
     for (let at = 0; at < old.length; at += pageMax) {
       const names = old.slice(at, at + pageMax).map(({ name }) => name);

@@ -5,6 +5,7 @@
  */
 import type { LogConsumer, LogConsumerContext, LogEntry } from './record.ts';
 import type { Segment, Segments } from './segments.ts';
+import { timeRangeOf } from '../../base/clock.ts';
 
 export interface LogStoreOptions extends LogConsumerContext {
   readonly segments: Segments;
@@ -107,7 +108,7 @@ export class LogStore implements LogConsumer {
     this.#lastNumber = Math.max(this.#lastNumber, all.at(-1)?.number ?? 0);
     let excessBytes = all.reduce((sum, { sizeBytes }) => sum + sizeBytes, roomBytes) - bytesMax;
     let missingBytes = freeBytesMin * headroomFactor - freeBytes();
-    const isExpired = ({ modifiedMs }: Segment): boolean => clock.nowMs() - modifiedMs > ageMsMax;
+    const isExpired = ({ modifiedMs }: Segment): boolean => timeRangeOf(clock).earliestMs - modifiedMs > ageMsMax;
     for (const segment of all) {
       // The newest segment may tell why the disk is low.
       const givesWay = missingBytes > 0 && segment !== all.at(-1);

@@ -258,7 +258,8 @@ export async function recordQueue(cli: JsonRecorder, relayPort: number): Promise
   for (const verb of ['status', 'verify', 'recall']) await cli.run(`objects ${verb}`);
   await cli.run('status');
   await cli.run('set objects.endpoint --default');
-  for (const line of ['store compact --dry-run', 'store compact', 'store status']) await cli.run(line);
+  for (const line of ['store compact --dry-run', 'store compact', 'store status', 'clock status', 'clock confirm'])
+    await cli.run(line);
   await cli.run('store verify');
 }
 

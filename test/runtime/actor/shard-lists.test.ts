@@ -97,7 +97,8 @@ void test('dead letters of other shards are not listed, and do not count against
   const notice = { kind: 'mailbox', key: 'm', notice: { kind: 'deliver' }, bodies: [], trace: 't' };
   const error = { code: 'no', transient: false, text: 'no' };
   for (let shard = 0; shard < shardCount; shard++) {
-    for (const index of [3, 5]) await store.write(deadLetterEntry(shardId(shard), index, 1, notice, error).rows);
+    for (const index of [3, 5])
+      await store.write(deadLetterEntry(shardId(shard), index, { entryMs: 1, nowMs: 1 }, notice, error).rows);
   }
   const placesOf = (limit: number, of?: ReadonlySet<number>) =>
     listDeadLetters(store, limit, of).map(({ shard, index }) => `${shard}.${index}`);
@@ -112,7 +113,7 @@ void test('an operator is told to whom dead letters were and why they failed, no
   const error = { code: 'no', transient: false, text: 'no' };
   for (let index = 0; index < 40; index++) {
     const told = { kind: 'mailbox', key: 'm', notice, bodies: [{ hash: 'a', sizeBytes: 1 }], trace: 't' };
-    await store.write(deadLetterEntry(shardId(3), index, 1, told, error).rows);
+    await store.write(deadLetterEntry(shardId(3), index, { entryMs: 1, nowMs: 1 }, told, error).rows);
   }
   const all = describeDeadLetters(store, 1_000, new Set([1, 3]));
   assert.equal(all.length, 40);

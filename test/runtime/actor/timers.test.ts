@@ -87,16 +87,3 @@ void test('after a long stop due timers fire a few in each loop turn, and every 
   }
   assert.equal(turns.flat().length + fired.length, names.length * keys.length);
 });
-
-void test('a clock that was hours ahead and is set back makes a timer wait twice as long, not for hours', async () => {
-  const world = await engineWorld([counterKind]);
-  world.clock.jump(5 * 3_600_000);
-  world.ask('counter', 'a', { kind: 'add', by: 1 } as never);
-  world.ask('counter', 'a', { kind: 'addLater', name: 'x', dueMs: world.clock.nowMs() + 600_000 } as never);
-  await world.settle();
-  world.clock.jump(-5 * 3_600_000);
-  await advance(world, 600_000);
-  assert.equal(world.query('counter', 'a', { kind: 'value' }), 1);
-  await advance(world, 700_000);
-  assert.equal(world.query('counter', 'a', { kind: 'value' }), 2);
-});

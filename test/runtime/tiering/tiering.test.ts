@@ -171,3 +171,25 @@ void test("tiering: a read tries each shard's object, and clamps its range", asy
   await w.tier(1, body, 'intact');
   assert.deepEqual(await w.calls.read(body.hash, { offset: 998, length: 50 }), Uint8Array.of(230, 230));
 });
+
+void test('tiering: a clock that is ahead neither shortens nor extends the grace period', async () => {
+  const w = await TieringWorld.open();
+  const { clock } = w.world;
+  let jumpMs = 0;
+  const range = () => ({ nowMs: clock.nowMs(), earliestMs: clock.nowMs() - jumpMs, latestMs: clock.nowMs() });
+  Object.assign(clock, { range });
+  const deletions = async () => (await w.plan(0, { graceMs: 5_000 })).deletions;
+  for (const [name, byMs] of [
+    ['a', 1e10],
+    ['b', -1e10],
+  ] as const) {
+    await w.tier(0, bodyOf(name), name);
+    await w.change(box, { release: [bodyOf(name)] });
+    await deletions();
+    clock.jump(byMs);
+    jumpMs += byMs;
+    assert.deepEqual(await deletions(), []);
+  }
+  await w.pass(5_001);
+  assert.deepEqual(await deletions(), ['a', 'b']);
+});

@@ -19,7 +19,7 @@ const checkMsMax = 60_000;
 export async function whatIsWrongAfterRestore(origin: SimWorld, backup: SimBackup): Promise<string | null> {
   const { seed, shardCount, mix } = origin.plan;
   const single = drawPlan(seed, { nodes: 1, profile: 'quiet' });
-  const machines = single.machines.map((machine) => ({ ...machine, skewMs: origin.nowMs + origin.aheadMsMax }));
+  const machines = single.machines.map((machine) => ({ ...machine, skewMs: origin.nowMs }));
   const world = new SimWorld({ ...single, machines, shardCount, mix, faults: [] }, null);
   const machine = world.machines[0]!;
   const edge = new Edge(world, 'restored');

@@ -3,6 +3,8 @@
  * before it is committed) shows here as a number, where mail would hide it behind a fingerprint.
  */
 import { type ActorKind, type BodyRef, defineActor, type Turn } from '../../../runtime/actor/actor.ts';
+import { epochMs } from '../world/node-clock.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
 
 export type ProbeCommand =
   /** Adds one. The answer is the sum so far. */
@@ -67,6 +69,8 @@ function tell(turn: Turn, token: string, to: readonly string[], isFrail: boolean
 }
 
 function command(turn: Turn, asked: ProbeCommand): unknown {
+  // No client asks for this, so the ledger finds it.
+  if (turn.earliestMs > epochMs + dayMs || turn.latestMs < epochMs - dayMs) count(turn, 'a wrong clock was trusted');
   switch (asked.kind) {
     case 'add': {
       const sum = (turn.get<number>(['sum']) ?? 0) + 1;

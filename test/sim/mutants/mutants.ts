@@ -10,6 +10,7 @@ import { promotionMutants } from './promotion-mutants.ts';
 import { regionMutants } from './region-mutants.ts';
 import { sieveMutants } from './sieve-mutants.ts';
 import { tieringMutants } from './tiering-mutants.ts';
+import { clockMutants } from './clock-mutants.ts';
 
 export interface Edit {
   readonly file: string;
@@ -431,6 +432,7 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
   ...promotionMutants,
   ...outboundMutants,
   ...backupMutants,
+  ...clockMutants,
   ...regionMutants,
   ...sieveMutants,
   ...tieringMutants,

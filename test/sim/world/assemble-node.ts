@@ -25,6 +25,7 @@ import { Greeter } from './greeter.ts';
 import { RoleWatch } from './role-watch.ts';
 import type { NodePlace, SimNode } from './sim-node.ts';
 import { WatchedLog } from './watched-log.ts';
+import { TimeKeeper, readSavedTime } from '../../../runtime/node/time-keeper.ts';
 
 const mailKinds = [...kinds];
 /** As `app/main.ts` has them. */
@@ -78,7 +79,11 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
   watch.begin(host);
   const log = new WatchedLog(host, events);
   const probe = newProbe();
+  const { hardware } = place;
+  const save = (confirmedMs: number): void => void (hardware.savedMs = confirmedMs);
+  const time = new TimeKeeper({ clock, savedMs: hardware.savedMs, save, peerOffsets: cluster.peerClockOffsets });
   const engine = new Engine({
+    isRestored: readSavedTime(place.tree)?.isRestored === true,
     kinds: new Map([...mailKinds, [probe.kind, probe]]),
     shardCount,
     store,
@@ -96,7 +101,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
     durability: cluster.durability,
     reports: engineReports(events),
   });
-  const core = { directory: { header: { shardCount } }, store, engine } as unknown as Core;
+  const core = { directory: { header: { shardCount } }, store, engine, time } as unknown as Core;
   const target = cluster.wholeTarget(
     coreTarget({
       core,

@@ -8,6 +8,7 @@ import { type Hardware, NodeClock } from './node-clock.ts';
 import type { SimNode } from './sim-node.ts';
 import type { Starvation } from './starvation.ts';
 import type { Owner, Timeline } from './timeline.ts';
+import { type Clock, checkedClock } from '../../../runtime/base/clock.ts';
 
 /** What an event costs the node's one thread. */
 const eventCostMs = 0.02;
@@ -15,7 +16,7 @@ const eventCostMs = 0.02;
 export class Life implements Owner {
   readonly name: string;
   readonly number: number;
-  readonly clock: NodeClock;
+  readonly clock: Clock;
   isOver = false;
   readonly #machine: Machine;
   #busyUntilMs = 0;
@@ -24,7 +25,7 @@ export class Life implements Owner {
     this.name = machine.id;
     this.number = number;
     this.#machine = machine;
-    this.clock = new NodeClock(timeline, this, machine.hardware);
+    this.clock = checkedClock(new NodeClock(timeline, this, machine.hardware));
   }
 
   readyMs(nowMs: number): number | null {

@@ -3,17 +3,20 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Owner, Timeline } from './timeline.ts';
 
 /** A Tuesday in 2026, some hours before midnight. */
-const epochMs = Date.UTC(2026, 10, 3, 16);
+export const epochMs = Date.UTC(2026, 10, 3, 16);
 
 /** Of a machine: it goes on while processes come and go. */
 export class Hardware {
   /** How far the wall clock is off. */
   skewMs: number;
+  /** The confirmed time that the node has saved. */
+  savedMs: number;
   /** Milliseconds that it counts in one real one. */
   readonly pace: number;
 
   constructor(skewMs: number, pace: number) {
     this.skewMs = skewMs;
+    this.savedMs = epochMs + skewMs;
     this.pace = pace;
   }
 }

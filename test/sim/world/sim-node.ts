@@ -51,6 +51,7 @@ export interface NodePlace {
   readonly tree: Store;
   readonly marks: Marks;
   readonly clock: Clock;
+  readonly hardware: { savedMs: number };
   readonly random: Random;
   readonly shardCount: number;
   readonly limits: Limits;

@@ -48,8 +48,6 @@ export class SimWorld {
   readonly happened = new Set<string>();
   /** A node that finds damage may say so and stop, while there is some. */
   damagedRows = 0;
-  /** How far ahead some wall clock has been: entries may be dated so. */
-  aheadMsMax = 0;
   /** How far a clock was put forward, by a fault or in the end. */
   clocksSetByMs = 0;
   /** Nodes that are about to join, or to be replaced. */
@@ -88,7 +86,6 @@ export class SimWorld {
     });
     beginFormed(this);
     this.oracle.raft.hasWitness = plan.forming === 'mapless' || plan.witness !== null;
-    this.aheadMsMax = Math.max(...this.machines.map(({ hardware }) => hardware.skewMs));
     this.network = new Network(this.timeline, this.dice.split('network'), this.machines);
     if (plan.regions !== null) {
       const { labels, roundTripMs } = plan.regions;
@@ -155,6 +152,7 @@ export class SimWorld {
       ...own,
       id: machine.id,
       clock: life.clock,
+      hardware: machine.hardware,
       shardCount: plan.shardCount,
       limits: { ...usualLimits, ...plan.limits },
       freeBytesMin,

@@ -6,6 +6,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { signInOptions } from '../../../admin/sign-in/users.ts';
 import { challengeKeyHolder } from '../../../directory/sign-in/protocol.ts';
 import type { AuthRequest } from './context.ts';
+import { skewMsMax } from '../../../../runtime/base/time-range.ts';
 
 export const challengeMs = 5 * 60_000;
 
@@ -27,7 +28,9 @@ export async function checkChallenge(request: AuthRequest, purpose: string, base
   const head = bytes.subarray(0, -macBytes);
   if (!timingSafeEqual(bytes.subarray(-macBytes), await macOf(request, purpose, head))) return null;
   const expiresMs = head.readUIntBE(0, expiryBytes);
-  return request.clock.nowMs() < expiresMs ? expiresMs : null;
+  // A challenge from a clock that was ahead would stay valid, and could be replayed.
+  const leftMs = expiresMs - request.clock.nowMs();
+  return leftMs > 0 && leftMs <= challengeMs + skewMsMax ? expiresMs : null;
 }
 
 async function macOf({ core, random, realm, origin }: AuthRequest, purpose: string, head: Uint8Array): Promise<Buffer> {

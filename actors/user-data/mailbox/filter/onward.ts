@@ -48,7 +48,7 @@ export function sendOnward(
 /** Returns false, and counts nothing, if the last day would then have more than `most` recipients. */
 function countSent(turn: Turn, recipients: number, most: number): boolean {
   const now = Math.floor(turn.nowMs / hourMs);
-  const hours = new Map((turn.get<SentRow>(sentKey) ?? []).filter(([hour]) => hour >= now - 24));
+  const hours = new Map((turn.get<SentRow>(sentKey) ?? []).filter(([hour]) => hour >= now - 24 && hour <= now + 1));
   hours.set(now, (hours.get(now) ?? 0) + recipients);
   if ([...hours.values()].reduce((sum, count) => sum + count, 0) > most) return false;
   turn.put(sentKey, [...hours] satisfies SentRow);

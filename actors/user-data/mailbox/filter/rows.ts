@@ -26,7 +26,7 @@ export interface ScriptRow {
 }
 
 /** `fingerprint` is that of the delivery that recorded the mark. */
-export type MarkRow = readonly [untilMs: number, fingerprint: string | null];
+export type MarkRow = readonly [untilMs: number, fingerprint: string | null, setMs?: number];
 
 /** Recipients of redirects and vacation replies, by hour since 1970, oldest first. */
 export type SentRow = readonly (readonly [hour: number, recipients: number])[];

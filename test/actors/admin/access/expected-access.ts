@@ -20,7 +20,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      queue-control queue-change queue-pause queue-resume`,
   ],
   ['admin support observer', 'queue-providers queue-limits status stats top alerts-list doctor-process'],
-  ['admin support observer', 'scheduled-list'],
+  ['admin support observer', 'scheduled-list clock-status'],
   ['admin support', 'scheduled-cancel'],
   ['admin observer', 'pool-list'],
   ['admin', 'pool-set pool-reset pool-warm-up'],

@@ -7,6 +7,7 @@ import type { SpoolCommand } from '../../../../actors/delivery/spool/protocol.ts
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
+import { scheduledMailRestore } from '../../../../actors/delivery/scheduled-mail/restore.ts';
 
 class Schedule extends ActorBench<ScheduledMailProtocol> {
   constructor() {
@@ -84,4 +85,35 @@ void test('a send time needs an offset, must exist, and is at most 30 days ahead
   ]) {
     assert.throws(() => parseSendTime(text, nowMs), { code: 'badSendTime' }, text);
   }
+});
+
+void test('a clock that is ahead releases only what is really due, until it is confirmed', () => {
+  const schedule = new Schedule();
+  schedule.hold('soon', hourMs);
+  schedule.hold('tomorrow', dayMs);
+  schedule.hold('next week', 7 * dayMs);
+  schedule.jump(365 * dayMs);
+  assert.deepEqual(schedule.releasedAfter(hourMs), ['soon']);
+  schedule.jump(-365 * dayMs);
+  assert.deepEqual([schedule.releasedAfter(23 * hourMs - 1), schedule.releasedAfter(1)], [[], ['tomorrow']]);
+  schedule.jump(7 * dayMs);
+  assert.deepEqual(schedule.releasedAfter(60_000), []);
+  schedule.confirmTime();
+  assert.deepEqual(schedule.releasedAfter(10_000), ['next week']);
+});
+
+void test('restored mail is held if its time has passed when the node starts', async () => {
+  const schedule = new Schedule();
+  schedule.hold('passed', hourMs);
+  schedule.hold('later', 3 * hourMs);
+  const actor = schedule.restoredActor();
+  await scheduledMailRestore.actor(actor);
+  schedule.hold('new', hourMs + 1);
+  // The start two hours later looks like a jump.
+  schedule.jump(2 * hourMs);
+  schedule.advance(3 * hourMs);
+  assert.deepEqual(
+    schedule.takeTold().map(({ notice }) => notice['isHeld']),
+    [true, undefined, undefined],
+  );
 });

@@ -46,3 +46,12 @@ void test('greylist: a flood neither grows it without limit nor displaces an att
   bench.advance(36 * dayMs);
   assert.deepEqual(bench.rows(), []);
 });
+
+void test('greylist: an attempt at a time when the clock was ahead waits for the regular delay', () => {
+  const { bench, record } = start();
+  bench.jump(365 * dayMs);
+  record('c', 't');
+  bench.jump(-365 * dayMs);
+  bench.advance(delayMs);
+  assert.equal(record('c', 't').state, 'retried');
+});

@@ -144,3 +144,13 @@ void test('SendmailSpool fires for the node whose spool has a warning', async ()
   assert.deepEqual(await after(world, 6, { sendmailSpoolWarnings: 1 }), ['firing SendmailSpool n1']);
   assert.deepEqual(await after(world, 2, { sendmailSpoolWarnings: 0 }), ['resolved SendmailSpool n1']);
 });
+
+void test('a forgotten hold and an unconfirmed clock raise alerts', async () => {
+  const world = await World.of(1);
+  assert.deepEqual(await after(world, 6, { queueHeldSeconds: 23 * 3_600 }), []);
+  assert.deepEqual(await after(world, 6, { queueHeldSeconds: 25 * 3_600 }), ['firing QueueHeld']);
+  assert.deepEqual(await after(world, 6, { queueHeldSeconds: 0, clockJumpSeconds: -3_600 }), [
+    'resolved QueueHeld',
+    'firing ClockJump n1',
+  ]);
+});

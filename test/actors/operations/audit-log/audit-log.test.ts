@@ -107,3 +107,14 @@ void test('records expire by the latest retention, also while nothing is written
   bench.advance(1);
   assert.deepEqual([find(), bench.timers.size], [[], 0]);
 });
+
+void test('a jump of the clock removes no record until it is confirmed', () => {
+  const { bench, add } = world();
+  add({}, 30 * dayMs);
+  bench.jump(365 * dayMs);
+  bench.advance(3_600_000);
+  assert.equal(bench.rows('r').length, 1);
+  bench.confirmTime();
+  bench.advance(600_000);
+  assert.equal(bench.rows('r').length, 0);
+});

@@ -15,6 +15,7 @@ import type { BackupStatus } from '../../../../runtime/node/backup-port.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { defaultSettings, parseSetting } from '../../../support/tables.ts';
+import { checkedClock } from '../../../../runtime/base/clock.ts';
 
 export const target = 's3://bucket/mail';
 const quiet = (): void => undefined;
@@ -22,6 +23,8 @@ const turnOfLoop = (): Promise<void> => new Promise((resolve) => setImmediate(re
 
 export class ScheduleWorld {
   readonly clock = new FakeClock();
+  /** The clock of each node. */
+  readonly clocks = new Map(['n1', 'n2', 'n3'].map((node) => [node, checkedClock(this.clock)]));
   readonly bench = new ActorBench(schedule, { nowMs: this.clock.nowMs() });
   readonly runners = new Map<string, BackupRunner>();
   readonly cluster = { isFeatureOn: true, generation: 1, runners: ['n1', 'n2', 'n3'] };
@@ -92,7 +95,7 @@ export class ScheduleWorld {
       node,
       actors,
       schedule: backupSchedules.first,
-      clock: this.clock,
+      clock: this.clocks.get(node)!,
       log: { info: quiet, warn: quiet, error: quiet },
       plan: () => (this.cluster.isFeatureOn ? planOf(this.settings, this.cluster.generation) : null),
       startJob: (job) => this.#startJob(job, node),

@@ -365,3 +365,25 @@ void test('the second target inherits the key but no credentials, and must be an
   world.set({ 'second.node': 'n2' });
   equal(runs(), true);
 });
+
+void test('backups are made but not pruned until the time is confirmed', async () => {
+  const world = new ScheduleWorld();
+  const startMs = world.clock.nowMs();
+  for (const clock of world.clocks.values()) clock.setConfirmed!(startMs - 400 * dayMs, false);
+  await world.pass(2 * minuteMs);
+  deepEqual(world.jobs, ['create', 'verify']);
+  for (const clock of world.clocks.values()) clock.setConfirmed!(startMs, false);
+  await world.pass(minuteMs);
+  deepEqual(world.jobs, ['create', 'verify', 'prune']);
+});
+
+void test('a node with a wrong clock runs jobs only if it is the chosen one, and then does not prune', async () => {
+  const runsWith = async (settings: Record<string, string>) => {
+    const world = new ScheduleWorld(settings);
+    world.clocks.get('n1')!.setConfirmed!(world.clock.nowMs() - 400 * dayMs, true);
+    await world.pass(2 * minuteMs);
+    return [world.jobs, world.runs.some(({ node }) => node === 'n1')];
+  };
+  deepEqual(await runsWith({}), [['create', 'verify', 'prune'], false]);
+  deepEqual(await runsWith({ node: 'n1' }), [['create', 'verify'], true]);
+});

@@ -102,3 +102,31 @@ void test('a node adds the retention time to deletions only when all nodes suppo
   const failure = { ok: false, error: { code: 'noLeader', text: '', transient: true } } as const;
   assert.equal(sent('expunge', null, true, failure), failure);
 });
+
+for (const byMs of [365 * dayMs, -365 * dayMs]) {
+  void test(`a clock that is ${byMs > 0 ? 'ahead' : 'behind'} for a while neither purges mail nor keeps it permanently`, () => {
+    const box = boxWithKept(1);
+    const uid = box.deliver({ fingerprint: 'before' });
+    box.jump(byMs);
+    box.advance(2 * hourMs);
+    box.ask({ kind: 'expunge', folderId: inbox, uids: box.deliverMany(150), keepMs: dayMs });
+    const uids = [uid, box.deliver({ fingerprint: 'during' })];
+    const resent = () => ['before', 'during'].map((fingerprint) => box.deliver({ fingerprint }));
+    assert.deepEqual(resent(), uids);
+    box.jump(-byMs);
+    assert.deepEqual(resent(), uids);
+    const left = [21, 2, 2].map((hours) => (box.advance(hours * hourMs), kept(box).length));
+    assert.deepEqual([left, box.disagreements()], [[151, 150, 0], []]);
+  });
+}
+
+void test('a clock that is accepted although it is behind does not shorten the time of mail that was deleted before', () => {
+  const box = boxWithKept(1, 14 * dayMs);
+  for (const byMs of [-365 * dayMs, 365 * dayMs]) {
+    box.jump(byMs);
+    box.confirmTime();
+    box.ask({ kind: 'setRetention', keepMs: 14 * dayMs + Math.sign(byMs) });
+    box.advance(6 * dayMs);
+  }
+  assert.equal(kept(box).length, 1);
+});

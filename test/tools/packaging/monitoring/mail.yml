@@ -76,6 +76,31 @@ tests:
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#queueold
       - { eval_time: 18m, alertname: RingpostQueueOld, exp_alerts: [] }
 
+  - name: a forgotten hold and an unconfirmed clock fire, and resolve
+    interval: 1m
+    input_series:
+      - series: ringpost_queue_oldest_seconds{job="ringpost", instance="mx1", node="n1", state="held"}
+        values: 90000x10 3600x10
+      - series: ringpost_clock_jump_seconds{job="ringpost", instance="mx1", node="n1"}
+        values: -7200x10 0x10
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RingpostQueueHeld
+        exp_alerts:
+          - exp_labels: { job: ringpost, severity: warning }
+            exp_annotations:
+              summary: A message that was queued 1d 1h 0m 0s ago is still held.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#queueheld
+      - eval_time: 10m
+        alertname: RingpostClockJump
+        exp_alerts:
+          - exp_labels: { job: ringpost, instance: mx1, node: n1, severity: warning }
+            exp_annotations:
+              summary: The time of n1 is not confirmed, so scheduled mail waits.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#clockjump
+      - { eval_time: 18m, alertname: RingpostQueueHeld, exp_alerts: [] }
+      - { eval_time: 18m, alertname: RingpostClockJump, exp_alerts: [] }
+
   - name: a message under four hours is not old
     interval: 1m
     input_series:

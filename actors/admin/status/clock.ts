@@ -1,0 +1,69 @@
+/** `ringpost clock` and its endpoints. */
+import { z } from 'zod';
+import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
+import { clockPort, type ClockStatus, jumpWarning } from '../../../runtime/node/clock-status.ts';
+import { clusterWide } from '../access/access.ts';
+import { adminRow } from '../admin-context.ts';
+
+const clockStatus = adminRow({
+  name: 'clock-status',
+  permission: 'status.read',
+  access: clusterWide,
+  summary: 'Show the time that this node uses, and whether it is confirmed',
+  args: z.strictObject({}),
+  run: ({ core }) => clockPort.status.call(core),
+});
+
+const clockConfirm = adminRow({
+  name: 'clock-confirm',
+  permission: 'clock.write',
+  access: clusterWide,
+  summary: 'Confirm that the clock of this node is right after a jump or a long stop',
+  args: z.strictObject({}),
+  run: ({ core }) => clockPort.confirm.call(core),
+});
+
+export const clockAdmin = [clockStatus, clockConfirm];
+
+function describe({ nowMs, machineAheadMs, jump }: ClockStatus): string {
+  if (jump !== null) {
+    const { what, cure } = jumpWarning(jump, nowMs);
+    return `The time is not confirmed: ${what}.\nFix: ${cure}.`;
+  }
+  const time = `The time is ${formatTime(nowMs)}, and nothing waits for confirmation.`;
+  if (machineAheadMs === 0) return time;
+  const error = `${formatDuration(Math.abs(machineAheadMs))} ${machineAheadMs > 0 ? 'ahead' : 'behind'}`;
+  return `${time}\nThe clock of this machine is ${error}, so the node uses the time of the other nodes.\nFix: synchronize the clock with NTP.`;
+}
+
+export const clockCli: readonly CliRow[] = [
+  {
+    name: 'clock status',
+    permission: clockStatus.permission,
+    summary: clockStatus.summary,
+    details:
+      'After a jump of its clock or a long stop, a node delays the steps that cannot be undone until its time is confirmed.',
+    examples: ['ringpost clock status'],
+    needs: 'node',
+    async run(cli) {
+      const status = await cli.node.call(clockStatus, {});
+      await cli.print(status, () => describe(status));
+    },
+  },
+  {
+    name: 'clock confirm',
+    permission: clockConfirm.permission,
+    summary: clockConfirm.summary,
+    details:
+      'Check the time with "ringpost clock status" first. The node then sends, bounces and removes everything that is due at that time.',
+    examples: ['ringpost clock confirm'],
+    needs: 'node',
+    async run(cli) {
+      const status = await cli.node.call(clockConfirm, {});
+      await cli.print(status, () =>
+        status.jump === null ? describe(status) : `Confirmed that the time is ${formatTime(status.nowMs)}.`,
+      );
+    },
+  },
+];

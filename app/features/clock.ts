@@ -1,0 +1,13 @@
+/** The confirmation of a node's time after a jump of its clock. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  metrics: async () => [(await import('../../runtime/node/clock-status.ts')).clockMetrics],
+  permissions: { 'clock.write': { summary: 'Confirm the time of a node after a jump of its clock' } },
+  alerts: async () => (await import('../../actors/operations/alerts/rules.ts')).clockAlerts,
+  words: { clock: { task: 'recovery', summary: 'Check and confirm the time of a node' } },
+  commands: async () => (await import('../../actors/admin/status/clock.ts')).clockCli,
+  endpoints: async () => (await import('../../actors/admin/status/clock.ts')).clockAdmin,
+  runsInRehearsal: true,
+  service: async ({ clock, log }) => (await import('../../runtime/node/clock-status.ts')).clockService(clock, log),
+} satisfies Feature;
