@@ -43,7 +43,7 @@ const hasProblem = async (node: RingpostNode): Promise<boolean> =>
   JSON.stringify((await nodeStatus(node))['problems']).includes('storeDamaged');
 
 void test('scrub: a single node reports a damaged message, and repairs it from a backup', async (t) => {
-  const first = await nodeFor(t, { sets: ['scrub.periodMs=1s'] });
+  const first = await nodeFor(t);
   const backups = join(tempDir(t), 'backups');
   await send(first, 3);
   deepEqual(await verify(first), []);
@@ -51,7 +51,8 @@ void test('scrub: a single node reports a damaged message, and repairs it from a
   await first.stop();
   ok(flipRows(first.spec.dataDir, chunkOf(2)) > 0);
 
-  let node = ownedBy(t, await first.restart());
+  // Unlike quickstart, start does not save the key.
+  let node = ownedBy(t, await first.restart({ sets: ['scrub.periodMs=1s'] }));
   await until('the background scrub reports the damage', () => hasProblem(node), 60_000);
   const metrics = await (await fetch(`http://127.0.0.1:${node.httpPort}/metrics`)).text();
   match(metrics, /^ringpost_scrub_unrepaired\S* 1$/m);

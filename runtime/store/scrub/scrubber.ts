@@ -89,7 +89,7 @@ export class Scrubber {
     if (finding === undefined || bodyHash(body.bytes) !== body.hash) return false;
     await this.#o.repairer.writeBody(body);
     if ((await problemOf(this.#o.store, finding.damage, new Pace(this.#o.clock, fullSpeed))) !== null) return false;
-    this.#record({ ...finding, outcome: 'repaired' });
+    this.#update({ ...finding, outcome: 'repaired' });
     await this.#save();
     return true;
   }
@@ -178,7 +178,8 @@ export class Scrubber {
     const { totals } = this.#state;
     this.#state = { ...this.#state, totals: { ...totals, found: totals.found + 1 } };
     log.warn({ problem, owners }, `the scrub found a damaged ${damage.kind}`);
-    await this.#repair({ damage, problem, owners, foundMs: clock.nowMs(), outcome: 'noIntactCopy' }, pace);
+    const finding: Finding = { damage, problem, owners, foundMs: clock.nowMs(), outcome: 'noIntactCopy' };
+    this.#record({ ...finding, outcome: await this.#attempt(finding, pace) });
   }
 
   /** A replica that installs a snapshot can have a reference to a tiered body before it has the location. */
@@ -189,7 +190,7 @@ export class Scrubber {
   }
 
   async #repair(finding: Finding, pace: Pace): Promise<void> {
-    this.#record({ ...finding, outcome: await this.#attempt(finding, pace) });
+    this.#update({ ...finding, outcome: await this.#attempt(finding, pace) });
   }
 
   async #attempt({ damage, owners }: Finding, pace: Pace): Promise<RepairOutcome> {
@@ -205,6 +206,11 @@ export class Scrubber {
       return 'localOnly';
     });
     return outcome === 'repaired' && (await problemOf(store, damage, pace)) !== null ? 'localOnly' : outcome;
+  }
+
+  /** Records a new outcome of a listed finding. `supply` runs beside the job, so either may have repaired it meanwhile. */
+  #update(finding: Finding): void {
+    if (this.#listed(finding.damage) !== undefined) this.#record(finding);
   }
 
   #record(finding: Finding): void {

@@ -161,6 +161,24 @@ void test('scrub: a single node names what is affected, remembers it, and accept
   assert.deepEqual(outcomes(scrubber.state), ['body repaired', 'row noReplica']);
 });
 
+void test('scrub: a body that is supplied during a retry, or twice at once, counts as one repair', async () => {
+  for (const isRetrying of [true, false]) {
+    const world = await ScrubWorld.withMail(['n1', 'n2']);
+    for (const name of ['n1', 'n2']) {
+      world.flip(name, stateRow(0).key);
+      world.flip(name, world.chunkKey(name, 3, 0));
+    }
+    await world.verify('n2');
+    const scrubber = world.scrubber('n2');
+    const supply = (): Promise<boolean> => scrubber.supply({ hash: hashOf(3), bytes: bodyOf(3) });
+    // The retry asks for the row before it turns to the body.
+    world.whileAnswering = async () => void (await supply());
+    await world.until<unknown>(isRetrying ? scrubber.maintain(false) : Promise.all([supply(), supply()]));
+    assert.deepEqual(outcomes(scrubber.state), ['body repaired', 'row noIntactCopy']);
+    assert.equal(scrubber.state.totals.repaired, 1);
+  }
+});
+
 void test('scrub: a body in the object store is not damage', async () => {
   const world = await ScrubWorld.withMail(['n1']);
   const { disk, store } = world.groups.node('n1');
