@@ -41,7 +41,8 @@ void test('the replies of Amazon S3, Google Cloud Storage and MinIO become tempo
   ] as const;
   for (const [status, reply, code] of replies) {
     const read = readFrom(t, (_, response) => response.writeHead(status).end(`<Error><Code>${reply}</Code></Error>`));
-    await rejects(read, { code, transient: true, message: /^(?!.*backup)/ });
+    // The S3 client's own errors name the settings of backups. Only the advice to repair from one may remain.
+    await rejects(read, { code, transient: true, message: /^(?!.*(?<!repairs them from a )backup)/ });
   }
 });
 
