@@ -142,7 +142,7 @@ async function checkOpendkim(node: RingpostNode, { directory }: Daemon): Promise
 }
 
 async function checkOutage(node: RingpostNode, name: string, key: string, address: string, problem: RegExp) {
-  await set(node, { [key]: address, [`${name}.timeout`]: '300ms', [`${name}.onFailure`]: 'defer' });
+  await set(node, { [key]: address, [`${name}.onFailure`]: 'defer' });
   assert.match(await send(node, message()), /^451 4\.7\.1 A content filter is unavailable/);
   await set(node, { [`${name}.onFailure`]: 'accept' });
   const { folder, reply } = await deliver(node, message());
@@ -206,14 +206,17 @@ void test('content filters', needs, async (t) => {
     await checkOpendkim(node, opendkim);
   });
 
-  for (const [state, signal, problem] of [
-    ['hung', 'SIGSTOP', /no answer within 300 ms/],
-    ['stopped', 'SIGKILL', /ECONNREFUSED/],
+  for (const [state, signal, timeout, problem] of [
+    ['hung', 'SIGSTOP', '300ms', /no answer within 300 ms/],
+    ['stopped', 'SIGKILL', '30s', /ECONNREFUSED/],
   ] as const) {
     await t.test(`a ${state} filter defers or accepts, as configured`, async () => {
       for (const daemon of [clamd, rspamd, opendkim]) daemon.signal(signal);
       await set(node, allOff);
-      for (const [name, key, address] of filters) await checkOutage(node, name, key, address, problem);
+      for (const [name, key, address] of filters) {
+        await set(node, { [`${name}.timeout`]: timeout });
+        await checkOutage(node, name, key, address, problem);
+      }
     });
   }
 

@@ -9,6 +9,7 @@ import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { programPath, RingpostNode } from '../../drill/harness/process-node.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { until } from '../../drill/harness/wait.ts';
+import { dayMs, minuteMs } from '../../runtime/base/durations.ts';
 import { complaintAbout, dsnAbout } from '../support/bounce-reports.ts';
 import { Remote, type RemoteVerb } from '../support/courier-remote.ts';
 import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
@@ -84,10 +85,14 @@ async function sendMail(node: Node, to: string, text: string, from = ''): Promis
 const addresses = (prefix: string, count: number, domains = 1): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}@far${i % domains}.example`);
 
+/** Allowances are renewed at midnight UTC, so a test that counts them must not span it. */
+const untilDayHas = (leftMs: number): Promise<number> =>
+  until('midnight has passed', () => dayMs - (Date.now() % dayMs) > leftMs, leftMs + waitMsMax);
+
 void test('one node: return paths, warm-up and scheduled mail', async (t) => {
   const sink = await startSink(t);
   const sets = [`relay=${sink.relay}`, 'courier.sources=news=127.0.0.21,news=127.0.0.22', 'pools.streams=bulk=news'];
-  const node = await nodeFor(t, { sets });
+  let node = await nodeFor(t, { sets });
   const api = await apiOf(node);
   const inboxCount = async (): Promise<number> => (await api('GET', '/v1/folders/1/messages')).json.messages.length;
 
@@ -112,11 +117,14 @@ void test('one node: return paths, warm-up and scheduled mail', async (t) => {
 
   await t.test('each address keeps to its allowance, and the rest waits for the overflow', async () => {
     await run(node, 'pool set news --warm-up 3,6');
-    // The delay gives the courier time to read the new policy.
+    // Nothing shows when a running courier has read the new policy. One that starts reads it before it sends.
+    await node.stop();
+    node = ownedBy(t, await node.restart());
+    await untilDayHas(minuteMs);
     await api('POST', '/v1/messages', {
       to: addresses('b', 10, 2),
       stream: 'bulk',
-      sendAt: new Date(Date.now() + 3_000),
+      sendAt: new Date(Date.now() + 500),
     });
     const sources = await sink.received('b', 6);
     assert.deepEqual(
@@ -129,12 +137,12 @@ void test('one node: return paths, warm-up and scheduled mail', async (t) => {
 
   await t.test('scheduled mail waits for local recipients too, survives a crash, and can be cancelled', async () => {
     const before = await inboxCount();
-    const sendAtMs = Date.now() + 3_000;
-    const later = { to: 'cancelled@far0.example', sendAt: new Date(sendAtMs + 3_600_000) };
+    const later = { to: 'cancelled@far0.example', sendAt: new Date(Date.now() + 3_600_000) };
     const cancelled = (await api('POST', '/v1/messages', later)).json.id;
     assert.equal((await api('DELETE', `/v1/scheduled/${cancelled}`)).status, 204);
     assert.equal((await api('DELETE', `/v1/scheduled/${cancelled}`)).status, 404);
     assert.equal((await api('POST', '/v1/messages', { ...later, sendAt: 'soon' })).json.code, 'badSendTime');
+    const sendAtMs = Date.now() + 5_000;
     const headers = { 'X-Ringpost-Send-At': new Date(sendAtMs) };
     const { id } = (await api('POST', '/v1/messages', { to: [ann, 'later@far0.example'], headers })).json;
     await node.kill();
@@ -190,11 +198,21 @@ if (isLongRun) {
     const setsOf = { n2: ['courier.sources=news=127.0.0.12'], n3: ['courier.sources=spare=127.0.0.13'] };
     const cluster = await startCluster({ nodes: 3, directory: tempDir(t), proxies: false, setsOf });
     atEnd(t, () => cluster.close());
-    const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
+    const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+    /** A running courier acts on a view of the pools that may be seconds old. */
+    const renewView = async (node: typeof n1): Promise<void> => {
+      await node.terminate();
+      await node.start();
+      await cluster.waitSettled();
+    };
+    const addressOfN2 = async () => (await run(n1, 'pool list'))[0].addresses[0];
     for (const line of ['domain add example.org', `account add ${ann}`, `set relay ${sink.relay}`]) await run(n1, line);
     await run(n1, 'set pools.streams bulk=news');
     await until('both pools are listed', async () => (await run(n1, 'pool list')).length === 2, waitMsMax);
-    await run(n1, 'pool set news --fallback pool:spare --warm-up 100 --overflow default');
+    // Dialogues hold more permits than they use, so an overflow could begin before the allowance is used.
+    await run(n1, 'pool set news --fallback wait --warm-up 100 --overflow wait');
+    await renewView(n2);
+    await untilDayHas(5 * minuteMs);
     const api = await apiOf(n1);
     const send = async (prefix: string, count: number): Promise<Record<string, number>> => {
       const startMs = Date.now();
@@ -205,13 +223,16 @@ if (isLongRun) {
       await until('the queue is empty', async () => (await run(n1, 'queue list')).length === 0, waitMsMax);
       return Object.fromEntries([...bySource].map(([source, all]) => [source, all.length]));
     };
-    await until('n2 is up', async () => (await run(n1, 'pool list'))[0].addresses[0].isUp, waitMsMax);
+    await until('n2 is up', async () => (await addressOfN2()).isUp, waitMsMax);
     assert.deepEqual(await send('up', 60), { '127.0.0.12': 60 });
+    // A crash wastes the permits that dialogues still hold.
+    await until('unused permits are returned', async () => (await addressOfN2()).warmUp.sent === 60, waitMsMax);
+    await run(n1, 'pool set news --fallback pool:spare');
     await n2.kill();
     assert.deepEqual(await send('down', 60), { '127.0.0.13': 60 });
     await n2.start();
-    await until('n2 is back', async () => (await run(n1, 'pool list'))[0].addresses[0].isUp, waitMsMax);
-    await run(n1, 'pool set news --overflow wait');
+    await until('n2 is back', async () => (await addressOfN2()).isUp, waitMsMax);
+    await renewView(n3);
     const back = send('back', 60);
     await until(
       'the allowance is used',

@@ -142,7 +142,9 @@ void test('a move in stages from Postfix, with an outage and with loops', requir
     await run(`domain add verify.example --relay-to ${postfix.host}`);
     assert.equal((await run('domain show verify.example')).relayStatus.host, 'rejectsUnknown');
     assert.equal(await send(port, 'nobody@verify.example', 'asked'), '550 5.1.1');
-    assert.equal(postfix.log().match(/to=<nobody@verify\.example>.*status=undeliverable/g)?.length, 1, postfix.log());
+    const probes = (): string[] => postfix.log().match(/to=<nobody@verify\.example>.*status=undeliverable/g) ?? [];
+    await until('Postfix logs its probe', () => probes().length > 0, waitMsMax);
+    assert.equal(probes().length, 1, postfix.log());
     assert.equal(await send(port, 'vera@verify.example', 'verified'), '250 2.0.0');
     await postfix.has('vera', 1);
   });

@@ -1,7 +1,7 @@
 /** A disk that fills up: mail is refused for now before it is full, reads go on, and what was acknowledged is whole. */
 import { equal, match, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
@@ -12,6 +12,7 @@ import { expectDone } from '../../drill/harness/process-command.ts';
 import {
   addAccount,
   listMailbox,
+  nodeStatus,
   prefixOf,
   showMail,
   testPassword,
@@ -88,6 +89,18 @@ async function tryOne(node: RingpostNode, mail: Buffer): Promise<Delivery> {
   return delivery;
 }
 
+/** Writes a file that leaves `freeMiB` on the node's disk, and returns its path. */
+async function addBallast(node: RingpostNode, freeMiB: number): Promise<string> {
+  const { dataDir } = node.spec;
+  // A node reserves its space a moment after its start, in one turn that begins with this file. Its next answer follows that turn.
+  await until('the node reserves space', () => existsSync(join(dataDir, 'spare')), 60_000);
+  await nodeStatus(node);
+  const path = join(dataDir, 'ballast');
+  const { bavail, bsize } = statfsSync(dataDir);
+  writeFileSync(path, Buffer.alloc(bavail * bsize - freeMiB * mebibyte));
+  return path;
+}
+
 function nodeOnSmallDisk(t: TestContext, freeMiBMin: number): Promise<RingpostNode> {
   return nodeFor(t, { dataDir: join(smallDisk(t, diskBytes), 'node'), sets: [`store.freeBytesMin=${freeMiBMin}MiB`] });
 }
@@ -142,9 +155,7 @@ void test(
   async (t) => {
     const node = await nodeOnSmallDisk(t, 16);
     equal((await tryOne(node, numbered(1))).outcome, 'accepted');
-    const ballast = join(node.spec.dataDir, '..', 'ballast');
-    const { bavail, bsize } = statfsSync(node.spec.dataDir);
-    writeFileSync(ballast, Buffer.alloc(bavail * bsize - 12 * mebibyte));
+    const ballast = await addBallast(node, 12);
     let last: Delivery | undefined;
     let sent = 1;
     const isRefused = async (): Promise<boolean> => {
@@ -178,8 +189,7 @@ void test(
     expectDone(await n1.cli(['domain', 'add', 'example.org']), 'domain add');
     await addAccount(n1.life, ann);
     ok((await ledByN2()) > 0);
-    const { bavail, bsize } = statfsSync(disk);
-    writeFileSync(join(disk, 'ballast'), Buffer.alloc(bavail * bsize - 96 * mebibyte));
+    await addBallast(cluster.node('n2').life, 96);
     await until('n2 leads no shard of mail', async () => (await ledByN2()) === 0, 60_000, 250);
     const client = new SmtpClient({ port: n1.smtpPort });
     expectReply(await client.hello(), 250);

@@ -104,19 +104,19 @@ void test('clients that send too much', async (t) => {
 });
 
 void test('silence: a client that says nothing is told so and cut off', async (t) => {
-  const node = await nodeFor(t, { sets: ['smtp.idleTimeoutMs=1000'] });
+  const node = await nodeFor(t, { sets: ['smtp.idleTimeoutMs=5000'] });
   const silent = new SmtpClient({ port: node.smtpPort });
   expectReply(await silent.hello(), 250);
+  const inData = await openData(node);
   match(expectReply(await silent.read(), 421).text, /^421 4\.4\.2 /);
   await silent.over();
-  const inData = await openData(node);
   const answer = await inData.read();
   ok(answer.kind === 'lost' || answer.code === 421, formatAnswer(answer));
   await inData.over();
 });
 
 void test('slow drip: a DATA below the least rate is cut off though it never falls silent', async (t) => {
-  const node = await nodeFor(t, { sets: ['smtp.idleTimeoutMs=2000', 'smtp.dataRateMinBytesPerS=1000'] });
+  const node = await nodeFor(t, { sets: ['smtp.idleTimeoutMs=5000', 'smtp.dataRateMinBytesPerS=1000'] });
   const client = await openData(node);
   const startMs = systemClock.monotonicMs();
   const drip = async (): Promise<boolean> => {

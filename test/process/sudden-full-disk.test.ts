@@ -39,6 +39,8 @@ async function clusterOnSmallDisks(t: TestContext, nodes: number, accounts = use
   expectDone(await n1.cli(['domain', 'add', 'example.org']), 'domain add');
   for (const user of accounts) await addAccount(n1.life, user);
   for (const disk of disks.values()) await until('space is reserved', () => existsSync(join(disk, 'spare')), waitMsMax);
+  // The turn that creates the file goes on to fill the reserve. A node answers only after that turn.
+  for (const node of cluster.nodes) await node.report();
   return { cluster, fill: ({ id }: ClusterNode, freeBytes: number) => fillDisk(disks.get(id)!, freeBytes) };
 }
 

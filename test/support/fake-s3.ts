@@ -46,7 +46,9 @@ export class FakeS3 {
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const body = await buffer(request);
+    // A node may be killed in the middle of a request.
+    const body = await buffer(request).catch(() => null);
+    if (body === null) return;
     this.requests.push(request);
     const fault = this.faults.shift() ?? ((serve) => serve());
     const reply = fault(() => this.#serve(request, body), response);

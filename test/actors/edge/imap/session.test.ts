@@ -221,7 +221,7 @@ void test('who sends a byte now and then says nothing either', async (t) => {
     slow.write('x');
     return world.edge.stats.sessions === 0;
   };
-  await untilSo('the session is over', isOver, 5_000, 20);
+  await untilSo('the session is over', isOver, 60_000, 20);
   assert.match(await slow.ended(), /^\* BYE Idle timeout/);
 });
 
