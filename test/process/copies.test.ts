@@ -127,6 +127,7 @@ async function startRestored(t: TestContext, restore: string) {
     'acme.listen': `127.0.0.1:${await steadyPort()}`,
     'mesh.listen': `127.0.0.1:${await steadyPort()}`,
     'sendmail.socket': join(directory, 'sendmail.sock'),
+    'sendmail.spool': join(directory, 'spool'),
     'discovery.url': `consul://${at.registry}/ringpost`,
     'log.syslog.url': `tcp://${at.syslog}`,
     'telemetry.otlp.endpoint': `http://${at.traces}`,
@@ -171,6 +172,7 @@ void test('a rehearsal beside its original contacts no peer, also after a restar
     'objects claim',
   ])
     match((await attempt(dataDir, line)).stderr, /\[offInRehearsal\]/, line);
+  match(await run(dataDir, 'objects status'), /^Object storage is off in a rehearsal/);
   await run(dataDir, `mailbox restore ${ann}`);
   await copy.stop();
   match((await attempt(dataDir, `backup prune --keep daily=1 ${from}`)).stderr, /\[offInRehearsal\]/);
@@ -184,7 +186,7 @@ void test('a rehearsal beside its original contacts no peer, also after a restar
   ownedBy(t, await RingpostNode.start({ ...original.spec, dataDir: joined, words: ['start'] }));
   equal(JSON.parse(await run(joined, 'status --json')).isRehearsal, true);
   equal(JSON.parse(await run(original.spec.dataDir, 'status --json')).isRehearsal, false);
-  deepEqual([reached(), existsSync(keys['sendmail.socket'])], [[], false]);
+  deepEqual([reached(), existsSync(keys['sendmail.socket']), existsSync(keys['sendmail.spool'])], [[], false, false]);
 });
 
 void test('a plain restore contacts every peer, but keeps the objects of its original', onlyInLongRun, async (t) => {

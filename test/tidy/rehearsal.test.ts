@@ -2,6 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { allowances } from './effects.ts';
+import { featureList } from '../../app/features.ts';
 
 const inRehearsal: Readonly<Record<string, string>> = {
   'refuses to connect': `runtime/http/agent.ts actors/delivery/courier/open-session.ts actors/inbound/inspect/scanners/connection.ts`,
@@ -19,4 +20,16 @@ void test('each file that uses the network or starts a process is listed with it
     effects.some((each) => ['network', 'http', 'processes'].includes(each)),
   );
   deepEqual(outward.map(({ place }) => place).sort(), Object.values(inRehearsal).join(' ').split(/\s+/).sort());
+});
+
+void test('a rehearsal starts only the services that stay in its cluster, and so takes no mail from the sendmail spool', async () => {
+  const allowed = await Promise.all([
+    import('../../app/features/queue.ts'),
+    import('../../app/features/tracking.ts'),
+    import('../../app/features/object-storage.ts'),
+  ]);
+  deepEqual(
+    featureList.filter(({ runsInRehearsal }) => runsInRehearsal),
+    allowed.map((module) => module.default),
+  );
 });

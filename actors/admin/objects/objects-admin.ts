@@ -19,7 +19,7 @@ import { shardOf } from '../../../runtime/actor/shard.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { requireFeature } from '../require-feature.ts';
 import type { Affected } from '../store/verify-result.ts';
-import { refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
+import { refuseInRehearsal, isRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export type ObjectTotals = Omit<ShardTotals, 'shard'>;
 
@@ -87,7 +87,7 @@ export const objectsStatus = adminRow({
       cure,
     }));
     const { url = null, endpoint = null, minBytes = null, afterMs = null, graceMs = null, cache = null } = here ?? {};
-    return { url, endpoint, minBytes, afterMs, graceMs, totals, cache, problems };
+    return { url, endpoint, minBytes, afterMs, graceMs, totals, cache, problems, isRehearsal: isRehearsal() };
   },
 });
 

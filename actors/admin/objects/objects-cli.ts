@@ -96,6 +96,7 @@ async function claim(cli: Cli, input: Input): Promise<void> {
 async function showStatus(cli: Cli): Promise<void> {
   await cli.print(await cli.node.call(objectsStatus, {}), (status) => {
     const { url, endpoint, minBytes, afterMs, graceMs, totals, cache, problems } = status;
+    if (status.isRehearsal) return 'Object storage is off in a rehearsal. All mail stays on the local disk.';
     if (cache === null && totals?.objects === 0) return 'Object storage is off. Set objects.url to turn it on.';
     const when = afterMs === 0 ? 'at once' : `after ${durationInSymbols(afterMs ?? 0)}`;
     const facts = [
