@@ -79,6 +79,8 @@ export interface Recipient extends Partial<FilterPlans> {
   readonly fingerprint: string | null;
   /** As `RemoteRecipient.index`. Only one of the copies of an alias has it. */
   readonly index?: number;
+  /** Set if a Sieve redirect named `address`. The sender must not learn it. */
+  readonly isRedirected?: true;
   /** The further recipients of the message that lead to this mailbox. Nodes of earlier releases ignore them. */
   readonly others?: readonly Recipient[];
 }
@@ -87,14 +89,7 @@ export interface Recipient extends Partial<FilterPlans> {
 export function groupedByMailbox(copies: readonly Recipient[]): readonly Recipient[] {
   if (copies.length < 2) return copies;
   const groups = Map.groupBy(copies, ({ mailboxId, address }) => (address === '' ? '' : mailboxId));
-  return [...groups.values()].map((group) => {
-    // A node of an earlier release applies only the first plan, so that one must not drop the message.
-    const first =
-      group.find(({ filter }) => filter === undefined || filter.stores.length + filter.problems.length > 0) ??
-      group.find(({ filter }) => filter?.redirects.length !== 0) ??
-      group[0]!;
-    return group.length === 1 ? first : { ...first, others: group.filter((each) => each !== first) };
-  });
+  return [...groups.values()].map(([first, ...others]) => (others.length === 0 ? first! : { ...first!, others }));
 }
 
 /** Returns all recipients of one delivery. */
@@ -103,3 +98,7 @@ export function recipientsOf(delivery: Recipient): readonly Recipient[] {
   const { others, ...first } = delivery;
   return [first, ...others];
 }
+
+/** Returns the details that name a recipient in a trace event. */
+export const addressDetail = ({ address, isRedirected }: Recipient): Pick<Recipient, 'address' | 'isRedirected'> =>
+  isRedirected ? { address, isRedirected } : { address };

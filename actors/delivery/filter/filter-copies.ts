@@ -3,11 +3,11 @@ import type { AskOptions, BodyAttachment } from '../../../runtime/actor/actor.ts
 import { refused } from '../../../runtime/base/errors.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Recipient } from '../../mail/message.ts';
 import type { Parcel } from '../routing/dispatch.ts';
 import { RecipientRouter, routeLimits } from '../routing/recipient-router.ts';
 import type { FilteredMail, FilterRun } from './filtered-mail.ts';
 import { withPlans } from './plan.ts';
+import { fitForOlderNodes } from './older-nodes.ts';
 
 const lookUpMsMax = 20_000;
 /** Of all redirects and replies that one message causes. */
@@ -20,14 +20,14 @@ export function startRun(core: CoreApi, random: Random, { principal }: AskOption
 }
 
 /**
- * Returns the local copies with their plans, and the further bodies that the commit needs.
+ * Returns the message, the local copies with their plans, and the further bodies that the commit needs.
  * @throws {OperationError} `rejectedByFilter` if every recipient rejects the message, or a transient error
  */
 export async function filterCopies(
   run: FilterRun,
   mail: FilteredMail,
   { local: copies, remote }: Pick<Parcel, 'local' | 'remote'>,
-): Promise<{ readonly local: readonly Recipient[]; readonly bodies: readonly BodyAttachment[] }> {
+): Promise<Pick<Parcel, 'message' | 'local'> & { readonly bodies: readonly BodyAttachment[] }> {
   const local = await withPlans(run, copies, { mail, through: [], depth: 0 });
   // The sender's own copy has no address.
   const reasons = local.filter(({ address }) => address !== '').map(({ filter }) => filter?.rejection?.reason);
@@ -35,5 +35,5 @@ export async function filterCopies(
   if (remote.length === 0 && !reasons.includes(undefined)) {
     throw refused('rejectedByFilter', reasons[0] || 'The recipient does not accept this message.');
   }
-  return { local, bodies: run.bodies };
+  return { ...(await fitForOlderNodes(run.core, { message: mail.message, local })), bodies: run.bodies };
 }

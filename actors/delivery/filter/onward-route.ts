@@ -5,6 +5,7 @@ import type { Onward } from '../../mail/filter-plan.ts';
 import { type CopiedMail, localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
 import { remoteAddress, type RouteRefusal } from '../routing/recipient-router.ts';
 import type { FilterRun } from './filtered-mail.ts';
+import { digest } from '../../mail/fingerprint.ts';
 
 /** Four redirects and a reply of this size fit into the notices of one turn. */
 const destinationsMax = 50;
@@ -37,20 +38,28 @@ export async function routeOnward(
 }
 
 /**
- * The copies have no fingerprints. The sending mailbox already detects a resend, and its notices arrive exactly once. With
- * fingerprints, two recipients of one message who redirect to each other would each drop the other's copy as a resend.
  * @param lines the header lines that follow Return-Path
+ * @param path the mailboxes that redirected the message, or null for a reply. It is part of the fingerprints, because two recipients who
+ * redirect to each other would otherwise each drop the other's copy as a resend.
  */
 export function onwardCopies(
   mail: CopiedMail,
   routed: RoutedRecipient,
   lines: string,
+  path: readonly string[] | null,
 ): Pick<Onward, 'local' | 'remote'> {
+  const onPath = <Copy extends { readonly fingerprint: string | null }>(copy: Copy): Copy => ({
+    ...copy,
+    fingerprint: path === null || copy.fingerprint === null ? null : digest([...path, copy.fingerprint]),
+  });
   return {
-    local: localCopies(mail, [routed], () => lines, 'INBOX').map((copy) => ({ ...copy, fingerprint: null })),
+    local: localCopies(mail, [routed], () => lines, 'INBOX').map((copy) => ({
+      ...onPath(copy),
+      ...(path && { isRedirected: true }),
+    })),
     remote: remoteShares(mail, [routed]).map(({ domain, recipients }) => ({
       domain,
-      recipients: recipients.map((each) => ({ ...each, fingerprint: null })),
+      recipients: recipients.map(onPath),
     })),
   };
 }

@@ -139,7 +139,7 @@ async function planOfActions(
       const redirect = await prepareRedirect(run, arrival, address);
       const through = [...arrival.through, arrival.recipient.mailboxId];
       const planned = await withLocalPlans(run, redirect, { ...arrival, through });
-      // The sender would get a bounce, but this mailbox would drop a resend as already redirected.
+      // A redirect that is known to bounce fails, so this mailbox keeps the message.
       if (planned.remote.length === 0 && planned.local.every(({ filter }) => filter?.rejection?.notifies === true)) {
         throw actionFailed('its filter rejects the message');
       }

@@ -36,7 +36,9 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   if (stamps.length + through.length >= redirectsMax) throw actionFailed('the message was redirected too often');
   // This mailbox reports the success. The target would only reveal itself.
   const wishes = withoutSuccess(recipient.wishes ?? nothingWished);
-  const routed = await routeOnward(run, address, { notify: wishes.notify, orcpt: originalOf(recipient.address) });
+  // A report names the address that the sender used, and not the target of an earlier redirect.
+  const orcpt = recipient.isRedirected ? wishes.orcpt : originalOf(recipient.address);
+  const routed = await routeOnward(run, address, { notify: wishes.notify, orcpt });
   if (routed.mailboxIds.some((id) => id === recipient.mailboxId || through.includes(id))) {
     throw actionFailed('it leads back to a mailbox that has redirected the message');
   }
@@ -48,7 +50,7 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   return {
     address,
     mark: key === null ? null : { key, periodMs: rememberedMs },
-    ...onwardCopies(mail, await withVia(run, arrival, routed), lines),
+    ...onwardCopies(mail, await withVia(run, arrival, routed), lines, [...through, recipient.mailboxId]),
     outgoing: { prefix: headerLines(signature + lines), dsn: mail.dsn, smtpUtf8 },
   };
 }

@@ -86,7 +86,7 @@ export async function prepareReply(
   run.bodies.push({ hash: body.hash, bytes });
   const mark = { key, periodMs: action.periodSeconds * 1_000 };
   const outgoing = { prefix, dsn, smtpUtf8 };
-  return { reply: { address: to, mark, message, ...onwardCopies(mail, routed, ''), outgoing }, mail };
+  return { reply: { address: to, mark, message, ...onwardCopies(mail, routed, '', null), outgoing }, mail };
 }
 
 async function isAddressedToOwner(

@@ -65,8 +65,11 @@ export async function dispatch(core: CoreApi, parcel: Parcel, facts: FilterFacts
   const { message, contentHash, dsn } = parcel;
   const run = startRun(core, facts.random, options);
   const span = tracer.follow(message.envelope.traceparent, 'sieve');
-  const { local, bodies } = await endAfter(span, filterCopies(run, { ...facts, message, contentHash, dsn }, parcel));
-  return commit(core, { ...parcel, local }, { ...options, bodies: [...(options.bodies ?? []), ...bodies] });
+  const { bodies, ...planned } = await endAfter(
+    span,
+    filterCopies(run, { ...facts, message, contentHash, dsn }, parcel),
+  );
+  return commit(core, { ...parcel, ...planned }, { ...options, bodies: [...(options.bodies ?? []), ...bodies] });
 }
 
 async function commit(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Taken> {

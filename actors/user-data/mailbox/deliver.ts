@@ -10,9 +10,9 @@ import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import type { OutcomeDetail } from '../../mail/outcome.ts';
 import { isCanaryMailbox } from '../../mail/canary.ts';
 import { recordInspection } from '../../mail/inspection-record.ts';
-import { type IncomingMessage, type Recipient, recipientsOf } from '../../mail/message.ts';
+import { type IncomingMessage, type Recipient, recipientsOf, addressDetail } from '../../mail/message.ts';
 import { duplicate, tellAccepted, tellOutcomes } from '../../tracking/client/tell-events.ts';
-import { applyPlan, noteIfUnfiltered, choosePlan, type FilterProgress } from './filter/apply.ts';
+import { applyPlan, noteIfUnfiltered, choosePlan, type FilterProgress, repeatRedirects } from './filter/apply.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
@@ -74,8 +74,8 @@ export function receiveNotice(turn: Turn, { message, recipient }: MailboxNotice 
   const box = findMailbox(turn);
   if (box === null) {
     const all = recipientsOf(recipient);
-    for (const { address } of all)
-      record(turn, message, 'failed', { address, mailboxId: turn.key, reason: 'noSuchMailbox' });
+    for (const each of all)
+      record(turn, message, 'failed', { ...addressDetail(each), mailboxId: turn.key, reason: 'noSuchMailbox' });
     tellOutcomes(turn, message, all, () => removed);
     for (const each of all.slice(0, reportsMax)) tellSender(turn, 'failure', message, each);
     return;
@@ -98,7 +98,8 @@ function receive(
 ): MailboxAnswers['deliver'] {
   const { turn } = box;
   const all = recipientsOf(given);
-  const known = all.map(({ fingerprint }) => knownDelivery(box, fingerprint));
+  const delivery: Delivery = { box, message, copies: new Map(), filtering: { sent: [], repeated: [], notices: 0 } };
+  const known = all.map((recipient) => resumeEarlier(delivery, recipient));
   if (isAccepted && !known.includes(null)) {
     const [folderId, uid, mailId] = known[0]!;
     return { folderId, uid, mailId, resend: true };
@@ -106,7 +107,6 @@ function receive(
   // The trace, the mail log and the latency are derived from these records.
   if (isAccepted && !isCanaryMailbox(turn.key)) recordAccepted(turn, message, all.length);
   tellAccepted(turn, message, acceptance);
-  const delivery: Delivery = { box, message, copies: new Map(), filtering: { sent: [], notices: 0 } };
   for (const [at, row] of known.entries()) if (row !== null) noteResend(delivery, all[at]!, row);
   const fresh = all.filter((_, at) => known[at] === null);
   // All plans are chosen first, so that one recipient does not make the message a duplicate for the next.
@@ -119,16 +119,24 @@ function receive(
   return { folderId, uid, mailId: message.mailId, resend: false };
 }
 
-/** Handles a recipient that already had its outcome. The other recipients share its copies. */
-function noteResend(
-  { box: { turn }, message, copies }: Delivery,
-  recipient: Recipient,
-  [firstFolderId, firstUid, firstId, ...more]: FingerprintRow,
-): void {
+/**
+ * Takes over the copies and repeats the redirects of an earlier delivery to this recipient. Returns that delivery, or null if the
+ * recipient needs an outcome. It does if a redirect cannot be repeated, because that redirect may have bounced.
+ */
+function resumeEarlier({ box, message, copies, filtering }: Delivery, recipient: Recipient): FingerprintRow | null {
+  const row = knownDelivery(box, recipient.fingerprint);
+  if (row === null) return null;
+  const [firstFolderId, firstUid, mailId, more = [], redirects = []] = row;
   for (const [folderId, uid] of [[firstFolderId, firstUid] as const, ...more])
     copies.set(folderId, { uid, isNew: false });
+  if (message.envelope.tracking?.isSingleCall === true) return row;
+  return repeatRedirects(box.turn, { message: { ...message, mailId }, recipient, filtering }, redirects) ? row : null;
+}
+
+/** Traces a recipient that already had its outcome. */
+function noteResend({ box: { turn }, message }: Delivery, recipient: Recipient, [, , firstId]: FingerprintRow): void {
   if (firstId === message.mailId || isOwnCopy(recipient)) return;
-  record(turn, message, 'duplicate', { address: recipient.address, mailboxId: turn.key, firstId });
+  record(turn, message, 'duplicate', { ...addressDetail(recipient), mailboxId: turn.key, firstId });
   tellOutcomes(turn, message, [recipient], () => duplicate(firstId));
 }
 
@@ -150,20 +158,32 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
     const { uid } = copy;
     places.push([folder.id, uid]);
     if (isCanaryMailbox(turn.key)) return;
-    record(turn, message, 'delivered', { address, mailboxId: turn.key, folder: pathOf(box, folder), uid });
+    record(turn, message, 'delivered', {
+      ...addressDetail(recipient),
+      mailboxId: turn.key,
+      folder: pathOf(box, folder),
+      uid,
+    });
   };
   const defaultFolder = (): OpenFolder => targetFolder(box, recipient);
   let isRejected = false;
+  let redirects: readonly string[] = [];
   if (plan === undefined) store(defaultFolder(), normaliseFlags(recipient.flags ?? []));
   else
-    ({ isRejected } = applyPlan(
+    ({ isRejected, redirects } = applyPlan(
       { box, message, recipient, filtering, copies: copies.size, defaultFolder, store },
       plan,
     ));
   const [first = notStored, ...more] = places;
   // After a bounce, the sender may send the same message again. The retry of an API call is not such a resend.
   const isFinal = !isRejected || message.envelope.tracking?.isSingleCall === true;
-  if (isFinal) rememberDelivery(box, recipient.fingerprint, [first[0], first[1], message.mailId, ...more]);
+  const row = [first[0], first[1], message.mailId] as const;
+  if (isFinal)
+    rememberDelivery(
+      box,
+      recipient.fingerprint,
+      more.length + redirects.length === 0 ? row : [...row, more, redirects],
+    );
   tellOutcomes(turn, message, [recipient], () => (isRejected ? rejected : { type: 'delivered' }));
   if (!isRejected && mayReport) tellSender(turn, 'success', message, recipient);
   return first;

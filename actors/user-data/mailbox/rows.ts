@@ -156,8 +156,14 @@ export type SweepRow = string | true;
 export type FeedRow = readonly [folderId: FolderId, uid: Uid, what: 'added' | 'flags', flags?: readonly string[]];
 export type TombstoneRow = readonly [folderId: FolderId, uid: Uid, removedMs: number];
 export type Place = readonly [folderId: FolderId, uid: Uid];
-/** `more` lists the further copies that a script has filed. */
-export type FingerprintRow = readonly [folderId: FolderId, uid: Uid, mailId: string, ...more: Place[]];
+/** `more` lists the further copies that a script has filed, and `redirects` the addresses that it has redirected to. */
+export type FingerprintRow = readonly [
+  folderId: FolderId,
+  uid: Uid,
+  mailId: string,
+  more?: readonly Place[],
+  redirects?: readonly string[],
+];
 /** What a turn of a COPY or MOVE did that goes on: pairs of old and new UID, and the first item that was still to do. */
 export type TransferRow = readonly [next: number, pairs: readonly (readonly [Uid, Uid])[]];
 export type ThreadRow = readonly [threadId: string, messages: number];

@@ -39,7 +39,11 @@ export function tellSender(
   const domain = domainOf(message.envelope.reversePath);
   if (domain === null) return;
   const result = { address, code: 0, ...outcome };
-  const notice = { kind: 'report', report, message, wishes, result } as const;
+  // Without a submitter, the report hides the target of the redirect.
+  const reported = recipient.isRedirected
+    ? { ...message, envelope: { ...message.envelope, submitter: null } }
+    : message;
+  const notice = { kind: 'report', report, message: reported, wishes, result } as const;
   turn.tell(deliveryDomains.ref(domain), notice, [message.body]);
 }
 

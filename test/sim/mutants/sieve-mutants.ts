@@ -52,7 +52,13 @@ export const sieveMutants: readonly (Mutant | TestedMutant)[] = [
     name: 'sieve duplicate decided in the edge',
     given,
     seenAs: /"tidy has .* in INBOX" happened 2 times/,
-    edits: [{ file: 'actors/user-data/mailbox/filter/apply.ts', find: 'hasMark(turn, ifDuplicate.key)', put: 'false' }],
+    edits: [
+      {
+        file: 'actors/user-data/mailbox/filter/apply.ts',
+        find: 'hasMark(turn, ifDuplicate.key, fingerprint)',
+        put: 'false',
+      },
+    ],
   },
   {
     name: 'sieve resend not recognised without a copy',

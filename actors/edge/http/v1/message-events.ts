@@ -1,7 +1,7 @@
 /**
  * GET /v1/messages/{id}: the history of a message, as in `ringpost trace` but filtered for the caller.
  *
- * The sender sees every event, without the folders of other mailboxes or the targets of forwards. A recipient sees only their
+ * The sender sees each outcome, but not the folders, filters or forwarding targets of other users. A recipient sees only their
  * own copy, so Bcc recipients stay hidden. Other accounts get 404.
  */
 import { z } from '@hono/zod-openapi';
@@ -11,6 +11,7 @@ import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
 import type { ApiContext, Caller } from './api-context.ts';
 import { noSuchMessage } from './codes.ts';
 import { hasScope } from './guard.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 
 export const messageHistory = z
   .object({
@@ -33,8 +34,13 @@ type Detail = InspectedEvent['detail'];
 
 /** As `timeOrderedId` makes them. */
 const idForm = /^[0-9a-z]{26}$/;
-/** Where in a mailbox a mail lies: its owner's business. */
-const ofMailbox: readonly string[] = ['mailboxId', 'folder', 'uid'];
+/** The outcomes in another user's mailbox, as the sender sees them. What a filter does with accepted mail is private. */
+const outcomes: ReadonlyMap<string, string> = new Map([
+  ...['delivered', 'redirected', 'discarded'].map((kind) => [kind, 'delivered'] as const),
+  ...['rejected', 'failed', 'duplicate'].map((kind) => [kind, kind] as const),
+]);
+/** A bounce has the same `reason`. */
+const ofOutcome: ReadonlySet<string> = new Set(['address', 'reason', 'firstId']);
 /** What tells one recipient of others, or of the sender's account. */
 const ofSender: readonly string[] = ['recipients', 'submitter'];
 /**
@@ -55,15 +61,33 @@ export async function historyFor({ core }: ApiContext, caller: Caller, id: strin
   const { facts, scopes } = caller;
   const isOwn = ({ detail }: InspectedEvent): boolean => detail['mailboxId'] === facts.mailboxId;
   if (hasScope(scopes, ['submit']) && events.some(({ detail }) => detail['submitter'] === facts.accountId)) {
-    const hidden = (event: InspectedEvent): readonly string[] => {
-      if (event.actor === deliveryDomains.kind) return Object.keys(event.detail).filter((name) => !ofQueue.has(name));
-      return isOwn(event) ? [] : ofMailbox;
-    };
-    return { id, role: 'sender', events: events.map((event) => lineOf(event, hidden(event))) };
+    return { id, role: 'sender', events: linesForSender(events, facts.mailboxId) };
   }
   if (!hasScope(scopes, ['mail']) || !events.some(isOwn)) throw noSuchMessage();
   const seen = events.filter((event) => event.kind === 'accepted' || isOwn(event));
   return { id, role: 'recipient', events: seen.map((event) => lineOf(event, [...ofSender, 'mailboxId'])) };
+}
+
+function linesForSender(events: readonly InspectedEvent[], ownMailboxId: string | null): History['events'] {
+  const copyOf = ({ key, detail }: InspectedEvent): string => `${key} ${detail['address']}`;
+  const targets = new Set(events.filter(({ kind }) => kind === 'redirected').map(({ detail }) => detail['to']));
+  const marked = new Set(events.filter(({ detail }) => 'isRedirected' in detail).map(copyOf));
+  // Earlier releases do not mark the events of a redirect's target, so there the address decides.
+  const isOfTarget = (event: InspectedEvent): boolean =>
+    marked.has(copyOf(event)) ? 'isRedirected' in event.detail : targets.has(event.detail['address']);
+  const shown = new Set<string>();
+  return events.flatMap((event) => {
+    const allBut = (names: ReadonlySet<string>): string[] =>
+      Object.keys(event.detail).filter((name) => !names.has(name));
+    if (event.actor === deliveryDomains.kind) return lineOf(event, allBut(ofQueue));
+    if (event.actor !== mailboxes.kind || event.key === ownMailboxId || ['accepted', 'checked'].includes(event.kind))
+      return lineOf(event, []);
+    const kind = outcomes.get(event.kind);
+    const outcome = `${kind} ${copyOf(event)}`;
+    if (kind === undefined || isOfTarget(event) || shown.has(outcome)) return [];
+    shown.add(outcome);
+    return lineOf({ ...event, kind }, allBut(ofOutcome));
+  });
 }
 
 function lineOf({ atMs, kind, detail }: InspectedEvent, hidden: readonly string[]): History['events'][number] {

@@ -7,7 +7,7 @@
 import type { ActorEvent, Turn } from '../../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { FilterPlan, PlannedStore, Onward } from '../../../mail/filter-plan.ts';
-import type { IncomingMessage, Recipient } from '../../../mail/message.ts';
+import { type IncomingMessage, type Recipient, addressDetail } from '../../../mail/message.ts';
 import { normaliseFlags } from '../flag-names.ts';
 import { findFolder } from '../folder-names.ts';
 import { parseSpecialUse } from '../folders.ts';
@@ -26,6 +26,8 @@ import { findSpecialFolder, specialFolder, subscribedFolder } from '../target-fo
 export interface FilterProgress {
   /** The redirect targets in lower case, and `replySent`. */
   readonly sent: string[];
+  /** The redirect targets that `repeatRedirects` has notified. */
+  readonly repeated: string[];
   notices: number;
 }
 
@@ -45,12 +47,21 @@ export interface FilteredDelivery {
   store(folder: OpenFolder, flags: readonly string[]): void;
 }
 
-export function choosePlan(turn: Turn, { filter, filterIfDuplicate: ifDuplicate }: Recipient): FilterPlan | undefined {
-  return ifDuplicate !== undefined && hasMark(turn, ifDuplicate.key) ? ifDuplicate : filter;
+export function choosePlan(
+  turn: Turn,
+  { filter, filterIfDuplicate: ifDuplicate, fingerprint }: Recipient,
+): FilterPlan | undefined {
+  return ifDuplicate !== undefined && hasMark(turn, ifDuplicate.key, fingerprint) ? ifDuplicate : filter;
 }
 
-/** Leaves `save` to the caller. Returns whether the sender is told that the message was rejected. */
-export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): { readonly isRejected: boolean } {
+interface AppliedPlan {
+  /** True if the sender is told that the message was rejected. */
+  readonly isRejected: boolean;
+  readonly redirects: readonly string[];
+}
+
+/** Leaves `save` to the caller. */
+export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): AppliedPlan {
   const { box, message, recipient, filtering } = delivery;
   const { turn } = box;
   const plan = withinTurn(delivery, given);
@@ -58,7 +69,7 @@ export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): { read
     turn.record({
       subject: message.mailId,
       kind,
-      detail: { address: recipient.address, script: plan.script, ...detail },
+      detail: { ...addressDetail(recipient), script: plan.script, ...detail },
       logLines: senderLine(message),
     });
   const send = (key: string, sent: IncomingMessage, onward: Onward): ReturnType<typeof sendOnward> => {
@@ -71,11 +82,13 @@ export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): { read
   };
   const problems = [...plan.problems];
   const stored = storeCopies(delivery, plan.stores, problems);
+  const redirects: string[] = [];
   for (const redirect of plan.redirects) {
     const outcome = send(redirect.address.toLowerCase(), message, redirect);
-    if (outcome === 'sent') record('redirected', { to: redirect.address });
+    if (outcome === 'sent') redirects.push(redirect.address);
     else problems.push(`redirect to ${redirect.address}: ${outcome === 'repeated' ? redirectedBefore : overLimit}`);
   }
+  for (const to of redirects) record('redirected', { to });
   const { reply, rejection } = plan;
   if (reply !== null) {
     const outcome = filtering.sent.includes(replySent) ? 'repeated' : send(replySent, reply.message, reply);
@@ -93,15 +106,37 @@ export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): { read
     const folder = delivery.defaultFolder();
     if (!stored.has(folder.id)) delivery.store(folder, []);
     // RFC 7352 §3: a failed run records no ID.
-    return { isRejected };
+    return { isRejected, redirects };
   }
   // A recorded ID would make the resend after the bounce a duplicate.
-  if (isRejected) return { isRejected };
+  if (isRejected) return { isRejected, redirects };
   if (stored.size === 0 && plan.redirects.length === 0) record('discarded', {});
   for (const { key, periodMs, restartsPeriod } of plan.marks) {
     if (restartsPeriod || !hasMark(turn, key)) putMark(turn, key, periodMs, recipient.fingerprint);
   }
-  return { isRejected };
+  return { isRejected, redirects };
+}
+
+/**
+ * Passes a resend on to the targets of its earlier redirects. They recognise it by its fingerprints, unless it has bounced there.
+ * Returns false if the present plan or a limit does not allow one of these redirects.
+ */
+export function repeatRedirects(
+  turn: Turn,
+  { message, recipient: { filter }, filtering }: Pick<FilteredDelivery, 'message' | 'recipient' | 'filtering'>,
+  addresses: readonly string[],
+): boolean {
+  const isTurnFull = filtering.notices > turnLimits.noticesMax;
+  return addresses.every((address) => {
+    const redirect = filter?.redirects.find((each) => each.address === address);
+    if (filter === undefined || redirect === undefined) return false;
+    if (filtering.repeated.includes(address)) return true;
+    if (isTurnFull) return false;
+    if (sendOnward(turn, message, { ...redirect, mark: null }, filter.sendsPerDayMax) !== 'sent') return false;
+    filtering.repeated.push(address);
+    filtering.notices += redirect.local.length + redirect.remote.length;
+    return true;
+  });
 }
 
 /** Replaces a plan by one that keeps the message, if the plans of earlier recipients have used up the turn. */

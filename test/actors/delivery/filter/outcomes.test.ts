@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';
+import { deliveryDomains, type Report } from '../../../../actors/delivery/delivery-domain/protocol.ts';
 import { submit } from '../../../../actors/delivery/routing/submit.ts';
 import { addresses } from '../../../../actors/directory/address/protocol.ts';
 import { localDomains } from '../../../../actors/directory/local-domain/protocol.ts';
@@ -14,6 +14,14 @@ import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import { BenchCore } from '../../../support/bench-core.ts';
+import { resultOf, samplePolicy } from '../../../support/queue-bench.ts';
+import { formatReport } from '../../../../actors/delivery/courier/reports.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { historyFor } from '../../../../actors/edge/http/v1/message-events.ts';
+import type { ApiContext, Caller } from '../../../../actors/edge/http/v1/api-context.ts';
+import { fitForOlderNodes } from '../../../../actors/delivery/filter/older-nodes.ts';
+import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
+import type { Acceptance } from '../../../../actors/tracking/event-log/protocol.ts';
 
 const [ann, bob, cy] = ['ann@example.org', 'bob@example.org', 'cy@example.org'] as const;
 const [team, all] = ['team@example.org', 'all@example.org'] as const;
@@ -22,6 +30,7 @@ const [far, redirectTarget] = ['far@remote.example', 'redirected@remote.example'
 const deputy = 'deputy@example.org';
 const accounts: readonly string[] = [ann, bob, cy];
 const names: readonly string[] = [...accounts, 'ann+old@example.org', 'bob+old@example.org', team, all, far];
+const remoteQueue = deliveryDomains.ref('remote.example');
 
 interface Rule {
   readonly source: string;
@@ -51,6 +60,8 @@ const step = fc.record({
   newScript: fc.option(fc.tuple(fc.constantFrom(...accounts), script), { freq: 2 }),
   /** These mailboxes get a quota of one byte, and the others none. */
   limited: fc.subarray([...accounts, deputy], { maxLength: 1 }),
+  /** The remote server first rejects everything that is queued. */
+  bounces: fc.boolean(),
   /** Null repeats the previous message and its recipients. */
   send: fc.option(
     fc.record({ id: fc.nat(2), to: fc.array(fc.constantFrom(...names), { minLength: 1, maxLength: 4 }) }),
@@ -69,10 +80,11 @@ class Model {
   readonly scripts = new Map<string, readonly Rule[] | null>();
   limited: readonly string[] = [];
   /** One line for each stored copy, queued recipient and bounce. */
-  readonly contents: string[] = [];
-  /** The folders of each recipient that has a final outcome in a mailbox. */
-  readonly #settled = new Map<string, readonly string[]>();
+  contents: string[] = [];
+  /** The rule of each recipient that has a final outcome in a mailbox. */
+  readonly #settled = new Map<string, Rule>();
   readonly #sent = new Set<string>();
+  readonly #bounced = new Set<string>();
   readonly #scenario: Scenario;
 
   constructor(given: Scenario) {
@@ -95,22 +107,33 @@ class Model {
     return to.every(rejects) ? 'rejectedByFilter' : null;
   }
 
+  bounce(): void {
+    this.contents = this.contents.filter((line) => line !== far && line !== redirectTarget);
+    for (const key of this.#sent) if (!key.endsWith(deputy)) this.#bounced.add(key);
+  }
+
   /** Returns the new trace events. */
   accept(id: number, to: readonly string[]): string[] {
     const isDeputyFull = this.#isFull(deputy);
     const reaching = (box: string): string[] => [...new Set(to)].filter((name) => this.expand(name).includes(box));
     const events = accounts.flatMap((box) => this.#deliver(id, box, reaching(box), isDeputyFull));
-    if (reaching(far).length === 0 || this.#sent.has(`${id}`)) return events;
+    if (reaching(far).length === 0 || (this.#sent.has(`${id}`) && !this.#bounced.delete(`${id}`))) return events;
     this.#sent.add(`${id}`);
     return [...events, this.#send(id, far)];
   }
 
   #deliver(id: number, box: string, to: readonly string[], isDeputyFull: boolean): string[] {
-    const filled = new Set(to.flatMap((name) => this.#settled.get(`${id} ${box} ${name}`) ?? []));
+    const filled = new Set(to.flatMap((name) => this.#settled.get(`${id} ${box} ${name}`)?.folders ?? []));
     const redirects = new Set<string>();
     const events: string[] = [];
-    for (const name of to.filter((each) => !this.#settled.has(`${id} ${box} ${each}`))) {
+    for (const name of to) {
       let rule = this.#rule(box, name);
+      const earlier = this.#settled.get(`${id} ${box} ${name}`);
+      if (earlier !== undefined && earlier.redirect === undefined) continue;
+      if (earlier === rule && !(rule.redirect === deputy && isDeputyFull)) {
+        if (this.#bounced.delete(`${id} ${box} ${rule.redirect}`)) redirects.add(redirectTarget);
+        continue;
+      }
       if (this.#sent.has(`${id} ${box} ${rule.redirect}`) || (rule.redirect === deputy && isDeputyFull))
         rule = { ...keep, event: 'filterFailed' };
       const { folders = [], redirect, event = redirect && 'redirected' } = rule;
@@ -122,7 +145,7 @@ class Model {
         filled.add(folder);
       }
       if (event === 'rejected') this.contents.push('bounce');
-      else this.#settled.set(`${id} ${box} ${name}`, folders);
+      else this.#settled.set(`${id} ${box} ${name}`, rule);
     }
     for (const target of redirects) {
       this.#sent.add(`${id} ${box} ${target}`);
@@ -146,7 +169,7 @@ class Model {
 }
 
 /** The address of an account is also the id of its mailbox. */
-function startCore({ forwards, aliases }: Scenario): BenchCore {
+function startCore({ forwards, aliases }: Pick<Scenario, 'forwards' | 'aliases'>): BenchCore {
   const core = new BenchCore();
   core.bench(localDomains.ref('example.org')).ask({ kind: 'create', policy: {} });
   for (const [at, address] of [...accounts, deputy].entries()) {
@@ -199,17 +222,29 @@ function contentsOf(core: BenchCore): string[] {
           .map(({ header }) => `${address} ${name} ${header.subject}`),
       );
   });
-  const { items } = core.bench(deliveryDomains.ref('remote.example')).query({ kind: 'items', after: null, limit: 100 });
+  const { items } = core.bench(remoteQueue).query({ kind: 'items', after: null, limit: 100 });
   const { reports } = core.bench(deliveryDomains.ref('sender.example')).query({ kind: 'summary' });
   return [...stored, ...items.flatMap(({ recipients }) => recipients), ...Array<string>(reports).fill('bounce')].sort();
 }
 
-/** Returns the events of a message that were recorded since the last call. */
+/** Fails all queued mail, and returns the reports for the senders. */
+function bounceAll(core: BenchCore): readonly Report[] {
+  const queue = core.bench(remoteQueue);
+  const common = { courier: { node: 'n1', start: 'first' }, policy: samplePolicy };
+  const { dialogue, jobs } = queue.ask({ kind: 'begin', ...common, mailsMax: 100 });
+  if (dialogue === null) return [];
+  const results = jobs.map((job) => resultOf(job, 'failed'));
+  const { reports } = queue.ask({ kind: 'finish', ...common, dialogue, results, mailsMax: 0 });
+  queue.events.length = 0;
+  return [...reports, ...bounceAll(core)];
+}
+
+/** Returns the events of a message that were recorded since the last call. A repeated redirect is queued under its first id. */
 function takeTrace(core: BenchCore, mailId: string): string[] {
   return core.benches.flatMap(({ key, events }) =>
     events
       .splice(0)
-      .filter(({ subject, kind }) => subject === mailId && kind !== 'accepted')
+      .filter(({ subject, kind }) => (subject === mailId || kind === 'queued') && kind !== 'accepted')
       .map(({ kind, detail: { address, to, folder } }) => [key, address ?? to, kind, folder].join(' ').trim()),
   );
 }
@@ -219,7 +254,11 @@ async function check(given: Scenario, seen: Set<string>): Promise<void> {
   const [core, model] = [startCore(given), new Model(given)];
   for (const [at, address] of accounts.entries()) setScript(core, model, address, given.scripts[at] ?? null);
   let [id, to]: [number, readonly string[]] = [0, [all, ann]];
-  for (const { newScript, limited, send: next } of given.steps) {
+  for (const { newScript, limited, bounces, send: next } of given.steps) {
+    if (bounces) {
+      bounceAll(core);
+      model.bounce();
+    }
     if (next !== null) ({ id, to } = next);
     if (newScript !== null) setScript(core, model, ...newScript);
     model.limited = limited;
@@ -262,4 +301,110 @@ void test('every accepted recipient has an outcome, over aliases, forwards, scri
   );
   const kinds = ['delivered', 'queued', 'redirected', 'rejected', 'discarded', 'filterFailed', 'duplicate'];
   assert.deepEqual(seen, new Set([...kinds, 'recipientOverQuota', 'rejectedByFilter', 'resendAfterBounce']));
+});
+
+function putScript(core: BenchCore, address: string, text: string): void {
+  const source = `require ["envelope", "fileinto", "mailbox", "reject", "duplicate"]; ${text}`;
+  core.bench(mailboxes.ref(address)).ask({ kind: 'putScript', name: 'private', source, activates: true });
+  core.deliverNotices();
+}
+
+function coreWith(scripts: Readonly<Record<string, string>>): BenchCore {
+  const core = startCore({ forwards: [null, null, null], aliases: { [team]: [bob, cy], [all]: [ann] } });
+  for (const [address, text] of Object.entries(scripts)) putScript(core, address, text);
+  return core;
+}
+
+async function contentsAfter(core: BenchCore, to: readonly string[]): Promise<string[]> {
+  await send(core, 0, to);
+  core.deliverNotices();
+  return contentsOf(core);
+}
+
+void test('a resend follows a chain of redirects only after a bounce, and obeys a corrected script', async () => {
+  const once = 'if duplicate { discard; stop; }';
+  const core = coreWith({ [ann]: `${once} redirect "${team}";`, [bob]: `${once} redirect "${far}";` });
+  const expected = [`${cy} INBOX 0`, far];
+  assert.deepEqual([await contentsAfter(core, [ann]), await contentsAfter(core, [ann])], [expected, expected]);
+  bounceAll(core);
+  assert.deepEqual([await contentsAfter(core, [ann]), await contentsAfter(core, [ann])], [expected, expected]);
+  bounceAll(core);
+  putScript(core, bob, once);
+  assert.deepEqual(await contentsAfter(core, [ann]), [`${bob} INBOX 0`, `${cy} INBOX 0`]);
+});
+
+void test('a bounce names no target of a redirect', async () => {
+  const core = coreWith({ [ann]: `redirect "${team}";`, [bob]: `redirect "${far}";`, [cy]: 'reject "No.";' });
+  await contentsAfter(core, [ann]);
+  const begin = { kind: 'begin', courier: { node: 'n1', start: 'first' }, policy: samplePolicy, mailsMax: 0 } as const;
+  const { reports } = core.bench(deliveryDomains.ref('sender.example')).ask(begin);
+  const named = [...reports, ...bounceAll(core)].map((report) => {
+    const { bytes } = formatReport(
+      report,
+      { isWhole: false, bytes: new Uint8Array() },
+      { hostname: 'mail.test', domain: null },
+    );
+    return [
+      ...new Set(
+        Buffer.from(bytes)
+          .toString()
+          .match(/\w+@(example\.org|remote\.example)/g),
+      ),
+    ];
+  });
+  assert.deepEqual(named, [[ann], [ann]]);
+});
+
+/** @param omitted a detail that the stored events lack */
+async function seenBySender(text: string, to: readonly string[], omitted = ''): Promise<string[]> {
+  const core = coreWith({ [ann]: text, [cy]: 'discard;' });
+  const { mailId } = await send(core, 0, to);
+  core.deliverNotices();
+  const stored = core.benches.flatMap(({ key, events }) =>
+    events.map(({ kind, detail: { [omitted]: _omitted, ...detail } }) => ({
+      kind,
+      detail,
+      key,
+      actor: mailboxes.kind,
+      atMs: 0,
+    })),
+  );
+  const context = { core: { inspect: async () => stored } } as unknown as ApiContext;
+  const caller = { scopes: ['submit'], facts: { accountId: 'test', mailboxId: 'own' } } as unknown as Caller;
+  const { events } = await historyFor(context, caller, mailId);
+  return events
+    .filter(({ kind }) => kind !== 'accepted')
+    .map(({ kind, detail }) => [kind, ...Object.values(detail)].join(' '));
+}
+
+void test('the history for the sender is the same whatever a filter does with accepted mail', async () => {
+  const redirect = `redirect "${team}"; redirect "${bob}";`;
+  for (const text of ['discard;', 'fileinto "Missing";', 'fileinto :create "New"; keep;', redirect])
+    assert.deepEqual(await seenBySender(text, [ann, bob]), [`delivered ${ann}`, `delivered ${bob}`], text);
+  assert.deepEqual(await seenBySender(redirect, [ann], 'isRedirected'), [`delivered ${ann}`]);
+  assert.deepEqual(await seenBySender('reject "No.";', [ann, bob]), [`rejected ${ann} No.`, `delivered ${bob}`]);
+});
+
+void test('with an older node, the rules for the first recipient apply, and the message is kept for the others', async (t) => {
+  for (const [first, second, expected] of [
+    [`redirect "${far}";`, 'keep;', [`${ann} INBOX 0`, far]],
+    ['discard;', `redirect "${far}";`, [`${ann} INBOX 0`]],
+    [`redirect "${far}";`, `redirect "${far}";`, [far]],
+    ['discard;', 'discard;', []],
+  ] as const) {
+    const core = coreWith({ [ann]: `if envelope :is "to" "${ann}" { ${first} } else { ${second} }` });
+    t.mock.method(core, 'inspect', () => Promise.reject(refused('featureOff', 'A node is older.')));
+    const ask = t.mock.method(core, 'ask');
+    assert.deepEqual(await contentsAfter(core, [ann, all]), expected);
+    assert.doesNotMatch(JSON.stringify(ask.mock.calls.map((call) => call.arguments[1])), /"others"/);
+  }
+});
+
+void test('with an older node, a tracked recipient that shares a copy gets its final event at once', async (t) => {
+  const core = new BenchCore();
+  t.mock.method(core, 'inspect', () => Promise.reject(refused('featureOff', 'A node is older.')));
+  const local = [ann, all].map((address, index) => sampleRecipient({ address, index }));
+  const acceptance = { outcomes: [] } as unknown as Acceptance;
+  const { message } = await fitForOlderNodes(core, { message: { ...sampleMail(), acceptance }, local });
+  assert.deepEqual(message.acceptance?.outcomes, [{ type: 'delivered', index: 1, recipient: all }]);
 });

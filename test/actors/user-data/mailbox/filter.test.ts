@@ -7,7 +7,6 @@ import { packedLengthMax } from '../../../../actors/mail/mime/packed.ts';
 import { limits } from '../../../../runtime/base/limits.ts';
 import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
 import { MailboxBench } from '../../../support/mailbox-bench.ts';
-import { groupedByMailbox } from '../../../../actors/mail/message.ts';
 
 const hourMs = 3_600_000;
 const empty = { stores: [], redirects: [], marks: [], problems: [], reply: null, rejection: null, noReply: null };
@@ -99,15 +98,15 @@ void test('filter: removing the mailbox leaves no script, mark or timer', () => 
   assert.deepEqual([box.rows(), [...box.timers]], [[], []]);
 });
 
-void test('filter: a node that ignores the further recipients of a mailbox still stores the message', () => {
-  const discarding = sampleRecipient({
-    address: 'old@example.org',
-    filter: { ...empty, script: 'main', sendsPerDayMax: 0 },
-  });
-  const { others: _ignored, ...recipient } = groupedByMailbox([discarding, sampleRecipient()])[0]!;
+void test('filter: a resend counts towards the limit on redirects, and is kept beyond it', () => {
   const box = new MailboxBench();
-  box.ask({ kind: 'deliver', message: sampleMail(), recipient });
-  assert.deepEqual(box.uids(), [1]);
+  const filter = { ...empty, script: 'main', sendsPerDayMax: 2, redirects: [redirect] };
+  const recipient = sampleRecipient({ filter, fingerprint: 'same' });
+  const sent = [1, 2, 3, 4].map(() => {
+    box.ask({ kind: 'deliver', message: sampleMail(), recipient });
+    return box.takeTold().length;
+  });
+  assert.deepEqual([sent, box.uids()], [[1, 1, 0, 0], [1]]);
 });
 
 void test('filter: every recipient of a removed mailbox is traced and bounced', () => {

@@ -1,0 +1,61 @@
+/**
+ * Reduces a message to one plan per mailbox while the cluster has nodes of version 0.1.0.
+ *
+ * Those nodes ignore `Recipient.others`. A mailbox would skip their plans and events, a spool would not hold their replies, and
+ * scheduled mail would drop them together with a suppressed first recipient.
+ */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { groupedByMailbox, type Recipient } from '../../mail/message.ts';
+import type { Outcome } from '../../mail/outcome.ts';
+import type { Parcel } from '../routing/dispatch.ts';
+
+type Planned = Pick<Parcel, 'message' | 'local'>;
+
+export async function fitForOlderNodes(core: CoreApi, { message, local }: Planned): Promise<Planned> {
+  const groups = groupedByMailbox(local);
+  const further = groups.flatMap(({ others = [] }) => others);
+  if (further.length === 0 || (await isUpgraded(core))) return { message, local };
+  const { acceptance } = message;
+  // As in `tracker.ts`, a recipient without a copy of its own counts as delivered.
+  const outcomes = further.flatMap(({ index, address }): Outcome[] =>
+    index === undefined ? [] : [{ type: 'delivered', index, recipient: address }],
+  );
+  return {
+    message: {
+      ...message,
+      ...(acceptance && { acceptance: { ...acceptance, outcomes: [...acceptance.outcomes, ...outcomes] } }),
+    },
+    local: groups.map(firstForAll),
+  };
+}
+
+async function isUpgraded(core: CoreApi): Promise<boolean> {
+  try {
+    await clusterPort.requireFeature.call(core, '0.2.0');
+    return true;
+  } catch (error) {
+    if (error instanceof OperationError && error.code === 'featureOff') return false;
+    throw error;
+  }
+}
+
+/** Returns the first recipient. Its plan also keeps the message if another recipient would be left without an outcome. */
+function firstForAll({ others = [], ...first }: Recipient): Recipient {
+  const { filter } = first;
+  const done = actionsOf(first);
+  if (filter === undefined || others.flatMap(actionsOf).every((action) => done.includes(action))) return first;
+  const problem = 'until all nodes are upgraded, only the rules for the first recipient of a mailbox apply';
+  return { ...first, filter: { ...filter, problems: [...filter.problems, problem] } };
+}
+
+function actionsOf({ filter }: Recipient): string[] {
+  if (filter === undefined) return ['store null'];
+  return [
+    ...filter.stores.map(({ folder }) => `store ${JSON.stringify(folder)}`),
+    ...filter.problems.map(() => 'store null'),
+    ...filter.redirects.map(({ address }) => `redirect ${address}`),
+    ...(filter.rejection === null ? [] : ['reject']),
+  ];
+}
