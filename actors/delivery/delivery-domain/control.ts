@@ -10,13 +10,14 @@ import { parseHostPort } from '../../mail/host-port.ts';
 import type { DeliveryDomainAnswers, DeliveryDomainCommand, ItemFilter } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { itemKey, type ItemRow, type StateRow } from './rows.ts';
-import { recipientLines } from './log-lines.ts';
-import { viaDetail } from './via.ts';
+import { recordRecipients } from './trace.ts';
 
 type Control = DeliveryDomainCommand & { readonly kind: 'control' };
 type Changes = (queue: Queue, item: Item, command: Control) => Partial<StateRow> | null;
 
 const itemsPerTurn = 100;
+/** An address can have 900 bytes, so the trace events of a full page could exceed the size of a turn. */
+const namedPerTurnMax = 2_000;
 /** How long a drop can be undone. */
 export const dropHoldMs = 3_600_000;
 
@@ -49,6 +50,7 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
   const after = progress?.after ?? null;
   const ids = filter.itemIds ?? nextIds(queue, after);
   let count = progress?.count ?? 0;
+  let traced = 0;
   for (const id of ids) {
     const item = queue.item(id);
     if (item === null || !matches(item, filter, turn.nowMs)) continue;
@@ -59,9 +61,15 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
     queue.change(item, changes);
     const left = queue.left(item).map(([, recipient]) => recipient);
     const by = `${turn.principal.kind}:${turn.principal.id}`;
-    const detail = { domain: queue.domain, item: id, by, ...viaDetail(left) };
-    const logLines = recipientLines(item.row.message, left);
-    turn.record({ subject: item.row.message.mailId, kind: words[action], detail, logLines });
+    traced += left.length;
+    recordRecipients(queue, {
+      kind: words[action],
+      itemId: id,
+      message: item.row.message,
+      recipients: left,
+      detail: { by },
+      isBrief: traced > namedPerTurnMax,
+    });
   }
   if (!preview && action !== 'hold' && action !== 'drop') {
     head.unreached = 0;

@@ -3,15 +3,14 @@
  *
  * Each is written to the in-doubt ledger, and then retried, held or dropped according to the policy.
  */
-import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import { tellOutcomes } from '../../tracking/client/tell-events.ts';
 import { expire, isTooOld, retryMs } from './expiry.ts';
 import { fence, isFenceable } from './fence.ts';
 import { enterLedger } from './memory.ts';
 import type { DeliveryPolicy, InDoubtEntry } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
-import { recipientLines } from './log-lines.ts';
-import { viaDetail, viaList } from './via.ts';
+import { recordRecipients } from './trace.ts';
+import { viaList } from './via.ts';
 
 /** Looked at in one turn; more than a turn may work through (`Queue.mayGoOn`). */
 export const attemptsPerTurnMax = 1_000;
@@ -47,17 +46,8 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
     cause,
     decided: policy.inDoubt,
   });
-  const detail = {
-    domain: queue.domain,
-    item: item.id,
-    recipients: positions.length,
-    cause,
-    mx,
-    decided: policy.inDoubt,
-    ...viaDetail(doubted),
-  };
-  const logLines = recipientLines(message, doubted);
-  turn.record({ subject: message.mailId, kind: 'inDoubt', detail: withTraceId(detail, message.envelope), logLines });
+  const about = { itemId: item.id, message, recipients: doubted };
+  recordRecipients(queue, { kind: 'inDoubt', ...about, detail: { cause, mx, decided: policy.inDoubt } });
   tellOutcomes(turn, message, doubted, () => ({
     type: 'inDoubt',
     reason: cause,
@@ -67,12 +57,7 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
     ...(mx ? { mx } : {}),
   }));
   if (policy.inDoubt === 'drop') {
-    turn.record({
-      subject: message.mailId,
-      kind: 'dropped',
-      detail: { domain: queue.domain, item: item.id, by: 'policy', ...viaDetail(doubted) },
-      logLines,
-    });
+    recordRecipients(queue, { kind: 'dropped', ...about, detail: { by: 'policy' } });
     return queue.remove(item);
   }
   const attempts = item.state.attempts + 1;

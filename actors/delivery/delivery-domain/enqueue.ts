@@ -14,7 +14,7 @@ import { knownMail, rememberMail } from './memory.ts';
 import { type DeliveryDomainAnswers, deliveryDomains, type ItemId, itemRecipientsMax } from './protocol.ts';
 import type { Queue } from './queue.ts';
 import type { StateRow } from './rows.ts';
-import { recipientLines } from './log-lines.ts';
+import { recordRecipients } from './trace.ts';
 import { viaDetail } from './via.ts';
 
 interface Arrival {
@@ -55,7 +55,7 @@ export function enqueue(
     tellAccepted(turn, message, acceptance);
     tellOutcomes(turn, message, [...repeats.keys()], (recipient) => duplicate(repeats.get(recipient)!));
     for (const [recipient, known] of repeats) {
-      const detail = { domain: queue.domain, to: recipient.address, firstId: known, ...viaDetail([recipient]) };
+      const detail = { domain: queue.domain, to: recipient.address, firstId: known, ...viaDetail(recipient) };
       turn.record({ subject: message.mailId, kind: 'duplicate', detail });
     }
   }
@@ -75,11 +75,7 @@ export function enqueue(
       { message: own, recipients: part, enqueuedMs: turn.nowMs },
       turn.latestMs > turn.nowMs ? { ...state, ageFromMs: turn.latestMs } : state,
     );
-    const [first] = part;
-    const to = part.length === 1 && first !== undefined ? first.address : null;
-    const detail = { domain: queue.domain, item: itemId, recipients: part.length, to, ...viaDetail(part) };
-    const logLines = recipientLines(message, part);
-    turn.record({ subject: message.mailId, kind: 'queued', detail: withTraceId(detail, message.envelope), logLines });
+    recordRecipients(queue, { kind: 'queued', itemId, message, recipients: part });
   }
   return { mailId: message.mailId, resend: false };
 }

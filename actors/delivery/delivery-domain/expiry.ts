@@ -1,13 +1,12 @@
 /** Expires messages by age (RFC 5321 §4.5.4.1), and schedules retries. */
-import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import { tellExpired } from './events.ts';
 import { forgetMail } from './memory.ts';
 import type { DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { lastReplyOf } from './replies.ts';
 import { report } from './reports.ts';
-import { recipientLines, resultLines } from './log-lines.ts';
-import { isMixed, viaDetail } from './via.ts';
+import { recordRecipients } from './trace.ts';
+import { isMixed } from './via.ts';
 import { isFuture, type TimeRange } from '../../../runtime/base/time-range.ts';
 import type { HeadRow } from './rows.ts';
 
@@ -46,21 +45,15 @@ export function expire(queue: Queue, item: Item, left?: readonly Settled[]): voi
   const results = left ?? lastWords(queue, item, 'failed', '4.4.7');
   const { row, state } = item;
   const expired = results.map(({ position }) => row.recipients[position]!);
-  const detail = {
-    domain: queue.domain,
-    item: item.id,
-    recipients: results.length,
-    attempts: state.attempts,
-    ...viaDetail(expired),
-  };
   // An older leader kept only one recipient's reply, which must not appear in the line of another domain's recipient.
   const hasOwnReplies = left !== undefined || !isMixed(row.recipients);
-  const logLines = hasOwnReplies ? resultLines(row, results) : recipientLines(row.message, expired);
-  queue.turn.record({
-    subject: item.row.message.mailId,
+  recordRecipients(queue, {
     kind: 'expired',
-    detail: withTraceId(detail, item.row.message.envelope),
-    logLines,
+    itemId: item.id,
+    message: row.message,
+    recipients: expired,
+    results: hasOwnReplies ? results.map(({ result }) => result) : undefined,
+    detail: { attempts: state.attempts },
   });
   const failed = results.map((each): Settled => ({ ...each, result: { ...each.result, outcome: 'failed' } }));
   tellExpired(queue, item, results);

@@ -20,11 +20,16 @@ export function outcomeCounter(counts: NodeCounts<typeof queueMetrics>, clock: P
       const delivered = events.find(({ kind }) => kind === 'delivered');
       if (delivered !== undefined) toMailbox.observe(secondsSinceReceipt(delivered.subject));
     } else if (actor === deliveryDomains.kind) {
+      let doubtedItem: unknown = null;
       for (const { subject, kind, detail } of events) {
         const recipients = Number(detail['recipients']);
         if (kind === 'delivered') toRemote.observe(secondsSinceReceipt(subject), recipients);
         if (kind === 'delivered' || kind === 'failed' || kind === 'expired') outcomes.of(kind).add(recipients);
-        else if (kind === 'inDoubt') inDoubt.add();
+        // One attempt can have several events.
+        else if (kind === 'inDoubt' && detail['item'] !== doubtedItem) {
+          doubtedItem = detail['item'];
+          inDoubt.add();
+        }
       }
     }
   };

@@ -1,5 +1,4 @@
 /** Applies the per-recipient results of an attempt to its queue item. */
-import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import { takeFromDialogue } from './dialogues.ts';
 import { enterDoubt } from './doubt.ts';
 import { tellResults } from './events.ts';
@@ -8,11 +7,10 @@ import { isFenceable } from './fence.ts';
 import { forgetMail } from './memory.ts';
 import type { AttemptResult, DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
-import { keptReplies, replyCharactersMax } from './replies.ts';
+import { keptReplies } from './replies.ts';
 import { report } from './reports.ts';
 import type { StateRow } from './rows.ts';
-import { resultLines } from './log-lines.ts';
-import { viaDetail } from './via.ts';
+import { recordRecipients } from './trace.ts';
 
 /**
  * Applies a result. That of a fenced or unknown attempt changes nothing. That of an attempt in doubt still counts.
@@ -177,30 +175,14 @@ function record(
   settled: readonly Settled[],
   { mx, ip, tls, source, tookMs }: AttemptResult,
 ): void {
-  const [first] = settled;
-  if (first === undefined) return;
+  if (settled.length === 0) return;
   tellResults(queue, item, kind, settled, { mx, ip });
-  const { code, enhanced, text } = first.result;
-  const detail = {
-    domain: queue.domain,
-    item: item.id,
-    recipients: settled.length,
-    to: settled.length === 1 ? first.result.address : null,
-    attempt: item.state.attempts + 1,
-    mx,
-    ip,
-    source,
-    code,
-    enhanced,
-    text: text.slice(0, replyCharactersMax),
-    tookMs,
-    tls: tls.outcome,
-    ...viaDetail(settled.map(({ position }) => item.row.recipients[position]!)),
-  };
-  queue.turn.record({
-    subject: item.row.message.mailId,
+  recordRecipients(queue, {
     kind,
-    detail: withTraceId(detail, item.row.message.envelope),
-    logLines: resultLines(item.row, settled),
+    itemId: item.id,
+    message: item.row.message,
+    recipients: settled.map(({ position }) => item.row.recipients[position]!),
+    results: settled.map(({ result }) => result),
+    detail: { attempt: item.state.attempts + 1, mx, ip, source, tookMs, tls: tls.outcome },
   });
 }

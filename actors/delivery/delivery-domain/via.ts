@@ -13,11 +13,8 @@ export function viaList(recipients: readonly RemoteRecipient[]): RecipientsVia {
 export const isMixed = (recipients: readonly RemoteRecipient[]): boolean =>
   new Set(recipients.map(domainOfVia)).size > 1;
 
-/** Returns the details of a trace event: the forwarding domains, separated by spaces, and the number of direct recipients. */
-export function viaDetail(recipients: readonly RemoteRecipient[]): Readonly<Record<string, string | number>> {
-  const forwarded = recipients.filter(({ via }) => via !== undefined);
-  if (forwarded.length === 0) return {};
-  const viaDomains = [...new Set(forwarded.map(domainOfVia))].join(' ');
-  const direct = recipients.length - forwarded.length;
-  return direct === 0 ? { viaDomains } : { viaDomains, direct };
+/** Returns the detail of a trace event that decides which domain admin sees it. */
+export function viaDetail(recipient: RemoteRecipient): { readonly viaDomains?: string } {
+  const viaDomains = domainOfVia(recipient);
+  return viaDomains === null ? {} : { viaDomains };
 }

@@ -15,7 +15,16 @@ void test('outcomes count per recipient, and latency runs from the receipt of th
     const events = happened.map(([kind, recipients]) => ({ subject, kind, detail: { recipients } }));
     listener({ kind: actor, key: 'key', shard: shardId(0), atMs: clock.nowMs(), trace: '', events });
   };
-  commit('delivery-domain', 2_000, ['delivered', 3], ['failed', 2], ['deferred', 9], ['expired', 4], ['inDoubt', 5]);
+  commit(
+    'delivery-domain',
+    2_000,
+    ['delivered', 3],
+    ['failed', 2],
+    ['deferred', 9],
+    ['expired', 4],
+    ['inDoubt', 5],
+    ['inDoubt', 1],
+  );
   commit('mailbox', 250, ['accepted', 1], ['delivered', 1], ['delivered', 1]);
   commit('mailbox', -5_000, ['delivered', 1]);
   commit('mailbox', 250, ['failed', 1]);

@@ -67,6 +67,7 @@ export function replyOf(detail: Detail): string {
 
 const labels: Readonly<Record<string, string>> = {
   address: 'to',
+  addresses: 'to',
   firstId: 'as message',
   mx: 'server',
   ip: 'IP',
@@ -83,6 +84,7 @@ const hidden = new Set([
   'code',
   'enhanced',
   'item',
+  'isRedirected',
   'mailboxId',
   'uid',
   'submitter',

@@ -8,7 +8,7 @@ import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { pathOf } from '../parts.ts';
-import { describeEvent, factsOf, replyOf, textOf } from './event-words.ts';
+import { describeEvent, factsOf, replyOf, textOf, type Detail } from './event-words.ts';
 
 type Trace = Answer<'trace'>[number];
 
@@ -37,11 +37,18 @@ export function Timelines({ subject }: { readonly subject: string }): VNode<any>
 /** These say nothing about where the message is. */
 const asides = new Set(['checked', 'accepted', 'vacationSent', 'filterSkipped', 'filterFailed', 'reportDropped']);
 
-/** Returns the latest state of each local recipient and each queue entry. */
+/** Returns the latest state of each recipient, or of a queue entry if one of its events names no recipients. */
 function latestOutcomes(events: Trace['events']) {
   const placed = events.filter(({ kind }) => !asides.has(kind));
-  const groups = Map.groupBy(placed, ({ detail }) => textOf(detail, 'item', 'address', 'to'));
-  return [...groups].flatMap(([key, group]) => {
+  const unnamed = new Set(
+    placed.filter(({ detail }) => namesOf(detail).length === 0).map(({ detail }) => textOf(detail, 'item')),
+  );
+  const byItem = Map.groupBy(placed, ({ detail }) =>
+    unnamed.has(textOf(detail, 'item')) ? textOf(detail, 'item') : '',
+  );
+  const latest = new Map(byItem.get('')?.flatMap((event) => namesOf(event.detail).map((to) => [to, event] as const)));
+  const named = [...latest].map(([to, { kind, detail }]) => ({ to, ...describeEvent(kind, detail) }));
+  const entries = [...byItem].flatMap(([key, group]) => {
     const [first, last] = [group[0], group.at(-1)];
     if (key === '' || first === undefined || last === undefined) return [];
     const count = Number(first.detail['recipients'] ?? 1);
@@ -58,6 +65,13 @@ function latestOutcomes(events: Trace['events']) {
       },
     ];
   });
+  return [...named, ...entries];
+}
+
+function namesOf(detail: Detail): string[] {
+  const one = textOf(detail, 'address', 'to');
+  // A quoted local part can contain the separator.
+  return one === '' ? (textOf(detail, 'addresses').match(/(?:"(?:\\.|[^"\\])*"|[^", ])+/g) ?? []) : [one];
 }
 
 function Timeline({ trace: { mailId, isWhole, events, relayHosts = {} } }: { readonly trace: Trace }): VNode<any> {
