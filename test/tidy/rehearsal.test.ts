@@ -26,6 +26,7 @@ void test('a rehearsal starts only the services that stay in its cluster, and so
   const allowed = await Promise.all([
     import('../../app/features/queue.ts'),
     import('../../app/features/tracking.ts'),
+    import('../../app/features/clock.ts'),
     import('../../app/features/object-storage.ts'),
   ]);
   deepEqual(

@@ -177,13 +177,9 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
   const [first = notStored, ...more] = places;
   // After a bounce, the sender may send the same message again. The retry of an API call is not such a resend.
   const isFinal = !isRejected || message.envelope.tracking?.isSingleCall === true;
-  const row = [first[0], first[1], message.mailId] as const;
-  if (isFinal)
-    rememberDelivery(
-      box,
-      recipient.fingerprint,
-      more.length + redirects.length === 0 ? row : [...row, more, redirects],
-    );
+  const brief = [first[0], first[1], message.mailId] as const;
+  const row: FingerprintRow = more.length + redirects.length === 0 ? brief : [...brief, more, redirects];
+  if (isFinal) rememberDelivery(box, recipient.fingerprint, row);
   tellOutcomes(turn, message, [recipient], () => (isRejected ? rejected : { type: 'delivered' }));
   if (!isRejected && mayReport) tellSender(turn, 'success', message, recipient);
   return first;
