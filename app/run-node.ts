@@ -57,6 +57,8 @@ export async function runNode(
   }
   shareFilesKey(config.data);
   useProxy(config);
+  if (config.sendmail.spool !== 'off')
+    (await import('../actors/admin/sendmail/user-proof.ts')).createPickupSecret(systemRandom);
   if (needsLogThread(config)) enableLogFeeds();
   const log = openNodeLog(loaded);
   if (isRehearsal()) log.warn({}, `rehearsal: ${rehearsalNotice}`);

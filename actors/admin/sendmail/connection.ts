@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { withUserProof } from './user-proof.ts';
+import { pickupSecret, withUserProof } from './user-proof.ts';
 import { nodeNotReady, sendmailNotPermitted, sendmailUnreachable } from './codes.ts';
 
 export interface NodeReply {
@@ -18,6 +18,8 @@ export interface ConnectionOptions {
   readonly signal?: AbortSignal;
   /** The longest wait for a reply. */
   readonly timeoutMs?: number;
+  /** The user to act for. Only the process of the node can name one. */
+  readonly ownerUid?: number;
 }
 
 /** RFC 5321 §4.5.3.2.6. The node answers sooner even without a quorum, so this only ends the wait for a frozen one. */
@@ -59,7 +61,7 @@ export class NodeConnection {
     socket.once('close', () => signal?.removeEventListener('abort', close));
     try {
       signal?.throwIfAborted();
-      await connection.#introduce();
+      await connection.#introduce(options.ownerUid);
     } catch (error) {
       connection.close();
       throw error;
@@ -112,8 +114,13 @@ export class NodeConnection {
     this.#socket.destroy();
   }
 
-  async #introduce(): Promise<void> {
+  async #introduce(ownerUid: number | undefined): Promise<void> {
     this.greeting = (await this.#reply(Math.min(greetingMsMax, this.#timeoutMs))).text;
+    if (ownerUid !== undefined) {
+      const { code, text } = await this.ask(`XOWNER ${ownerUid} ${pickupSecret()}`);
+      if (code !== 250) throw nodeNotReady(text);
+      return;
+    }
     const { code, text } = await this.ask('XUSER');
     if (code === 334) await withUserProof(text.slice(4), () => this.ask(''));
   }

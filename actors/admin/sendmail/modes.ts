@@ -63,7 +63,8 @@ async function send(cli: Cli, options: SendmailOptions): Promise<void> {
   const brief = { ...options, waitMs: options.waitMs ?? 0, timeoutMs: spoolAfterMs };
   let failure = await failureOf(withNode(cli, spool === null ? options : brief, attempt));
   if (spool !== null && pending.size > 0 && failure?.transient !== false) {
-    const rest = { ...envelope, id, token, recipients: recipients.map((each) => (pending.has(each) ? each : null)) };
+    const waiting = recipients.map((each) => (pending.has(each) ? each : null));
+    const rest = { ...envelope, id, token, recipients: waiting, isResend: submission.isResend };
     failure = await failureOf(writeSpoolFile(spool, rest, (bytes ??= complete(hostname())), cli.random));
     if (failure === null) {
       pending.clear();

@@ -53,10 +53,8 @@ async function submitAs(
   const { pending, rejected } = submission;
   while (pending.size > 0) {
     const before = pending.size;
-    const node = await NodeConnection.open(socket, clock, { signal });
+    const node = await NodeConnection.open(socket, clock, { signal, ownerUid: uid });
     try {
-      const { code, text } = await node.ask(`XOWNER ${uid}`);
-      if (code !== 250) throw nodeNotReady(text);
       await submission.attempt(node, source);
       // Only full mailboxes are left.
       for (const [recipient, reply] of pending) {

@@ -3,7 +3,7 @@
  *
  * Users take turns, so the files of one do not hold up the others. No step that affects a message depends on the wall clock.
  */
-import { chmod, mkdir, rename, rm, stat } from 'node:fs/promises';
+import { chmod, lstat, mkdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
@@ -76,7 +76,8 @@ export class SpoolPickup implements Service {
     }
     if (rejected > 0) {
       const what = `${spool} has ${formatPlural(rejected, 'file')} that could be neither delivered nor returned`;
-      const cure = 'check the log for the reason, then delete each ID.rejected, or rename it to ID.mail to try again';
+      const cure =
+        'check the log for the reason, then delete each .rejected file, or try again with "mv -nT FILE ID.mail"';
       found.push({ code: 'sendmailSpoolRejected', what, cure });
     }
     return found;
@@ -187,8 +188,9 @@ export class SpoolPickup implements Service {
       const reason = await withSpoolFile(entry, (message) => pickUpMessage(attempt, message)).catch(whyMalformed);
       // If a power failure undoes the removal, the receipt prevents a second copy.
       if (reason === null) return await rm(path, { force: true });
-      await rename(path, path.replace(/mail$/, 'rejected'));
-      log.warn({ path, uid, reason }, 'kept a rejected file in the sendmail spool');
+      const keptPath = await unusedRejectedPath(path);
+      await rename(path, keptPath);
+      log.warn({ path: keptPath, uid, reason }, 'kept a rejected file in the sendmail spool');
     } catch (error) {
       if (signal.aborted) return;
       const reason = (error as Error).message;
@@ -196,6 +198,22 @@ export class SpoolPickup implements Service {
       const dueMs = clock.monotonicMs() + backoffMs(pollMs, count, retryMsMax);
       this.#deferrals.set(id, { sinceMs, dueMs, count: count + 1 });
       if (count === 0) log.info({ path, uid, reason }, 'deferred a file in the sendmail spool');
+    }
+  }
+}
+
+/**
+ * Any user can reuse the ID of another's rejected file. Only this service gives messages such names, so none can appear between
+ * the check and the rename. link(2) is no alternative: `fs.protected_hardlinks` denies it for the files of other users.
+ */
+async function unusedRejectedPath(path: string): Promise<string> {
+  for (let n = 0; ; n++) {
+    const candidate = path.replace(/mail$/, n === 0 ? 'rejected' : `${n}.rejected`);
+    try {
+      await lstat(candidate);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return candidate;
+      throw error;
     }
   }
 }

@@ -3,7 +3,7 @@
  *
  *     RANDOM.tmp    being written
  *     ID.mail       complete and on disk
- *     ID.rejected   kept for the operator
+ *     ID.rejected   kept for the operator; ID.N.rejected if that name is taken
  *
  * The directory belongs to the node and has mode 3777, which needs no privileged helper. The sticky bit lets only a file's owner
  * and the node remove or replace it. The setgid bit gives the file the node's group, so that no other user can read it. Writers
@@ -61,7 +61,7 @@ const [setgidBit, stickyBit, writableByOthers] = [0o2000, 0o1000, 0o022];
 /** Yields the regular files that have the names above. Everything else is left alone. */
 export async function* spoolEntries(directory: string): AsyncGenerator<SpoolEntry> {
   for await (const found of await opendir(directory)) {
-    const [, id, state] = /^([0-9a-z]{26})\.(tmp|mail|rejected)$/.exec(found.name) ?? [];
+    const [, id, state = 'rejected'] = /^([0-9a-z]{26})\.(?:(tmp|mail)|(?:\d+\.)?rejected)$/.exec(found.name) ?? [];
     if (id === undefined || !found.isFile()) continue;
     const path = join(directory, found.name);
     // It may have been taken meanwhile. No single file may end the listing.
@@ -181,7 +181,7 @@ export function parseEnvelope(line: string): SpooledEnvelope | null {
   } catch {
     return null;
   }
-  const { version, id, token, sender, recipients, notify, ret, envelopeId, sizeBytes } = fields;
+  const { version, id, token, sender, recipients, notify, ret, envelopeId, sizeBytes, isResend } = fields;
   const matches = (value: unknown, pattern: RegExp): boolean => typeof value === 'string' && pattern.test(value);
   const isAddress = (value: unknown): boolean => matches(value, /^\P{Cc}{0,4096}$/u);
   const isValid =
@@ -194,6 +194,9 @@ export function parseEnvelope(line: string): SpooledEnvelope | null {
     recipients.every((each) => each === null || isAddress(each)) &&
     [notify, ret].every((each) => each === null || matches(each, /^[A-Z,]{1,100}$/)) &&
     (envelopeId === null || matches(envelopeId, /^.{0,4096}$/s)) &&
+    (isResend === undefined || isResend === true) &&
     Number.isSafeInteger(sizeBytes);
-  return isValid ? ({ id, token, sender, recipients, notify, ret, envelopeId, sizeBytes } as SpooledEnvelope) : null;
+  if (!isValid) return null;
+  const envelope = { id, token, sender, recipients, notify, ret, envelopeId, sizeBytes } as SpooledEnvelope;
+  return isResend ? { ...envelope, isResend } : envelope;
 }

@@ -15,6 +15,8 @@ export interface LocalEnvelope extends Pick<SendmailOptions, 'notify' | 'ret' | 
   readonly recipients: readonly (string | null)[];
   /** The secret that names this call in its receipt. Null for a call that cannot be spooled. */
   readonly token: string | null;
+  /** A node of an older version may have accepted the message, with fingerprints that lack the token. */
+  readonly isResend?: true | undefined;
 }
 
 export interface MessageSource {
@@ -41,11 +43,13 @@ export class LocalSubmission {
   readonly receipts: string[] = [];
   /** The reply behind `messageRejected`. */
   refusal = '';
+  isResend: LocalEnvelope['isResend'];
   readonly #envelope: LocalEnvelope;
   #mayHaveReceipt: boolean;
 
   constructor(envelope: LocalEnvelope, { isResumed = false } = {}) {
     this.#envelope = envelope;
+    this.isResend = envelope.isResend;
     this.#mayHaveReceipt = isResumed;
     this.pending = new Map(envelope.recipients.filter((each) => each !== null).map((each) => [each, null]));
   }
@@ -105,8 +109,10 @@ export class LocalSubmission {
     const { token, recipients } = this.#envelope;
     if (token === null) return;
     const bits = recipients.map((each) => Number(taken.has(each))).reverse();
-    const { code, text } = await node.ask(`XCALL ${token} ${BigInt(`0b${bits.join('')}`).toString(16)}`);
-    if (code !== 250 && code !== unknownCommand) throw nodeNotReady(text);
+    const mask = BigInt(`0b${bits.join('')}`).toString(16);
+    const { code, text } = await node.ask(`XCALL ${token} ${mask}${this.isResend ? ' RESEND' : ''}`);
+    if (code === unknownCommand) this.isResend = true;
+    else if (code !== 250) throw nodeNotReady(text);
     this.#mayHaveReceipt = true;
   }
 

@@ -4,8 +4,13 @@
  * The server sends a random challenge, the client creates a directory of that name in /dev/shm, and the server reads its owner.
  * A user cannot present a directory of another user: directories have no hard links, the sticky bit prevents a rename within
  * /dev/shm, and moving one in from elsewhere needs write permission on it (rename(2)).
+ *
+ * The node proves itself with a secret instead, so that a full /dev/shm cannot stop the pickup of the spool.
  */
 import { lstat, mkdir, rmdir } from 'node:fs/promises';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { randomText } from '../../../runtime/base/ids.ts';
+import type { Random } from '../../../runtime/base/random.ts';
 
 const parent = '/dev/shm';
 const stickyBit = 0o1000;
@@ -38,3 +43,12 @@ export async function provenUid(challenge: string): Promise<number | null> {
   const isProtected = (directory.mode & stickyBit) !== 0 && proof.dev === directory.dev;
   return isProtected && proof.isDirectory() && (proof.mode & writableByOthers) === 0 ? proof.uid : null;
 }
+
+const secretName = 'ringpost.pickupSecret';
+
+/** Threads that start afterwards share the secret. Child processes do not. */
+export function createPickupSecret(random: Random): void {
+  setEnvironmentData(secretName, randomText(random, 26));
+}
+
+export const pickupSecret = (): string | undefined => getEnvironmentData(secretName) as string | undefined;

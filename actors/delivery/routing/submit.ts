@@ -183,9 +183,11 @@ export async function submitResolved(
   const isPrefixShared = remote.some(({ recipients }) => recipients.some((each) => each.prefix === undefined));
   const prefix = headerLines((isPrefixShared ? await signature() : '') + trace);
   const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };
+  // SMTP reports a suppressed message as rejected. With a receipt, the next attempt would take it as accepted.
+  const call = isSuppressed ? undefined : submission.call;
   const taken = await dispatch(
     core,
-    { ...mail, ...trackedParts, local, remote, outgoing, call: submission.call },
+    { ...mail, ...trackedParts, local, remote, outgoing, call },
     { random, bytes, smtpUtf8, signature, isSenderKnown: true },
     {
       principal: submission.principal,

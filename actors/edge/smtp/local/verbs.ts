@@ -5,9 +5,10 @@
  *     XQUEUE   250 2.0.0 MESSAGES BYTES: the totals of the outbound queues
  *     XLIST    250 with the next page of their entries, as a JSON array in base64, or 550 for an ordinary user.
  *              An empty page is the last one.
- *     XOWNER UID         continues as that user. Only for root and the user of the node, which takes spool files with it.
+ *     XOWNER UID SECRET  continues as that user. Only the node, which takes spool files with it, knows the secret.
  *     XCALL TOKEN        250 with the mask of the recipients that the receipt of this sendmail call has (`CallPart`)
- *     XCALL TOKEN MASK   the commit of the open transaction adds these recipients to the receipt
+ *     XCALL TOKEN MASK   the commit of the open transaction adds these recipients to the receipt. With a final RESEND,
+ *                        the message gets the fingerprints that a node without XCALL gave it.
  */
 import { randomText } from '../../../../runtime/base/ids.ts';
 import type { Dialogue, Verb } from '../dialogue.ts';
@@ -15,7 +16,7 @@ import { replyWhenSettled } from '../later-reply.ts';
 import { type Reply, replies } from '../replies.ts';
 import { mayListQueue, queuePages, queueTotals } from './queue-listing.ts';
 import { unixUsers } from './unix-users.ts';
-import { provenUid } from '../../../admin/sendmail/user-proof.ts';
+import { pickupSecret, provenUid } from '../../../admin/sendmail/user-proof.ts';
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
 import { spools } from '../../../delivery/spool/protocol.ts';
@@ -46,9 +47,11 @@ async function continueAs(dialogue: Dialogue, uid: number): Promise<Reply> {
 }
 
 export const ownerVerb = localOnly((dialogue, argument) => {
-  if (!mayListQueue(dialogue.peer)) return dialogue.reply(replies.userNotProven);
-  if (!/^\d{1,10}$/.test(argument)) return dialogue.reply(replies.badParameter);
-  replyWhenSettled(dialogue, 'XOWNER', continueAs(dialogue, Number(argument)));
+  const [, uid, given = ''] = /^(\d{1,10}) (\w+)$/.exec(argument) ?? [];
+  const secret = pickupSecret();
+  // The time that a comparison of digests takes reveals nothing about the secret.
+  if (secret === undefined || digest([given]) !== digest([secret])) return dialogue.reply(replies.userNotProven);
+  replyWhenSettled(dialogue, 'XOWNER', continueAs(dialogue, Number(uid)));
 });
 
 export const callVerb = localOnly((dialogue, argument) =>
@@ -56,7 +59,7 @@ export const callVerb = localOnly((dialogue, argument) =>
 );
 
 async function callReply({ edge: { core, limits }, transaction }: Dialogue, argument: string): Promise<Reply> {
-  const [, token, mask] = /^([\w-]{26,43})(?: ([0-9a-f]+))?$/.exec(argument) ?? [];
+  const [, token, mask, resend] = /^([\w-]{26,43})(?: ([0-9a-f]+)( RESEND)?)?$/.exec(argument) ?? [];
   if (token === undefined) return replies.badParameter;
   const key = digest(['sendmail', token]);
   // Any other failure must not pass for an empty receipt.
@@ -73,7 +76,7 @@ async function callReply({ edge: { core, limits }, transaction }: Dialogue, argu
     return { ...replies.ok, lines: accepted.match(/.{1,400}/g) ?? [] };
   }
   if (transaction === null) return replies.needMail;
-  transaction.callKey = key;
+  if (resend === undefined) transaction.callKey = key;
   if (hasReceipts) transaction.call = { key, mask };
   return replies.ok;
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -10,11 +11,16 @@ import { test, type TestContext } from 'node:test';
 import fc from 'fast-check';
 import { SpoolPickup } from '../../../../actors/admin/sendmail/pickup.ts';
 import { parseEnvelope, type SpoolEntry, withSpoolFile } from '../../../../actors/admin/sendmail/spool-files.ts';
+import { createPickupSecret } from '../../../../actors/admin/sendmail/user-proof.ts';
 import type { SpoolProtocol } from '../../../../actors/delivery/spool/protocol.ts';
 import { spool as spoolKind } from '../../../../actors/delivery/spool/spool.ts';
+import type { Dialogue } from '../../../../actors/edge/smtp/dialogue.ts';
+import { callVerb } from '../../../../actors/edge/smtp/local/verbs.ts';
+import { replies } from '../../../../actors/edge/smtp/replies.ts';
 import type { ActorRef, AskOptions } from '../../../../runtime/actor/actor.ts';
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
+import { systemRandom } from '../../../../runtime/base/random.ts';
 import { runInProcess } from '../../../compatibility/surface/command-line.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -27,6 +33,7 @@ const hello =
 const nameOf = (letter: string, state = 'mail'): string => `${letter.repeat(26)}.${state}`;
 
 async function machineFor(t: TestContext, options: WorldOptions = {}) {
+  createPickupSecret(systemRandom);
   const root = tempDir(t);
   const [socket, spool] = [join(root, 's'), join(root, 'spool')];
   const world = await SmtpWorld.start({ sendmailSocket: socket, ...options });
@@ -34,18 +41,21 @@ async function machineFor(t: TestContext, options: WorldOptions = {}) {
   const { core } = world;
   core.features.add('0.2.0');
   const actors = new Map<string, ActorBench<SpoolProtocol>>();
-  const faults = { lostReplies: 0, staleReceipts: 0 };
+  const faults = { lostReplies: 0, staleReceipts: 0, deferredBounces: 0 };
   // The mailboxes behind it keep no fingerprints, so only a receipt can prevent a second copy.
   const ask = t.mock.method(
     core,
     'ask',
     async ({ key }: ActorRef, command: SpoolProtocol['command'], { bodies }: AskOptions) => {
       if (command.kind === 'receipt' && faults.staleReceipts-- > 0) return '0';
+      if (command.kind === 'accept' && command.message.envelope.reversePath === '' && faults.deferredBounces-- > 0)
+        throw tryLater('outcomeUnknown', 'The leader failed.');
       const actor = actors.get(key) ?? new ActorBench(spoolKind, { key });
       actors.set(key, actor);
       const answer = actor.ask(command);
       for (const { notice } of actor.takeTold())
-        core.mails.push({ ...(notice as unknown as StoredMail), body: bodies![0]!.bytes });
+        if ('recipient' in (notice as object))
+          core.mails.push({ ...(notice as unknown as StoredMail), body: bodies![0]!.bytes });
       if (command.kind === 'accept' && faults.lostReplies-- > 0) throw tryLater('outcomeUnknown', 'The leader failed.');
       return answer;
     },
@@ -233,6 +243,64 @@ void test('spool: links, special, partial and malformed files deliver nothing an
   assert.deepEqual(counts(), [4, 0, 1]);
 });
 
+void test('spool: a rejected file replaces nothing, and can be tried again from its other name', async (t) => {
+  const m = await machineFor(t);
+  const path = await m.spooled(['ann']);
+  const kept = (infix: string): string => path.replace(/mail$/, `${infix}rejected`);
+  fs.writeFileSync(kept(''), 'the only copy');
+  fs.mkdirSync(kept('1.'));
+  fs.chmodSync(path, 0o666);
+  await m.pickUp();
+  assert.equal(fs.readFileSync(kept(''), 'utf8'), 'the only copy');
+  fs.rmSync(kept(''));
+  assert.deepEqual(await m.pickUp(), ['sendmailSpoolRejected']);
+  fs.chmodSync(kept('2.'), 0o640);
+  fs.renameSync(kept('2.'), path);
+  assert.deepEqual([await m.pickUp(), m.reached()], [[], ['m-ann']]);
+});
+
+void test('spool: the pickup works while /dev/shm is full', async (t) => {
+  const m = await machineFor(t);
+  await m.spooled(['ann']);
+  const { mkdir } = fs.promises;
+  const full = t.mock.method(fs.promises, 'mkdir', (path: string, options: fs.MakeDirectoryOptions) =>
+    path.startsWith('/dev/shm/ringpost-sendmail-') ? Promise.reject(new Error('ENOSPC')) : mkdir(path, options),
+  );
+  syncBuiltinESMExports();
+  await m.pickUp();
+  full.mock.restore();
+  syncBuiltinESMExports();
+  assert.deepEqual([m.files(), m.reached()], [[], ['m-ann']]);
+});
+
+void test('spool: a call whose reply from an older node was lost is a resend after the upgrade', async (t) => {
+  const m = await machineFor(t);
+  const older = t.mock.method(callVerb, 'run', (dialogue: Dialogue) => dialogue.reply(replies.unknownCommand));
+  m.faults.lostReplies = 1;
+  await m.sendmail(['ann', 'bob']);
+  older.mock.restore();
+  await m.pickUp();
+  const fingerprints = m.core.mails.map(({ recipient }) => recipient.fingerprint ?? assert.fail());
+  assert.deepEqual([m.files(), fingerprints.length, new Set(fingerprints).size], [[], 4, 2]);
+});
+
+void test('spool: a message to suppressed recipients is returned, even if its bounce must wait', async (t) => {
+  const m = await machineFor(t);
+  m.core.features.add('sendingAtScale');
+  const addresses = ['a@one.example', 'b@two.example'];
+  const entries = addresses.map((address) => ({ address, reason: 'unsubscribe', accountId: null }));
+  const query = m.core.query.bind(m.core);
+  t.mock.method(m.core, 'query', (ref: ActorRef, asked: { kind: string }) =>
+    asked.kind === 'find' ? Promise.resolve(entries) : query(ref, asked),
+  );
+  await m.spooled(['-fbob', ...addresses], `X-Ringpost-Stream: bulk\n${hello}`);
+  m.faults.deferredBounces = 1;
+  await m.pickUp();
+  assert.equal(m.files().length, 1);
+  assert.deepEqual([await m.pickUp(hourMs), m.files(), m.reached()], [[], [], ['m-bob']]);
+  assert.match(m.core.bodiesOf('m-bob')[0] ?? '', /All recipients are on the suppression list/);
+});
+
 void test('spool: a directory in which users could replace files is not used', async (t) => {
   const m = await machineFor(t);
   fs.chmodSync(m.spool, 0o2777);
@@ -254,7 +322,7 @@ void test('spool: owners take turns, and are the submitters', {
 void test('spool: an ordinary client cannot name an owner', async (t) => {
   const client = connect((await machineFor(t)).socket);
   await once(client, 'readable');
-  assert.match(await text(client.end('XOWNER 0\r\n')), /\r\n550 5\.7\.1 /);
+  assert.match(await text(client.end(`XOWNER 0 ${'a'.repeat(26)}\r\n`)), /\r\n550 5\.7\.1 /);
 });
 
 void test('spool: an envelope is read back exactly or refused, and never holds a line break for SMTP', () => {
@@ -268,6 +336,7 @@ void test('spool: an envelope is read back exactly or refused, and never holds a
     ret: 'FULL',
     envelopeId: null,
     sizeBytes: 1,
+    isResend: true,
   };
   const parsed = (envelope: object) => parseEnvelope(JSON.stringify({ version: 1, ...envelope }));
   assert.deepEqual(parsed(valid), valid);
