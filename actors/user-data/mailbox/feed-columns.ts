@@ -29,7 +29,9 @@ export function feed(view: View, query: Query<'feed'>): FeedPage {
   const page = new Columns();
   const { since, removedSince } = query;
   if (head === undefined || head.isPurging) return page.end(0, null, since === 0, null);
-  const folder = query.folder === null ? null : folderOf(view, query.folder);
+  const { recoveredModSeq } = head;
+  const found = query.folder === null ? null : folderOf(view, query.folder);
+  const folder = found === null || recoveredModSeq === undefined ? found : { ...found, recoveredModSeq };
   if (since === head.modSeq) return page.end(head.modSeq, null, true, folder);
   const limit = rowsAsked(query.limit);
   const live = view.range<FeedRow>({ prefix: ['c'], from: feedKey(since), limit });

@@ -60,6 +60,8 @@ export interface Folder {
   readonly sizeBytes: number;
   /** RFC 6154, e.g. `\Sent`; null when it has none. */
   readonly specialUse: string | null;
+  /** The MODSEQ of the last restore or quorum recovery. Only in a `FeedPage`. */
+  readonly recoveredModSeq?: ModSeq;
 }
 
 export interface Message {

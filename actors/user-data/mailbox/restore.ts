@@ -68,6 +68,7 @@ async function advanceCounters(actor: RestoredActor): Promise<void> {
   head.lastUidValidity = Math.max(head.lastUidValidity, Math.floor(nowMs / 1000)) + sizeOfGap(uidValidityGap, lag);
   // Messages that arrived after the backup have no tombstones. A client that resynchronizes must be told of every absent UID.
   head.forgottenModSeq = head.modSeq;
+  head.recoveredModSeq = head.modSeq;
   for await (const { key } of actor.rows(['g'])) actor.delete(key);
   for await (const { key, value: folder } of actor.rows<FolderRow>(['f'])) {
     const uidNext = nextOwnUid(folder) + sizeOfGap(uidGap, lag);

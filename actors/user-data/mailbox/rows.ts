@@ -85,6 +85,8 @@ export interface HeadRow {
   readonly fingerprintsFrom: number;
   /** Tombstones up to here are forgotten. */
   readonly forgottenModSeq: ModSeq;
+  /** The MODSEQ of the last restore or quorum recovery, which may have undone a change of any message. */
+  readonly recoveredModSeq?: ModSeq;
   /** `purge` is on its way: for all others the mailbox is gone. */
   readonly isPurging: boolean;
   /** Rows of subscriptions; left out: none yet. */

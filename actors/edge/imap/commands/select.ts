@@ -150,7 +150,8 @@ async function tellChanges(
 ): Promise<void> {
   const { folder } = selection;
   if (vanished.length > 0) dialogue.untagged(`VANISHED (EARLIER) ${formatRanges(vanished)}`);
-  const uids = mergeRanges(known.uids ?? []);
+  // A recovery may have brought back messages that the client has dropped from its list.
+  const uids = known.modSeq < folder.recoveredModSeq ? [] : mergeRanges(known.uids ?? []);
   // Messages that arrived since are reported too, although the client does not know them.
   const lastKnown = uids.at(-1)?.[1] ?? 0;
   for (const number of folder.changedSince(known.modSeq)) {

@@ -51,6 +51,8 @@ export class SelectedFolder {
   readonly mailboxId: string;
   readonly folderId: FolderId;
   readonly uidValidity: number;
+  /** Every message counts as changed at this MODSEQ: a restore or quorum recovery may have undone what a client knows. */
+  readonly recoveredModSeq: ModSeq;
   /** HIGHESTMODSEQ of the folder as it is shown here: never beyond a removal that is not told yet (RFC 7162 §3.2). */
   highestModSeq: ModSeq;
   /** Grows with `refresh`. */
@@ -71,11 +73,12 @@ export class SelectedFolder {
   #isClosed = false;
 
   /** @param facts of the moment that the mirror shows, or of one before */
-  constructor(source: FolderSource, { folderId, uidValidity, uidNext, highestModSeq }: Folder) {
+  constructor(source: FolderSource, { folderId, uidValidity, uidNext, highestModSeq, recoveredModSeq = 0 }: Folder) {
     this.#source = source;
     this.mailboxId = source.mirror.mailboxId;
     this.folderId = folderId;
     this.uidValidity = uidValidity;
+    this.recoveredModSeq = recoveredModSeq;
     this.#folder = source.mirror.folder(folderId);
     this.#shown = this.#folder.messages;
     this.uidNext = Math.max(uidNext, this.#shown.lastUid + 1);
@@ -143,7 +146,7 @@ export class SelectedFolder {
 
   modSeqAt(sequence: number): ModSeq {
     const [messages, at] = this.#placeOf(sequence);
-    return messages.modSeqs[at]!;
+    return Math.max(messages.modSeqs[at]!, this.recoveredModSeq);
   }
 
   /** The messages that a set names, as ranges of sequence numbers: ascending, none twice, numbers that are nobody's left out. */
@@ -162,9 +165,10 @@ export class SelectedFolder {
   changedSince(modSeq: ModSeq): readonly number[] {
     const { messages, highestModSeq } = this.#folder;
     const changed: number[] = [];
-    if (modSeq >= highestModSeq) return changed;
+    const since = modSeq < this.recoveredModSeq ? 0 : modSeq;
+    if (since >= highestModSeq) return changed;
     for (let at = 0; at < messages.length; at++) {
-      if (messages.modSeqs[at]! <= modSeq) continue;
+      if (messages.modSeqs[at]! <= since) continue;
       const sequence = messages === this.#shown ? at + 1 : this.sequenceOf(messages.uids[at]!);
       if (sequence > 0 && sequence <= this.messages) changed.push(sequence);
     }

@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mailbox } from '../../../../actors/user-data/mailbox/mailbox.ts';
 import { leaps } from '../../../../actors/user-data/mailbox/messages.ts';
-import type { MailboxProtocol } from '../../../../actors/user-data/mailbox/protocol.ts';
+import type { MailboxProtocol, MailboxQuery } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { mailboxRestore } from '../../../../actors/user-data/mailbox/restore.ts';
 import { type HeadRow, headKey, type FolderRow } from '../../../../actors/user-data/mailbox/rows.ts';
-import type { ActorRow } from '../../../../runtime/actor/actor.ts';
+import type { ActorRef, ActorRow, AskOptions } from '../../../../runtime/actor/actor.ts';
 import type { RestoredActor } from '../../../../runtime/backup/restore/protocol.ts';
 import type { KeyPart } from '../../../../runtime/store/keys.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
+import { ImapWorld } from '../../../support/imap-world.ts';
 import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
 import { inbox, MailboxBench } from '../../../support/mailbox-bench.ts';
 
@@ -108,5 +109,30 @@ void test('a MODSEQ from the period that a restore or a quorum recovery has lost
     assert.equal(box.query({ kind: 'changes', since, limit: 10 }).isComplete, false);
     assert.ok(inboxModSeq(box) > since);
     assert.deepEqual(box.query({ kind: 'vanished', folderId: inbox, since: inboxModSeq(box) }), []);
+  }
+});
+
+void test('IMAP reports every message as changed by a restore or a quorum recovery, and only once', async (t) => {
+  const world = await ImapWorld.start();
+  t.after(() => world.stop());
+  const original = new MailboxBench();
+  original.deliverMany(2);
+  const { uidValidity, highestModSeq } = original.folder('INBOX');
+  const lost = highestModSeq + 1;
+  const query = world.core.query.bind(world.core);
+  for (const box of [await restored(original), promoted(original)]) {
+    const client = await world.client((await world.newAccount()).address);
+    t.mock.method(world.core, 'query', (ref: ActorRef<MailboxProtocol>, asked: MailboxQuery, options: AskOptions) =>
+      ['feed', 'vanished'].includes(asked.kind) ? Promise.resolve(box.query(asked)) : query(ref, asked, options),
+    );
+    const changes = async (command: string): Promise<string[]> =>
+      [...(await client.ask(command)).matchAll(/UID (\d+) .*MODSEQ \((\d+)/g)].map(([, uid, at]) => `${uid} ${at}`);
+    const now = box.query({ kind: 'folders' })[0]!.highestModSeq;
+    const all = [`1 ${now}`, `2 ${now}`];
+    await client.ask('ENABLE QRESYNC');
+    // The client saw UID 1 move away in the lost period.
+    assert.deepEqual(await changes(`EXAMINE INBOX (QRESYNC (${uidValidity} ${lost} 2))`), all);
+    assert.deepEqual(await changes(`UID FETCH 1:* (FLAGS) (CHANGEDSINCE ${lost})`), all);
+    assert.deepEqual(await changes(`UID FETCH 1:* (FLAGS) (CHANGEDSINCE ${now})`), []);
   }
 });

@@ -105,7 +105,11 @@ void test('promotion: new mail gets no UID and no MODSEQ that the lost nodes may
   await alone;
   const modSeq = box.rows<HeadRow>().find(({ key }) => key[0] === 'h')!.value.modSeq + 1_000_000;
   const leapt = box.rows<HeadRow & FolderRow>().map(({ key, value }) => {
-    if (key[0] === 'h') return { key, value: { ...value, modSeq, forgottenModSeq: modSeq, skippedUids: 1_000_000 } };
+    if (key[0] === 'h')
+      return {
+        key,
+        value: { ...value, modSeq, forgottenModSeq: modSeq, recoveredModSeq: modSeq, skippedUids: 1_000_000 },
+      };
     return {
       key,
       value: key[0] === 'f' ? { ...value, uidNext: value.uidNext + 1_000_000, highestModSeq: modSeq } : value,
