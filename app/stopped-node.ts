@@ -36,7 +36,7 @@ export const readStoppedNode: StoppedNodeReader = async (sources, { clock, rando
     });
     try {
       const { clusterId, shardCount } = directory.header;
-      const { store, shards } = readOfflineState(tree, groupCount(shardCount));
+      const { store, shards, corruptShards } = readOfflineState(tree, groupCount(shardCount));
       // The replicas end at different moments, as in a quorum recovery.
       for (const rows of repairedChannels(store, shardCount).values()) store.apply(rows);
       const { generation, features = [] } = members;
@@ -48,7 +48,12 @@ export const readStoppedNode: StoppedNodeReader = async (sources, { clock, rando
         features,
         isStoreEncrypted: storeKey !== undefined,
       };
-      await use(storeSource(store, facts, shards), [...shards].filter((shard) => shard < shardCount).length);
+      const isInBackup = (shard: number): boolean => shard < shardCount;
+      await use(
+        storeSource(store, facts, shards),
+        [...shards].filter(isInBackup).length,
+        corruptShards.filter(isInBackup),
+      );
     } finally {
       await tree.close();
     }

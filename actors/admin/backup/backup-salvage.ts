@@ -12,7 +12,7 @@ import { openTarget, toOptions } from './target-options.ts';
 export type StoppedNodeReader = (
   sources: ConfigSources,
   surroundings: Pick<Cli, 'clock' | 'random'>,
-  use: (source: BackupSource, shards: number) => Promise<void>,
+  use: (source: BackupSource, shards: number, corruptShards: readonly number[]) => Promise<void>,
 ) => Promise<void>;
 
 export function salvageCli(loadReader: () => Promise<StoppedNodeReader>): CliRow {
@@ -41,7 +41,7 @@ export function salvageCli(loadReader: () => Promise<StoppedNodeReader>): CliRow
 async function runSalvage(cli: Cli, input: Input, read: StoppedNodeReader): Promise<void> {
   if (input.option('to') === null) throw wrongUsage('Specify a new backup target with --to TARGET.');
   const { describeBackup, writeBackup } = await import('./backup-create.ts');
-  await read(sourcesOf(input, cli.io.environment), cli, async (source, shards) => {
+  await read(sourcesOf(input, cli.io.environment), cli, async (source, shards, corruptShards) => {
     const { repository, location: target } = await openTarget(cli, input, 'to', { usesNode: false });
     const { backups } = await repository.list().catch((error: unknown) => {
       if (error instanceof OperationError && error.code === 'backupTargetEmpty') return { backups: [] };
@@ -62,6 +62,12 @@ async function runSalvage(cli: Cli, input: Input, read: StoppedNodeReader): Prom
         `For each account, run on a node of the cluster: ringpost mailbox restore ADDRESS --from ${target} --key-file ${input.option('key-file') ?? 'none'}`,
       ].join('\n'),
     );
+    if (corruptShards.length > 0) {
+      throw refused('backupIncomplete', {
+        problem: `Backup ${summary.id} was written, but it may lack the latest mail of these shards, whose log is corrupt: ${corruptShards.join(', ')}.`,
+        fix: 'continue with "ringpost mailbox restore", keep this data directory, and salvage every other stopped node.',
+      });
+    }
     if (summary.omitted.length === 0) return;
     throw refused('backupIncomplete', {
       problem: `Backup ${summary.id} was written, but it lacks the listed data, which is corrupt or in object storage.`,

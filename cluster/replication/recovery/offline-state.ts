@@ -11,13 +11,15 @@ export interface OfflineState {
   readonly store: LayeredStore;
   /** The shards of which the node has a complete replica. */
   readonly shards: ReadonlySet<ShardId>;
+  /** The shards whose log is corrupt, so that their state may lack changes. Ascending. */
+  readonly corruptShards: readonly ShardId[];
 }
 
-/** Applies every readable entry, because the last ones may have been committed without this node recording it. */
+/** Applies each log up to its first corrupt payload, because the last entries may be committed without a record here. */
 export function readOfflineState(tree: Store, groupCount: number): OfflineState {
   const store = new LayeredStore(tree);
   const cache = new EntryCache(tree, 0);
-  const { replicas } = recover({
+  const { replicas, givenUp } = recover({
     tree,
     store,
     cache,
@@ -30,13 +32,21 @@ export function readOfflineState(tree: Store, groupCount: number): OfflineState 
   const complete = replicas.filter(
     ({ mark, applied, log }) => mark.installing === null && applied.index + log.entries.length > 0,
   );
+  const corrupt = new Set(givenUp.keys());
   for (const replica of complete) {
     for (const entry of replica.log.entries) {
       if (entry.index <= replica.applied.index || entry.kind !== 'data') continue;
       const payload = entry.payload ?? cache.readBack(replica, entry);
-      if (payload === null) break;
+      if (payload === null) {
+        corrupt.add(replica.shard);
+        break;
+      }
       replayPayload(payload, store);
     }
   }
-  return { store, shards: new Set(complete.map(({ shard }) => shard)) };
+  return {
+    store,
+    shards: new Set(complete.map(({ shard }) => shard)),
+    corruptShards: [...corrupt].sort((a, b) => a - b),
+  };
 }

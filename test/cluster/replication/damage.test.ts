@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { comparedEvery } from '../../../cluster/replication/log/state-hashes.ts';
+import { readOfflineState } from '../../../cluster/replication/recovery/offline-state.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { encodeRow } from '../../../runtime/codec/row.ts';
 import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
-import type { MemoryDisk } from '../../../runtime/store/memory-store.ts';
+import { type MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';
 import { keyBytesMax } from '../../../runtime/store/check-ops.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 
@@ -99,6 +100,22 @@ void test('damage: where heads are rotten nobody knows where the log ended: no v
   await world.pass(3_000);
   assert.ok(!world.host('n3').status()[0]!.isInstalling);
   assert.ok(world.node('n3').store.has(row('a').key));
+});
+
+void test('damage: the offline state names a shard with a corrupt payload or corrupt heads', async () => {
+  for (const is of [holds('second'), isHead]) {
+    const world = await ledBy('n1');
+    for (const name of ['first', 'second']) {
+      world.append('n1', 0, { rows: [row(name)] });
+      await world.settle();
+    }
+    world.crash('n3');
+    const { disk } = world.node('n3');
+    const read = () => readOfflineState(new MemoryStore({ disk: disk.copy() }), 1);
+    assert.deepEqual(read().corruptShards, []);
+    rot(disk, is);
+    assert.deepEqual([read().corruptShards, read().store.has(row('first').key)], [[zero], true]);
+  }
 });
 
 void test('damage: a lone voter stops with an error that names the cure', async () => {

@@ -16,6 +16,7 @@ export async function runInProcess(
   words: readonly string[],
   input = '',
   environment: CliIo['environment'] = {},
+  rows = commandRows,
 ): Promise<CliResult> {
   const stdout: Buffer[] = [];
   let stderr = '';
@@ -34,7 +35,7 @@ export async function runInProcess(
   };
   const spec = {
     configSchema,
-    rows: commandRows,
+    rows,
     nouns: new Map(),
     version: '0.0.0',
     io,
