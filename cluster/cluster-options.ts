@@ -52,6 +52,8 @@ export interface ClusterEvents {
   waits(error: unknown): void;
   /** This node has committed entries that the cluster has lost. It stops next, and must not start again. */
   diverged?(evidence: string): Promise<void>;
+  /** A peer has committed entries that this leader lacks. It repeats until the peer stops. */
+  peerDiverged?(peer: NodeId, shard: ShardId): void;
   /** A peer lacks entries that it has acknowledged. Called for each such shard that this node leads. */
   regressed?(peer: NodeId): void;
   campaigns?(count: number): void;

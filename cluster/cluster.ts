@@ -349,6 +349,7 @@ export class Cluster implements CoreCluster {
         },
       },
       mayDepose: () => !this.membership.awaitsCheck(),
+      peerDiverged: (peer, shard) => events.peerDiverged?.(peer, shard),
       regressed: (peer) => events.regressed?.(peer),
       refusedFrame: (from, error) => events.refused(from, 'a replication frame', error),
       different: (shard, of) => events.damage(`replicas differ: ${JSON.stringify(of)}`, shard, of.kind !== 'stop'),

@@ -6,13 +6,24 @@ import type { StatusReporter } from '../admin/status/status-reporter.ts';
 
 type LoggedEvents = Pick<
   ClusterEvents,
-  'refused' | 'undeliverable' | 'alive' | 'shouldLead' | 'damage' | 'waits' | 'led' | 'regressed'
+  'refused' | 'undeliverable' | 'alive' | 'shouldLead' | 'damage' | 'waits' | 'led' | 'regressed' | 'peerDiverged'
 >;
 
 export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEvents {
   /** The peers that were logged since they were last down. */
   const regressed = new Set<string>();
+  const divergedReplicas = new Set<string>();
   return {
+    peerDiverged: (peer, shard) => {
+      const replica = `${peer} ${shard}`;
+      if (divergedReplicas.has(replica)) return;
+      divergedReplicas.add(replica);
+      const { text } = explained({
+        problem: `${peer} has committed entries of shard ${shard} that this leader lacks, so acknowledged mail may be missing.`,
+        fix: `stop ${peer}, keep its data directory, and run "ringpost backup salvage" there.`,
+      });
+      log.error({ peer, shard, code: 'commitsLost' }, text);
+    },
     regressed: (peer) => {
       if (regressed.has(peer)) return;
       regressed.add(peer);

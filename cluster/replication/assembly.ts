@@ -386,6 +386,7 @@ export class HostParts {
       purging: this.purging,
       outgoing: this.outgoing,
       mayDepose: this.#o.mayDepose,
+      peerDiverged: this.#o.peerDiverged,
       regressed: this.#o.regressed,
       diverged: (shard, leader) => {
         const { diverged, fatal } = this.#o;

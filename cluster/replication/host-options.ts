@@ -73,6 +73,8 @@ export interface HostOptions {
   readonly rotten?: (shard: ShardId, row: string, isRepaired: boolean) => void;
   /** The cluster has lost entries that are committed here. The callee must halt the host at once. Default: `fatal`. */
   readonly diverged?: (evidence: string) => void;
+  /** A follower has committed entries that this leader lacks. Called for each of its answers. */
+  readonly peerDiverged?: (peer: NodeId, shard: ShardId) => void;
   /** A follower lacks entries that it has acknowledged to this leader, which sends them again. */
   readonly regressed?: (peer: NodeId) => void;
   /** While it is false, a leader of an earlier term gets no answer, because that would depose it. Default: true. */

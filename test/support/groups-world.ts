@@ -78,6 +78,7 @@ export class GroupsNode {
   readonly suspects = new Set<NodeId>();
   /** What each peer was heard to claim; of others, their msgs have to do. */
   readonly claims = new Map<NodeId, Map<ShardId, Term>>();
+  readonly divergedPeers: [peer: string, shard: number][] = [];
   readonly regressed: string[] = [];
 
   constructor(name: string, disk: MemoryDisk) {
@@ -174,6 +175,7 @@ export class GroupsWorld {
       observe: () => node.transactions++,
       refusedFrame: (_from, error) => node.refusedFrames.push(error),
       rotten: (_shard, row, isRepaired) => node.rotten.push([row, isRepaired]),
+      peerDiverged: (peer, shard) => node.divergedPeers.push([peer, shard]),
       regressed: (peer) => node.regressed.push(peer),
       fatal: (error) => node.fatals.push(error),
     });

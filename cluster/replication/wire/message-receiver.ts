@@ -38,6 +38,7 @@ export interface MessageReceiverOptions {
   /** The peer leads the shard without entries that are committed here. */
   readonly diverged: (shard: ShardId, leader: NodeId) => void;
   readonly mayDepose: (() => boolean) | undefined;
+  readonly peerDiverged: ((peer: NodeId, shard: ShardId) => void) | undefined;
   readonly regressed: ((peer: NodeId) => void) | undefined;
   /** Runs `act` as one event of the host. */
   readonly event: (act: () => void) => void;
@@ -99,11 +100,11 @@ export class MessageReceiver implements TransportEvents {
       }
     }
     if (message.kind === 'appendAnswer' && acknowledgesUnknown(group.raft, message)) {
-      return this.#o.outgoing.send(
+      this.#o.peerDiverged?.(from, group.shard);
+      return this.#o.outgoing.sendAlone(
         from,
         'log',
         encodeHost(group.shard, { kind: 'diverged', index: message.at.index }),
-        0,
       );
     }
     // A replica that lost the end of its log cannot compare logs, so it must not vote.

@@ -79,6 +79,13 @@ export class MessageSender {
     if (!trails) queue.isDue = true;
   }
 
+  /** Sends the message now, in a frame of its own. An older release rejects the entire frame that has a kind unknown to it. */
+  sendAlone(to: NodeId, lane: Lane, message: WireMessage): void {
+    const queue = this.#queueOf[lane].get(to);
+    if (queue !== undefined) this.#flushQueue(queue);
+    this.#transport.send(to, lane, [frameVersion, [message]]);
+  }
+
   /** Sends the message once everything queued in the pending batch up to `order` is durable. */
   sendAfter(
     order: number,

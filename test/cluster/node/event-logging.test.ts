@@ -6,6 +6,7 @@ import { meshSettings } from '../../../cluster/mesh/settings.ts';
 import type { TransportEvents } from '../../../cluster/mesh/transport.ts';
 import { StatusReporter } from '../../../cluster/admin/status/status-reporter.ts';
 import { loggedEvents } from '../../../cluster/node/event-logging.ts';
+import { shardId } from '../../../runtime/base/ids.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { id, nowMs, sample } from '../admin/cli/sample-report.ts';
 
@@ -20,7 +21,8 @@ function refusingNode() {
   const cluster = { host: { status: none }, liveness: { peers: none } };
   reporting.of(cluster as never, { refusals: none, links: none } as never, { table: none } as never);
   const lines: string[] = [];
-  const events = loggedEvents({ warn: (_fields: object, line: string) => lines.push(line) } as never, reporting);
+  const write = (_fields: object, line: string): number => lines.push(line);
+  const events = loggedEvents({ warn: write, error: write } as never, reporting);
   const status = (): string =>
     statusScreen({ ...sample({ nodes: 'n1 n2 n3' }), nowMs: clock.nowMs(), refusals: reporting.report(null).refusals });
   return { clock, lines, events, status };
@@ -52,4 +54,11 @@ void test('a frame for an unknown channel is refused by its number, and the know
   assert.deepEqual(heard, [['hello']]);
   assert.match(lines.join(), /from n2 .*channel 99/);
   assert.match(status(), /n2: .*channel 99/);
+});
+
+void test('a diverged replica of a peer is logged once', () => {
+  const { lines, events } = refusingNode();
+  for (let i = 0; i < 3; i++) events.peerDiverged?.(id('n2'), shardId(4));
+  assert.equal(lines.length, 1);
+  assert.match(lines.join(), /^n2 .* shard 4 .*backup salvage/);
 });

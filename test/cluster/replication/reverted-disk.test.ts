@@ -59,16 +59,21 @@ void test('a follower that acknowledges entries which its leader lacks is stoppe
     [],
   );
   const diverged = firstHostKind + hostKinds.indexOf('diverged');
-  // Appends would be a proof of their own.
-  world.intercept(({ frame }) => [
-    frameVersion,
-    (frame as [number, WireMessage[]])[1].filter(([kind]) => kind === diverged),
-  ]);
+  const frameLengths: number[] = [];
+  world.intercept(({ frame }) => {
+    const [, messages] = frame as [number, WireMessage[]];
+    // Appends would be a proof of their own.
+    const kept = messages.filter(([kind]) => kind === diverged);
+    if (kept.length > 0) frameLengths.push(messages.length);
+    return [frameVersion, kept];
+  });
   world.heal('n1', 'n2');
   world.deliver('n1', 'n2', [frameVersion, [answer]]);
   await world.turn();
   await world.turn();
   assert.deepEqual(stopsIn(world), [['commitsLost'], []]);
+  assert.deepEqual(frameLengths, [1], 'an older release rejects the entire frame');
+  assert.deepEqual(world.node('n2').divergedPeers, [['n1', 0]]);
 });
 
 void test('an append that would replace a committed entry stops the follower with its log intact', async () => {
