@@ -188,8 +188,8 @@ export const allowances: readonly Allowance[] = [
   { place: 'runtime/observe/shipping/syslog-connection.ts', effects: ['network'], because: 'it sends logs to syslog' },
   {
     place: 'actors/admin/sendmail/user-proof.ts',
-    effects: ['files'],
-    because: 'the owner of a file proves the local user',
+    effects: ['files', 'threads'],
+    because: 'the owner of a file proves the local user, and a secret that its threads share proves the node',
   },
   { place: 'app/main.ts', effects: ['files'], because: 'it reads the version out of package.json' },
   {
