@@ -200,21 +200,8 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       keepSpare(directory.path, directory.journalPath);
       reserving.refill();
     };
-    return {
-      directory,
-      store,
-      framed,
-      ring,
-      converter,
-      engine,
-      log,
-      cluster,
-      guard,
-      time,
-      refillReserves,
-      compactor,
-      close,
-    };
+    const storage = { directory, store, framed, ring, converter, guard, refillReserves, compactor };
+    return { ...storage, engine, log, cluster, time, close };
   } catch (error) {
     await closeAll();
     throw error;
