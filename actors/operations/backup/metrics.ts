@@ -30,14 +30,14 @@ const firstTarget = {
 const secondName = (name: string): string => name.replace('_backup_', '_backup_second_');
 
 /** The second target has names of its own, because a new label would change the series that dashboards and alerts use. */
-export const backupMetrics: MetricTable = {
+export const backupMetrics = {
   ...firstTarget,
   gauges: Object.fromEntries(
     Object.entries<GaugeSpec>(firstTarget.gauges).flatMap(([name, spec]) => [
       [name, spec],
       [secondName(name), { ...spec, help: `Like ${name}, for backup.second.target. Absent without that target.` }],
     ]),
-  ),
+  ) as typeof firstTarget.gauges,
 };
 
 export function backupReadings({ summary, second }: BackupStatus): Readings {
