@@ -85,7 +85,7 @@ const failures: Readonly<Record<string, Failure>> = {
   },
 };
 
-void test('on a LAN, failover stays under a second through many kills, partitions and pauses in a row', async () => {
+void test('on a LAN, many failovers in a row each take under a second, or a little more after a split vote', async () => {
   const scenario = await TimingScenario.formed(seed);
   const { machines } = scenario.world;
   const dice = scenario.world.dice.split('failures');
@@ -93,7 +93,10 @@ void test('on a LAN, failover stays under a second through many kills, partition
     for (const [name, failure] of Object.entries(failures)) {
       const victim = dice.pick(machines);
       const end = failure(scenario, victim);
-      await scenario.until(`failover after ${name} ${round}`, 1_000, () => scenario.isServed(victim));
+      const terms = scenario.terms();
+      const tookMs = await scenario.until(`failover after ${name} ${round}`, 1_250, () => scenario.isServed(victim));
+      const isSplitVote = scenario.terms().some((term, shard) => term > terms[shard]! + 1);
+      assert.ok(tookMs <= 1_000 || isSplitVote, `the failover after ${name} ${round} took ${tookMs} ms`);
       await scenario.run(dice.between(2_000, 6_000));
       end();
       await scenario.run(1_000);
