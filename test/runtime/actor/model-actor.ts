@@ -56,6 +56,8 @@ export const actors = defineActor<ModelProtocol>('model');
 
 /** What a test knows and an actor does not. */
 export interface Fate {
+  /** The sum of the clock's steps back. Timers keep their delay, so they fire at times that are up to this much lower. */
+  setBackMs?: number;
   /** Actors whose notices and timers fail for the moment. */
   readonly sick: Set<string>;
   /** Number of crashes so far. */
@@ -80,13 +82,13 @@ function hold(turn: Turn, tag: string, body: number | null): void {
   turn.put(key, body);
 }
 
-function setTimer(turn: Turn, name: string, delayMs: number | null): void {
+function setTimer(turn: Turn, name: string, delayMs: number | null, { setBackMs = 0 }: Fate): void {
   if (delayMs === null) {
     turn.clearTimer(name);
     turn.delete(['timer', name]);
   } else {
     turn.setTimer(name, turn.nowMs + delayMs);
-    turn.put(['timer', name], turn.nowMs + delayMs);
+    turn.put(['timer', name], turn.nowMs + setBackMs + delayMs);
   }
 }
 
@@ -104,7 +106,7 @@ function act(turn: Turn, effects: Effects, fate: Fate): unknown {
     const notice: ModelNotice = { kind: 'note', id, from: turn.key, number, body };
     turn.tell(actors.ref(to), notice, body === null ? [] : [bodyOf(body)]);
   }
-  for (const { name, delayMs } of effects.timers) setTimer(turn, name, delayMs);
+  for (const { name, delayMs } of effects.timers) setTimer(turn, name, delayMs, fate);
   for (const { tag, body } of effects.holds) hold(turn, tag, body);
   turn.record({ subject: op, kind: 'done', detail: { sum } });
   if (ending === 'refuse') throw refused('no', `after ${sum}`);
@@ -154,7 +156,8 @@ function ring(turn: Turn, name: string, fate: Fate): void {
   }
   const dueMs = turn.get<number>(['timer', name]);
   if (dueMs === undefined) fate.violations.push(`timer ${name} of ${turn.key} fired, though cleared or fired before`);
-  else if (turn.nowMs < dueMs) fate.violations.push(`timer ${name} of ${turn.key} fired too early`);
+  else if (turn.nowMs + (fate.setBackMs ?? 0) < dueMs)
+    fate.violations.push(`timer ${name} of ${turn.key} fired too early`);
   turn.delete(['timer', name]);
   count(turn, ['sum']);
   if (fate.sick.has(turn.key)) throw new Error('too sick for a timer');

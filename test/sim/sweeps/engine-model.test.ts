@@ -16,6 +16,7 @@ import { CommandIds } from '../../../runtime/threads/command-ids.ts';
 import { contents, type Fate, hashes, type ModelCommand } from '../../runtime/actor/model-actor.ts';
 import { Chance, keys, newCommand } from '../../runtime/actor/model-chance.ts';
 import { Life, Truth } from '../../runtime/actor/model-world.ts';
+import { skewMsMax } from '../../../runtime/base/time-range.ts';
 
 const runs = Number(process.env['ENGINE_MODEL_RUNS'] ?? 20);
 const firstSeed = Number(process.env['ENGINE_MODEL_SEED'] ?? 1);
@@ -90,7 +91,7 @@ class Run {
     else if (at < 910) this.#life.clock.advance(chance.of([1, 30, 250, 1_000, 10_000]));
     else if (at < 945) this.#query();
     else if (at < 960) this.#fall();
-    else if (at < 962) this.#life.clock.jump((chance.upTo(1_200) - 600) * 1_000);
+    else if (at < 962) this.#life.clock.jump(this.#drawJumpMs(600));
     else if (at < 966) this.#nextDay();
     else if (at < 972) await this.#life.settle();
     else if (at < 977) await this.#restart();
@@ -191,6 +192,12 @@ class Run {
 
   // ---- faults ------------------------------------------------------------------------------------------------------
 
+  #drawJumpMs(secondsMax: number): number {
+    const byMs = (this.#chance.upTo(2 * secondsMax) - secondsMax) * 1_000;
+    if (byMs < 0) this.#fate.setBackMs = (this.#fate.setBackMs ?? 0) - byMs + skewMsMax;
+    return byMs;
+  }
+
   #fall(): void {
     const { sick } = this.#fate;
     const key = this.#chance.of(keys);
@@ -235,7 +242,7 @@ class Run {
   async #again(): Promise<void> {
     this.#fate.life++;
     // The wall clock of the next life may be behind that of this one.
-    this.#life = await this.#born(this.#life.clock.nowMs() + (this.#chance.upTo(120) - 60) * 1_000);
+    this.#life = await this.#born(this.#life.clock.nowMs() + this.#drawJumpMs(60));
   }
 
   // ---- what must be so ---------------------------------------------------------------------------------------------
