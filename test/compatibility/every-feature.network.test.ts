@@ -157,6 +157,8 @@ async function readAll(node: ClusterNode, keys: SesKeys, lines: readonly string[
   return outputs;
 }
 
+const rolesIn = (outputs: Record<string, unknown>) => outputs['role list'] as { permissions: string[] }[];
+
 /** Stops the node first. */
 async function callOffline(node: ClusterNode, app: string, mode: 'write' | 'read'): Promise<OfflineResult> {
   await node.terminate();
@@ -187,7 +189,11 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
   await node.ask(['backup', 'create', '--to', backups]);
 
   const assertSameData = async (expected: Record<string, unknown>): Promise<void> => {
-    assertIncludes(await readAll(node, keys, Object.keys(expected)), expected, 'output');
+    const actual = await readAll(node, keys, Object.keys(expected));
+    // Built-in roles gain the permissions of new features.
+    const known = new Set(rolesIn(expected).flatMap(({ permissions }) => permissions));
+    for (const role of rolesIn(actual)) role.permissions = role.permissions.filter((name) => known.has(name));
+    assertIncludes(actual, expected, 'output');
     assertIncludes((await callOffline(node, join(repositoryRoot, 'app'), 'read')).answers, answers, 'answer');
   };
   node.program = currentProgram;
@@ -207,8 +213,15 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
     await node.make(['restore', '--from', backups]);
     await node.start();
     const restored = await readMailbox(node, ann);
-    for (const [folder, { messages }] of Object.entries(mailbox))
-      assert.deepEqual(restored[folder]?.messages, messages);
+    for (const [folder, { messages }] of Object.entries(mailbox)) {
+      // A restore gives all messages one higher MODSEQ, so that clients read them again.
+      const modseq = restored[folder]?.messages[0]?.modseq;
+      assert.deepEqual(
+        restored[folder]?.messages,
+        messages.map((message) => ({ ...message, modseq })),
+      );
+      assert.ok(messages.every((message) => Number(message.modseq) < Number(modseq)));
+    }
     // A restore ends all sessions.
     const { [sessionList]: _sessions, ...kept } = outputs;
     await assertSameData(kept);
