@@ -27,6 +27,10 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'actors/edge/imap/{large-folders,search/{message-text,search,search-cache},sharing/{cross-copy,rights}}.test.ts',
     'cluster/identity/{authority-keeper,join,join-fitness,join-refusals}.test.ts',
     'cluster/{admin/repair/scrub,mesh/{hostile,killed,links,refusals},rpc/scatter-gather}.test.ts',
+    'actors/{admin/{access/forwarded-mail,audit,mailboxes,queue-paging},directory/account/request-keys}.test.ts',
+    'actors/edge/{http/v1/guard,pop3/session,wire/imap}.test.ts',
+    'cluster/{placement/{random,ring},replication/returning,rpc/large-bodies}.test.ts',
+    'runtime/{store/data-directory,threads/supervisor}.test.ts',
     'runtime/{backup/repository/locks,store/{conversion/store-converter,journaled-store-faults}}.test.ts',
   ]),
   process: ['process/'],
@@ -57,8 +61,10 @@ export const allTestFiles: readonly string[] = find(['**/*.test.ts', 'docs/examp
 /** Files that only the long part runs. Most of them form a cluster of their own. */
 const slowFiles = find([
   'tools/{bench,drill}/**/*.test.ts',
-  'process/cluster-{growth,namespaces,roles,try,upkeep}.test.ts',
-  'process/{broken-gate,node-problems,promote-several,reverted-disk,waiting-start,witness}.test.ts',
+  'process/cluster-{growth,members,namespaces,roles,try,upkeep}.test.ts',
+  'process/{broken-gate,node-problems,promote,promote-several,reverted-disk,waiting-start,witness}.test.ts',
+  'process/{account-limits,bin/old-cpu,hostile-clients,mail-clients,scrub,start-refusals,store-compact}.test.ts',
+  'peers/{browser/console,ip-pools,log-shipping,shared-mailboxes,sieve-delivery,tls-policy}.network.test.ts',
   'peers/{acme,audit,discovery,durability,first-start,greylisting,haproxy,logs}.network.test.ts',
   'peers/{migration,monitoring,packages,reports,sign-in,spam-learning,tracing,zookeeper}.network.test.ts',
   'peers/s3/schedule.network.test.ts',

@@ -9,7 +9,7 @@ import { listMailbox, testPassword, untilListed } from '../../drill/harness/proc
 import { onlyInLongRun } from '../support/long-run.ts';
 import { ann } from '../support/process-place.ts';
 import { assertIncludes, readMailbox } from './contents.ts';
-import { currentProgram, releases } from './releases.ts';
+import { currentProgram, releases, isLatest } from './releases.ts';
 import { messageOf, relayedSubjects, sendByHttp, sendBySmtp, type Site, startSite, withImap } from './site.ts';
 
 type Stop = 'a clean stop' | 'kill -9';
@@ -186,7 +186,8 @@ for (const { commit } of releases) {
   for (const nodes of [1, 3]) {
     for (const stop of ['a clean stop', 'kill -9'] as const) {
       const name = `data of ${commit.slice(0, 7)} opens: ${nodes === 1 ? 'one node' : 'three nodes'} after ${stop}`;
-      const options = nodes === 1 && stop === 'kill -9' ? {} : onlyInLongRun;
+      // The quick tests of every feature and of the rolling upgrade open the data of the latest release.
+      const options = nodes === 1 && stop === 'kill -9' && !isLatest(commit) ? {} : onlyInLongRun;
       void test(name, options, (t) => openStoredData(t, commit, nodes, stop));
     }
   }

@@ -9,6 +9,7 @@ import { requiresTool } from '../../drill/harness/tools.ts';
 import { readRepository, type SourceFile } from '../tidy/repository.ts';
 import { type Example, examplesOf, manualPages, startingStateOf } from './markdown.ts';
 import { Sandbox } from './sandbox.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 
 const firstNode = [
   'ringpost init --node n1 --data /var/lib/ringpost --set mesh.listen=192.0.2.1:2580',
@@ -58,7 +59,9 @@ void describe('command examples', { concurrency: 2 }, () => {
     void describe(name, { concurrency: 1 }, () => {
       for (const page of group) {
         const examples = examplesOf(page).filter(({ notRun }) => notRun === null);
-        if (examples.length > 0) void test(page.path, requiresTool('curl', 'swaks'), () => runPage(page, examples));
+        const isSlow = formsCluster(page) && page.path !== 'README.md';
+        const options = isSlow && onlyInLongRun.skip ? onlyInLongRun : requiresTool('curl', 'swaks');
+        if (examples.length > 0) void test(page.path, options, () => runPage(page, examples));
       }
     });
   }
