@@ -9,7 +9,7 @@ import { requiresTool } from '../../drill/harness/tools.ts';
 import { readRepository, type SourceFile } from '../tidy/repository.ts';
 import { type Example, examplesOf, manualPages, startingStateOf } from './markdown.ts';
 import { Sandbox } from './sandbox.ts';
-import { onlyInLongRun } from '../support/long-run.ts';
+import { onlyInLongRun, isLongRun } from '../support/long-run.ts';
 
 const firstNode = [
   'ringpost init --node n1 --data /var/lib/ringpost --set mesh.listen=192.0.2.1:2580',
@@ -53,14 +53,16 @@ const pages = manualPages(readRepository()).filter(({ path }) => !path.startsWit
 const formsCluster = (page: SourceFile): boolean =>
   startingStateOf(page) === 'three nodes' || /^(?:n\d\$ )?ringpost join /m.test(page.text);
 
-// Only one cluster runs at a time, with one single node beside it.
-void describe('command examples', { concurrency: 2 }, () => {
+const isQuick = (page: SourceFile): boolean =>
+  page.path === 'README.md' || (/^docs\/(?:setup|operate)\//.test(page.path) && !formsCluster(page));
+
+// A cluster needs the machine for itself.
+void describe('command examples', () => {
   for (const [name, group] of Map.groupBy(pages, (page) => (formsCluster(page) ? 'clusters' : 'single nodes'))) {
-    void describe(name, { concurrency: 1 }, () => {
+    void describe(name, { concurrency: name === 'clusters' ? 1 : 2 }, () => {
       for (const page of group) {
         const examples = examplesOf(page).filter(({ notRun }) => notRun === null);
-        const isSlow = formsCluster(page) && page.path !== 'README.md';
-        const options = isSlow && onlyInLongRun.skip ? onlyInLongRun : requiresTool('curl', 'swaks');
+        const options = isLongRun || isQuick(page) ? requiresTool('curl', 'swaks') : onlyInLongRun;
         if (examples.length > 0) void test(page.path, options, () => runPage(page, examples));
       }
     });
