@@ -206,7 +206,8 @@ export const traceCli: readonly CliRow[] = [
     summary: trace.summary,
     details:
       'Identify a message by the id in the SMTP reply ("250 … id=…") or by its Message-ID in angle brackets. A message that the ' +
-      'inbound checks refused or deferred also has an id in its reply. Without an argument, the options search the log stores ' +
+      'inbound checks refused or deferred also has an id in its reply. An address shows the latest messages in its mailbox; ' +
+      'use --to for mail that was discarded or sent on. Without an argument, the options search the log stores ' +
       'of all nodes, refused mail included, and list the id and the latest matching event for each recipient.',
     args: [{ name: '[id-or-address]', summary: 'message id, "<Message-ID>", or a local address' }],
     options: [

@@ -61,7 +61,10 @@ const firstTarget: SettingTable = {
     permission,
   },
   'backup.at': {
-    is: orNone('a time of day with an optional time zone, such as 02:30 or "02:30 Europe/Berlin"', parseTimeOfDay),
+    is: orNone(
+      'a time of day with an optional IANA time zone name, such as 02:30 or "02:30 Europe/Berlin"',
+      parseTimeOfDay,
+    ),
     byDefault: '',
     does:
       'Time of day at which scheduled backups start, in UTC unless it names a time zone. A missed backup starts as soon as ' +
