@@ -1,5 +1,6 @@
-/** The settings and the permissions of all features. */
+/** The settings, the permissions and the holdings of all features. */
 import { PermissionCatalogue } from '../actors/admin/access/permissions.ts';
+import type { Holding } from '../actors/admin/life-cycle/holding.ts';
 import { SettingCatalogue } from '../actors/base/settings/lookup.ts';
 import { collect, featureList, merged } from './features.ts';
 
@@ -11,3 +12,6 @@ export const settingCatalogue: SettingCatalogue = new SettingCatalogue(
 export const permissionCatalogue: PermissionCatalogue = new PermissionCatalogue(
   merged(featureList.map(({ permissions = {} }) => permissions)),
 );
+
+export const holdings = (): Promise<readonly Holding[]> =>
+  collect(({ lifeCycle }) => (typeof lifeCycle === 'string' ? undefined : lifeCycle()));

@@ -5,6 +5,7 @@
  * Every command loads every descriptor. So a descriptor is plain data, and imports its code inside the function that returns it.
  */
 import type { PermissionTable } from '../actors/admin/access/permissions.ts';
+import type { Holding } from '../actors/admin/life-cycle/holding.ts';
 import type { ProgramFacts } from '../actors/admin/startup/start-commands.ts';
 import type { SettingPattern, SettingTable } from '../actors/base/setting-kinds.ts';
 import type { SettingsAnswers } from '../actors/base/settings/protocol.ts';
@@ -25,6 +26,8 @@ import type { Config } from './config.ts';
 import type { TopicMaker } from './topics.ts';
 
 export interface Feature {
+  /** What it keeps for an account or a domain, or a sentence that says why it keeps nothing. The reference prints both. */
+  readonly lifeCycle: string | (() => Promise<readonly Holding[]>);
   readonly kinds?: () => Promise<readonly ActorKind[]>;
   /** Row keys are not encrypted, so each of its kinds declares what they reveal. The reference prints this. */
   readonly rowKeys?: Readonly<Record<string, RowKeyFacts>>;

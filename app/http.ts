@@ -1,11 +1,12 @@
 /** The tables that the HTTP thread serves. Functions cannot cross threads, so it imports this module by its URL. */
 import type { HttpTables } from '../actors/edge/http/services.ts';
-import { permissionCatalogue, settingCatalogue } from './catalogues.ts';
+import { holdings, permissionCatalogue, settingCatalogue } from './catalogues.ts';
 import { collect, merged } from './features.ts';
 
 export const httpTables: HttpTables = {
   settingCatalogue,
   permissionCatalogue,
+  holdings,
   rows: await collect(({ endpoints }) => endpoints?.()),
   alertRules: merged(await collect(({ alerts }) => alerts?.())),
   routes: (context) => collect(({ routes }) => routes?.(context)),

@@ -19,13 +19,14 @@ import type { CoreApi } from '../runtime/threads/core-api.ts';
 import { type Config, configSchema } from './config.ts';
 import { features, kinds, hintedKinds } from './kinds.ts';
 import { metrics } from './metrics.ts';
-import { permissionCatalogue, settingCatalogue } from './catalogues.ts';
+import { holdings, permissionCatalogue, settingCatalogue } from './catalogues.ts';
 
 export function setupParts(program: string, version: string): SetupParts<Config> {
   return {
     configSchema,
     settingCatalogue,
     permissionCatalogue,
+    holdings,
     program,
     meshAddress,
     async hasPeers(dataDirectory) {

@@ -13,11 +13,14 @@ import type { KeyPair, KeyPairKind } from '../directory/dkim/key-pair.ts';
 import type { ClientService } from '../base/config/client-services.ts';
 import type { SettingCatalogue } from '../base/settings/protocol.ts';
 import type { PermissionCatalogue } from './access/permissions.ts';
+import type { Holding } from './life-cycle/holding.ts';
 
 /** The tables that `app/` derives from all features. */
 export interface Catalogues {
   readonly settingCatalogue: SettingCatalogue;
   readonly permissionCatalogue: PermissionCatalogue;
+  /** Loads what the features keep for accounts and domains. */
+  readonly holdings: () => Promise<readonly Holding[]>;
 }
 
 export interface AdminContext extends EndpointContext, Catalogues {

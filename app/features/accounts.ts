@@ -58,4 +58,5 @@ export default {
     ...(await import('../../actors/admin/address/address-admin.ts')).addressAdmin,
     ...(await import('../../actors/admin/account/app-password-admin.ts')).appPasswordAdmin,
   ],
+  lifeCycle: async () => [],
 } satisfies Feature;

@@ -34,4 +34,5 @@ export default {
     const place = { node: config.node.id, dataDirectory: resolve(config.data) };
     return new BackupService({ ...node, ...place, cluster: () => backupViewOf(map()) });
   },
+  lifeCycle: 'Backups belong to the cluster. A removed account stays in them until they are pruned.',
 } satisfies Feature;

@@ -23,4 +23,5 @@ export default {
     const { acmeViewOf } = await import('../../cluster/node/backup-view.ts');
     return new AcmeService({ ...node, ...acmeOptionsOf(config), cluster: () => acmeViewOf(map()) });
   },
+  lifeCycle: 'Certificates belong to host names.',
 } satisfies Feature;

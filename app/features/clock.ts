@@ -10,4 +10,5 @@ export default {
   endpoints: async () => (await import('../../actors/admin/status/clock.ts')).clockAdmin,
   runsInRehearsal: true,
   service: async ({ clock, log }) => (await import('../../runtime/node/clock-status.ts')).clockService(clock, log),
+  lifeCycle: 'Clocks belong to nodes.',
 } satisfies Feature;

@@ -52,4 +52,5 @@ export default {
       startDrill: async (words) => (await import('../local-cluster/programs.ts')).runDrill(words),
     });
   },
+  lifeCycle: 'The cluster map describes only nodes and shards.',
 } satisfies Feature;

@@ -9,4 +9,5 @@ export default {
     const { clientListeners } = await import('../../actors/base/config/config.ts');
     return discoveryService({ ...node, listeners: clientListeners(node.config), environment: process.env });
   },
+  lifeCycle: 'Client settings are computed for each request.',
 } satisfies Feature;

@@ -34,4 +34,5 @@ export default {
     ...(await import('../../actors/admin/domain/dkim.ts')).dkimAdmin,
     ...(await import('../../actors/admin/dns/dns.ts')).dnsAdmin,
   ],
+  lifeCycle: async () => [],
 } satisfies Feature;

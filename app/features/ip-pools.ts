@@ -9,4 +9,5 @@ export default {
   words: { pool: { task: 'sending', summary: 'Manage IP pools and their warm-up' } },
   commands: async () => (await import('../../actors/admin/pools/pools.ts')).poolCli,
   endpoints: async () => (await import('../../actors/admin/pools/pools.ts')).poolAdmin,
+  lifeCycle: 'IP pools belong to the cluster.',
 } satisfies Feature;

@@ -27,4 +27,5 @@ export default {
     ...(await import('../../actors/admin/logs/logs.ts')).logsAdmin,
     ...(await import('../../actors/admin/status/log-shipping.ts')).logShippingAdmin,
   ],
+  lifeCycle: 'Log files belong to nodes, and expire by age and size.',
 } satisfies Feature;

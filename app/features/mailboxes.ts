@@ -36,4 +36,5 @@ export default {
     const { setupApp } = await import('../../actors/edge/http/client-setup/setup-app.ts');
     return setupApp({ core, services: clientServices, bug });
   },
+  lifeCycle: async () => [],
 } satisfies Feature;

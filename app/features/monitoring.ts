@@ -29,4 +29,5 @@ export default {
     ...(await import('../../actors/admin/stats/stats-admin.ts')).statsAdmin,
     ...(await import('../../actors/admin/status/dead-letters.ts')).deadLettersAdmin,
   ],
+  lifeCycle: 'Metrics and alerts describe the cluster.',
 } satisfies Feature;

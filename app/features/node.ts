@@ -30,4 +30,5 @@ export default {
     });
     return nodeRows(commands);
   },
+  lifeCycle: 'Starting and stopping a node stores nothing for an account.',
 } satisfies Feature;

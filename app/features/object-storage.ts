@@ -17,4 +17,5 @@ export default {
     return new ObjectService({ ...node, cluster: node.currentMap });
   },
   runsInRehearsal: true,
+  lifeCycle: 'Objects hold message bodies, and follow the mailboxes that refer to them.',
 } satisfies Feature;

@@ -36,4 +36,5 @@ export default {
     const { adminApp } = await import('../../actors/edge/http/admin-v1/app.ts');
     return adminApp({ commands: node, throttle, logins, bug });
   },
+  lifeCycle: async () => [],
 } satisfies Feature;

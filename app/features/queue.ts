@@ -48,4 +48,5 @@ export default {
   service: async ({ clock, log }) =>
     (await import('../../actors/delivery/delivery-domain/queue-readings.ts')).queueService(clock, log),
   runsInRehearsal: true,
+  lifeCycle: async () => [],
 } satisfies Feature;

@@ -33,4 +33,5 @@ export default {
       [domainChangedTopic]: changedKeys((await import('../../actors/directory/local-domain/protocol.ts')).localDomains),
     };
   },
+  lifeCycle: 'The spool, the greylist and the log of refusals belong to the cluster, and their entries expire.',
 } satisfies Feature;

@@ -11,4 +11,5 @@ export default {
     const { SpoolPickup } = await import('../../actors/admin/sendmail/pickup.ts');
     return new SpoolPickup({ ...sendmail, hostname, clock, log });
   },
+  lifeCycle: 'The sendmail spool belongs to the users of a machine.',
 } satisfies Feature;

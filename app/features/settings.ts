@@ -25,4 +25,5 @@ export default {
     const { settingsTopic } = await import('../../actors/base/settings/protocol.ts');
     return { [settingsTopic]: (await import('../topics.ts')).currentSettings };
   },
+  lifeCycle: 'Only operators change settings.',
 } satisfies Feature;

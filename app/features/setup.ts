@@ -20,4 +20,5 @@ export default {
       }),
     ];
   },
+  lifeCycle: 'Setup stores its results through other features.',
 } satisfies Feature;

@@ -26,4 +26,5 @@ export default {
     const lessons = await import('../../actors/inbound/spam-lessons/protocol.ts');
     return { [lessons.lessonsDueTopic]: announcedKeys(lessons.spamLessons, lessons.lessonsAnnounceMs) };
   },
+  lifeCycle: async () => [],
 } satisfies Feature;

@@ -21,4 +21,5 @@ export default {
     ...(await import('../../actors/admin/store/store.ts')).storeAdmin,
     ...(await import('../../actors/admin/store/verify.ts')).verifyAdmin,
   ],
+  lifeCycle: 'The store keeps the rows of other features.',
 } satisfies Feature;

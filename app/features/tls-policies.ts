@@ -10,4 +10,5 @@ export default {
     const { dnsLookup } = await import('../../actors/admin/dns/dns-lookup.ts');
     return mtaStsApp({ ...node, lookUp: (type, name) => dnsLookup(node.dnsServers)(type, name), bug });
   },
+  lifeCycle: 'Cached TLS policies describe remote domains.',
 } satisfies Feature;

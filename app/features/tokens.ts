@@ -12,4 +12,5 @@ export default {
     const { withJoinTokens } = await import('../../cluster/admin/cli/token-row.ts');
     return withJoinTokens((await import('../../actors/admin/token/token.ts')).tokenCli, configSchema);
   },
+  lifeCycle: async () => [],
 } satisfies Feature;

@@ -48,4 +48,5 @@ export default {
     };
   },
   runsInRehearsal: true,
+  lifeCycle: async () => [],
 } satisfies Feature;

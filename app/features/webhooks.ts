@@ -32,4 +32,5 @@ export default {
     const worker = { node: config.node.id, dnsServers: dnsServersOf(config), logLevel: config.log.level };
     return new WebhookService({ ...node, config: worker });
   },
+  lifeCycle: async () => [],
 } satisfies Feature;

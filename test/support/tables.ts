@@ -1,8 +1,8 @@
 /** The tables that the program derives from its features, for tests of code that receives them. */
 import * as seeds from '../../actors/base/settings/seeds.ts';
-import { permissionCatalogue, settingCatalogue } from '../../app/catalogues.ts';
+import { holdings, permissionCatalogue, settingCatalogue } from '../../app/catalogues.ts';
 
-export const catalogues = { settingCatalogue, permissionCatalogue };
+export const catalogues = { settingCatalogue, permissionCatalogue, holdings };
 export const {
   table: settingsTable,
   patterns: settingPatterns,

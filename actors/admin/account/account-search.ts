@@ -16,6 +16,7 @@ import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { type ListedAddress, listedAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, domainsOf, type ListPage, listArgs, query } from '../directory.ts';
+import { listHoldings, resolveAccount } from '../life-cycle/walk.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { type ListedAccount, listedAccount } from './account-admin.ts';
 import { addressesAtOnceMax } from './address-scan.ts';
@@ -99,7 +100,7 @@ export const accountShow = adminRow({
   name: 'account-show',
   permission: 'account.read',
   summary: 'Show one account with its aliases',
-  args: z.strictObject({ address: z.string() }),
+  args: z.strictObject({ address: z.string(), withHoldings: z.boolean().optional() }),
   access: byAccount,
   async run(context, args) {
     const { accountId, mailboxId } = await accountOf(context, args.address);
@@ -112,6 +113,9 @@ export const accountShow = adminRow({
       ...(await listedAccount(context, { address, accountId, mailboxId })),
       /** The other addresses that deliver to its mailbox. Null if an older node leads the mailbox's shard. */
       aliases: others ?? null,
+      ...(args.withHoldings === true && {
+        holdings: await listHoldings(context, await resolveAccount(context, address)),
+      }),
     };
   },
 });

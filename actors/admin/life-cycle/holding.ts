@@ -14,9 +14,12 @@ export interface Holding {
   readonly group: 'in' | 'out' | 'addresses' | 'lockOuts' | 'data';
   /** The most that one account can store, as a sentence that names the setting. The reference prints it. */
   readonly bound: string;
-  /** Returns what the account has now. A large amount of data or mail is one item with a count. */
+  /**
+   * Returns what the account has now. A large amount of data or mail is one item with a count. Every role may read the result, so
+   * it has no message content. It is empty while the cluster lacks the feature flag of the holding.
+   */
   list(context: AdminContext, account: Account): Promise<readonly Item[]>;
-  /** Ends or switches off one listed item, and deletes no mail or script. Does nothing if the item is gone. */
+  /** Ends or switches off one listed item, and deletes no mail or script. Afterwards `list` omits the item or its `ending`. */
   end?(context: AdminContext, account: Account, id: string): Promise<void>;
   /** `end` applies to every item that has an `ending` and no `keptBecause`. */
   readonly secure: 'end' | Unchanged;

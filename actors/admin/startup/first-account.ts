@@ -53,11 +53,12 @@ export function localContext(
   core: CoreApi,
   config: MailConfig,
   command: string,
-  { settingCatalogue, permissionCatalogue }: Catalogues,
+  { settingCatalogue, permissionCatalogue, holdings }: Catalogues,
 ): AdminContext {
   return {
     settingCatalogue,
     permissionCatalogue,
+    holdings,
     core,
     caller: localCaller,
     principal: { kind: 'operator', id: command },

@@ -1,0 +1,65 @@
+/** Walks the holdings of all features, in the order of the feature list. */
+import { errorData } from '../../../runtime/base/errors.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { scanAddresses } from '../account/address-scan.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { accountOf, query } from '../directory.ts';
+import type { Account, Holding, Item, Step } from './holding.ts';
+
+/** @param text any address of the account @throws {OperationError} `noSuchAccount` */
+export async function resolveAccount(context: AdminContext, text: string): Promise<Account> {
+  const { accountId, mailboxId } = await accountOf(context, text);
+  const { address } = await query(context, accounts.ref(accountId), { kind: 'facts' });
+  return await withAddresses(context, { accountId, mailboxId, address });
+}
+
+/** Also works for an account that is partly removed. */
+export async function withAddresses(context: AdminContext, account: Omit<Account, 'addresses'>): Promise<Account> {
+  const { accountId, mailboxId, address } = account;
+  const summary = await query(context, mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true });
+  // An older node does not return them.
+  const all =
+    summary.addresses ??
+    (await scanAddresses(context, (entry) => entry.type !== 'account'))
+      .filter(({ target }) => target?.type === 'mailbox' && target.mailboxId === mailboxId)
+      .map(({ entry }) => entry.address);
+  return { accountId, mailboxId, address, addresses: [...new Set([address, ...all])] };
+}
+
+/**
+ * Runs one step of every holding, and returns what the operator must be told. It stops at the first failure.
+ * @example runStep(context, ({ remove }) => remove, account)
+ */
+export async function runStep<Subject>(
+  context: AdminContext,
+  stepOf: (holding: Holding) => Step<Subject>,
+  subject: NoInfer<Subject>,
+): Promise<string[]> {
+  const notes: string[] = [];
+  for (const step of (await context.holdings()).map(stepOf)) {
+    if ('run' in step) notes.push(...(await step.run(context, subject)));
+  }
+  return notes;
+}
+
+export interface ListedHolding extends Pick<Holding, 'kind' | 'title' | 'group'> {
+  readonly items: readonly Item[];
+  /** The reason why it could not be read. */
+  readonly problem?: string;
+}
+
+/** Lists the holdings that have items or could not be read. */
+export async function listHoldings(context: AdminContext, account: Account): Promise<ListedHolding[]> {
+  const listed = await Promise.all(
+    (await context.holdings()).map(async (holding): Promise<ListedHolding> => {
+      const { kind, title, group } = holding;
+      try {
+        return { kind, title, group, items: await holding.list(context, account) };
+      } catch (error) {
+        return { kind, title, group, items: [], problem: errorData(error).message };
+      }
+    }),
+  );
+  return listed.filter(({ items, problem }) => items.length > 0 || problem !== undefined);
+}
