@@ -57,7 +57,7 @@ export async function listHoldings(context: AdminContext, account: Account): Pro
       try {
         return { kind, title, group, items: await holding.list(context, account) };
       } catch (error) {
-        return { kind, title, group, items: [], problem: errorData(error).message };
+        return { kind, title, group, items: [], problem: errorData(error).text };
       }
     }),
   );
