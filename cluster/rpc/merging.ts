@@ -33,6 +33,7 @@ type Sharded = { readonly shard: number };
 /** Topics that are told by all nodes together. */
 export const gathered: ReadonlyMap<string, Gathered> = new Map<string, Gathered>([
   ['actors', { needsAll: true, merge: mergeActors }],
+  ['findActors', { needsAll: true, merge: mergeActors }],
   ['events', { needsAll: 'ifNothing', merge: mergeEvents }],
   ['findEvents', { needsAll: 'ifNothing', merge: mergeSubjects }],
   ['deadLetters', { needsAll: true, merge: mergeDeadLetters }],

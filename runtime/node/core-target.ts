@@ -3,6 +3,7 @@
  * It serves only this node. Topics and inspections are tables that the composition root extends.
  */
 import { actorKeys } from '../actor/actor-keys.ts';
+import { searchActors } from '../actor/actor-search.ts';
 import { findSubjects, eventsOf } from '../actor/history.ts';
 import { describeDeadLetters } from '../actor/dead-letters.ts';
 import type { Settle } from '../actor/request.ts';
@@ -149,6 +150,14 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
         return actorKeys(store, shardCount, page, pause);
       },
     ],
+    [
+      'findActors',
+      (argument) => {
+        const limit = Math.max(1, Math.min(inspectedMax, numberIn(argument, 'limit')));
+        const place = { kind: keyTextIn(argument, 'kind'), row: keyTextIn(argument, 'row'), ...shardsIn(argument) };
+        return searchActors(store, shardCount, { ...place, texts: textListsIn(argument, 'texts'), limit }, pause);
+      },
+    ],
     ['events', (argument) => eventsOf(store, shardCount, keyTextIn(argument, 'subject'), shardsIn(argument).shards)],
     [
       'findEvents',
@@ -190,6 +199,13 @@ function keyTextIn(argument: unknown, name: string): string {
   const value = textIn(argument, name);
   if (value.length > keyCharactersMax || !isKeyText(value)) throw badArgument(name);
   return value;
+}
+
+function textListsIn(argument: unknown, name: string): string[][] {
+  const value = fieldOf(argument, name);
+  const isTextList = (list: unknown): boolean => Array.isArray(list) && list.every((text) => typeof text === 'string');
+  if (!Array.isArray(value) || !value.every(isTextList)) throw badArgument(name);
+  return value as string[][];
 }
 
 function numberIn(argument: unknown, name: string): number {

@@ -1,12 +1,24 @@
-/** Finds what refers to an account by reading all addresses of the server. Such changes are rare, so no index is kept for them. */
-import type { AddressTarget } from '../../directory/address/protocol.ts';
+/**
+ * Finds the addresses and accounts that refer to an account or a domain.
+ *
+ * Such searches are rare, so no index is kept for them. Each node searches the rows of its shards for candidates, and only those are
+ * queried. While an older node is in the cluster, every address or account is queried instead.
+ */
+import type { ActorSearch } from '../../../runtime/actor/actor-search.ts';
+import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
+import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
+import { addresses, type AddressTarget, mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import type { DomainAddress } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { domainEntries, allDomains, targetOf } from '../directory.ts';
+import { domainEntries, allDomains, ifUnknown, query, targetOf } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
 
 export const addressesAtOnceMax = 32;
+const candidatesMax = 10_000;
+/** Keeps a search within the size of a request to another node. */
+const namesPerSearchMax = 150;
+const searchMsMax = 20_000;
 
 export interface ScannedAddress {
   readonly entry: DomainAddress;
@@ -19,12 +31,97 @@ export async function scanAddresses(
   context: AdminContext,
   isWanted: (entry: DomainAddress) => boolean = () => true,
 ): Promise<readonly ScannedAddress[]> {
-  const entries: DomainAddress[] = [];
-  for (const domain of await allDomains(context)) {
-    for await (const entry of domainEntries(context, domain)) if (isWanted(entry)) entries.push(entry);
-  }
-  return await mapBounded(entries, addressesAtOnceMax, async (entry) => {
+  return await mapBounded((await allEntries(context)).filter(isWanted), addressesAtOnceMax, async (entry) => {
     const address = parseAddress(entry.address);
     return { entry, address, target: await targetOf(context, address) };
   });
+}
+
+async function allEntries(context: AdminContext): Promise<readonly DomainAddress[]> {
+  const entries: DomainAddress[] = [];
+  for (const domain of await allDomains(context)) {
+    for await (const entry of domainEntries(context, domain)) entries.push(entry);
+  }
+  return entries;
+}
+
+/** Returns null if the nodes cannot search, or if there are too many candidates. */
+async function candidates(
+  { core, clock }: AdminContext,
+  search: Pick<ActorSearch, 'kind' | 'row' | 'texts'>,
+): Promise<readonly string[] | null> {
+  if (!(await new FeatureCheck(core, clock, '0.2.0').isOn())) return null;
+  const request = { ...search, limit: candidatesMax, withinMs: searchMsMax };
+  const keys = (await core.inspect('findActors', request).catch(ifUnknown)) as readonly string[] | undefined;
+  return keys != null && keys.length < candidatesMax ? keys.toSorted() : null;
+}
+
+export interface Reference {
+  /** Normalised. */
+  readonly address: string;
+  readonly target: AddressTarget;
+  /** True if its mailbox has an active Sieve script or a vacation reply. */
+  readonly isFiltered: boolean;
+}
+
+/** Returns at least the addresses whose stored row contains one of the texts. */
+export async function searchAddresses(context: AdminContext, texts: readonly string[]): Promise<readonly Reference[]> {
+  const keys =
+    (await candidates(context, { kind: addresses.kind, row: 't', texts: [texts] })) ??
+    (await allEntries(context)).map(({ address }) => address);
+  const found = await mapBounded(keys, addressesAtOnceMax, async (address) => {
+    const resolved = await query(context, addresses.ref(address), { kind: 'resolve' });
+    return resolved.known ? [{ address, target: resolved.target, isFiltered: resolved.isFiltered === true }] : [];
+  });
+  return found.flat();
+}
+
+export interface References {
+  /** The addresses of the account itself. */
+  readonly own: readonly Reference[];
+  /** The forwards that keep a copy in its mailbox. */
+  readonly keeping: readonly Reference[];
+  /** The lists and forwards, those of other accounts included, that have one of its addresses as a target. */
+  readonly naming: readonly Reference[];
+}
+
+/** @param account each of its addresses that is missing in `addresses` is found too, at the cost of a second search */
+export async function referencesTo(
+  context: AdminContext,
+  account: { readonly mailboxId: string; readonly addresses: readonly string[] },
+): Promise<References> {
+  const { mailboxId, addresses: known } = account;
+  const found = await searchAddresses(context, [
+    mailboxId,
+    ...(known.length > namesPerSearchMax ? ['targets'] : known),
+  ]);
+  const delivering = found.filter(({ target }) => mailboxBehind(target) === mailboxId);
+  const own = delivering.filter(({ target }) => target.type === 'mailbox');
+  const missed = own.map(({ address }) => address).filter((address) => !known.includes(address));
+  if (missed.length > 0) return await referencesTo(context, { mailboxId, addresses: [...known, ...missed] });
+  return {
+    own,
+    keeping: delivering.filter(({ target }) => target.type === 'forward'),
+    naming: found.filter((one) => !own.includes(one) && onwardTargets(one.target).some((to) => known.includes(to))),
+  };
+}
+
+/**
+ * Returns the accounts that have a send-as permission for one of `senders`, which are addresses or `@domain`.
+ * @param isWanted selects among the permissions that contain one of `senders`; default: equality
+ */
+export async function grantHolders(
+  context: AdminContext,
+  senders: readonly string[],
+  isWanted: (sender: string) => boolean = (sender) => senders.includes(sender),
+): Promise<readonly AccountFacts[]> {
+  const texts = [['sendAs'], ...(senders.length > namesPerSearchMax ? [] : [senders])];
+  const ids =
+    (await candidates(context, { kind: accounts.kind, row: 'f', texts })) ??
+    new Set((await allEntries(context)).flatMap(({ accountId }) => accountId ?? []));
+  const found = await mapBounded([...ids], addressesAtOnceMax, async (accountId) => {
+    const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
+    return facts.sendAs?.some(isWanted) === true ? [facts] : [];
+  });
+  return found.flat();
 }

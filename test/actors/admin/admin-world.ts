@@ -10,6 +10,7 @@ import { localCaller } from '../../../actors/admin/access/caller.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { kinds } from '../../../app/kinds.ts';
 import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
+import { type ActorSearch, searchActors } from '../../../runtime/actor/actor-search.ts';
 import { eventsOf, findSubjects } from '../../../runtime/actor/history.ts';
 import type { EventListener } from '../../../runtime/actor/watchers.ts';
 import { type Clock, systemClock } from '../../../runtime/base/clock.ts';
@@ -235,6 +236,7 @@ async function realCore(
   const known: Readonly<Record<string, Inspection>> = {
     actors: (argument) =>
       actorKeys(store, shardCount, argument as Parameters<typeof actorKeys>[2], () => Promise.resolve()),
+    findActors: (argument) => searchActors(store, shardCount, argument as ActorSearch, () => Promise.resolve()),
     events: (argument) => eventsOf(store, shardCount, (argument as { subject: string }).subject),
     findEvents: (argument) => {
       const { messageId, limit } = argument as { messageId: string; limit: number };
