@@ -146,6 +146,7 @@ export class FakeCore implements CoreApi {
   }
 
   async ask(ref: ActorRef, command: { readonly kind: string }, options: AskOptions): Promise<never> {
+    if (command.kind === 'recordUse') return {} as never;
     if (this.isKeeping) this.calls.push(`${ref.kind}:${ref.key}`);
     await (this.gate ?? nextTurn());
     const failure = this.failures.shift();

@@ -47,6 +47,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/tracking/webhooks/test-event.ts', 'the admin API sends a test event itself'],
   ['actors/directory/account/authenticate.ts', 'password authentication for all listeners'],
   ['actors/directory/account/authenticate-token.ts', 'API token authentication'],
+  ['actors/directory/account/last-use.ts', 'the SES API verifies signatures itself, and records the use of a key'],
   ['actors/directory/account/app-password.ts', 'the text format of an app password'],
   ['actors/directory/account/ses-key.ts', 'the text format of an SES access key, and its lookup'],
   ['actors/directory/account/token.ts', 'the text format of a token'],

@@ -16,6 +16,7 @@ import {
   type AccountQuery,
   type Credential,
   isArgon2id,
+  isUseRecorded,
   renameUnfinished,
   type Scope,
   sendAsMax,
@@ -80,6 +81,13 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     const { isImported: _cleared, ...rest } = stored;
     turn.put(credentialKey(credentialId), { ...rest, hash } satisfies Credential);
     return { replaced: true };
+  },
+
+  recordUse(turn, { credentialId }) {
+    const stored = turn.get<Credential>(credentialKey(credentialId));
+    if (stored !== undefined && !isUseRecorded(stored, turn.nowMs))
+      turn.put(credentialKey(credentialId), { ...stored, lastUsedMs: turn.nowMs } satisfies Credential);
+    return {};
   },
 
   removeCredential(turn, { credentialId }) {
@@ -201,6 +209,7 @@ export const account: ActorKind<AccountProtocol> = {
   rowVersion: 1,
   runsOnFullDisk: (command) =>
     ['setEnabled', 'remove', 'removeCredential', 'finishRequest', 'releaseRequest'].includes(command),
+  needsOnlyMajority: ({ kind }) => kind === 'recordUse',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice(turn, notice) {

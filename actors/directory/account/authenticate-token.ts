@@ -7,6 +7,7 @@
 import { sleep } from '../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from './authenticate.ts';
+import { recordUse } from './last-use.ts';
 import type { LoginThrottle } from './login-throttle.ts';
 import type { LoginRefusal } from './throttled-login.ts';
 import { parseToken } from './token.ts';
@@ -21,6 +22,7 @@ export async function authenticateToken(
   const token = parseToken(login.token);
   const found = token === null ? null : await matchToken(core, token);
   if (found !== null) {
+    recordUse(core, throttle.clock, found);
     const { facts, credential } = found;
     return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
   }

@@ -13,6 +13,7 @@ import { parseAddress } from '../../mail/address.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { isAppPassword } from './app-password.ts';
 import { refuseToken } from './authenticate-token.ts';
+import { recordUse } from './last-use.ts';
 import type { LoginThrottle } from './login-throttle.ts';
 import { verifyPassword } from './password.ts';
 import { type AccountFacts, accounts, type Credential, type Scope } from './protocol.ts';
@@ -70,7 +71,9 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
   const result = await throttledLogin(core, throttle, { clientAddress, counted, beganMs }, () =>
     match(core, accountId, login),
   );
-  if (result.kind === 'authenticated') await rehashIfImported(core, result, login);
+  if (result.kind !== 'authenticated') return result;
+  recordUse(core, clock, result);
+  await rehashIfImported(core, result, login);
   return result;
 }
 
@@ -79,6 +82,7 @@ async function authenticateSesKey(core: CoreApi, login: Login, throttle: LoginTh
   const key = await findSesKey(core, login.login);
   if (key === null || !isSmtpPassword(key.secret, login.password))
     return await refuseToken(throttle, login.clientAddress, login.login);
+  recordUse(core, throttle.clock, key);
   const { facts, credential } = key;
   return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
 }

@@ -17,7 +17,13 @@ export interface Credential {
   readonly createdMs: number;
   /** null: never. */
   readonly expiresMs: number | null;
+  /** The latest login with it, which may have been up to an hour later. Absent if none is recorded. */
+  readonly lastUsedMs?: number;
 }
+
+/** A time in the future comes from a wrong clock, and is replaced too. */
+export const isUseRecorded = ({ lastUsedMs }: Credential, nowMs: number): boolean =>
+  lastUsedMs !== undefined && Math.abs(nowMs - lastUsedMs) < 3_600_000;
 
 /**
  * OWASP's first choice for argon2id: 19 MiB, two passes, one lane, or about 20 ms. More memory would let fewer logins run at a
@@ -97,6 +103,8 @@ export type AccountCommand =
     }
   /** Replaces the imported hash of a credential, which keeps its id. Does nothing if it is gone or was replaced already. */
   | { readonly kind: 'rehash'; readonly credentialId: string; readonly hash: string }
+  /** Needs the level 0.2.0. Does nothing if the credential is gone. */
+  | { readonly kind: 'recordUse'; readonly credentialId: string }
   | { readonly kind: 'removeCredential'; readonly credentialId: string }
   | { readonly kind: 'setEnabled'; readonly enabled: boolean }
   /** Needs the feature `accessControl`. Turning it on also ends the mail sessions that used the main password. */
@@ -144,6 +152,7 @@ export interface AccountAnswers {
   create: { readonly created: boolean };
   addCredential: { readonly credentialId: string };
   rehash: { readonly replaced: boolean };
+  recordUse: Record<string, never>;
   removeCredential: { readonly removed: boolean };
   setEnabled: Record<string, never>;
   setAppPasswordsOnly: Record<string, never>;

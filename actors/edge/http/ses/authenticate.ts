@@ -9,6 +9,7 @@ import type { Context } from 'hono';
 import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { randomText } from '../../../../runtime/base/ids.ts';
 import { refuseToken } from '../../../directory/account/authenticate-token.ts';
+import { recordUse } from '../../../directory/account/last-use.ts';
 import { findSesKey } from '../../../directory/account/ses-key.ts';
 import { digest } from '../../../mail/fingerprint.ts';
 import type { HttpEnv } from '../http-app.ts';
@@ -50,6 +51,7 @@ export async function withAuthenticated<Value>(
   const result = await received(context, { request: c.req.raw, incoming, ...limits }, async (body, memory) => {
     const bodyHash = hash('sha256', body, 'hex');
     if (!isSignedWith(key.secret, signature, signed, bodyHash)) return null;
+    recordUse(context.core, context.clock, key);
     const principal = { kind: 'account', id: facts.accountId } as const;
     const caller = { principal, facts, scopes: credential.scopes, clientAddress };
     const contentId = digest([facts.accountId, signed.target, bodyHash]);

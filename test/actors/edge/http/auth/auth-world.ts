@@ -67,7 +67,11 @@ export class AuthWorld {
     const note = (fields: object, text?: string): void => void this.logged.push({ ...fields, text });
     const log: any = { info: note, warn: note };
     // The delay of a failed login passes at once.
-    const impatient: any = { monotonicMs: () => clock.monotonicMs(), after: (_: number, wake: () => void) => wake() };
+    const impatient: any = {
+      nowMs: () => clock.nowMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (_: number, wake: () => void) => wake(),
+    };
     const bug = (what: string, error: unknown): never => {
       throw new Error(what, { cause: error });
     };

@@ -108,7 +108,11 @@ void test('resetting an operator ends the sessions, is audited, and shows at the
 void test('an account refuses its password in mail clients only while it has a second factor', async () => {
   const world = new AuthWorld();
   await world.addAccount();
-  const throttle = new LoginThrottle({ monotonicMs: () => 0, after: (_: number, wake: () => void) => wake() } as any);
+  const throttle = new LoginThrottle({
+    nowMs: () => 0,
+    monotonicMs: () => 0,
+    after: (_: number, wake: () => void) => wake(),
+  } as any);
   const login = { login: ann, password, scope: 'mail', clientAddress: '192.0.2.8' } as const;
   const mailLogin = async () => (await authenticate(world.core, login, throttle)).kind;
   const [browser, other] = [await world.withPassword('account', ann), await world.withPassword('account', ann)];
