@@ -46,6 +46,7 @@ export default {
     ...(await import('../../actors/admin/account/account-cli.ts')).accountCli,
     ...(await import('../../actors/admin/account/account-set.ts')).accountSetCli,
     ...(await import('../../actors/admin/account/account-limit.ts')).accountLimitCli,
+    ...(await import('../../actors/admin/account/account-unlock.ts')).accountUnlockCli,
     ...(await import('../../actors/admin/account/account-import.ts')).accountImportCli,
     ...(await import('../../actors/admin/address/address-cli.ts')).addressCli,
     ...(await import('../../actors/admin/account/app-password-cli.ts')).appPasswordCli,
@@ -55,8 +56,9 @@ export default {
     ...(await import('../../actors/admin/account/account-search.ts')).accountSearchAdmin,
     ...(await import('../../actors/admin/account/account-set.ts')).accountSetAdmin,
     ...(await import('../../actors/admin/account/account-limit.ts')).accountLimitAdmin,
+    ...(await import('../../actors/admin/account/account-unlock.ts')).accountUnlockAdmin,
     ...(await import('../../actors/admin/address/address-admin.ts')).addressAdmin,
     ...(await import('../../actors/admin/account/app-password-admin.ts')).appPasswordAdmin,
   ],
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/account/account-unlock.ts')).lockOutHolding],
 } satisfies Feature;

@@ -70,9 +70,11 @@ export class Activations {
 
   /** Forgets what has been idle for long. Called now and then. */
   collect(): void {
-    const before = this.#clock.monotonicMs() - this.#limits.activationIdleMs;
+    const nowMs = this.#clock.monotonicMs();
+    const before = nowMs - this.#limits.activationIdleMs;
     for (const [name, activation] of this.#all) {
       if (activation.lastUsedMs > before) return;
+      if (activation.lastUsedMs > nowMs - (activation.kind.idleMsMin ?? 0)) continue;
       if (activation.isIdle) this.#drop(name, activation);
     }
   }

@@ -183,6 +183,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   bodyHeldSinceMs?(view: View, tag: string): number | undefined;
   /** Creates the in-memory state of a new activation. */
   activate?(): A;
+  /** Keeps an idle activation for at least this long, unless the node has too many. */
+  readonly idleMsMin?: number;
   command(turn: Turn, command: P['command'], activation: A): unknown;
   query(view: View, query: P['query']): unknown;
   notice?(turn: Turn, notice: P['notice'], activation: A): void;

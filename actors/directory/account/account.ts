@@ -70,6 +70,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     for (const { id } of replaced) removeCredential(turn, id);
     const credentialId = keep(turn, credential);
     if (signingSecret !== undefined) turn.put(secretKey(credentialId), signingSecret);
+    if (credential.kind === 'password') unlock(turn);
     return { credentialId };
   },
 
@@ -98,6 +99,8 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     removeCredential(turn, credentialId);
     return { removed: true };
   },
+
+  unlock,
 
   setEnabled(turn, { enabled }) {
     turn.put(accountKey, {
@@ -208,8 +211,8 @@ export const account: ActorKind<AccountProtocol> = {
   kind: 'account',
   rowVersion: 1,
   runsOnFullDisk: (command) =>
-    ['setEnabled', 'remove', 'removeCredential', 'finishRequest', 'releaseRequest'].includes(command),
-  needsOnlyMajority: ({ kind }) => kind === 'recordUse',
+    ['setEnabled', 'unlock', 'remove', 'removeCredential', 'finishRequest', 'releaseRequest'].includes(command),
+  needsOnlyMajority: ({ kind }) => kind === 'recordUse' || kind === 'unlock',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice(turn, notice) {
@@ -225,6 +228,12 @@ function setAppPasswordsOnly(turn: Turn, row: AccountRow, { isOn, revision = 0 }
   if (revision > 0) turn.put(factorsRevisionKey, revision);
   const { appPasswordsOnly: _replaced, ...rest } = row;
   turn.put(accountKey, (isOn ? { ...rest, appPasswordsOnly: true } : rest) satisfies AccountRow);
+}
+
+function unlock(turn: Turn): AccountAnswers['unlock'] {
+  const row = accountOf(turn);
+  turn.put(accountKey, { ...row, lockOutEpoch: (row.lockOutEpoch ?? 0) + 1 } satisfies AccountRow);
+  return {};
 }
 
 function factsOf(view: View): AccountFacts {

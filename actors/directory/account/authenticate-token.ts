@@ -35,7 +35,7 @@ export async function refuseToken(
   clientAddress: string,
   tokenId: string,
 ): Promise<LoginRefusal> {
-  const attempt = await throttle.start(clientAddress, `token ${tokenId}`);
+  const attempt = await throttle.forTokens.start(clientAddress, `token ${tokenId}`);
   if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
   attempt.failed();
   await sleep(throttle.clock, attempt.failureMs);

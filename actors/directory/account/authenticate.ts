@@ -15,11 +15,10 @@ import { isAppPassword } from './app-password.ts';
 import { refuseToken } from './authenticate-token.ts';
 import { recordUse } from './last-use.ts';
 import type { LoginThrottle } from './login-throttle.ts';
-import { verifyPassword } from './password.ts';
 import { type AccountFacts, accounts, type Credential, type Scope } from './protocol.ts';
 import { rehashIfImported } from './rehash.ts';
 import { findSesKey, isAccessKeyId, isSmtpPassword } from './ses-key.ts';
-import { throttledLogin } from './throttled-login.ts';
+import { type LoginRefusal, throttledLogin, type Verify } from './throttled-login.ts';
 import { isTokenHash, parseToken, type Token } from './token.ts';
 import { matchToken } from './token-match.ts';
 
@@ -44,8 +43,7 @@ export type Authentication =
       /** The one that matched. */
       readonly credential: Credential;
     }
-  | { readonly kind: 'refused' }
-  | { readonly kind: 'tooManyFailures'; readonly retryAfterMs: number };
+  | LoginRefusal;
 
 const asker: Principal = { kind: 'anonymous', id: 'login' };
 const askMsMax = 20_000;
@@ -61,15 +59,14 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
   if (login.scope === 'submit' && isAccessKeyId(login.login)) return await authenticateSesKey(core, login, throttle);
   const { clock } = throttle;
   const beganMs = clock.monotonicMs();
-  const waitMs = throttle.clientWaitMs(login.clientAddress);
-  if (waitMs > 0) return { kind: 'tooManyFailures', retryAfterMs: waitMs };
   const name = nameOf(await withDefaultDomain(core, login.login));
   // Counted under its id, so that an account with many addresses cannot be guessed at so many times.
   const accountId = name === null ? null : await accountIdOf(core, name);
   const counted = accountId ?? name ?? login.login.slice(0, 320).toLowerCase();
-  const { clientAddress } = login;
-  const result = await throttledLogin(core, throttle, { clientAddress, counted, beganMs }, () =>
-    match(core, accountId, login),
+  const { clientAddress, password } = login;
+  const epoch = accountId === null ? 0 : await lockOutEpochOf(core, accountId);
+  const result = await throttledLogin(core, throttle, { clientAddress, password, counted, epoch, beganMs }, (verify) =>
+    match(core, accountId, login, verify),
   );
   if (result.kind !== 'authenticated') return result;
   recordUse(core, clock, result);
@@ -90,13 +87,14 @@ async function authenticateSesKey(core: CoreApi, login: Login, throttle: LoginTh
 async function match(
   core: CoreApi,
   accountId: string | null,
-  { password, scope, clientAddress, isBrowser = false }: Login,
+  { password, scope, isBrowser = false }: Login,
+  verify: Verify,
 ): Promise<Extract<Authentication, { kind: 'authenticated' }> | null> {
   const token = isBrowser ? null : parseToken(password);
   if (token !== null) return await matchTokenOf(core, token, accountId, scope);
   const { facts, credentials } = accountId === null ? none : await accountOf(core, accountId, scope, isBrowser);
   const usable = credentials.filter(({ kind }) => !isBrowser || kind === 'password');
-  const credential = await findCredential(usable, password, clientAddress);
+  const credential = await findCredential(usable, password, verify);
   if (facts === null || credential === null) return null;
   return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
 }
@@ -104,14 +102,14 @@ async function match(
 async function findCredential(
   credentials: readonly Credential[],
   password: string,
-  clientAddress: string,
+  verify: Verify,
 ): Promise<Credential | null> {
   const appPassword = credentials.find(({ hash }) => isTokenHash(hash) && isAppPassword(hash, password));
   if (appPassword !== undefined) return appPassword;
   const slow = credentials.filter(({ hash }) => !isTokenHash(hash));
   // At least one comparison, so that a missing account takes as long as one with a password.
-  if (slow.length === 0) await verifyPassword(null, password, clientAddress);
-  for (const credential of slow) if (await verifyPassword(credential.hash, password, clientAddress)) return credential;
+  if (slow.length === 0) await verify(null);
+  for (const credential of slow) if (await verify(credential.hash)) return credential;
   return null;
 }
 
@@ -164,6 +162,11 @@ async function accountIdOf(core: CoreApi, name: string): Promise<string | null> 
   const options = { principal: asker, timeoutMs: askMsMax };
   const found = await core.query(addresses.ref(name), { kind: 'resolve' }, options);
   return found.known && found.target.type === 'mailbox' ? found.target.accountId : null;
+}
+
+async function lockOutEpochOf(core: CoreApi, accountId: string): Promise<number> {
+  const facts = await core.query(accounts.ref(accountId), { kind: 'facts' }, { principal: asker, timeoutMs: askMsMax });
+  return facts.lockOutEpoch ?? 0;
 }
 
 async function accountOf(

@@ -3,17 +3,19 @@
  *
  * Memory is bounded, and entries with many failures are evicted last. A locked-out client changes no state. At most as many
  * attempts run concurrently as may still fail, and the others wait, so a client that opens thirty sessions at once is not
- * locked out. A success resets the count of the account.
+ * locked out.
  *
  * Failures are easy to provoke, and a client may be an office in which one device has an old password. So an account that
  * recently logged in from a client is locked out there only by the failures of that pair.
  *
  * These counts are per worker thread, so they work without the core. `shared-throttle.ts` applies the same limits to the cluster.
  */
+import { hash } from 'node:crypto';
 import { clientOf } from '../../../runtime/base/client-network.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import { backoffMs } from '../../../runtime/base/waiting.ts';
+import { failuresAgainst, type Tally, type Target, withFailure } from '../login-failures/protocol.ts';
 
 export interface ThrottleLimits {
   /**
@@ -48,11 +50,22 @@ const keptMax = 10_000;
 const waitingMax = 1_000;
 
 interface Failures {
-  /** Those that run among them, which may fail. */
-  count: number;
+  tally: Tally;
   running: number;
   readonly untilMs: number;
 }
+
+/** The cluster's facts about a login. */
+interface Standing {
+  /** See `Target.epoch`. */
+  readonly epoch?: number;
+  /** True if the pair of client and account is counted separately, even if this thread has not seen it log in. */
+  readonly isKnown?: boolean;
+}
+
+/** Identifies one secret that a client gave for an account. It is quick to guess against, so it must never be stored or logged. */
+export const guessOf = (clientAddress: string, account: string, secret: string): string =>
+  hash('sha256', JSON.stringify([clientOf(clientAddress), account, secret]), 'base64url');
 
 /** One attempt. Exactly one of the three is called, once. */
 export interface LoginAttempt {
@@ -60,7 +73,7 @@ export interface LoginAttempt {
   readonly failureMs: number;
   succeeded(): void;
   failed(): void;
-  /** Nobody could say whether the password is right: it does not count. */
+  /** Ends it without counting it. */
   undecided(): void;
 }
 
@@ -69,9 +82,11 @@ export class LoginThrottle {
   readonly #limits: ThrottleLimits;
   readonly #byClient = new Map<string, Failures>();
   readonly #byAccount = new Map<string, Failures>();
-  /** Pairs of client and account; and how many of them each client has. */
-  readonly #trusted = new LruCache<string, true>(keptMax, { onRemoved: (pair) => this.#countDistrusted(pair) });
-  readonly #trustedOf = new Map<string, number>();
+  /** Pairs of client and account. */
+  readonly #trusted = new LruCache<string, true>(keptMax);
+  /** The time until which each refused guess is remembered. */
+  readonly #refused = new LruCache<string, number>(keptMax);
+  #forTokens: LoginThrottle | undefined;
   #waiting: (() => void)[] = [];
 
   constructor(clock: Clock, limits: ThrottleLimits = throttleLimits) {
@@ -79,10 +94,17 @@ export class LoginThrottle {
     this.#limits = limits;
   }
 
-  /** Milliseconds until the client may try any account again; 0: now. To ask before anything is looked up for it. */
-  clientWaitMs(clientAddress: string): number {
-    const client = clientOf(clientAddress);
-    return this.#trustedOf.has(client) ? 0 : this.#waitMs(this.#byClient, client, this.#limits.clientFailuresMax);
+  /** Separate counts for wrong tokens, so that a stale token locks out no password. */
+  get forTokens(): LoginThrottle {
+    return (this.#forTokens ??= new LoginThrottle(this.clock, this.#limits));
+  }
+
+  hasRefused(guess: string): boolean {
+    return this.clock.monotonicMs() < (this.#refused.peek(guess) ?? -Infinity);
+  }
+
+  rememberRefused(guess: string): void {
+    this.#refused.set(guess, this.clock.monotonicMs() + this.#limits.windowMs);
   }
 
   /**
@@ -90,9 +112,9 @@ export class LoginThrottle {
    * @param account its id where there is one, or any text that names it: all its addresses share one count
    * @returns milliseconds until it may try again, when there were too many failures
    */
-  async start(clientAddress: string, account: string): Promise<LoginAttempt | number> {
+  async start(clientAddress: string, account: string, standing: Standing = {}): Promise<LoginAttempt | number> {
     for (;;) {
-      const begun = this.begin(clientAddress, account);
+      const begun = this.begin(clientAddress, account, standing);
       if (begun !== 'full') return begun;
       if (this.#waiting.length >= waitingMax) return this.#limits.failureMsMax;
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -100,64 +122,59 @@ export class LoginThrottle {
   }
 
   /** `full`: as many run as may fail. */
-  begin(clientAddress: string, account: string): LoginAttempt | number | 'full' {
+  begin(
+    clientAddress: string,
+    account: string,
+    { epoch = 0, isKnown = false }: Standing = {},
+  ): LoginAttempt | number | 'full' {
     const client = clientOf(clientAddress);
     const pair = `${client} ${account}`;
-    const isTrusted = this.#trusted.peek(pair) === true;
+    const isTrusted = isKnown || this.#trusted.peek(pair) === true;
+    const target = { account, epoch };
     const { clientFailuresMax, accountFailuresMax } = this.#limits;
     // Counted apart from the client's, so that neither can use up what the other may fail.
-    const counted = isTrusted ? pair : client;
-    const waitMs =
-      this.#waitMs(this.#byClient, counted, clientFailuresMax) ||
-      (isTrusted ? 0 : this.#waitMs(this.#byAccount, account, accountFailuresMax));
-    if (waitMs > 0) return waitMs;
-    if (this.#isFull(this.#byClient.get(counted), clientFailuresMax)) return 'full';
-    if (!isTrusted && this.#isFull(this.#byAccount.get(account), accountFailuresMax)) return 'full';
-    return this.#attempt(client, account, isTrusted);
+    const ofClient = this.#obstacle(this.#byClient.get(isTrusted ? pair : client), target, clientFailuresMax);
+    const ofAccount = isTrusted ? null : this.#obstacle(this.#byAccount.get(account), target, accountFailuresMax);
+    return ofClient ?? ofAccount ?? this.#attempt(client, target, isTrusted);
   }
 
-  #isFull(there: Failures | undefined, failuresMax: number): boolean {
-    if (there === undefined || this.clock.monotonicMs() >= there.untilMs) return false;
-    return there.count >= failuresMax && there.running > 0;
+  /** Returns the time left of a lock-out, `full`, or null if another attempt may run. */
+  #obstacle(there: Failures | undefined, target: Target, failuresMax: number): number | 'full' | null {
+    const nowMs = this.clock.monotonicMs();
+    if (there === undefined || nowMs >= there.untilMs) return null;
+    const left = failuresMax - failuresAgainst(there.tally, target);
+    if (left <= 0) return there.untilMs - nowMs;
+    // The second bound limits how far this thread can exceed the cluster's count of an account.
+    return there.running >= Math.min(left, this.#limits.clientFailuresMax) ? 'full' : null;
   }
 
-  #attempt(client: string, account: string, isTrusted: boolean): LoginAttempt {
+  #attempt(client: string, target: Target, isTrusted: boolean): LoginAttempt {
+    const { account } = target;
     const pair = `${client} ${account}`;
-    const ofClient = this.#failures(this.#byClient, isTrusted ? pair : client);
+    const counted = isTrusted ? pair : client;
+    const ofClient = this.#failures(this.#byClient, counted);
     const ofAccount = this.#failures(this.#byAccount, account);
     const both = [ofClient, ofAccount];
-    for (const each of both) {
-      each.count++;
-      each.running++;
-    }
-    const end = (change: () => void): void => {
+    for (const each of both) each.running++;
+    const end = (): void => {
       for (const each of both) each.running--;
-      change();
+      dropIfEmpty(this.#byClient, counted);
+      dropIfEmpty(this.#byAccount, account);
       for (const wake of this.#waiting.splice(0)) wake();
     };
+    const countOf = ({ tally, running }: Failures): number => failuresAgainst(tally, target) + running;
     return {
-      failureMs: this.#failureMs(Math.max(ofClient.count, isTrusted ? 0 : ofAccount.count)),
-      succeeded: () =>
-        end(() => {
-          ofClient.count--;
-          // The attempts that run are not forgiven yet.
-          ofAccount.count = ofAccount.running;
-          if (ofAccount.running === 0) this.#byAccount.delete(account);
-          this.#trust(pair);
-        }),
-      failed: () => end(() => undefined),
-      undecided: () =>
-        end(() => {
-          ofClient.count--;
-          ofAccount.count--;
-        }),
+      failureMs: this.failureMs(Math.max(countOf(ofClient), isTrusted ? 0 : countOf(ofAccount))),
+      succeeded: () => {
+        this.#trusted.set(pair, true);
+        end();
+      },
+      failed: () => {
+        for (const each of both) each.tally = withFailure(each.tally, target);
+        end();
+      },
+      undecided: end,
     };
-  }
-
-  #waitMs(table: ReadonlyMap<string, Failures>, key: string, failuresMax: number): number {
-    const there = table.get(key);
-    if (there === undefined || there.count - there.running < failuresMax) return 0;
-    return Math.max(0, there.untilMs - this.clock.monotonicMs());
   }
 
   /** Those of `key`, from now on in the table. */
@@ -167,37 +184,29 @@ export class LoginThrottle {
     if (there !== undefined && nowMs < there.untilMs) return there;
     table.delete(key);
     if (table.size >= keptMax) makeRoom(table, nowMs);
-    const fresh: Failures = { count: 0, running: 0, untilMs: nowMs + this.#limits.windowMs };
+    const fresh: Failures = { tally: { count: 0 }, running: 0, untilMs: nowMs + this.#limits.windowMs };
     table.set(key, fresh);
     return fresh;
   }
 
-  #trust(pair: string): void {
-    this.#trusted.set(pair, true);
-    const client = clientIn(pair);
-    this.#trustedOf.set(client, (this.#trustedOf.get(client) ?? 0) + 1);
-  }
-
-  #countDistrusted(pair: string): void {
-    const client = clientIn(pair);
-    const left = (this.#trustedOf.get(client) ?? 0) - 1;
-    if (left > 0) this.#trustedOf.set(client, left);
-    else this.#trustedOf.delete(client);
-  }
-
-  #failureMs(count: number): number {
+  /** Returns the delay of the failure with this number. */
+  failureMs(count: number): number {
     const { failureMsMin, failureMsMax, slipsMax } = this.#limits;
     return backoffMs(failureMsMin, Math.max(0, count - slipsMax), failureMsMax);
   }
 }
 
-const clientIn = (pair: string): string => pair.slice(0, pair.indexOf(' '));
+function dropIfEmpty(table: Map<string, Failures>, key: string): void {
+  const there = table.get(key);
+  if (there?.running === 0 && there.tally.count === 0) table.delete(key);
+}
 
 /** Drops all whose time is over, or else the one that failed least, the longest known of several. */
 function makeRoom(table: Map<string, Failures>, nowMs: number): void {
   let least = '';
   let leastCount = Infinity;
-  for (const [key, { count, untilMs }] of table) {
+  for (const [key, { tally, running, untilMs }] of table) {
+    const count = tally.count + running;
     if (untilMs <= nowMs) table.delete(key);
     else if (count < leastCount) [least, leastCount] = [key, count];
   }

@@ -63,6 +63,8 @@ export interface AccountFacts {
   readonly appPasswordsOnly?: true;
   /** When it was last disabled. Browser sessions from before stay invalid after it is enabled again. */
   readonly disabledMs?: number;
+  /** Increases with each new password and each unlock, which lifts its lock-outs on all nodes at once. Absent means 0. */
+  readonly lockOutEpoch?: number;
 }
 
 /** The credential id of a session that logged in with an OpenID Connect token. No such credential is stored. */
@@ -106,6 +108,8 @@ export type AccountCommand =
   /** Needs the level 0.2.0. Does nothing if the credential is gone. */
   | { readonly kind: 'recordUse'; readonly credentialId: string }
   | { readonly kind: 'removeCredential'; readonly credentialId: string }
+  /** Needs the level 0.2.0. */
+  | { readonly kind: 'unlock' }
   | { readonly kind: 'setEnabled'; readonly enabled: boolean }
   /** Needs the feature `accessControl`. Turning it on also ends the mail sessions that used the main password. */
   | SetAppPasswordsOnly
@@ -154,6 +158,7 @@ export interface AccountAnswers {
   rehash: { readonly replaced: boolean };
   recordUse: Record<string, never>;
   removeCredential: { readonly removed: boolean };
+  unlock: Record<string, never>;
   setEnabled: Record<string, never>;
   setAppPasswordsOnly: Record<string, never>;
   setSavesSent: Record<string, never>;

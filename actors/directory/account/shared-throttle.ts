@@ -11,13 +11,18 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
-import { type FailureCount, failuresOfAccount, failuresOfClient } from '../login-failures/protocol.ts';
+import { failuresOfAccount, failuresOfClient, lockedMs } from '../login-failures/protocol.ts';
 import { throttleLimits } from './login-throttle.ts';
 
 export interface SharedAttempt {
   /** The time until the client may try this account again. 0 means now. */
   readonly waitMs: number;
-  failed(): Promise<void>;
+  /** True if the account has logged in from the client. */
+  readonly isKnown: boolean;
+  /** The highest of the counts that apply. */
+  readonly failures: number;
+  /** @param guess from `guessOf` */
+  failed(guess: string): Promise<void>;
   succeeded(): Promise<void>;
 }
 
@@ -27,6 +32,8 @@ const refreshMs = 24 * 3_600_000;
 
 const uncountedAttempt: SharedAttempt = {
   waitMs: 0,
+  isKnown: false,
+  failures: 0,
   failed: () => Promise.resolve(),
   succeeded: () => Promise.resolve(),
 };
@@ -50,29 +57,36 @@ class SharedThrottle {
   }
 
   /** @param account as for `LoginThrottle.start` */
-  async begin(clientAddress: string, account: string): Promise<SharedAttempt> {
+  async begin(clientAddress: string, account: string, epoch: number): Promise<SharedAttempt> {
     if (!(await this.#feature.isOn())) return uncountedAttempt;
     const core = this.#core;
     const { clientFailuresMax, accountFailuresMax, windowMs } = throttleLimits;
     const client = clientOf(clientAddress);
     const [clientRef, accountRef] = [failuresOfClient(client), failuresOfAccount(account)];
+    const target = { account: accountRef.key, epoch };
     const [ofClient, ofAccount] = await Promise.all(
-      [clientRef, accountRef].map((ref) => this.#ifAvailable(core.query(ref, { kind: 'facts', client }, options))),
+      [clientRef, accountRef].map((ref) =>
+        this.#ifAvailable(core.query(ref, { kind: 'facts', client, target }, options)),
+      ),
     );
-    const known = ofAccount?.known ?? null;
+    // Without the account's row, a client that has logged in cannot be told from one that must stay locked out.
+    if (!ofAccount) return uncountedAttempt;
+    const { known } = ofAccount;
     const waitMs =
       known === null
-        ? Math.max(lockedMs(ofClient?.all, clientFailuresMax), lockedMs(ofAccount?.all, accountFailuresMax))
+        ? Math.max(lockedMs(ofClient?.all, clientFailuresMax), lockedMs(ofAccount.all, accountFailuresMax))
         : lockedMs(known, clientFailuresMax);
     return {
       waitMs,
-      failed: async () => {
+      isKnown: known !== null,
+      failures: known?.count ?? Math.max(ofClient?.all.count ?? 0, ofAccount.all.count),
+      failed: async (guess) => {
         const refs = known === null ? [clientRef, accountRef] : [accountRef];
-        const command = { kind: 'failed', client, windowMs } as const;
+        const command = { kind: 'failed', client, windowMs, target, guess } as const;
         await Promise.all(refs.map((ref) => this.#ifAvailable(core.ask(ref, command, options))));
       },
       succeeded: async () => {
-        if (!ofAccount || (known !== null && known.ageMs < refreshMs && ofAccount.all.count === 0)) return;
+        if (known !== null && known.ageMs < refreshMs) return;
         await this.#ifAvailable(core.ask(accountRef, { kind: 'succeeded', client }, options));
       },
     };
@@ -87,8 +101,4 @@ class SharedThrottle {
       return null;
     }
   }
-}
-
-function lockedMs(failures: FailureCount | undefined, countMax: number): number {
-  return failures !== undefined && failures.count >= countMax ? failures.leftMs : 0;
 }

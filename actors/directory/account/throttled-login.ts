@@ -1,52 +1,94 @@
-/** Runs one check of a password under the limits of this thread and of the cluster. A failure is answered after a fixed delay. */
+/**
+ * Runs one check of a password under the limits of the cluster and of this thread. A failure is answered after a fixed delay.
+ *
+ * The cluster is asked first, because only it knows all the clients from which an account has logged in.
+ */
 import { sleep } from '../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { LoginThrottle } from './login-throttle.ts';
+import { guessOf, type LoginThrottle } from './login-throttle.ts';
+import { verifyPassword } from './password.ts';
 import { type SharedAttempt, sharedThrottleOf } from './shared-throttle.ts';
 
 export type LoginRefusal =
-  | { readonly kind: 'refused' }
+  /** `isRepeat`: this thread has recently refused the same password for this client and account. */
+  | { readonly kind: 'refused'; readonly isRepeat?: true }
   | { readonly kind: 'tooManyFailures'; readonly retryAfterMs: number };
 
 export interface CountedLogin {
   readonly clientAddress: string;
+  readonly password: string;
   /** The name under which failures are counted. */
   readonly counted: string;
+  /** See `Target.epoch`. */
+  readonly epoch: number;
   /** The monotonic time at which the login began, so that the delay also hides the lookups before this call. */
   readonly beganMs: number;
 }
+
+/** Compares the password of the login with a stored hash, as `verifyPassword` does. */
+export type Verify = (stored: string | null) => Promise<boolean>;
 
 /** @param match returns null for wrong credentials. It is not called for a client or a name that is locked out. */
 export async function throttledLogin<Found>(
   core: CoreApi,
   throttle: LoginThrottle,
-  { clientAddress, counted, beganMs }: CountedLogin,
-  match: () => Promise<Found | null>,
+  login: CountedLogin,
+  match: (verify: Verify) => Promise<Found | null>,
 ): Promise<Found | LoginRefusal> {
+  const { clientAddress, password, counted, epoch, beganMs } = login;
   const { clock } = throttle;
-  const attempt = await throttle.start(clientAddress, counted);
-  if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
-  let shared: SharedAttempt;
+  const after = async (delayMs: number, refusal: LoginRefusal): Promise<LoginRefusal> => {
+    const leftMs = beganMs + delayMs - clock.monotonicMs();
+    if (leftMs > 0) await sleep(clock, leftMs);
+    return refusal;
+  };
+  const lockedOut = (retryAfterMs: number): Promise<LoginRefusal> =>
+    after(throttle.failureMs(1), { kind: 'tooManyFailures', retryAfterMs });
+  const askCluster = (): Promise<SharedAttempt> => sharedThrottleOf(core, clock).begin(clientAddress, counted, epoch);
+
+  let shared = await askCluster();
+  if (shared.waitMs > 0) return await lockedOut(shared.waitMs);
+  const standing = { epoch, isKnown: shared.isKnown };
+  const begun = throttle.begin(clientAddress, counted, standing);
+  const attempt = begun === 'full' ? await throttle.start(clientAddress, counted, standing) : begun;
+  if (typeof attempt === 'number') return await lockedOut(attempt);
+  const guess = guessOf(clientAddress, `${counted} ${epoch}`, password);
   let found: Found | null;
   try {
-    shared = await sharedThrottleOf(core, clock).begin(clientAddress, counted);
-    found = shared.waitMs > 0 ? null : await match();
+    // The attempts that this one waited for may have reached a limit.
+    if (begun === 'full') shared = await askCluster();
+    found = shared.waitMs > 0 ? null : await match(verifierOf(throttle, login, guess));
   } catch (error) {
     attempt.undecided();
     throw error;
   }
   if (shared.waitMs > 0) {
     attempt.undecided();
-    return { kind: 'tooManyFailures', retryAfterMs: shared.waitMs };
+    return await lockedOut(shared.waitMs);
   }
   if (found !== null) {
     attempt.succeeded();
     await shared.succeeded();
     return found;
   }
+  const delayMs = Math.max(attempt.failureMs, throttle.failureMs(shared.failures + 1));
+  if (throttle.hasRefused(guess)) {
+    attempt.undecided();
+    return await after(delayMs, { kind: 'refused', isRepeat: true });
+  }
+  throttle.rememberRefused(guess);
   // Recorded first, so that the attempts which wait for this one see it.
-  await shared.failed().finally(() => attempt.failed());
-  const leftMs = beganMs + attempt.failureMs - clock.monotonicMs();
-  if (leftMs > 0) await sleep(clock, leftMs);
-  return { kind: 'refused' };
+  await shared.failed(guess).finally(() => attempt.failed());
+  return await after(delayMs, { kind: 'refused' });
+}
+
+/** No lock-out limits the repetitions of a wrong password, so they must not cost a hash each. */
+function verifierOf(throttle: LoginThrottle, { password, clientAddress }: CountedLogin, guess: string): Verify {
+  return async (stored) => {
+    const comparison = `${guess} ${stored ?? ''}`;
+    if (throttle.hasRefused(comparison)) return false;
+    const isRight = await verifyPassword(stored, password, clientAddress);
+    if (!isRight) throttle.rememberRefused(comparison);
+    return isRight;
+  };
 }

@@ -7,7 +7,7 @@
 import { sleep } from '../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { accountIdOfLogin, type Authentication } from '../../directory/account/authenticate.ts';
-import type { LoginThrottle } from '../../directory/account/login-throttle.ts';
+import { guessOf, type LoginThrottle } from '../../directory/account/login-throttle.ts';
 import { bearerCredentialId, type Credential } from '../../directory/account/protocol.ts';
 import type { LoginLog } from './login-log.ts';
 import { type BearerResponse, parseBearer } from './sasl-bearer.ts';
@@ -39,7 +39,12 @@ async function throttled(
   bearer: BearerResponse | null,
   clientAddress: string,
 ): Promise<Authentication> {
-  const attempt = await throttle.start(clientAddress, `bearer ${clientAddress} ${bearer?.login?.slice(0, 320) ?? ''}`);
+  const name = `bearer ${clientAddress} ${bearer?.login?.slice(0, 320) ?? ''}`;
+  const guess = guessOf(clientAddress, name, bearer?.token ?? '');
+  const tokens = throttle.forTokens;
+  // The repetitions of a refused token have a count of their own, so they lock out only that token.
+  const isRepeat = tokens.hasRefused(guess);
+  const attempt = await tokens.start(clientAddress, isRepeat ? guess : name, { isKnown: isRepeat });
   if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
   let found: Authentication | null;
   try {
@@ -52,6 +57,7 @@ async function throttled(
     attempt.succeeded();
     return found;
   }
+  tokens.rememberRefused(guess);
   attempt.failed();
   await sleep(throttle.clock, attempt.failureMs);
   return { kind: 'refused' };

@@ -16,14 +16,14 @@ export interface LoginAttempt {
 }
 
 const userCharactersMax = 128;
-/** A client that is locked out is refused without delay, so it could otherwise fill the log. */
-const lockedOutIntervalMs = 1_000;
+/** Nothing limits the attempts that are not counted, so they could otherwise fill the log. */
+const uncountedIntervalMs = 1_000;
 
 export class LoginLog {
   readonly #protocol: string;
   readonly #log: Pick<Logger, 'info'>;
   readonly #clock: Clock;
-  #lockedOutLoggedMs = -Infinity;
+  readonly #loggedMs = { lockedOut: -Infinity, repeated: -Infinity };
 
   constructor(protocol: 'smtp' | 'imap' | 'pop3' | 'managesieve' | 'http', log: Pick<Logger, 'info'>, clock: Clock) {
     this.#protocol = protocol;
@@ -32,18 +32,23 @@ export class LoginLog {
   }
 
   /** Logs the attempt unless it succeeded. */
-  record({ clientAddress, login, trace }: LoginAttempt, { kind }: Pick<Authentication, 'kind'>): void {
+  record(
+    { clientAddress, login, trace }: LoginAttempt,
+    { kind, isRepeat = false }: Pick<Authentication, 'kind'> & { readonly isRepeat?: boolean },
+  ): void {
     if (kind === 'authenticated') return;
-    if (kind === 'tooManyFailures') {
+    const refusal = isRepeat ? 'repeated' : 'badCredentials';
+    const reason = kind === 'refused' ? refusal : 'lockedOut';
+    if (reason !== 'badCredentials') {
       const nowMs = this.#clock.monotonicMs();
-      if (nowMs - this.#lockedOutLoggedMs < lockedOutIntervalMs) return;
-      this.#lockedOutLoggedMs = nowMs;
+      if (nowMs - this.#loggedMs[reason] < uncountedIntervalMs) return;
+      this.#loggedMs[reason] = nowMs;
     }
     const fields = {
       // Firewalls know an IPv4 client by its plain address, and no client by an interface name.
       client: clientAddress.replace(/^::ffff:(?=\d+\.)|%.*/gi, ''),
       protocol: this.#protocol,
-      reason: kind === 'refused' ? 'badCredentials' : 'lockedOut',
+      reason,
       // Some HTTP clients send a token as the user name.
       user: parseToken(login) === null ? login.slice(0, userCharactersMax).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?') : '',
     };

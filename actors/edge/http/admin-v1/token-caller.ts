@@ -39,7 +39,10 @@ export async function authenticateOperatorToken(
   const caller = await callerOf(context, text, clientAddress);
   if (caller !== null) return { kind: 'authenticated', caller };
   // Not counted under the operator's name, so that guessing tokens cannot lock the operator out of the console.
-  const attempt = await throttle.start(clientAddress, `operator token ${parseOperatorToken(text)?.tokenId ?? ''}`);
+  const attempt = await throttle.forTokens.start(
+    clientAddress,
+    `operator token ${parseOperatorToken(text)?.tokenId ?? ''}`,
+  );
   const outcome: TokenOutcome =
     typeof attempt === 'number' ? { kind: 'tooManyFailures', retryAfterMs: attempt } : { kind: 'refused' };
   logins.record({ clientAddress, login: '' }, outcome);

@@ -1,6 +1,5 @@
 /** Checks the password of an operator or an account. An unknown name, a disabled user and a wrong password look the same. */
 import { authenticate } from '../../../directory/account/authenticate.ts';
-import { verifyPassword } from '../../../directory/account/password.ts';
 import { type LoginRefusal, throttledLogin } from '../../../directory/account/throttled-login.ts';
 import { accountStamp, operatorStamp, signInOptions, type User, userOf } from '../../../admin/sign-in/users.ts';
 import { clusterOperators } from '../../../directory/operators/protocol.ts';
@@ -34,13 +33,19 @@ async function matchAccount({ c, core, throttle }: AuthRequest, login: string, p
   return { kind: result.kind, id: result.facts.accountId, stamp: accountStamp(result.facts, result.credential.id) };
 }
 
-function matchOperator({ c, core, clock, throttle }: AuthRequest, name: string, password: string): Promise<Match> {
+async function matchOperator(
+  { c, core, clock, throttle }: AuthRequest,
+  name: string,
+  password: string,
+): Promise<Match> {
   const clientAddress = c.env.client.address;
   const counted = `operator ${name.slice(0, 200).toLowerCase()}`;
-  return throttledLogin(core, throttle, { clientAddress, counted, beganMs: clock.monotonicMs() }, async () => {
-    const found = await core.query(clusterOperators, { kind: 'login', name }, signInOptions);
+  const beganMs = clock.monotonicMs();
+  const found = await core.query(clusterOperators, { kind: 'login', name }, signInOptions);
+  const epoch = found?.operator.sessionEpoch ?? 0;
+  return await throttledLogin(core, throttle, { clientAddress, password, counted, epoch, beganMs }, async (verify) => {
     const hash = found?.operator.enabled === true ? found.passwordHash : null;
-    if (!(await verifyPassword(hash, password, clientAddress)) || found === null) return null;
+    if (!(await verify(hash)) || found === null) return null;
     return { kind: 'authenticated', id: found.operator.id, stamp: operatorStamp(found.operator) } as const;
   });
 }

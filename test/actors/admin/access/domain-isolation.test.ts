@@ -54,6 +54,7 @@ function namedRequests(domain: string, address: string): Request[] {
     ...['token-revoke', 'account-session-revoke', 'app-password-revoke'].map(
       (name): Request => [name, { address, id: 'none' }],
     ),
+    ['account-unlock', { address }],
     ['account-passwd', { address, password: null }],
     ['account-enable', { address, enabled: true }],
     ['account-set', { address, savesSent: true }],

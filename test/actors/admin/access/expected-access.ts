@@ -16,7 +16,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ],
   [
     'admin support domain-admin',
-    `account-passwd account-session-revoke account-second-factor-reset
+    `account-passwd account-unlock account-session-revoke account-second-factor-reset
      queue-control queue-change queue-pause queue-resume`,
   ],
   ['admin support observer', 'queue-providers queue-limits status stats top alerts-list doctor-process'],
