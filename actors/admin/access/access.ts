@@ -16,6 +16,8 @@ export interface UserNotice {
   readonly act: string;
   /** True if the request creates the address. It then does nothing to an address that exists, and that one gets no notice. */
   readonly isNewAddress?: boolean;
+  /** True if it goes to a whole domain. A repeated request then does not store it again for a day. */
+  readonly isBulk?: boolean;
 }
 
 export interface Access<Args = unknown, Answer = unknown> {

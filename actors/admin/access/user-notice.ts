@@ -1,5 +1,5 @@
 /**
- * Tells a user that an operator is about to do something that can give access to their mail.
+ * Tells a user that an operator, or someone who is logged in, is about to do something that can give access to their mail.
  *
  * The notice is stored in INBOX before the request runs, and the request fails if it cannot be stored. It goes straight to the
  * mailbox, so no forward, Sieve script, relay host, spam check or quota applies to it.
@@ -8,12 +8,13 @@ import { formatTime } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { query, targetOf } from '../directory.ts';
+import { targetOf } from '../directory.ts';
 import { importedMessage } from '../mailbox/mailbox-transfer.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { parseAddress, parseSender } from '../../mail/address.ts';
 import { compose } from '../../mail/compose.ts';
+import { digest } from '../../mail/fingerprint.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { AddressLookup } from '../../delivery/routing/lookup.ts';
 import type { UserNotice } from './access.ts';
@@ -21,17 +22,36 @@ import { domainOfAddress } from './scope.ts';
 
 const atOnceMax = 32;
 const actsListedMax = 20;
+const actCharactersMax = 1_000;
+
+export type NoticeContext = Pick<AdminContext, 'core' | 'clock' | 'random' | 'principal'>;
+
+interface Notice {
+  /** Completes "… asked to". */
+  readonly requester: string;
+  readonly acts: readonly string[];
+  /** The mailbox stores one notice for equal keys, requesters and acts, for a day. Null stores each. */
+  readonly repeatKey: string | null;
+}
 
 /** Stores one message in each mailbox that now receives the mail of one of the addresses. */
 export async function notifyUsers(context: AdminContext, notices: readonly UserNotice[]): Promise<void> {
   const lookup = new AddressLookup(context.core, { principal: context.principal }, null);
-  const reached = await mapBounded(notices, atOnceMax, async ({ address, act, isNewAddress = false }) => {
-    if (isNewAddress && (await targetOf(context, parseAddress(address))) !== null) return [];
-    return (await mailboxesReached(lookup, address)).map((mailboxId) => ({ mailboxId, act }));
-  });
+  const reached = await mapBounded(
+    notices,
+    atOnceMax,
+    async ({ address, act, isNewAddress = false, isBulk = false }) => {
+      if (isNewAddress && (await targetOf(context, parseAddress(address))) !== null) return [];
+      return (await mailboxesReached(lookup, address)).map((mailboxId) => ({ mailboxId, act, isBulk }));
+    },
+  );
   const byMailbox = Map.groupBy(reached.flat(), ({ mailboxId }) => mailboxId);
   await mapBounded([...byMailbox], atOnceMax, ([mailboxId, each]) =>
-    store(context, mailboxId, [...new Set(each.map(({ act }) => act))]),
+    storeNotice(context, mailboxId, {
+      requester: `the operator "${context.caller.name}" of your mail server`,
+      acts: [...new Set(each.map(({ act }) => act))],
+      repeatKey: each.every(({ isBulk }) => isBulk) ? 'bulk' : null,
+    }),
   );
 }
 
@@ -51,27 +71,34 @@ async function mailboxesReached(lookup: AddressLookup, start: string): Promise<s
   return [...mailboxIds];
 }
 
-async function store(context: AdminContext, mailboxId: string, acts: readonly string[]): Promise<void> {
+export async function storeNotice(context: NoticeContext, mailboxId: string, notice: Notice): Promise<void> {
+  const { core, principal } = context;
+  const { requester, acts, repeatKey } = notice;
   const mailbox = mailboxes.ref(mailboxId);
-  const { accountId } = await query(context, mailbox, { kind: 'summary' });
-  const facts = accountId === null ? null : await query(context, accounts.ref(accountId), { kind: 'facts' });
+  const { accountId } = await core.query(mailbox, { kind: 'summary' }, { principal });
+  const facts = accountId === null ? null : await core.query(accounts.ref(accountId), { kind: 'facts' }, { principal });
   if (facts?.exists !== true) return;
-  const bytes = await noticeMessage(context, facts.address, acts);
+  const bytes = await noticeMessage(context, facts.address, notice);
   const message = importedMessage(context, bytes);
+  const fingerprint = repeatKey === null ? null : `notice ${digest([repeatKey, requester, ...acts])}`;
   // Without an address the mailbox expects no Sieve plan, as for a copy in Sent.
-  const recipient = { mailboxId, address: '', prefix: new Uint8Array(0), folder: 'INBOX', fingerprint: null };
-  const options = { principal: context.principal, bodies: [{ hash: message.body.hash, bytes }] };
-  await context.core.ask(mailbox, { kind: 'deliver', message, recipient }, options);
+  const recipient = { mailboxId, address: '', prefix: new Uint8Array(0), folder: 'INBOX', fingerprint };
+  const options = { principal, bodies: [{ hash: message.body.hash, bytes }] };
+  await core.ask(mailbox, { kind: 'deliver', message, recipient }, options);
 }
 
-function noticeMessage({ caller, clock, random }: AdminContext, to: string, acts: readonly string[]) {
+/** An act can quote an intruder's text, which must not add lines or reorder the others. */
+const listItem = (act: string): string =>
+  `- ${act.slice(0, actCharactersMax).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')}`;
+
+function noticeMessage({ clock, random }: NoticeContext, to: string, { requester, acts }: Notice) {
   const atMs = clock.nowMs();
   const id = timeOrderedId(atMs, random);
   const domain = domainOfAddress(to);
   const lines = [
-    `At ${formatTime(atMs)}, the operator "${caller.name}" of your mail server asked to:`,
+    `At ${formatTime(atMs)}, ${requester} asked to:`,
     '',
-    ...acts.slice(0, actsListedMax).map((act) => `- ${act}`),
+    ...acts.slice(0, actsListedMax).map(listItem),
     ...(acts.length > actsListedMax ? [`- make ${acts.length - actsListedMax} more changes of this kind`] : []),
     '',
     'This can give another person access to your mail, or let them send mail in your name.',

@@ -1,6 +1,6 @@
 /** The admin API endpoints for accounts. `account-lifecycle.ts` has the steps of creation and removal. */
 import { z } from 'zod';
-import { type ErrorData, errorData } from '../../../runtime/base/errors.ts';
+import { type ErrorData, errorData, refused } from '../../../runtime/base/errors.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { accounts, isArgon2id } from '../../directory/account/protocol.ts';
@@ -33,6 +33,7 @@ export const accountAdd = adminRow({
   args: z.strictObject({
     address: z.string(),
     password,
+    mustChange: z.boolean().optional(),
     displayName: z.string().max(200),
     quotaBytes: z.int().min(0).nullable(),
     keepsOldMail: z.boolean().optional(),
@@ -40,11 +41,20 @@ export const accountAdd = adminRow({
   async run(context, args) {
     const address = parseAddress(args.address);
     await requireDomain(context, address.domain);
+    const { mustChange = false } = args;
+    if (mustChange) await requireOwnPasswordChange(context);
     const { plain, isGenerated } = chosenPassword(context, args.password);
     const passwordHash = await context.hashPassword(plain);
     const quotaBytes = args.quotaBytes ?? (await defaultQuotaBytes(context));
     const { displayName, keepsOldMail = false } = args;
-    const made = await addAccount(context, { address, displayName, passwordHash, quotaBytes, keepsOldMail });
+    const made = await addAccount(context, {
+      address,
+      displayName,
+      passwordHash,
+      mustChange,
+      quotaBytes,
+      keepsOldMail,
+    });
     return { ...made, generatedPassword: isGenerated ? plain : null };
   },
 });
@@ -52,6 +62,16 @@ export const accountAdd = adminRow({
 function chosenPassword(context: AdminContext, given: string | null) {
   if (given === '') throw emptyPassword();
   return { plain: given ?? readablePassword(context.random), isGenerated: given === null };
+}
+
+/** @throws {OperationError} `featureOff` if a node would ignore `mustChange`, `selfServiceOff` if the user could not comply */
+export async function requireOwnPasswordChange(context: AdminContext): Promise<void> {
+  await requireFeature(context, '0.2.0');
+  if ((await settingOf(context, 'selfService.enabled')) !== 'false') return;
+  throw refused('selfServiceOff', {
+    problem: 'The user could not change the password, because the pages at /account are turned off.',
+    fix: 'do not require a change, or run "ringpost set selfService.enabled true".',
+  });
 }
 
 /** Of a mailbox for which nobody said otherwise; 0: no limit. */
@@ -128,11 +148,12 @@ export const accountPasswd = adminRow({
   name: 'account-passwd',
   permission: 'password.write',
   summary: 'Change the password of an account',
-  args: z.strictObject({ address: z.string(), password }),
+  args: z.strictObject({ address: z.string(), password, mustChange: z.boolean().optional() }),
   async run(context, args) {
     const { accountId, address } = await accountOf(context, args.address);
     const { plain, isGenerated } = chosenPassword(context, args.password);
-    const credential = passwordCredential(await context.hashPassword(plain));
+    if (args.mustChange === true) await requireOwnPasswordChange(context);
+    const credential = passwordCredential(await context.hashPassword(plain), args.mustChange);
     await ask(context, accounts.ref(accountId), { kind: 'addCredential', credential, replaceKind: true });
     return { address: address.normalised, generatedPassword: isGenerated ? plain : null };
   },

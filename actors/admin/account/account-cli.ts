@@ -22,6 +22,7 @@ import { accountSendAsCli } from './account-send-as.ts';
 const address = { name: '<address>', summary: 'e.g. ann@example.org' };
 const passwordOptions = [
   { flags: '--password-stdin', summary: 'read the password from standard input instead of generating one' },
+  { flags: '--must-change', summary: 'accept the password only to choose a new one at /account' },
 ];
 /** Below this a password is taken, with a word of warning. */
 const passwordCharactersAdvised = 8;
@@ -35,6 +36,13 @@ export async function givenPassword(cli: Cli, input: Input): Promise<string | nu
   }
   return password;
 }
+
+/** Omits the field without the flag, because a node of an earlier version refuses it. */
+export const mustChangeOption = (input: Input): { readonly mustChange?: true } =>
+  input.flag('must-change') ? { mustChange: true } : {};
+
+export const mustChangeLine = (input: Input): string =>
+  input.flag('must-change') ? '\nThe user must choose a new password at /account before a mail client can log in.' : '';
 
 export function quotaOption(cli: Cli, text: string | null): number | null {
   if (text === null) return null;
@@ -83,6 +91,7 @@ const add: CliRow = {
     const answer = await cli.node.call(accountAdd, {
       address: input.argument('address'),
       password: await givenPassword(cli, input),
+      ...mustChangeOption(input),
       displayName: input.option('name') ?? '',
       quotaBytes,
       // A node of an earlier version refuses a field that it does not know.
@@ -92,7 +101,8 @@ const add: CliRow = {
       cli.note(`A disabled account stays disabled until you run "ringpost account enable ${answer.address}".`);
     await cli.print(
       answer,
-      (made) => `Created the account ${made.address}.${quotaLine(quotaBytes)}${passwordLine(made.generatedPassword)}`,
+      (made) =>
+        `Created the account ${made.address}.${quotaLine(quotaBytes)}${passwordLine(made.generatedPassword)}${mustChangeLine(input)}`,
     );
   },
 };
@@ -144,10 +154,15 @@ const passwd: CliRow = {
   needs: 'node',
   async run(cli, input) {
     const password = await givenPassword(cli, input);
-    const answer = await cli.node.call(accountPasswd, { address: input.argument('address'), password });
+    const answer = await cli.node.call(accountPasswd, {
+      address: input.argument('address'),
+      password,
+      ...mustChangeOption(input),
+    });
     await cli.print(
       answer,
-      (done) => `Changed the password of ${done.address}.${passwordLine(done.generatedPassword)}`,
+      (done) =>
+        `Changed the password of ${done.address}.${passwordLine(done.generatedPassword)}${mustChangeLine(input)}`,
     );
   },
 };

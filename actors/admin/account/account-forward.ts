@@ -40,7 +40,7 @@ export async function setAccountForward(
   return forward;
 }
 
-async function checkedForward(
+export async function checkedForward(
   context: AdminContext,
   holder: Holder,
   texts: readonly string[],

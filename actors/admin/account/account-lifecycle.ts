@@ -41,6 +41,7 @@ export interface NewAccount {
   readonly passwordHash: string | null;
   /** True if the hash was not made by this command, but read from a file or a backup. */
   readonly isHashImported?: boolean;
+  readonly mustChange?: boolean;
   /** 0: no limit. */
   readonly quotaBytes: number;
   readonly forward?: AccountForward | undefined;
@@ -61,12 +62,13 @@ export interface MadeAccount {
 /** For a mailbox of a million messages. Whoever asks waits for 300 s. */
 const purgeMsMax = 240_000;
 
-export const passwordCredential = (hash: string): Omit<Credential, 'id' | 'createdMs'> => ({
+export const passwordCredential = (hash: string, mustChange = false): Omit<Credential, 'id' | 'createdMs'> => ({
   kind: 'password',
   label: 'password',
   scopes: ['all'],
   hash,
   expiresMs: null,
+  ...(mustChange && { mustChange }),
 });
 
 /**
@@ -88,7 +90,9 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   const { passwordHash, displayName } = account;
   const isImported = account.isHashImported === true && passwordHash !== null && !hasOwnCost(passwordHash);
   const credential =
-    passwordHash === null ? null : { ...passwordCredential(passwordHash), ...(isImported ? { isImported } : {}) };
+    passwordHash === null
+      ? null
+      : { ...passwordCredential(passwordHash, account.mustChange), ...(isImported ? { isImported } : {}) };
   const create = { kind: 'create', address, mailboxId, displayName, credential } as const;
   const setPassword = async (): Promise<void> => {
     if (credential === null) return;

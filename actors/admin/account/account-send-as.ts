@@ -13,7 +13,7 @@ import { addressesAtOnceMax, type ScannedAddress } from './address-scan.ts';
 const senders = z.array(z.string()).max(sendAsMax);
 
 /** Returns the stored spelling: a normalised address, or `@domain`. */
-function senderOf(text: string): string {
+export function senderOf(text: string): string {
   const [, domain] = /^\*?@(.*)$/s.exec(text) ?? [];
   return domain === undefined ? parseAddress(text).normalised : `@${parseDomain(domain)}`;
 }

@@ -74,7 +74,10 @@ export const mailboxImport = adminRow({
 });
 
 /** Describes a message that was not received over SMTP, and so has no envelope. */
-export function importedMessage({ clock, random }: AdminContext, bytes: Uint8Array): IncomingMessage {
+export function importedMessage(
+  { clock, random }: Pick<AdminContext, 'clock' | 'random'>,
+  bytes: Uint8Array,
+): IncomingMessage {
   const nowMs = clock.nowMs();
   return {
     mailId: timeOrderedId(nowMs, random),

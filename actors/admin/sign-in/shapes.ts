@@ -38,6 +38,8 @@ export interface SignedIn {
   readonly factorsResetAtMs: number | null;
   /** True for `local`, the built-in operator of one-time links, which has no password and no factors. */
   readonly isBuiltIn: boolean;
+  /** True while the session can only change the password. */
+  readonly mustChangePassword: boolean;
 }
 
 export type SessionState = SignedOut | SignedIn;

@@ -14,6 +14,8 @@ export interface User extends Pick<Caller, 'name' | 'roles' | 'permissions' | 'd
   readonly stamp: string;
   /** True for an operator whose roles come from the identity provider. */
   readonly isFromProvider: boolean;
+  /** True for an account whose password has `mustChange`. */
+  readonly hasTemporaryPassword?: boolean;
   /** Null for an operator. */
   readonly facts: AccountFacts | null;
 }
@@ -60,8 +62,19 @@ async function accountUser(core: CoreApi, subject: Subject): Promise<User | null
     core.query(ref, { kind: 'credentialList' }, signInOptions),
   ]);
   if (!facts.enabled) return null;
-  const stamp = accountStamp(facts, credentials.find(({ kind }) => kind === 'password')?.id ?? '');
-  return { subject, name: facts.address, roles: [], permissions: [], domains: [], stamp, isFromProvider: false, facts };
+  const password = credentials.find(({ kind }) => kind === 'password');
+  const stamp = accountStamp(facts, password?.id ?? '');
+  return {
+    subject,
+    name: facts.address,
+    roles: [],
+    permissions: [],
+    domains: [],
+    stamp,
+    isFromProvider: false,
+    hasTemporaryPassword: password?.mustChange === true,
+    facts,
+  };
 }
 
 /** Mail clients cannot ask for a second factor, so an account that has one must use app passwords in them. */

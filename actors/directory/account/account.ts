@@ -4,6 +4,7 @@
  * Callers hash and verify passwords outside the core thread, because that takes longer than a turn may.
  */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
@@ -29,8 +30,14 @@ import { isTokenHash } from './token.ts';
 type AccountRow = Omit<AccountFacts, 'exists' | 'accountId' | 'savesSent'> & Partial<Pick<AccountFacts, 'savesSent'>>;
 type NewCredential = Omit<Credential, 'id' | 'createdMs'>;
 
+interface ChangeCountsRow {
+  readonly day: number;
+  readonly counts: Readonly<Record<string, number>>;
+}
+
 export const accountKey = ['f'];
 const factorsRevisionKey = ['v'];
+const changeCountsKey = ['n'];
 const credentialKey = (id: string): readonly string[] => ['k', id];
 /** A row of its own, so that no answer that contains a credential can contain its secret. */
 const secretKey = (id: string): readonly string[] => ['ks', id];
@@ -69,6 +76,8 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     }
     for (const { id } of replaced) removeCredential(turn, id);
     const credentialId = keep(turn, credential);
+    // An intruder may have used up the changes that the owner needs after a reset.
+    if (replaceKind && turn.principal.kind === 'operator') turn.delete(changeCountsKey);
     if (signingSecret !== undefined) turn.put(secretKey(credentialId), signingSecret);
     if (credential.kind === 'password') unlock(turn);
     return { credentialId };
@@ -171,11 +180,23 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
 
   releaseRequest,
 
+  countChange(turn, { name, max }) {
+    accountOf(turn);
+    const day = Math.floor(turn.nowMs / dayMs);
+    const row = turn.get<ChangeCountsRow>(changeCountsKey);
+    const counts = row?.day === day ? row.counts : {};
+    const count = (counts[name] ?? 0) + 1;
+    if (count <= max)
+      turn.put(changeCountsKey, { day, counts: { ...counts, [name]: count } } satisfies ChangeCountsRow);
+    return { isCounted: count <= max };
+  },
+
   remove(turn) {
     if (turn.get(accountKey) === undefined) return { removed: false };
     for (const { id } of credentialsOf(turn)) removeCredential(turn, id);
     turn.delete(accountKey);
     turn.delete(factorsRevisionKey);
+    turn.delete(changeCountsKey);
     return { removed: true };
   },
 };
@@ -267,7 +288,7 @@ const credentialsOf = (view: View): Credential[] =>
 const badHash = (): OperationError => refused('badCredential', 'A credential must be an argon2id hash in PHC format.');
 
 function keep(turn: Turn, credential: NewCredential): string {
-  const { kind, label, scopes, hash, expiresMs } = credential;
+  const { kind, label, scopes, hash, expiresMs, mustChange } = credential;
   const isImported = credential.isImported === true && (isArgon2(hash) || foreignHashProblem(hash) === null);
   // A plain password must never be stored. A hash that is quick to guess against is stored only until the next login.
   if (!isArgon2id(hash) && !isImported && !(kind !== 'password' && isTokenHash(hash))) throw badHash();
@@ -275,7 +296,16 @@ function keep(turn: Turn, credential: NewCredential): string {
   if (label.length > labelCharactersMax)
     throw refused('badCredential', `A label can have at most ${labelCharactersMax} characters.`);
   const id = turn.newId();
-  const row: Credential = { id, kind, label, scopes, hash, createdMs: turn.nowMs, expiresMs };
+  const row: Credential = {
+    id,
+    kind,
+    label,
+    scopes,
+    hash,
+    createdMs: turn.nowMs,
+    expiresMs,
+    ...(mustChange && { mustChange }),
+  };
   turn.put(credentialKey(id), isImported ? { ...row, isImported } : row);
   return id;
 }

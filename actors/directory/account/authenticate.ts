@@ -69,6 +69,7 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
     match(core, accountId, login, verify),
   );
   if (result.kind !== 'authenticated') return result;
+  if (result.credential.mustChange === true && login.isBrowser !== true) return { kind: 'refused', mustChange: true };
   recordUse(core, clock, result);
   await rehashIfImported(core, result, login);
   return result;

@@ -14,6 +14,8 @@ export interface Credential {
   readonly hash: string;
   /** Set while the hash is that of another server. The next login replaces it. */
   readonly isImported?: true;
+  /** Marks a password that serves only to choose another one in the browser. Needs the level 0.2.0. */
+  readonly mustChange?: true;
   readonly createdMs: number;
   /** null: never. */
   readonly expiresMs: number | null;
@@ -69,6 +71,15 @@ export interface AccountFacts {
 
 /** The credential id of a session that logged in with an OpenID Connect token. No such credential is stored. */
 export const bearerCredentialId = 'oidc';
+
+/** The reply of the mail protocols to a correct password that has `mustChange`. */
+export const mustChangeText = 'This password must be changed first: sign in at /account on this server in a browser';
+
+export const mustChangePassword = (): OperationError =>
+  refused('mustChangePassword', {
+    problem: 'This password must be changed before it can be used.',
+    fix: 'open /account in a browser, and choose a new password.',
+  });
 
 export const sendAsMax = 200;
 
@@ -133,6 +144,8 @@ export type AccountCommand =
       readonly suppressed?: SuppressedRecipients;
     }
   | { readonly kind: 'releaseRequest'; readonly key: string }
+  /** Counts one of the user's own changes, unless the day (UTC) already has `max` of that name. Needs the level 0.2.0. */
+  | { readonly kind: 'countChange'; readonly name: string; readonly max: number }
   | { readonly kind: 'remove' };
 
 /** Kept with an idempotency key, so that a replay names the same recipients. Absent if there were none. */
@@ -178,6 +191,7 @@ export interface AccountAnswers {
   /** The id that was told first. */
   finishRequest: { readonly mailId: string };
   releaseRequest: Record<string, never>;
+  countChange: { readonly isCounted: boolean };
   remove: { readonly removed: boolean };
   facts: AccountFacts;
   credentials: readonly Credential[];

@@ -10,8 +10,11 @@ import { verifyPassword } from './password.ts';
 import { type SharedAttempt, sharedThrottleOf } from './shared-throttle.ts';
 
 export type LoginRefusal =
-  /** `isRepeat`: this thread has recently refused the same password for this client and account. */
-  | { readonly kind: 'refused'; readonly isRepeat?: true }
+  /**
+   * `isRepeat`: this thread has recently refused the same password for this client and account.
+   * `mustChange`: the password was correct, so the client may learn the reason.
+   */
+  | { readonly kind: 'refused'; readonly isRepeat?: true; readonly mustChange?: true }
   | { readonly kind: 'tooManyFailures'; readonly retryAfterMs: number };
 
 export interface CountedLogin {

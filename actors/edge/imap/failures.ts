@@ -16,6 +16,7 @@ const codes: ReadonlyMap<string, string> = new Map([
   ['ownerRights', 'CANNOT'],
   ['tooManyGrantees', 'LIMIT'],
   ['tooManyFolderRights', 'LIMIT'],
+  ['tooManyChanges', 'LIMIT'],
   ['tooManyShares', 'LIMIT'],
   ['featureOff', 'UNAVAILABLE'],
   ['folderSpent', 'LIMIT'],

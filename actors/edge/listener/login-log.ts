@@ -31,12 +31,16 @@ export class LoginLog {
     this.#clock = clock;
   }
 
-  /** Logs the attempt unless it succeeded. */
+  /** Logs the attempt unless its credentials were correct. */
   record(
     { clientAddress, login, trace }: LoginAttempt,
-    { kind, isRepeat = false }: Pick<Authentication, 'kind'> & { readonly isRepeat?: boolean },
+    {
+      kind,
+      isRepeat = false,
+      mustChange = false,
+    }: Pick<Authentication, 'kind'> & { readonly isRepeat?: boolean; readonly mustChange?: boolean },
   ): void {
-    if (kind === 'authenticated') return;
+    if (kind === 'authenticated' || mustChange) return;
     const refusal = isRepeat ? 'repeated' : 'badCredentials';
     const reason = kind === 'refused' ? refusal : 'lockedOut';
     if (reason !== 'badCredentials') {

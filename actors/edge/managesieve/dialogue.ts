@@ -1,9 +1,11 @@
 /** What a ManageSieve command sees of its session. */
+import type { Random } from '../../../runtime/base/random.ts';
 import type { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import type { Session, SessionServerOptions } from '../listener/session-server.ts';
 import type { Word } from './request-reader.ts';
 
 export interface ManageSieveEdge extends Pick<SessionServerOptions, 'core' | 'clock' | 'hostname' | 'logins' | 'bug'> {
+  readonly random: Random;
   readonly throttle: LoginThrottle;
 }
 

@@ -2,9 +2,11 @@
 import { isUtf8 } from 'node:buffer';
 import { type OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { checkScript, ScriptStore } from '../../delivery/filter/script-store.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { limits } from '../../mail/sieve/limits.ts';
+import { redirectTargets } from '../../mail/sieve/redirect-targets.ts';
 import { scriptLimits } from '../../user-data/mailbox/protocol.ts';
-import type { Command } from './dialogue.ts';
+import type { Command, Dialogue } from './dialogue.ts';
 import { literal, statusLine, string } from './responses.ts';
 
 const timeoutMs = 30_000;
@@ -21,6 +23,7 @@ const responseCodes: Readonly<Record<string, string>> = {
   scriptActive: 'ACTIVE',
   scriptExists: 'ALREADYEXISTS',
   tooManyScripts: 'QUOTA/MAXSCRIPTS',
+  tooManyChanges: 'QUOTA',
   featureOff: 'TRYLATER',
 };
 
@@ -32,7 +35,7 @@ export function refusalLine({ code, transient, data }: OperationError): string {
 /** @param respond gets the arguments, and returns the response unless that is a plain OK */
 function scriptCommand(
   usage: readonly string[],
-  respond: (store: ScriptStore, first: Buffer, second: Buffer) => Promise<string | void> | string,
+  respond: (store: ScriptStore, first: Buffer, second: Buffer, dialogue: Dialogue) => Promise<string | void> | string,
 ): Command {
   return {
     state: 'authenticated',
@@ -44,9 +47,44 @@ function scriptCommand(
       }
       const { facts, principal } = dialogue.account!;
       const store = new ScriptStore(dialogue.edge.core, facts.mailboxId, { principal, timeoutMs });
-      dialogue.write((await respond(store, first, second)) ?? done);
+      dialogue.write((await respond(store, first, second, dialogue)) ?? done);
     },
   };
+}
+
+/** Stores or activates a script. A new redirect first gets a notice and an audit record. */
+async function applyScript(
+  dialogue: Dialogue,
+  store: ScriptStore,
+  verb: 'putscript' | 'setactive',
+  name: string,
+  source: string,
+): Promise<void> {
+  const run = (): Promise<void> => (verb === 'putscript' ? store.put(name, source) : store.activate(name));
+  if (redirectTargets(source).length === 0) return await run();
+  // Most scripts redirect nothing, so the thread loads this code on first use.
+  const { announceRedirects } = await import('../../admin/access/own-changes.ts');
+  const { audited } = await import('../../operations/audit/record.ts');
+  const { edge, clientAddress } = dialogue;
+  const { facts, principal, credential } = dialogue.account!;
+  // The account may have been renamed since the login.
+  const account = await edge.core.query(accounts.ref(facts.accountId), { kind: 'facts' }, { principal, timeoutMs });
+  const { address } = account;
+  const caller = {
+    kind: 'account',
+    name: address,
+    via: 'managesieve',
+    credentialId: credential.id,
+    clientAddress,
+  } as const;
+  const targets = await announceRedirects(
+    { ...edge, account, caller },
+    store,
+    source,
+    verb === 'putscript' ? name : null,
+  );
+  const act = { actor: caller, action: `managesieve-${verb}`, args: { address, name, targets } };
+  await (targets.length === 0 ? run() : audited(edge, act, run));
 }
 
 export const scriptCommands: Readonly<Record<string, Command>> = {
@@ -67,17 +105,20 @@ export const scriptCommands: Readonly<Record<string, Command>> = {
     const lines = (await store.list()).map(({ name, isActive }) => `${string(name)}${isActive ? ' ACTIVE' : ''}\r\n`);
     return lines.join('') + done;
   }),
-  PUTSCRIPT: scriptCommand(['name', 'script'], async (store, name, script) => {
+  PUTSCRIPT: scriptCommand(['name', 'script'], async (store, name, script, dialogue) => {
     // §2.6: a failed export must not silently replace a script with nothing.
     if (script.length === 0) return statusLine('NO', 'The script is empty.');
     if (script.length > limits.scriptBytes) return scriptTooLarge;
     // Decoding would hide invalid bytes; the check names their line.
     if (!isUtf8(script)) checkScript(script);
-    await store.put(name.toString(), script.toString());
+    await applyScript(dialogue, store, 'putscript', name.toString(), script.toString());
     return done;
   }),
   RENAMESCRIPT: scriptCommand(['old-name', 'new-name'], (store, from, to) =>
     store.rename(from.toString(), to.toString()),
   ),
-  SETACTIVE: scriptCommand(['name'], (store, name) => store.activate(name.length === 0 ? null : name.toString())),
+  SETACTIVE: scriptCommand(['name'], async (store, name, _, dialogue) => {
+    if (name.length === 0) await store.activate(null);
+    else await applyScript(dialogue, store, 'setactive', name.toString(), await store.get(name.toString()));
+  }),
 };

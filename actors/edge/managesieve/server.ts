@@ -6,7 +6,9 @@ import { statusLine } from './responses.ts';
 import { ManageSieveSession } from './session.ts';
 
 /** @throws as `startSessionServer` */
-export function startManageSieveEdge(options: SessionServerOptions): Promise<SessionServer> {
+export function startManageSieveEdge(
+  options: SessionServerOptions & Pick<ManageSieveEdge, 'random'>,
+): Promise<SessionServer> {
   const edge: ManageSieveEdge = { ...options, throttle: new LoginThrottle(options.clock) };
   return startSessionServer(options, {
     // A webmail server opens one short session for each page that it serves.

@@ -8,8 +8,10 @@ import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import type { Word } from './request-reader.ts';
 import { statusLine, string } from './responses.ts';
+import { mustChangeText } from '../../directory/account/protocol.ts';
 
 const loginFailed = statusLine('NO', 'Invalid username or password, or no permission to read mail.');
+const mustChange = statusLine('NO', `${mustChangeText}.`);
 
 const mechanismsOf = (edge: Dialogue['edge']): readonly string[] => ['PLAIN', ...bearerMechanisms(edge.core)];
 
@@ -62,7 +64,7 @@ function conclude(dialogue: Dialogue, answer: Authentication): void {
   if (answer.kind === 'authenticated') {
     dialogue.account = answer;
     dialogue.write(statusLine('OK', 'Logged in.'));
-  } else if (answer.kind === 'refused') dialogue.write(loginFailed);
+  } else if (answer.kind === 'refused') dialogue.write(answer.mustChange === true ? mustChange : loginFailed);
   else dialogue.end(statusLine('BYE', 'Too many failed logins; try again later.', 'TRYLATER'));
 }
 

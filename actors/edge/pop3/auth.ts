@@ -10,6 +10,7 @@ import { bearerErrorChallenge, bearerMechanisms } from '../listener/sasl-bearer.
 import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import { Maildrop } from './maildrop.ts';
+import { mustChangeText } from '../../directory/account/protocol.ts';
 
 const needsTls = 'Login requires TLS; send STLS first';
 const wrong = 'Invalid username or password, or no permission to read mail';
@@ -82,7 +83,7 @@ async function conclude(dialogue: Dialogue, answer: Authentication): Promise<voi
     dialogue.ok(`${dialogue.drop.count} messages`);
     return;
   }
-  if (answer.kind === 'refused') return dialogue.refuse(wrong, 'AUTH');
+  if (answer.kind === 'refused') return dialogue.refuse(answer.mustChange === true ? mustChangeText : wrong, 'AUTH');
   dialogue.refuse('Too many failed logins; try again later', 'SYS/TEMP');
   dialogue.end();
 }

@@ -104,7 +104,7 @@ function conclude(dialogue: Dialogue, checked: Promise<Authentication>, refusal:
         dialogue.account = answer;
         reply(replies.loggedIn);
       } else if (answer.kind === 'refused') {
-        reply(refusal());
+        reply(answer.mustChange === true ? replies.mustChangePassword : refusal());
       } else {
         reply(replies.tooManyLogins);
         dialogue.close();

@@ -6,6 +6,7 @@
 import type { Copies } from '../../../runtime/actor/request.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import type { MailEventFields } from '../../operations/mail-log/fields.ts';
+import { mustChangeText } from '../../directory/account/protocol.ts';
 
 export interface Reply {
   readonly code: number;
@@ -76,6 +77,7 @@ export const replies = {
   authRequired: reply(530, '5.7.0', 'Authentication required: send AUTH first'),
   tlsRequired: reply(530, '5.7.0', 'Encryption required: send STARTTLS, then AUTH'),
   badCredentials: reply(535, '5.7.8', 'Authentication credentials invalid'),
+  mustChangePassword: reply(535, '5.7.8', mustChangeText),
   authNeedsTls: reply(538, '5.7.11', 'Encryption required for authentication: send STARTTLS first'),
   accountGone: reply(550, '5.7.1', 'This account may no longer send; log in again'),
   malformedAuthors: reply(

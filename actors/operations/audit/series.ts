@@ -18,10 +18,16 @@ const batchActions: ReadonlySet<string> = new Set([
   ...['spam-train', 'spam-train-folder', 'reports-import', 'drain-status', 'replica-rebuild'],
 ]);
 
+/** A user can repeat these without limit. All other acts of users are bounded where they are made. */
+const sessionActions: ReadonlySet<string> = new Set(['sign-in', 'sign-out', 'session-revoke']);
+const furtherSignIns = 'further-sign-ins';
+
 const seriesMs = 10 * 60_000;
 const seriesMax = 2_000;
 /** Records of denied requests per `seriesMs`, for each identified caller and for all anonymous clients together. */
 export const denialsMax = 100;
+/** Records of `sessionActions` per `seriesMs`, for each account. */
+export const signInsMax = 30;
 
 interface Entry<Value> {
   value: Value;
@@ -31,7 +37,7 @@ interface Entry<Value> {
 export class AuditSeries {
   readonly #clock: Clock;
   readonly #records = new LruCache<string, Entry<AuditRecord>>(seriesMax);
-  readonly #denials = new LruCache<string, Entry<number>>(seriesMax);
+  readonly #counts = new LruCache<string, Entry<number>>(seriesMax);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -44,8 +50,7 @@ export class AuditSeries {
 
   /** Returns the record to store: an earlier one with a higher count, or a new one with a count of 1. */
   fold(record: AuditRecord): AuditRecord {
-    const isKnown = this.#live(this.#records, keyOf(record)) !== undefined;
-    const counted = record.outcome === 'denied' && !isKnown && !this.#admitDenial(record) ? overflowOf(record) : record;
+    const counted = this.#bounded(record);
     const key = keyOf(counted);
     const series = this.#live(this.#records, key);
     if (series !== undefined) return (series.value = { ...series.value, count: series.value.count + 1 });
@@ -53,11 +58,22 @@ export class AuditSeries {
     return counted;
   }
 
-  #admitDenial({ actor }: AuditRecord): boolean {
-    const key = actor.kind === 'anonymous' ? '' : `${actor.kind} ${actor.name}`;
-    const entry = this.#live(this.#denials, key) ?? this.#entry(0);
-    this.#denials.set(key, entry);
-    return ++entry.value <= denialsMax;
+  #bounded(record: AuditRecord): AuditRecord {
+    const { actor, action, outcome, target, domains } = record;
+    if (outcome === 'denied') {
+      const isKnown = this.#live(this.#records, keyOf(record)) !== undefined;
+      const key = actor.kind === 'anonymous' ? '' : `${actor.kind} ${actor.name}`;
+      return isKnown || this.#admit(key, denialsMax) ? record : overflowOf(record);
+    }
+    if (actor.kind !== 'account' || !sessionActions.has(action)) return record;
+    if (this.#admit(`sign-in ${actor.name}`, signInsMax)) return record;
+    return { ...overflowOf(record), action: furtherSignIns, target, domains };
+  }
+
+  #admit(key: string, max: number): boolean {
+    const entry = this.#live(this.#counts, key) ?? this.#entry(0);
+    this.#counts.set(key, entry);
+    return ++entry.value <= max;
   }
 
   #entry<Value>(value: Value): Entry<Value> {
@@ -73,7 +89,7 @@ export class AuditSeries {
 /** Returns null for a record that is never folded. */
 function keyOf({ actor, action, target, details, outcome, errorCode }: AuditRecord): string | null {
   if (outcome === 'denied') return JSON.stringify([actor, action, target, outcome, errorCode, details]);
-  if (outcome !== 'ok' || !batchActions.has(action)) return null;
+  if (outcome !== 'ok' || !(batchActions.has(action) || action === furtherSignIns)) return null;
   return JSON.stringify([actor, action, target, outcome, details['folder'], details['action']]);
 }
 

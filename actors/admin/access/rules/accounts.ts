@@ -6,8 +6,9 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { accounts as accountActors } from '../../../directory/account/protocol.ts';
+import { senderOf } from '../../account/account-send-as.ts';
 import type { AdminContext } from '../../admin-context.ts';
-import { accountOf, query } from '../../directory.ts';
+import { accountOf, domainEntries, query, requireDomain } from '../../directory.ts';
 import { parseAddress, parseDomain } from '../../../mail/address.ts';
 import { requireSharing } from '../../../user-data/mailbox/sharing.ts';
 import { sharedDirectory } from '../../../directory/shared-directory/protocol.ts';
@@ -67,6 +68,29 @@ async function hasPassword(context: AdminContext, address: string): Promise<bool
   const { accountId } = await accountOf(context, address);
   const credentials = await query(context, accountActors.ref(accountId), { kind: 'credentialList' });
   return credentials.some(({ kind }) => kind === 'password');
+}
+
+/** A grant of `@domain` covers every address of that domain. */
+async function sendAsNotices(context: AdminContext, text: string, grant: readonly string[]): Promise<UserNotice[]> {
+  if (grant.length === 0) return [];
+  const { accountId } = await accountOf(context, text);
+  const { address, sendAs = [] } = await query(context, accountActors.ref(accountId), { kind: 'facts' });
+  const notices: UserNotice[] = [];
+  for (const sender of new Set(grant.map(senderOf).filter((one) => !sendAs.includes(one)))) {
+    if (!sender.startsWith('@')) {
+      notices.push({ address: sender, act: `let ${address} send as ${sender}` });
+      continue;
+    }
+    const domain = sender.slice(1);
+    const act = `let ${address} send as every address of ${domain}, including yours`;
+    const { catchAll } = await requireDomain(context, domain);
+    const listed = [`postmaster@${domain}`, catchAll];
+    for await (const entry of domainEntries(context, domain)) listed.push(entry.address);
+    for (const covered of listed) {
+      if (covered !== null && covered !== address) notices.push({ address: covered, act, isBulk: true });
+    }
+  }
+  return notices;
 }
 
 export const accountRules: Rules = {
@@ -134,10 +158,7 @@ export const accountRules: Rules = {
       ...(await accountDomains(context, address)),
       ...[...grant, ...revoke].map(domainOfAddress),
     ],
-    notices: ({ address, grant }) =>
-      grant
-        .filter((sender) => !/^\*?@/.test(sender))
-        .map((sender) => notice(sender, (own) => `let ${parseAddress(address).normalised} send as ${own}`)),
+    notices: ({ address, grant }, context) => sendAsNotices(context, address, grant),
   }),
   ...rule<Addressed & { perHour?: unknown; perDay?: unknown; resets?: boolean }>('account-limit', {
     ...byAccount,

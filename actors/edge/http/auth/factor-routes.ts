@@ -7,9 +7,10 @@ import { objectField, textField } from './body.ts';
 import { builtInHasNoFactors } from './codes.ts';
 import type { AuthRequest, GetRoutes, PostRoutes } from './context.ts';
 import { hashRecoveryCode, newRecoveryCodes, newTotpKey, normaliseCode, totpUri } from './one-time-codes.ts';
-import { type Current, requireRecent, requireSession } from './session.ts';
+import { callerOf, type Current, needsNewPassword, requireRecent, requireSession } from './session.ts';
 import { actOf, adoptSession, factorsOf, signedIn } from './session-state.ts';
 import type { Enrolled, Factors, Stage } from '../../../admin/sign-in/shapes.ts';
+import { mustChangePassword } from '../../../directory/account/protocol.ts';
 
 interface EnrolmentHashes {
   readonly secretHash: string;
@@ -40,6 +41,7 @@ export const factorPosts = {
   async 'totp/confirm'(request, body) {
     const current = await requireOwner(request, adding);
     const code = normaliseCode(textField(body, 'code', 100));
+    await announce(request, current, 'add an authenticator app as a second factor');
     return await enrol(request, current, 'totp-add', (hashes) =>
       request.core.ask(signInOf(current.user.subject), { kind: 'confirmTotp', ...hashes, code }, signInOptions),
     );
@@ -62,6 +64,7 @@ export const factorPosts = {
         .trim() || 'Passkey';
     const { verifyRegistration } = await import('./passkeys.ts');
     const passkey = { ...(await verifyRegistration(request, current, objectField(body, 'credential'))), label };
+    await announce(request, current, `add a passkey named ${JSON.stringify(label)}`);
     return await enrol(request, current, 'passkey-add', (hashes) =>
       request.core.ask(signInOf(current.user.subject), { kind: 'addPasskey', ...hashes, passkey }, signInOptions),
     );
@@ -73,6 +76,7 @@ export const factorPosts = {
     const current = await requireOwner(request, ['complete']);
     const recoveryCodes = newRecoveryCodes(request.random);
     const hashes = { secretHash: current.session.secretHash, recoveryHashes: recoveryCodes.map(hashRecoveryCode) };
+    await announce(request, current, 'create new recovery codes');
     await audited(request, actOf(request, current, 'recovery-codes-replace'), () =>
       request.core.ask(signInOf(current.user.subject), { kind: 'replaceRecoveryCodes', ...hashes }, signInOptions),
     );
@@ -84,10 +88,19 @@ export const factorPosts = {
 async function requireOwner(request: AuthRequest, stages: readonly Stage[]): Promise<Current> {
   const current = await requireSession(request.c, request, request.realm, stages);
   if (current.user === builtInUser) throw builtInHasNoFactors();
+  if (needsNewPassword(current)) throw mustChangePassword();
   requireRecent(request, current);
   // Even a change that fails stays in the audit log.
   request.changes.count(`${current.user.subject.id} ${request.c.req.path}`);
   return current;
+}
+
+/** An operator has no mailbox, and so gets no notice. */
+async function announce({ c, core, clock, random }: AuthRequest, current: Current, act: string): Promise<void> {
+  const account = current.user.facts;
+  if (account === null) return;
+  const { announceChange } = await import('../../../admin/access/own-changes.ts');
+  await announceChange({ core, clock, random, account, caller: callerOf(c, current) }, 'secondFactor', [act]);
 }
 
 async function enrol(

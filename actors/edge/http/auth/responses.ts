@@ -6,6 +6,7 @@ import type { EdgeContext } from './cookies.ts';
 const statuses: Readonly<Record<string, 401 | 403 | 404 | 413 | 429>> = {
   notSignedIn: 401,
   badCsrfToken: 403,
+  mustChangePassword: 403,
   notAllowed: 403,
   recentSignInRequired: 403,
   tlsRequired: 403,

@@ -12,7 +12,7 @@ import {
 } from '../../../directory/sign-in/protocol.ts';
 import type { AuthRequest } from './context.ts';
 import { writeCookie } from './cookies.ts';
-import { type Current, callerOf, csrfTokenOf, findSession } from './session.ts';
+import { type Current, callerOf, csrfTokenOf, findSession, needsNewPassword } from './session.ts';
 import type { FactorKind, SignedIn, SignedOut } from '../../../admin/sign-in/shapes.ts';
 
 const userAgentCharactersMax = 200;
@@ -70,6 +70,7 @@ export async function signedIn(request: AuthRequest, { user, session, token }: C
     recentUntilMs: session.authenticatedMs + recentSignInMs,
     factorsResetAtMs: factors.resetMs,
     isBuiltIn: user === builtInUser,
+    mustChangePassword: needsNewPassword({ user, session }),
   };
 }
 

@@ -83,6 +83,10 @@ export async function accountSession(
   return { ...current, caller: callerOf(c, current), facts };
 }
 
+/** A user who signed in by other means may not know the temporary password, and so could not change it. */
+export const needsNewPassword = ({ user, session }: Pick<Current, 'user' | 'session'>): boolean =>
+  user.hasTemporaryPassword === true && session.methods.includes('password');
+
 /** Call this after users change their own password. It keeps the session in which they did so, and ends all others. */
 export async function keepSession(context: SessionContext, { user, session }: Current): Promise<void> {
   const changed = await userOf(context, user.subject);

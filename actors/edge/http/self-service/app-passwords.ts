@@ -1,5 +1,6 @@
 /** The app passwords of the user's own account. Only their hashes are stored, so each is shown once. */
 import { z } from 'zod';
+import { announceChange } from '../../../admin/access/own-changes.ts';
 import { appPasswordCreate, appPasswordList, appPasswordRevoke } from '../../../admin/account/app-password-admin.ts';
 import { ownEndpoint, runAsOwner } from './endpoint.ts';
 
@@ -16,7 +17,10 @@ export const ownAppPasswordCreate = ownEndpoint({
   effect: 'sensitive',
   args: z.strictObject({ label: z.string().trim().min(1, 'must not be empty').max(200) }),
   audited: (args) => args,
-  run: (context, args) => runAsOwner(context, appPasswordCreate, args),
+  async run(context, args) {
+    await announceChange(context, 'appPassword', [`create an app password named ${JSON.stringify(args.label)}`]);
+    return await runAsOwner(context, appPasswordCreate, args);
+  },
 });
 
 export const ownAppPasswordRevoke = ownEndpoint({

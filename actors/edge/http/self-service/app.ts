@@ -10,11 +10,12 @@ import type { NodeContext } from '../../../admin/access/invoke.ts';
 import { authenticate } from '../../../directory/account/authenticate.ts';
 import type { LoginThrottle } from '../../../directory/account/login-throttle.ts';
 import { hashPassword } from '../../../directory/account/password.ts';
+import { mustChangePassword } from '../../../directory/account/protocol.ts';
 import { LiveSettings } from '../../../base/live-settings.ts';
 import type { LoginLog } from '../../listener/login-log.ts';
 import { accountSignInOff, tooManySignInFailures } from '../auth/codes.ts';
 import { authErrorResponse } from '../auth/responses.ts';
-import { type AccountSession, accountSession, keepSession } from '../auth/session.ts';
+import { type AccountSession, accountSession, keepSession, needsNewPassword } from '../auth/session.ts';
 import { type HttpEnv, problem } from '../http-app.ts';
 import { ByteBudget } from '../v1/byte-budget.ts';
 import { parsedJson } from '../v1/json-body.ts';
@@ -50,6 +51,7 @@ export function selfServiceHandler(options: SelfServiceOptions): (c: Context<Htt
       await settings.load();
       if (settings.read('selfService.enabled') === 'false') throw accountSignInOff();
       const session = await accountSession(c, node);
+      if (needsNewPassword(session) && name !== 'password-change') throw mustChangePassword();
       // Counted by endpoint, so that a stolen session which floods one cannot keep the owner from using the others.
       if (endpoint.effect !== 'read') changes.count(`${session.facts.accountId} ${name}`);
       const request = { request: c.req.raw, incoming: c.env.incoming, bytesMax: bodyBytesMax, memoryFactor: 4 };

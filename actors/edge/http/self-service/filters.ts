@@ -6,6 +6,7 @@
  */
 import { z } from 'zod';
 import { refused } from '../../../../runtime/base/errors.ts';
+import { announceRedirects } from '../../../admin/access/own-changes.ts';
 import { noSuchAddress } from '../../../admin/codes.ts';
 import { query } from '../../../admin/directory.ts';
 import { ScriptStore } from '../../../delivery/filter/script-store.ts';
@@ -129,6 +130,7 @@ export const filterSave = ownEndpoint({
     }
     const otherActive = before.others.find(({ isActive }) => isActive);
     const activates = otherActive === undefined || otherActive.name === deactivates;
+    await announceRedirects(context, storeOf(context), source, activates ? null : before.name);
     await storeOf(context).put(before.name, source, { activates });
     return await filterState(context);
   },
@@ -141,8 +143,10 @@ export const scriptActivate = ownEndpoint({
   audited: ({ name }) => ({ name }),
   async run(context, { name }) {
     const store = storeOf(context);
-    const rules = rulesOfScript(await store.get(name));
+    const source = await store.get(name);
+    const rules = rulesOfScript(source);
     if (rules !== null) await checkActions(context, rules, await storedFilters(context));
+    await announceRedirects(context, store, source, null);
     await store.activate(name);
     return await filterState(context);
   },

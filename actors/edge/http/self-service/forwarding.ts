@@ -1,8 +1,9 @@
 /** The forward of the user's own account, within the limits that the operator has set. */
 import { z } from 'zod';
 import { refused } from '../../../../runtime/base/errors.ts';
-import { setAccountForward } from '../../../admin/account/account-forward.ts';
-import { namedTarget, targetOf } from '../../../admin/directory.ts';
+import { announceChange } from '../../../admin/access/own-changes.ts';
+import { checkedForward, setAccountForward } from '../../../admin/account/account-forward.ts';
+import { accountOf, namedTarget, targetOf } from '../../../admin/directory.ts';
 import type { AccountForward } from '../../../directory/address/protocol.ts';
 import { allowsForward, type ForwardPolicy, forwardPolicyOf } from '../../../delivery/filter/forward-policy.ts';
 import { parseAddress } from '../../../mail/address.ts';
@@ -35,6 +36,18 @@ export async function currentForward(context: OwnContext): Promise<AccountForwar
   return (target?.type === 'mailbox' ? target.forward : null) ?? null;
 }
 
+async function announceTargets(context: OwnContext, texts: readonly string[], keepsCopy: boolean): Promise<void> {
+  const { targets } = await checkedForward(
+    context,
+    await accountOf(context, context.account.address),
+    texts,
+    keepsCopy,
+  );
+  const known = (await currentForward(context))?.targets ?? [];
+  const acts = targets.filter((target) => !known.includes(target)).map((target) => `forward your mail to ${target}`);
+  await announceChange(context, 'forward', acts);
+}
+
 export const forwardShow = ownEndpoint({
   effect: 'read',
   args: z.strictObject({}),
@@ -51,6 +64,7 @@ export const forwardSet = ownEndpoint({
   audited: (args) => args,
   async run(context, { targets, keepsCopy }) {
     for (const target of targets) await requireAllowedTarget(context, target);
+    if (targets.length > 0) await announceTargets(context, targets, keepsCopy);
     const forward = await setAccountForward(context, context.account.address, targets, keepsCopy);
     return { forward, policy: forwardPolicy(context) };
   },

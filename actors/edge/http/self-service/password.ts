@@ -1,6 +1,7 @@
 /** The main password of the user's own account. */
 import { z } from 'zod';
 import { refused } from '../../../../runtime/base/errors.ts';
+import { announceChange } from '../../../admin/access/own-changes.ts';
 import { accountPasswd } from '../../../admin/account/account-admin.ts';
 import { ownEndpoint, runAsOwner } from './endpoint.ts';
 
@@ -31,6 +32,7 @@ export const passwordChange = ownEndpoint({
       });
     }
     await context.requirePassword(current);
+    await announceChange(context, 'password', ['change your password']);
     await runAsOwner(context, accountPasswd, { password });
     await context.keepSession();
     return {};

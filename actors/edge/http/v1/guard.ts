@@ -7,7 +7,7 @@
 import type { Context, MiddlewareHandler } from 'hono';
 import { authenticateToken } from '../../../directory/account/authenticate-token.ts';
 import { type Authentication, authenticate } from '../../../directory/account/authenticate.ts';
-import type { Scope } from '../../../directory/account/protocol.ts';
+import { mustChangePassword, type Scope } from '../../../directory/account/protocol.ts';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { missingScope, notAuthenticated, tlsRequired, tooManyFailures } from './codes.ts';
 import { problemResponse } from './problem.ts';
@@ -26,7 +26,8 @@ export function guard(context: ApiContext, needs: readonly Scope[]): MiddlewareH
       const retryAfter = String(Math.ceil(who.retryAfterMs / 1_000));
       return problemResponse(c, tooManyFailures(), { 'retry-after': retryAfter });
     }
-    if (who.kind === 'refused') return unauthenticated(c);
+    if (who.kind === 'refused')
+      return who.mustChange === true ? problemResponse(c, mustChangePassword()) : unauthenticated(c);
     const { scopes } = who.credential;
     if (!hasScope(scopes, needs)) {
       return problemResponse(c, missingScope(needs), {

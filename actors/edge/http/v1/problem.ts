@@ -29,6 +29,7 @@ const statuses: ReadonlyMap<string, ContentfulStatusCode> = new Map<string, Cont
   ['addressRoute', 400],
   ['notAuthenticated', 401],
   ['missingScope', 403],
+  ['mustChangePassword', 403],
   ['tlsRequired', 403],
   ['notYourAddress', 403],
   ['noSuchRoute', 404],

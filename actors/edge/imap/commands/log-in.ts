@@ -2,6 +2,7 @@
 import { type Authentication, authenticate } from '../../../directory/account/authenticate.ts';
 import { capabilitiesOf } from '../capabilities.ts';
 import { type Dialogue, Refusal } from '../dialogue.ts';
+import { mustChangeText } from '../../../directory/account/protocol.ts';
 
 export interface LoginNames {
   readonly login: string;
@@ -27,6 +28,8 @@ export function concludeLogin(dialogue: Dialogue, answer: Authentication): strin
     dialogue.account = answer;
     return `[CAPABILITY ${capabilitiesOf(dialogue)}] Logged in`;
   }
+  // RFC 5530 §3.
+  if (answer.kind === 'refused' && answer.mustChange === true) throw new Refusal('EXPIRED', mustChangeText);
   if (answer.kind === 'refused') throw new Refusal('AUTHENTICATIONFAILED', 'Invalid username or password');
   dialogue.leaveAfterAnswer('Too many failed logins');
   const minutes = Math.ceil(answer.retryAfterMs / 60_000);

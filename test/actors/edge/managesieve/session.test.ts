@@ -7,6 +7,7 @@ import { startManageSieveEdge } from '../../../../actors/edge/managesieve/server
 import { limits } from '../../../../actors/mail/sieve/limits.ts';
 import { scriptLimits } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
+import { systemRandom } from '../../../../runtime/base/random.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
 import { adminWorld } from '../../admin/admin-world.ts';
 import { ann, Pop3Client } from '../pop3/pop3-world.ts';
@@ -53,6 +54,7 @@ async function start(t: TestContext, clock: Clock = systemClock) {
     hostname: 'mail.test',
     tls: await selfSigned('mail.test'),
     clock,
+    random: systemRandom,
     logins: new LoginLog('managesieve', { info: (fields: unknown) => void logged.push(fields) }, clock),
     bug: (_, error) => void bugs.push(error),
   });

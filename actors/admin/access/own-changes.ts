@@ -1,0 +1,105 @@
+/**
+ * Announces and bounds the changes by which a logged-in user opens a way into or out of a mailbox.
+ *
+ * A change beyond the bound is refused. If it ran without a notice, an intruder could hide it behind harmless ones.
+ */
+import { refused } from '../../../runtime/base/errors.ts';
+import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
+import type { ScriptStore } from '../../delivery/filter/script-store.ts';
+import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
+import { redirectTargets } from '../../mail/sieve/redirect-targets.ts';
+import type { AuditActor } from '../../operations/audit-log/protocol.ts';
+import { type NoticeContext, storeNotice } from './user-notice.ts';
+
+export interface UserContext extends Omit<NoticeContext, 'principal'> {
+  /** The account that is logged in. */
+  readonly account: AccountFacts;
+  readonly caller: Pick<AuditActor, 'via' | 'credentialId' | 'clientAddress'>;
+}
+
+/** For one account and day, over all nodes. The last two count audit records, and the others notices. */
+export const dailyChangesMax = {
+  password: 20,
+  appPassword: 100,
+  secondFactor: 50,
+  forward: 50,
+  redirect: 50,
+  share: 100,
+  rightsAdded: 2_000,
+  rightsRemoved: 2_000,
+} as const;
+
+type ChangeName = keyof typeof dailyChangesMax;
+
+const protocolNames: Readonly<Record<string, string>> = { imap: 'IMAP', managesieve: 'ManageSieve' };
+
+const principalOf = ({ accountId }: AccountFacts): NoticeContext['principal'] => ({ kind: 'account', id: accountId });
+
+/** Returns false beyond the bound. Nothing is counted until every node is upgraded. */
+export async function countChange({ core, clock, account }: UserContext, name: ChangeName): Promise<boolean> {
+  if (!(await new FeatureCheck(core, clock, '0.2.0').isOn())) return true;
+  const command = { kind: 'countChange', name, max: dailyChangesMax[name] } as const;
+  return (await core.ask(accounts.ref(account.accountId), command, { principal: principalOf(account) })).isCounted;
+}
+
+/** @throws {OperationError} `tooManyChanges` */
+export async function admitChange(context: UserContext, name: ChangeName): Promise<void> {
+  if (await countChange(context, name)) return;
+  throw refused('tooManyChanges', {
+    problem: `An account can make at most ${dailyChangesMax[name]} changes of this kind in a day.`,
+    fix: 'try again after midnight UTC, or ask your administrator.',
+  });
+}
+
+/**
+ * Stores the notice of a change that is about to be made. Does nothing without `acts`.
+ * @param options `mailboxId` if the change concerns another mailbox than the user's own
+ * @throws {OperationError} `tooManyChanges`, or the reason why the notice cannot be stored
+ */
+export async function announceChange(
+  context: UserContext,
+  name: ChangeName,
+  acts: readonly string[],
+  options: { readonly mailboxId?: string; readonly repeatKey?: string } = {},
+): Promise<void> {
+  if (acts.length === 0) return;
+  // The owner must always be able to shut out an intruder, and the failing old password is a sign in itself.
+  if (name !== 'password') await admitChange(context, name);
+  else if (!(await countChange(context, name))) return;
+  const { core, clock, random, account, caller } = context;
+  const { mailboxId = account.mailboxId, repeatKey = null } = options;
+  const client = mailboxId === account.mailboxId ? caller.clientAddress?.replace(/^::ffff:(?=\d+\.)/i, '') : undefined;
+  const origin = `${protocolNames[caller.via] ?? 'web browser'}${client === undefined ? '' : `, from ${client}`}`;
+  const notice = { requester: `someone logged in as ${account.address} (${origin})`, acts, repeatKey };
+  await storeNotice({ core, clock, random, principal: principalOf(account) }, mailboxId, notice);
+}
+
+/**
+ * Announces the new redirects of a script that is about to be stored or activated, and returns their targets.
+ *
+ * A script that is only stored counts too, because another session can activate it at the same moment.
+ * @param replaces the name under which it is stored, or null if this change activates it
+ */
+export async function announceRedirects(
+  context: UserContext,
+  store: ScriptStore,
+  source: string,
+  replaces: string | null,
+): Promise<readonly string[]> {
+  const targets = redirectTargets(source);
+  if (targets.length === 0) return [];
+  const scripts = (await store.list()).filter(({ name, isActive }) => isActive || name === replaces);
+  const sources = await Promise.all(scripts.map(({ name }) => store.get(name)));
+  if (sources.includes(source)) return [];
+  const known = new Set(sources.flatMap(redirectTargets).map(({ text }) => text));
+  // Any edit can change the value of a variable.
+  const added = targets.filter(({ text, hasVariables }) => hasVariables || !known.has(text));
+  const acts = added.map(({ text, hasVariables }) =>
+    hasVariables
+      ? `let a filter redirect your mail to an address that it computes from "${text}"`
+      : `let a filter redirect your mail to ${text}`,
+  );
+  // Storing and then activating a script gives one notice.
+  await announceChange(context, 'redirect', acts, { repeatKey: `${context.caller.credentialId} ${source}` });
+  return added.map(({ text }) => text);
+}
