@@ -60,6 +60,25 @@ export async function allDomains(context: AdminContext): Promise<readonly string
   return (await query(context, clusterSettings, { kind: 'domains' })).toSorted();
 }
 
+/** Returns when each of these domains was last removed. Anything older belongs to its previous owner. */
+export async function domainRemovals(
+  context: AdminContext,
+  domains: readonly string[],
+): Promise<ReadonlyMap<string, number>> {
+  try {
+    return new Map(await query(context, clusterSettings, { kind: 'removals', domains }));
+  } catch (error) {
+    if (errorData(error).code !== 'unknownCommand') throw error;
+    return new Map();
+  }
+}
+
+/** Returns the time from which the caller may see the records of one of its domains. */
+export async function visibleSinceMs(context: AdminContext, domain: string | null): Promise<number> {
+  if (context.caller.domains === null || domain === null) return 0;
+  return (await domainRemovals(context, [domain])).get(domain) ?? 0;
+}
+
 /** Lists the hosted domains that the caller may see, or the one that is named. @throws {OperationError} `noSuchDomain` */
 export async function domainsOf(context: AdminContext, domain: string | null): Promise<readonly string[]> {
   const isVisible = (name: string): boolean => context.caller.domains?.includes(name) ?? true;

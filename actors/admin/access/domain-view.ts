@@ -3,14 +3,15 @@
  * the other domains of the cluster.
  */
 import { domainToASCII } from 'node:url';
+import { timeOfId } from '../../../runtime/base/ids.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { allDomains } from '../directory.ts';
+import { allDomains, domainRemovals } from '../directory.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import type { QueueItem } from '../../delivery/delivery-domain/protocol.ts';
 import { domainOfAddress } from './scope.ts';
 
 /** A queue item or an entry of the in-doubt ledger. */
-export type QueueRow = Pick<QueueItem, 'sender' | 'recipients' | 'via' | 'isMixed' | 'replies'>;
+export type QueueRow = Pick<QueueItem, 'mailId' | 'sender' | 'recipients' | 'via' | 'isMixed' | 'replies'>;
 
 const hiddenName = '[another domain]';
 
@@ -21,15 +22,38 @@ export class DomainView {
   /** Null when the caller is not limited. */
   readonly #own: ReadonlySet<string> | null;
   readonly #others: ReadonlySet<string>;
+  /** When each of the caller's domains was last removed. */
+  readonly #removals: ReadonlyMap<string, number>;
 
-  constructor(own: readonly string[] | null, hosted: readonly string[]) {
+  constructor(
+    own: readonly string[] | null,
+    hosted: readonly string[],
+    removals: ReadonlyMap<string, number> = new Map(),
+  ) {
+    this.#removals = removals;
     this.#own = own === null ? null : new Set(own);
     this.#others = new Set(hosted.filter((domain) => !this.owns(domain)));
   }
 
   static async of(context: AdminContext): Promise<DomainView> {
     const { domains } = context.caller;
-    return new DomainView(domains, domains === null ? [] : await allDomains(context));
+    if (domains === null) return new DomainView(null, []);
+    return new DomainView(domains, ...(await Promise.all([allDomains(context), domainRemovals(context, domains)])));
+  }
+
+  /** Returns the view of a record from that time. A domain that was removed since had another owner then. */
+  at(atMs: number): DomainView {
+    const earlier = [...this.#removals].filter(([, removedMs]) => atMs <= removedMs).map(([domain]) => domain);
+    if (this.#own === null || earlier.length === 0) return this;
+    return new DomainView(
+      [...this.#own].filter((domain) => !earlier.includes(domain)),
+      [...this.#others, ...earlier],
+    );
+  }
+
+  /** Like `at`, for the time at which a message was accepted. */
+  ofMessage(mailId: unknown): DomainView {
+    return this.#removals.size === 0 || typeof mailId !== 'string' ? this : this.at(timeOfId(mailId));
   }
 
   get isLimited(): boolean {
@@ -77,10 +101,11 @@ export class DomainView {
   }
 
   /** @param queue the key of a queue, which can name a sub-queue */
-  #ownedRecipients(queue: string, { sender, recipients, via }: QueueRow): boolean[] {
+  #ownedRecipients(queue: string, { mailId, sender, recipients, via }: QueueRow): boolean[] {
     const domain = domainOf(queue);
-    const ownsDirect = this.ownsDelivery(sender, domain);
-    return recipients.map((_, index) => (via?.[index] == null ? ownsDirect : this.ownsDelivery(via[index], domain)));
+    const view = this.ofMessage(mailId);
+    const ownsDirect = view.ownsDelivery(sender, domain);
+    return recipients.map((_, index) => (via?.[index] == null ? ownsDirect : view.ownsDelivery(via[index], domain)));
   }
 
   /** Replaces each address and host name of another hosted domain in the strings of a JSON value. */

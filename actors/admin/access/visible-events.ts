@@ -25,11 +25,13 @@ const mixedFields = ['recipients', 'viaDomains', 'direct', 'code', 'enhanced', '
 
 export class EventView {
   readonly domains: DomainView;
+  readonly #caller: Caller;
   readonly #readsMail: boolean;
   readonly #readsAudit: boolean;
 
   private constructor(domains: DomainView, caller: Caller) {
     this.domains = domains;
+    this.#caller = caller;
     this.#readsMail = holds(caller, 'mail.read');
     this.#readsAudit = holds(caller, 'audit.read') && !domains.isLimited;
   }
@@ -48,12 +50,16 @@ export class EventView {
       // The details can name folders. `ringpost audit` shows the rest of them.
       return this.#readsAudit ? (without(record, this.#readsMail ? [] : ['details']) as LogRecord) : null;
     }
+    const then = this.domains.ofMessage(record['mailId']).at(Date.parse(record.time));
+    if (then !== this.domains) return new EventView(then, this.#caller).line(record);
     return this.#ownsLine(record) ? (this.#reduced(record, senderOf(record)) as LogRecord) : null;
   }
 
   /** Returns the trace without events if the message does not concern the caller. */
   trace(trace: MessageTrace): MessageTrace {
     if (this.seesAll) return trace;
+    const then = this.domains.ofMessage(trace.mailId);
+    if (then !== this.domains) return new EventView(then, this.#caller).trace(trace);
     const sender = senderOf(trace.events.find(({ detail }) => 'from' in detail)?.detail ?? {});
     const owned = trace.events.map((event) => this.#ownsEvent(event, sender));
     const isConcerned = owned.includes(true) || this.domains.ownsAddress(sender);

@@ -55,7 +55,8 @@ export const auditSearch = adminRow({
       .slice(1, -1)
       .toLowerCase();
     const isShown = (record: AuditRecord): boolean =>
-      (readsMail && !view.isLimited) || JSON.stringify(view.masked(record)).toLowerCase().includes(wanted);
+      record.domains.every((name) => view.at(record.atMs).owns(name)) &&
+      ((readsMail && !view.isLimited) || JSON.stringify(view.masked(record)).toLowerCase().includes(wanted));
     const found: AuditRecord[] = [];
     // One record more than the limit shows whether there is a next page. The cursor never names a record that the caller cannot see.
     do {

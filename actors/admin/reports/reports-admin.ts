@@ -7,7 +7,7 @@ import { reportsFeature } from '../../delivery/reports/context.ts';
 import type { Archived } from '../../delivery/reports/receive/archive.ts';
 import type { DmarcRow, TlsRow } from '../../delivery/reports/receive/parsed-report.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
-import { domainsOf, query, settingOf } from '../directory.ts';
+import { domainsOf, query, settingOf, visibleSinceMs } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 import type { DomainSummary } from './summary.ts';
 
@@ -64,7 +64,7 @@ export const showReport = adminRow({
     const id = args.id.trim().toLowerCase();
     for (const domain of /^[\da-f]+$/.test(id) ? await domainsOf(context, null) : []) {
       const report = await reportOf(context, domain, id);
-      if (report !== null) return report;
+      if (report !== null && report.beginMs >= (await visibleSinceMs(context, domain))) return report;
     }
     throw noSuchReport(args.id);
   },
@@ -109,10 +109,11 @@ async function reportOf(context: AdminContext, domain: string, id: string): Prom
 
 async function reportsOf(context: AdminContext, domain: string, withinMs: number | null): Promise<ReportFacts[]> {
   const fromMs = withinMs === null ? 0 : context.clock.nowMs() - withinMs;
+  const ownedSinceMs = await visibleSinceMs(context, domain);
   const reports: ReportFacts[] = [];
   for (let after: ReportFacts | null = null; ; ) {
     const page: readonly ReportFacts[] = await query(context, reportArchives.ref(domain), { kind: 'list', after });
-    reports.push(...page.filter(({ endMs }) => endMs >= fromMs));
+    reports.push(...page.filter(({ beginMs, endMs }) => endMs >= fromMs && beginMs >= ownedSinceMs));
     after = page.at(-1) ?? null;
     if (after === null) return reports;
   }

@@ -27,7 +27,7 @@ import {
 } from '../../tracking/webhooks/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchAccount } from '../codes.ts';
-import { accountOf, query, requireDomain } from '../directory.ts';
+import { accountOf, query, requireDomain, visibleSinceMs } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 import { describeWebhook, destinationOf, isVisible, shownWebhook, timeOrNull, visibleWebhook } from './webhook-view.ts';
 import { refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
@@ -243,8 +243,12 @@ export const webhookReplay = adminRow({
   args: z.strictObject({ id, sinceMs: z.int().min(0) }),
   access: byWebhook,
   async run(context, args) {
-    const { isEnabled } = await existing(context, args);
-    return { id: args.id, backlog: await replayWebhook(context, args.id, args.sinceMs), isEnabled };
+    const { isEnabled, scope } = await existing(context, args);
+    const sinceMs = Math.max(
+      args.sinceMs,
+      await visibleSinceMs(context, scope.kind === 'domain' ? scope.domain : null),
+    );
+    return { id: args.id, backlog: await replayWebhook(context, args.id, sinceMs), isEnabled };
   },
 });
 

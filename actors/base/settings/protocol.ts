@@ -38,6 +38,8 @@ export type SettingsQuery =
   /** The settings that each domain may have one of. */
   | { readonly kind: 'patterns' }
   | { readonly kind: 'history'; readonly limit: number }
+  /** When each of these domains was last removed, if it ever was. Older nodes refuse it with `unknownCommand`. */
+  | { readonly kind: 'removals'; readonly domains: readonly string[] }
   | { readonly kind: 'domains' };
 
 export interface SeededSetting {
@@ -63,6 +65,7 @@ export interface SettingsAnswers {
   one: { readonly key: string; readonly value: string; readonly isDefault: boolean };
   patterns: readonly { readonly name: string; readonly does: string }[];
   history: readonly SettingChange[];
+  removals: readonly (readonly [domain: string, atMs: number])[];
   domains: readonly string[];
 }
 

@@ -6,6 +6,7 @@
  */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
+import { isFuture } from '../../../runtime/base/time-range.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { parseDomain } from '../../mail/address.ts';
 import type { SettingChange, SettingsAnswers, SettingsCommand, SettingsProtocol, SettingsQuery } from './protocol.ts';
@@ -13,6 +14,7 @@ import type { KnownSetting, SettingCatalogue } from './lookup.ts';
 
 const settingKey = (key: string): readonly string[] => ['s', key];
 const domainKey = (domain: string): readonly string[] => ['d', domain];
+const removalKey = (domain: string): readonly string[] => ['r', domain];
 const historyKey = (number: number): readonly (string | number)[] => ['h', number];
 
 const historyMax = 1000;
@@ -68,6 +70,7 @@ const commandsOf = (catalogue: SettingCatalogue): CommandTable<Turn, SettingsCom
     const domain = parseDomain(command.domain);
     if (turn.get(domainKey(domain)) === undefined) return {};
     turn.delete(domainKey(domain));
+    turn.put(removalKey(domain), turn.nowMs);
     remember(turn, domainsName, domain, null);
     return {};
   },
@@ -120,6 +123,16 @@ const queriesOf = (catalogue: SettingCatalogue): CommandTable<View, SettingsQuer
     return rows.map(({ value }) => value);
   },
 
+  removals(view, { domains }) {
+    // Earlier releases record a removal only in the history.
+    const changes = view.range<SettingChange>({ prefix: ['h'], limit: historyMax }).map(({ value }) => value);
+    const logged = new Map(changes.filter(({ key }) => key === domainsName).map(({ before, atMs }) => [before, atMs]));
+    return domains.flatMap((domain) => {
+      const atMs = view.get<number>(removalKey(domain)) ?? logged.get(domain);
+      return atMs === undefined ? [] : [[domain, atMs] as const];
+    });
+  },
+
   domains(view) {
     return view.range({ prefix: ['d'], limit: domainsMax }).map(({ key }) => String(key[1]));
   },
@@ -134,6 +147,11 @@ export function settingsKind(catalogue: SettingCatalogue): ActorKind<SettingsPro
     needsOnlyMajority: isSeedOrCopies,
     command: (turn, command) => runCommand(commands, turn, command),
     query: (view, query) => runCommand(queries, view, query),
+    repairTimes(turn) {
+      for (const { key, value } of turn.range<number>({ prefix: ['r'], limit: domainsMax })) {
+        if (isFuture(turn, value)) turn.put(key, turn.latestMs);
+      }
+    },
   };
 }
 

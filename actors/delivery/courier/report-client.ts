@@ -10,6 +10,7 @@ import { errorData } from '../../../runtime/base/errors.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { deliveryDomains, type Report } from '../delivery-domain/protocol.ts';
+import type { ReportedMessage } from '../routing/report-recipient.ts';
 import type { CourierLimits } from './limits.ts';
 import { reportDomainOf } from './report-domain.ts';
 import { formatReport, originalOf } from './reports.ts';
@@ -18,6 +19,7 @@ import type { ReportFate } from './stats.ts';
 export interface ReportMail {
   /** The sender of the mail that it is about. Its own reverse path is null. */
   readonly to: string;
+  readonly about: ReportedMessage;
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly smtpUtf8: boolean;
   /** In place of a digest of the bytes, in which each node names itself. */
@@ -121,14 +123,15 @@ export class ReportClient {
   /** Null: there is nobody to tell. @throws {OperationError} when it may work later */
   async #submit(report: Report): Promise<ReportFate | null> {
     const { core, hostname, log, principal, submit } = this.#o;
-    const { reversePath } = report.envelope;
+    const { reversePath, submitter } = report.envelope;
     // RFC 5321 §4.5.5: never a report about a report.
     if (reversePath === '') return null;
     const original = await originalOf(core, report);
     const domain = await reportDomainOf(core, principal, report);
     try {
       const contentHash = `report ${report.reportId}`;
-      await submit({ to: reversePath, ...formatReport(report, original, { hostname, domain }), contentHash });
+      const about = { reversePath, submitter, acceptedMs: report.arrivedAtMs };
+      await submit({ to: reversePath, about, ...formatReport(report, original, { hostname, domain }), contentHash });
       return report.kind;
     } catch (error) {
       const { transient, code } = errorData(error);

@@ -14,6 +14,8 @@ import { startCourier } from './courier.ts';
 import { doorsOf, type Listening } from './next-hops.ts';
 import type { ReportMail } from './report-client.ts';
 import { flatStats } from './stats.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { reportRecipient } from '../routing/report-recipient.ts';
 
 /** Plain data: it crosses a thread. */
 export interface CourierWorkerConfig {
@@ -38,8 +40,10 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
   const { nodeId, hostname, dnsServers, connectionsMax, sources, logLevel } = config;
   const principal = { kind: 'node', id: nodeId } as const;
   const context = { core, clock: systemClock, random: systemRandom, hostname };
-  const report = ({ to, bytes, smtpUtf8, contentHash }: ReportMail): Promise<unknown> =>
-    submit(context, {
+  const report = async ({ about, bytes, smtpUtf8, contentHash }: ReportMail): Promise<unknown> => {
+    const to = await reportRecipient(context, about, { principal });
+    if (to === null) throw refused('noSuchAccount', 'The account that sent the message no longer exists.');
+    return await submit(context, {
       reversePath: '',
       submitter: null,
       received: null,
@@ -53,6 +57,7 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
       contentHash,
       principal,
     });
+  };
   const ownAddresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   const log = threadLogger(name, logLevel);
   // It runs here because every node has this thread, and no client waits for it.

@@ -3,6 +3,7 @@ import { parseSender } from '../../mail/address.ts';
 import { looksSigned } from '../../tracking/return-path/address.ts';
 import type { BounceIntake } from '../../tracking/return-path/intake.ts';
 import type { InboundRoute } from '../../delivery/routing/recipient-router.ts';
+import { reportRecipient } from '../../delivery/routing/report-recipient.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction } from './dialogue.ts';
 import type { EnvelopeAddress } from './envelope-address.ts';
 import { type Reply, replies } from './replies.ts';
@@ -54,9 +55,19 @@ export async function takeReport(
   bytes: Uint8Array,
 ): Promise<TakenRecipient[] | Reply> {
   const addresses = recipients.map(({ given }) => given);
-  const { handled, senders, isForwarded } = await (await intakeOf(edge)).take(bytes, addresses);
+  const intake = await intakeOf(edge);
+  const { handled, senders, signed, isForwarded } = await intake.take(bytes, addresses);
+  const options = { principal: { kind: 'node', id: 'return-path' }, timeoutMs: edge.limits.queryMsMax } as const;
+  const reassigned = new Set<string>();
+  for (const [given, path] of signed) {
+    const reversePath = senders.get(given);
+    if (reversePath == null) continue;
+    const message = { reversePath, ...(await intake.originOf(path)) };
+    if ((await reportRecipient(edge, message, options)) !== reversePath) reassigned.add(given);
+  }
   const kept = recipients.filter(
-    ({ given, mailboxIds, remote }) => mailboxIds.length + remote.length > 0 && (isForwarded || !handled.has(given)),
+    ({ given, mailboxIds, remote }) =>
+      mailboxIds.length + remote.length > 0 && !reassigned.has(given) && (isForwarded || !handled.has(given)),
   );
   if (kept.length > 0) return kept.map((each) => addressedTo(senders.get(each.given) ?? null, each));
   return handled.size > 0 ? replies.reportRecorded : replies.unknownUser;

@@ -71,7 +71,15 @@ export class BounceIntake {
     }
     const senders = new Map<string, string | null>();
     for (const [address, path] of signed) senders.set(address, await this.#originalOf(path));
-    return { handled, senders, isForwarded: this.#forwardsReports };
+    return { handled, senders, signed, isForwarded: this.#forwardsReports };
+  }
+
+  /** Returns a null submitter if the message is not in the event log. @throws {OperationError} transient */
+  async originOf({
+    mailId,
+  }: RecipientRef): Promise<{ readonly submitter: string | null; readonly acceptedMs: number }> {
+    const record = await this.#core.query(eventLogOf(mailId), { kind: 'message', mailId } as const, options);
+    return { submitter: record?.mail.tracking.sender ?? null, acceptedMs: timeOfId(mailId) };
   }
 
   async #originalOf(path: VerifiedPath): Promise<string | null> {
@@ -141,6 +149,8 @@ export interface TakenReport {
   readonly handled: ReadonlySet<string>;
   /** The result of `senderOf` for each recipient with a valid signature. */
   readonly senders: ReadonlyMap<string, string | null>;
+  /** The message that each of those addresses refers to. */
+  readonly signed: ReadonlyMap<string, RecipientRef>;
   /** Whether the handled recipients get a copy all the same (`bounces.forward`). */
   readonly isForwarded: boolean;
 }
