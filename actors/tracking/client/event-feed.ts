@@ -60,7 +60,9 @@ export async function readFeed(
     events,
     cursor: cursorOf(after),
     hasMore: pages.some(({ lastSeq }, partition) => after[partition]! < lastSeq),
-    hasGap: cursor !== null && pages.some(({ trimmedSeq }, partition) => before[partition]! < trimmedSeq),
+    hasGap:
+      cursor !== null &&
+      pages.some(({ trimmedSeq, evicted = 0 }, partition) => evicted > 0 || before[partition]! < trimmedSeq),
   };
 }
 

@@ -4,25 +4,15 @@
  */
 import type { Turn } from '../../../runtime/actor/actor.ts';
 import { addCounts, noCounts, type SenderCounts, senders, type SendersNotice } from '../senders/protocol.ts';
+import { deleteEntries, evict, type NumberedEntry } from './eviction.ts';
 import { type LogPolicy, type Outcome, partitionCount } from './protocol.ts';
-import {
-  entryKey,
-  type EntryRow,
-  eventCount,
-  headKey,
-  headOf,
-  type HeadRow,
-  messageKey,
-  outcomesOf,
-  senderKey,
-} from './rows.ts';
+import { entryKey, type EntryRow, headKey, headOf, type HeadRow, outcomesOf, rowsPerTurnMax } from './rows.ts';
 import { isFuture } from '../../../runtime/base/time-range.ts';
 
 const timerName = 'housekeeping';
 const countAfterMs = 2_000;
 /** Old events are deleted in batches, at most this often. */
 const trimStepMs = 60_000;
-const rowsPerTurnMax = 500;
 
 /** Applies until the first message has brought the settings, and pauses no sender. */
 const firstPolicy: LogPolicy = {
@@ -42,9 +32,13 @@ export function keepHouse(turn: Turn): void {
   const before = headOf(turn);
   const policy = before.policy ?? firstPolicy;
   const counted = { ...before, wakeMs: null, countedSeq: count(turn, before, policy) };
-  const { head, nextMs, evicted } = trim(turn, counted, policy);
-  if (evicted > 0) recordTotals(turn, { evicted });
-  const dueMs = head.countedSeq < head.lastSeq ? turn.nowMs + 1 : nextMs;
+  const { head: trimmed, nextMs, isBehind } = trim(turn, counted, policy);
+  // Expired events go first.
+  const { head, isMore } = isBehind
+    ? { head: trimmed, isMore: true }
+    : evict(turn, trimmed, Math.ceil(policy.eventsMax / partitionCount));
+  if (head.stored < trimmed.stored) recordTotals(turn, { evicted: trimmed.stored - head.stored });
+  const dueMs = isMore || head.countedSeq < head.lastSeq ? turn.nowMs + 1 : nextMs;
   turn.put(headKey, dueMs === null ? head : withTimer(turn, head, dueMs));
 }
 
@@ -83,33 +77,31 @@ function countsOf({ type, class: bounceClass, isLate, isSimulated }: Outcome): S
   };
 }
 
-/** @returns the new head, when to continue (null if no event is left), and how many events were deleted early */
+/** Deletes expired events. @returns the new head, when to continue (null if no event is left), and whether more may have expired */
 function trim(
   turn: Turn,
   { aheadSinceMs = turn.latestMs, ...head }: HeadRow,
   policy: LogPolicy,
-): { head: HeadRow; nextMs: number | null; evicted: number } {
-  const storedMax = Math.ceil(policy.eventsMax / partitionCount);
-  let { trimmedSeq, stored } = head;
-  let evicted = 0;
+): { head: HeadRow; nextMs: number | null; isBehind: boolean } {
+  const expired: NumberedEntry[] = [];
   // Most runs delete nothing, so the first read is of one row.
   for (const limit of [1, rowsPerTurnMax]) {
-    for (const { key, value } of turn.range<EntryRow>({ prefix: ['e'], from: entryKey(trimmedSeq), limit })) {
+    const from = entryKey(expired.at(-1)?.[0] ?? head.trimmedSeq);
+    for (const { key, value } of turn.range<EntryRow>({ prefix: ['e'], from, limit })) {
       const seq = Number(key[1]);
       const ahead = isFuture(turn, value.atMs) ? { aheadSinceMs } : null;
       const expiresMs = (ahead?.aheadSinceMs ?? value.atMs) + policy.retentionMs;
-      if (seq > head.countedSeq || (stored <= storedMax && expiresMs > turn.earliestMs)) {
+      if (seq > head.countedSeq || expiresMs > turn.earliestMs) {
         const nextMs = Math.max(expiresMs, turn.nowMs + trimStepMs);
-        return { head: { ...head, ...ahead, trimmedSeq, stored }, nextMs, evicted };
+        return { head: deleteEntries(turn, { ...head, ...ahead }, expired, 'expired'), nextMs, isBehind: false };
       }
-      turn.delete(key);
-      turn.delete(senderKey(value.mail.tracking.sender, seq));
-      if (value.recipients !== undefined) turn.delete(messageKey(value.mail.mailId));
-      trimmedSeq = seq;
-      stored -= eventCount(value);
-      if (expiresMs > turn.earliestMs) evicted += eventCount(value);
+      expired.push([seq, value]);
     }
   }
-  if (stored === 0) return { head: { ...head, trimmedSeq, stored }, nextMs: null, evicted };
-  return { head: { ...head, aheadSinceMs, trimmedSeq, stored }, nextMs: turn.nowMs + 1, evicted };
+  const isBehind = expired.length > rowsPerTurnMax;
+  return {
+    head: deleteEntries(turn, isBehind ? { ...head, aheadSinceMs } : head, expired, 'expired'),
+    nextMs: null,
+    isBehind,
+  };
 }

@@ -30,7 +30,7 @@ export interface MailEvent extends Outcome {
   /** Unique in the cluster and the same in every read. It consists of lower-case letters, digits and `_`. */
   readonly id: string;
   readonly partition: number;
-  /** Increases within the partition. It has gaps only after a restore or a recovery. */
+  /** Increases within the partition. It has gaps only after a restore, a recovery or an eviction. */
   readonly seq: number;
   /** When the outcome was committed. */
   readonly atMs: number;
@@ -91,8 +91,14 @@ export interface EventLogAnswers {
   addLate:
     | { readonly status: 'added' | 'duplicate'; readonly mail: MailFacts; readonly recipient: string }
     | { readonly status: 'unknown' };
-  /** `next` is the `after` of the next read. More events follow if it is below `lastSeq`. */
-  read: LogBounds & { readonly events: readonly MailEvent[]; readonly next: number };
+  /** For one sender, `trimmedSeq` applies to the events of that sender. */
+  read: LogBounds & {
+    readonly events: readonly MailEvent[];
+    /** The `after` of the next read. More events follow if it is below `lastSeq`. */
+    readonly next: number;
+    /** The events above `trimmedSeq` that are missing from this page because of `events.storedMax`. */
+    readonly evicted?: number;
+  };
   message: MessageRecord | null;
   bounds: LogBounds;
 }

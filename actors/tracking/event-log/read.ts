@@ -1,7 +1,7 @@
 /** Reads the events after a cursor. A page is bounded in events and in size. */
 import type { View } from '../../../runtime/actor/actor.ts';
-import { type EventLogAnswers, type EventLogQuery, type MailEvent, readEventsMax } from './protocol.ts';
-import { entryKey, type EntryRow, headOf, outcomesOf, recordOf, senderKey } from './rows.ts';
+import { type EventLogAnswers, type EventLogQuery, type LogBounds, type MailEvent, readEventsMax } from './protocol.ts';
+import { entryKey, type EntryRow, evictedKey, headOf, leapEvents, outcomesOf, recordOf, senderKey } from './rows.ts';
 
 type Read = EventLogQuery & { readonly kind: 'read' };
 
@@ -10,7 +10,19 @@ const pageCharactersMax = 1024 * 1024;
 const eventCharacters = 500;
 
 export function read(view: View, query: Read): EventLogAnswers['read'] {
-  const { trimmedSeq, lastSeq } = headOf(view);
+  const { trimmedSeq, lastSeq, evictedSeq = 0 } = headOf(view);
+  const page = pageOf(view, query, { trimmedSeq, lastSeq });
+  const from = Math.max(query.after, trimmedSeq);
+  if (evictedSeq <= from) return page;
+  if (query.sender !== undefined) {
+    return { ...page, trimmedSeq: Math.max(trimmedSeq, view.get<number>(evictedKey(query.sender)) ?? 0) };
+  }
+  const missing = page.next - from - page.events.length;
+  // The numbers that a restore or a recovery has skipped were never events.
+  return { ...page, evicted: Math.max(0, missing - Math.round(missing / leapEvents) * leapEvents) };
+}
+
+function pageOf(view: View, query: Read, { trimmedSeq, lastSeq }: LogBounds): EventLogAnswers['read'] {
   // A cursor beyond the end is from another log. Starting again repeats events, but waiting would skip them.
   const after = query.after > lastSeq ? 0 : query.after;
   const limit = Math.max(1, Math.min(query.limit, readEventsMax));

@@ -4,7 +4,7 @@
  * One row holds all events of one message from one turn, so a message to many recipients does not repeat its facts. Every row is
  * complete by itself, so it does not matter in which order notices arrive or rows are deleted.
  */
-import type { View } from '../../../runtime/actor/actor.ts';
+import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../../runtime/store/keys.ts';
 import type { LogBounds, LogEntry, LogPolicy, MessageRecord, Outcome } from './protocol.ts';
 
@@ -12,12 +12,25 @@ type Key = readonly KeyPart[];
 
 /** More events than a partition stores between two backups. */
 export const leapEvents = 2 ** 32;
+export const rowsPerTurnMax = 500;
 
 export const headKey: Key = ['h'];
 /** By the number of the row's last event, so the first row after a cursor has the next event. */
 export const entryKey = (lastSeq: number): Key => ['e', lastSeq];
 export const senderKey = (sender: string, lastSeq: number): Key => ['s', sender, lastSeq];
 export const messageKey = (mailId: string): Key => ['m', mailId];
+/** The number of the sender's last evicted event. All its earlier events are deleted too. */
+export const evictedKey = (sender: string): Key => ['x', sender];
+
+/** The state of the counts by sender (`eviction.ts`). */
+export interface Tally {
+  /** The counts cover the stored events up to this one. */
+  readonly seq: number;
+  /** The sum of the counts. */
+  readonly events: number;
+  /** The counts are valid while the head has the same value. */
+  readonly trimmedSeq: number;
+}
 
 export interface HeadRow extends LogBounds {
   /** Events that are stored. */
@@ -30,6 +43,9 @@ export interface HeadRow extends LogBounds {
   readonly policy: LogPolicy | null;
   /** Since when the oldest event is one that is dated in the future. Its retention counts from then. */
   readonly aheadSinceMs?: number;
+  /** The highest number of an evicted event. */
+  readonly evictedSeq?: number;
+  readonly tally?: Tally;
 }
 
 export interface EntryRow extends Omit<LogEntry, 'accepted'> {
@@ -60,4 +76,10 @@ export function recordOf(view: View, mailId: string): MessageRecord | null {
   const message = view.get<MessageRow>(messageKey(mailId));
   const entry = message === undefined ? undefined : view.get<EntryRow>(entryKey(message.seq));
   return entry?.recipients === undefined ? null : { mail: entry.mail, recipients: entry.recipients };
+}
+
+export function deleteEntry(turn: Turn, seq: number, { mail, recipients }: EntryRow): void {
+  turn.delete(entryKey(seq));
+  turn.delete(senderKey(mail.tracking.sender, seq));
+  if (recipients !== undefined) turn.delete(messageKey(mail.mailId));
 }

@@ -30,7 +30,7 @@ export const eventSettings: SettingTable = {
   'events.storedMax': {
     is: count(1_000, 10_000_000_000),
     byDefault: '20000000',
-    does: 'Most events that are kept. Above it the oldest are deleted before their retention ends. A delivered recipient has two.',
+    does: 'Most events that are kept. Above it, the sender with the most events loses its oldest. A delivered recipient has two.',
     permission,
   },
   'sending.bouncePercentMax': {

@@ -106,6 +106,8 @@ export class EventFeed {
       // The next poll of the bounds tries again.
       if (page === null || this.#isClosed) return;
       this.#adopt(partition, page);
+      const { evicted = 0 } = page;
+      if (evicted > 0) this.#o.onMissed(evicted);
       partition.readTo = Math.max(partition.readTo, page.next);
       partition.waiting = page.events.filter((event) => isSelected(this.#o.webhook, event));
       for (const event of partition.waiting) partition.open.add(event);
