@@ -12,8 +12,10 @@ export type PerLabel = Readonly<Record<Label, number>>;
 /** The teacher of the samples from `ringpost spam train`. Any other teacher is a mailbox id. */
 export const operator = 'operator';
 
-/** The oldest sample of a label makes room for a new one. */
+/** At this limit, the mailbox with the most samples of the label loses its oldest. Only the operator replaces the operator's. */
 export const samplesPerLabelMax = 5_000;
+/** The mailboxes together can have this many samples of a label, even if that exceeds `samplesPerLabelMax`. */
+export const userSamplesMin = 2_000;
 /** A mailbox at this limit replaces its own samples, so it cannot displace all the others. */
 export const samplesPerMailboxMax = 1_000;
 export const samplesPerCommandMax = 50;
@@ -31,9 +33,9 @@ export interface StoredSample extends Sample {
 }
 
 export interface OfferedSample extends Sample {
-  /** Equal for messages with the same tokens. The model has at most one sample of each. */
+  /** Equal for messages with the same tokens. The model has at most one sample of each per label. */
   readonly digest: string;
-  /** It does not replace a sample that was taught later. */
+  /** A mailbox replaces only its own sample, and not one that it taught later. */
   readonly atMs: number;
   /** It replaces no sample. */
   readonly isImplied: boolean;

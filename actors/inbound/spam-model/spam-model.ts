@@ -1,7 +1,7 @@
 /** Stores the samples of the classifier, and a feed of their changes for the copies in worker threads. */
 import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
-import type { Label } from '../spam-lessons/protocol.ts';
+import { type Label, labels } from '../spam-lessons/protocol.ts';
 import {
   type ModelAnswers,
   type ModelCommand,
@@ -14,11 +14,16 @@ import {
   samplesPerLabelMax,
   samplesPerMailboxMax,
   spamModel,
+  userSamplesMin,
 } from './protocol.ts';
 
 interface HeadRow extends Record<Label, number> {
   serial: number;
   removals: number;
+  /** Equal to `serial + removals`, unless an earlier release has changed samples without updating the ranks. */
+  ranked: number;
+  /** The last teacher that was ranked, while the ranks are being rebuilt. */
+  rankedUpTo: string | null;
 }
 
 interface SampleRow extends Sample {
@@ -34,18 +39,26 @@ const digestKey = (digest: string) => ['d', digest];
 const byLabel = (label: Label) => ['l', label];
 const byTeacher = (teacher: string, label: Label) => ['t', teacher, label];
 const countsKey = (teacher: string) => ['n', teacher];
+/** The mailboxes by their number of samples. */
+const rankKey = (label: Label, samples: number, teacher: string) => ['c', label, samples, teacher];
 /** The serial of the sample that was the n-th to be removed. */
 const removalKey = (n: number) => ['r', n];
 
 const removalsKept = 1_000;
 const removedPerTurnMax = 50;
+const rankedPerTurnMax = 500;
 /** A page has at most about 400 KB, which takes the core thread about a millisecond. */
 const samplesPerPageMax = 100;
 const none: PerLabel = { spam: 0, ham: 0 };
 
 const commands: CommandTable<Turn, ModelCommand, ModelAnswers> = {
-  learn(turn, { samples }) {
+  learn(turn, command) {
+    const { samples } = command;
     const head = headOf(turn);
+    if (head.ranked !== head.serial + head.removals || head.rankedUpTo !== null) {
+      turn.put(headKey, rebuildRanks(turn, head));
+      return new Continue<ModelCommand>(command);
+    }
     const counts = { learned: 0, corrected: 0, known: 0 };
     for (const sample of samples) counts[learn(turn, head, sample)]++;
     if (counts.known < samples.length) turn.put(headKey, head);
@@ -93,29 +106,67 @@ export const spamModelKind: ActorKind<ModelProtocol> = {
 };
 
 function learn(turn: Turn, head: HeadRow, sample: OfferedSample): keyof ModelAnswers['learn'] {
-  const { label, teacher, tokens, digest, atMs } = sample;
-  const earlier = turn.get<DigestRow>(digestKey(digest));
-  if (earlier !== undefined) {
-    const [serial, earlierLabel, earlierMs] = earlier;
-    const changesNothing = earlierLabel === label && !isAdoption(turn, serial, teacher);
-    if (changesNothing || sample.isImplied || (atMs < earlierMs && teacher !== operator)) return 'known';
-    remove(turn, head, serial);
-  }
-  if (teacher !== operator && countsOf(turn, teacher)[label] >= samplesPerMailboxMax) {
-    removeOldest(turn, head, byTeacher(teacher, label));
-  } else if (head[label] >= samplesPerLabelMax) removeOldest(turn, head, byLabel(label));
+  const { label, teacher, tokens, atMs } = sample;
+  // The second place holds the verdict of a teacher who disagrees with the first.
+  const places = [sample.digest, `${sample.digest}+`];
+  const earlier = places.flatMap((place) => verdictAt(turn, place) ?? []);
+  if (sample.isImplied && earlier.length > 0) return 'known';
+  if (teacher !== operator && earlier.some((each) => each.teacher === teacher && atMs < each.atMs)) return 'known';
+  // A user's sample may count only for that user. When the operator confirms it, it must count for all.
+  const replaced = earlier.filter((each) => (each.teacher === teacher ? each.label !== label : teacher === operator));
+  for (const each of replaced) remove(turn, head, each.serial);
+  const isCorrection = replaced.some((each) => each.label !== label);
+  const kept = earlier.filter((each) => !replaced.includes(each));
+  const digest = places.find((place) => kept.every((each) => each.digest !== place));
+  if (digest === undefined || kept.some((each) => each.label === label))
+    return replaced.length > 0 ? 'corrected' : 'known';
+  const displaced = teacherToDisplace(turn, head, sample);
+  if (displaced !== null) removeOldest(turn, head, byTeacher(displaced, label));
   const serial = ++head.serial;
   turn.put(sampleKey(serial), { label, teacher, tokens, digest } satisfies SampleRow);
   turn.put(digestKey(digest), [serial, label, atMs] satisfies DigestRow);
   turn.put([...byLabel(label), serial], serial);
   turn.put([...byTeacher(teacher, label), serial], serial);
   count(turn, head, sample, 1);
-  return earlier === undefined || earlier[1] === label ? 'learned' : 'corrected';
+  return isCorrection ? 'corrected' : 'learned';
 }
 
-/** A user's sample may count only for that user. When the operator confirms it, it must count for all. */
-const isAdoption = (view: View, serial: number, teacher: string): boolean =>
-  teacher === operator && view.get<SampleRow>(sampleKey(serial))!.teacher !== operator;
+function verdictAt(
+  view: View,
+  digest: string,
+): (SampleRow & { readonly serial: number; readonly atMs: number }) | null {
+  const row = view.get<DigestRow>(digestKey(digest));
+  return row === undefined ? null : { ...view.get<SampleRow>(sampleKey(row[0]))!, serial: row[0], atMs: row[2] };
+}
+
+/** Returns the teacher whose oldest sample makes room for this one, or null if there is room. */
+function teacherToDisplace(view: View, head: HeadRow, { teacher, label }: Sample): string | null {
+  const own = countsOf(view, teacher)[label];
+  if (own >= (teacher === operator ? samplesPerLabelMax : samplesPerMailboxMax)) return teacher;
+  if (head[label] < samplesPerLabelMax) return null;
+  const ofUsers = head[label] - countsOf(view, operator)[label] + Number(teacher !== operator);
+  if (ofUsers <= userSamplesMin) return null;
+  const { key } = view.range({ prefix: ['c', label], reverse: true, limit: 1 })[0]!;
+  return teacher !== operator && own > 0 && own + 1 >= Number(key[2]) ? teacher : String(key[3]);
+}
+
+/** Deletes a page of outdated ranks, or writes a page of new ones. Returns the new head. */
+function rebuildRanks(turn: Turn, head: HeadRow): HeadRow {
+  const ranked = head.serial + head.removals;
+  if (head.ranked !== ranked) {
+    const outdated = turn.range({ prefix: ['c'], limit: rankedPerTurnMax });
+    for (const { key } of outdated) turn.delete(key);
+    // "!" sorts before every teacher.
+    return outdated.length === rankedPerTurnMax ? head : { ...head, ranked, rankedUpTo: '!' };
+  }
+  const rows = turn.range<PerLabel>({ prefix: ['n'], from: countsKey(head.rankedUpTo!), limit: rankedPerTurnMax });
+  for (const { key, value } of rows) for (const label of labels) rank(turn, label, value[label], String(key[1]));
+  return { ...head, rankedUpTo: rows.length === rankedPerTurnMax ? String(rows.at(-1)!.key[1]) : null };
+}
+
+function rank(turn: Turn, label: Label, samples: number, teacher: string): void {
+  if (samples > 0 && teacher !== operator) turn.put(rankKey(label, samples, teacher), null);
+}
 
 function removeOldest(turn: Turn, head: HeadRow, prefix: readonly string[]): void {
   remove(turn, head, turn.range<number>({ prefix, limit: 1 })[0]!.value);
@@ -134,11 +185,21 @@ function remove(turn: Turn, head: HeadRow, serial: number): void {
 
 function count(turn: Turn, head: HeadRow, { teacher, label }: Sample, by: 1 | -1): void {
   const counts = { ...countsOf(turn, teacher) };
+  turn.delete(rankKey(label, counts[label], teacher));
   counts[label] += by;
+  rank(turn, label, counts[label], teacher);
+  head.ranked++;
   head[label] += by;
   if (counts.spam + counts.ham === 0) turn.delete(countsKey(teacher));
   else turn.put(countsKey(teacher), counts);
 }
 
-const headOf = (view: View): HeadRow => ({ serial: 0, removals: 0, ...none, ...view.get<HeadRow>(headKey) });
+const headOf = (view: View): HeadRow => ({
+  serial: 0,
+  removals: 0,
+  ranked: 0,
+  rankedUpTo: null,
+  ...none,
+  ...view.get<HeadRow>(headKey),
+});
 const countsOf = (view: View, teacher: string): PerLabel => view.get<PerLabel>(countsKey(teacher)) ?? none;

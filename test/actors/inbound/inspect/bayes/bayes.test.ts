@@ -62,6 +62,41 @@ void test('a message counts once, and only a later verdict changes its label', (
   assert.deepEqual(teachers(), [{ teacher: operator, spam: 0, ham: 1 }]);
 });
 
+void test('a user who contradicts the operator or another user removes no sample of theirs', () => {
+  for (const teacher of [operator, 'bob']) {
+    const { actor, teach, teachers } = world();
+    teach('spam', 'pills', 1, { teacher });
+    const before = teachers();
+    teach('ham', 'pills', 1, { teacher: 'ann' });
+    assert.deepEqual(teachers(), [{ teacher: 'ann', spam: 0, ham: 1 }, ...before]);
+    teach('spam', 'pills', 1, { teacher: 'ann' });
+    assert.deepEqual(teachers(), before);
+    teach('ham', 'pills', 1, { teacher: 'ann' });
+    actor.ask({ kind: 'forget', teacher: 'ann' });
+    assert.deepEqual(teachers(), before);
+  }
+});
+
+void test('in a full model the largest user loses samples, also if an earlier release stored them', () => {
+  const { actor, teachers } = world();
+  let n = 0;
+  const add = (teacher: string, length: number): void => {
+    const facts = { label: 'spam', teacher, isImplied: false, atMs: 1, tokens: new Uint8Array(3) } as const;
+    actor.ask({ kind: 'learn', samples: Array.from({ length }, () => ({ ...facts, digest: `d${n++}` })) });
+  };
+  add('ann', 100);
+  for (const length of [1_550, 1_550]) add(operator, length);
+  add('bob', 900);
+  add('eve', 1_000);
+  const rows = actor.restoredActor();
+  for (const { key } of actor.rows('c')) rows.delete(key);
+  rows.put(['h'], { serial: n, removals: 0, spam: n, ham: 0 });
+  add('joe', 30);
+  add('eve', 50);
+  const counts = Object.fromEntries(teachers().map(({ teacher, spam }) => [teacher, spam]));
+  assert.deepEqual(counts, { ann: 100, bob: 900, eve: 970, joe: 30, [operator]: 3_100 });
+});
+
 void test("a user's samples count in full for that user and little for others, and can be taken back exactly", async () => {
   const { actor, teach, judge, train } = world();
   train();
