@@ -12,6 +12,8 @@ const codes: ReadonlyMap<string, string> = new Map([
   ['badSpecialUse', 'USEATTR'],
   ['badFlag', 'CANNOT'],
   ['tooManyFolders', 'LIMIT'],
+  ['tooManySubscriptions', 'LIMIT'],
+  ['tooMuchDeletedMail', 'LIMIT'],
   ['tooManyFlags', 'LIMIT'],
   ['ownerRights', 'CANNOT'],
   ['tooManyGrantees', 'LIMIT'],

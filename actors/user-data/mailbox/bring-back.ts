@@ -21,7 +21,7 @@ import {
   defaultFolders,
 } from './protocol.ts';
 import { checkRoom } from './quota.ts';
-import { dropKept } from './retention.ts';
+import { removeKept } from './retention.ts';
 import {
   contentKeyOf,
   type FeedRow,
@@ -48,7 +48,7 @@ export function undelete(turn: Turn, { id, into }: Command<'undelete'>): Mailbox
   const box = openMailbox(turn);
   const folder = into === null ? formerFolder(box, id[1], kept) : subscribedFolder(box, into);
   addAgain(box, folder, kept.message, 'undelete');
-  dropKept(turn, id, kept);
+  removeKept(box, id, kept);
   box.save();
   return { isAdded: true };
 }

@@ -13,6 +13,7 @@ import { addMessage } from './messages.ts';
 import { findMailbox, openMailbox } from './open-mailbox.ts';
 import { type MailboxAnswers, type MailboxCommand, mailboxes, type MailboxNotice } from './protocol.ts';
 import { checkRoom } from './quota.ts';
+import { isKeptFull } from './retention.ts';
 import { messageKey, type MessageRow, sizeOf } from './rows.ts';
 import { findThread } from './threads.ts';
 
@@ -57,6 +58,8 @@ export function movedOut(
   for (const { uid, emailId } of originals) {
     // An emptied folder can take over the UIDs of another server, so the UID alone may name another message.
     if (turn.get<MessageRow>(messageKey(folderId, uid))?.emailId !== emailId) continue;
+    // A notice cannot be refused. The edge's own expunge reports the bound to the client.
+    if (isKeptFull({ ...openMailbox(turn).head, keepDeletedMs: keepMs })) return;
     expunge(turn, { kind: 'expunge', folderId, uids: [uid], keepMs });
   }
 }

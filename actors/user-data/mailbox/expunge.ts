@@ -5,7 +5,8 @@ import { fullNameOf } from './folder-names.ts';
 import { removeMessage } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
 import type { FolderId, MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
-import { adoptRetention, keepMessage } from './retention.ts';
+import { tooMuchDeletedMail } from './refusals.ts';
+import { adoptRetention, isKeptFull, keepMessage } from './retention.ts';
 import { deletedKey, isDeleted, type MessageRow, messageKey } from './rows.ts';
 
 export function expunge(
@@ -15,7 +16,7 @@ export function expunge(
   const { folderId, keepMs = 0 } = command;
   const box = openMailbox(turn);
   const folder = box.folder(folderId);
-  if (keepMs !== 0) adoptRetention(box, keepMs);
+  if (keepMs !== 0) adoptRetention(box, keepMs, command.keptQuotasMax);
   const keptFrom = keepMs === 0 ? null : fullNameOf(turn, folder.row);
   const progress = command.progress ?? { at: 0, removed: [] };
   const flagged = command.uids === null ? flaggedUids(turn, folderId, progress.at) : null;
@@ -24,6 +25,7 @@ export function expunge(
     const uid = uids[item] as Uid;
     const message = turn.get<MessageRow>(messageKey(folderId, uid));
     if (message === undefined || (command.onlyDeleted && !isDeleted(message))) return 0;
+    if (keptFrom !== null && progress.removed.length === 0 && isKeptFull(box.head)) throw tooMuchDeletedMail();
     removeMessage(box, folder, uid, message);
     if (keptFrom !== null) keepMessage(box, folder, keptFrom, uid, message);
     progress.removed.push(uid);

@@ -2,7 +2,7 @@
  * The change feed (RFC 7162): the changes since a MODSEQ, across all folders.
  *
  * It keeps only the last change of each message, so a reader treats `flags` for an unknown message as `added`. Tombstones are
- * kept for 30 days. A reader that returns later is told that the list is incomplete.
+ * kept for 30 days or `keptChanges` changes. A reader that returns later is told that the list is incomplete.
  */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { findMailbox, type OpenMailbox } from './open-mailbox.ts';
@@ -12,6 +12,9 @@ import { type FeedRow, feedKey, type HeadRow, headKey, type TombstoneRow, tombst
 import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 const keptMs = 30 * 24 * 3_600_000;
+/** Each tombstone has its own MODSEQ, so this bounds their number without a count. */
+const keptChanges = 2_000_000;
+const limitEveryChanges = 10_000;
 /** Tombstones that came in one hour go in one turn. */
 const forgetEveryMs = 3_600_000;
 const forgottenPerTurnMax = 500;
@@ -26,6 +29,10 @@ export function rememberTombstone(box: OpenMailbox, folderId: FolderId, uid: Uid
     head.forgetsTombstones = true;
     turn.setTimer(tombstoneTimer, turn.nowMs + keptMs + forgetEveryMs);
   }
+  if (modSeq >= (head.limitedModSeq ?? keptChanges) + limitEveryChanges) {
+    head.limitedModSeq = modSeq;
+    turn.setTimer(tombstoneTimer, turn.nowMs);
+  }
   return modSeq;
 }
 
@@ -38,7 +45,7 @@ export function forgetTombstones(turn: Turn): void {
   let next: number | null = oldest.length < forgottenPerTurnMax ? null : turn.nowMs;
   for (const { key, value } of oldest) {
     // A tombstone that a wrong clock has dated far ahead must not keep the later ones.
-    if (Math.abs(value[2] - turn.earliestMs) < keptMs) {
+    if (Math.abs(value[2] - turn.earliestMs) < keptMs && Number(key[1]) > head.modSeq - keptChanges) {
       next = nextCheckMs(turn, value[2] + keptMs + forgetEveryMs, forgetEveryMs);
       break;
     }

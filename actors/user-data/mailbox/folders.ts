@@ -19,8 +19,9 @@ import {
   folderHasChildren,
   inboxStays,
   tooManyFolders,
+  tooMuchDeletedMail,
 } from './refusals.ts';
-import { adoptRetention, keepMessage } from './retention.ts';
+import { adoptRetention, isKeptFull, keepMessage } from './retention.ts';
 import { forgetRights, inheritRights } from './rights.ts';
 import { folderNameKey, inboxId, type MessageRow, rootId, sweepKey, type SweepRow } from './rows.ts';
 
@@ -108,7 +109,10 @@ export function renameFolder(turn: Turn, { folderId, name }: Command<'renameFold
   return {};
 }
 
-export function deleteFolder(turn: Turn, { folderId, keepMs = 0 }: Command<'deleteFolder'>): Record<string, never> {
+export function deleteFolder(
+  turn: Turn,
+  { folderId, keepMs = 0, keptQuotasMax }: Command<'deleteFolder'>,
+): Record<string, never> {
   const box = openMailbox(turn);
   const folder = box.folder(folderId);
   if (folderId === inboxId) throw inboxStays();
@@ -121,7 +125,8 @@ export function deleteFolder(turn: Turn, { folderId, keepMs = 0 }: Command<'dele
   } else {
     folder.row.isGone = true;
     box.changed(folder);
-    if (keepMs !== 0) adoptRetention(box, keepMs);
+    if (keepMs !== 0) adoptRetention(box, keepMs, keptQuotasMax);
+    if (keepMs !== 0 && isKeptFull(box.head)) throw tooMuchDeletedMail();
     // The name is stored now, because the parent folders may be deleted before the sweep ends.
     turn.put(sweepKey(folderId), (keepMs === 0 || fullNameOf(turn, folder.row)) satisfies SweepRow);
     turn.setTimer(sweepTimer, turn.nowMs);

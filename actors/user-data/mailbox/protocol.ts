@@ -143,6 +143,7 @@ export interface RecentBoundary {
 
 /** The setting that says how long deleted messages are kept. */
 export const keepDeletedKey = 'mailbox.keepDeleted';
+export const keptQuotasKey = 'mailbox.keepDeletedQuotas';
 
 /** Identifies a deleted message that is kept. */
 export type KeptId = readonly [deletedMs: number, folderId: FolderId, uid: Uid];
@@ -224,11 +225,18 @@ export type MailboxCommand =
       readonly onlyDeleted?: boolean;
       /** Keeps the messages for this long. The sending node adds it (`retention-target.ts`). */
       readonly keepMs?: number;
+      /** The setting `mailbox.keepDeletedQuotas`, added with `keepMs`. Refused with `tooMuchDeletedMail` at that bound. */
+      readonly keptQuotasMax?: number;
       readonly progress?: Progress & { readonly removed: Uid[] };
     }
   | { readonly kind: 'createFolder'; readonly name: string; readonly specialUse: string | null }
   | { readonly kind: 'renameFolder'; readonly folderId: FolderId; readonly name: string }
-  | { readonly kind: 'deleteFolder'; readonly folderId: FolderId; readonly keepMs?: number }
+  | {
+      readonly kind: 'deleteFolder';
+      readonly folderId: FolderId;
+      readonly keepMs?: number;
+      readonly keptQuotasMax?: number;
+    }
   /** Applies a changed `mailbox.keepDeleted` to the messages that are already kept. */
   | { readonly kind: 'setRetention'; readonly keepMs: number }
   | { readonly kind: 'purgeKept'; readonly progress?: MailboxAnswers['purgeKept'] & { readonly after: KeptId } }

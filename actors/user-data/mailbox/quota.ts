@@ -6,11 +6,15 @@
  */
 import type { Turn } from '../../../runtime/actor/actor.ts';
 import { addresses } from '../../directory/address/protocol.ts';
-import { badQuota, overQuota } from './refusals.ts';
+import { badQuota, overQuota, tooManyMessages } from './refusals.ts';
 import type { HeadRow, Mutable } from './rows.ts';
 
 /** Addresses of one mailbox: one turn tells them all, and may send 1,000 notices. */
 export const addressesMax = 500;
+
+/** A message costs rows however small it is, so the quota also limits their number. Real messages are larger than this. */
+export const messageBytesMin = 256;
+const messagesAlwaysAllowed = 1_000;
 
 /** @throws {OperationError} `badQuota` */
 export function checkQuota(quotaBytes: number): void {
@@ -20,6 +24,8 @@ export function checkQuota(quotaBytes: number): void {
 /** @throws {OperationError} `overQuota` when so many bytes more do not fit */
 export function checkRoom(head: HeadRow, moreBytes: number): void {
   if (!hasRoom(head, moreBytes)) throw overQuota();
+  const messagesMax = Math.max(messagesAlwaysAllowed, Math.floor(head.quotaBytes / messageBytesMin));
+  if (head.quotaBytes > 0 && head.messages >= messagesMax) throw tooManyMessages(messagesMax);
 }
 
 export function hasRoom({ quotaBytes, usedBytes }: HeadRow, moreBytes: number): boolean {

@@ -61,6 +61,18 @@ export const badSpecialUse = (): OperationError =>
 export const overQuota = (): OperationError =>
   refused('overQuota', { problem: 'The mailbox is over quota.', fix: 'raise its quota, or free space in it.' });
 
+export const tooManyMessages = (max: number): OperationError =>
+  refused('overQuota', {
+    problem: `The quota of this mailbox allows at most ${max} messages.`,
+    fix: 'delete messages, or raise its quota.',
+  });
+
+export const tooMuchDeletedMail = (): OperationError =>
+  refused('tooMuchDeletedMail', {
+    problem: 'The mailbox has reached its limit of deleted mail that is kept for recovery.',
+    fix: 'wait until some expires, or ask the operator to raise the quota or mailbox.keepDeletedQuotas.',
+  });
+
 export const badQuota = (): OperationError =>
   refused('badQuota', 'A quota must be an integer number of bytes, or 0 for no limit.');
 

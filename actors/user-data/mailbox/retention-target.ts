@@ -2,7 +2,7 @@
 import type { CommandRequest, Settle } from '../../../runtime/actor/request.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { clusterSettings, type SettingsAnswers } from '../../base/settings/protocol.ts';
-import { keepDeletedKey, type MailboxCommand, mailboxes } from './protocol.ts';
+import { keepDeletedKey, keptQuotasKey, type MailboxCommand, mailboxes } from './protocol.ts';
 
 type Settings = SettingsAnswers['all'];
 
@@ -19,7 +19,9 @@ const principal = { kind: 'node', id: 'settings' } as const;
 export function withRetention(target: CoreTarget, { settings, isSupported }: RetentionSources): CoreTarget {
   const send = (request: CommandRequest, settle: Settle, current: Settings): void => {
     const keepMs = Number(current[keepDeletedKey]?.value ?? 0);
-    const command = keepMs === 0 ? request.command : { ...request.command, keepMs };
+    const quotas = current[keptQuotasKey];
+    const bound = quotas === undefined ? {} : { keptQuotasMax: Number(quotas.value) };
+    const command = keepMs === 0 ? request.command : { ...request.command, keepMs, ...bound };
     target.ask({ ...request, command }, settle);
   };
   return {

@@ -1,26 +1,44 @@
 /**
  * Keeps deleted messages for the time of the setting `mailbox.keepDeleted`, and then removes them in bounded turns.
  *
- * A kept message is one row and one body reference. It is in no folder, counter or index, so it does not count against the quota.
+ * A kept message is one row and one body reference. It is in no folder or index, so it does not count against the quota.
  * A handler cannot read settings: each deletion carries the current value, and `setRetention` brings a changed one. The head row
  * has the latest value, which applies to all kept messages of the mailbox.
+ *
+ * At the bound of `mailbox.keepDeletedQuotas`, deletions are refused. Dropping older kept mail, or not keeping newer mail, would let
+ * an intruder destroy the owner's mail by adding and deleting other messages.
  */
 import { Continue, type Turn } from '../../../runtime/actor/actor.ts';
 import { rowsRemovedPerTurnMax } from './bulk.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox } from './open-mailbox.ts';
 import type { KeptId, MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
+import { messageBytesMin } from './quota.ts';
 import { badRetention } from './refusals.ts';
-import { type Key, keptIdOf, keptKey, type KeptRow, keptTag, type MessageRow, sizeOf } from './rows.ts';
+import { type HeadRow, type Key, keptIdOf, keptKey, type KeptRow, keptTag, type MessageRow, sizeOf } from './rows.ts';
 import { isFuture, nextCheckMs, skewMsMax } from '../../../runtime/base/time-range.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
 export const retentionTimer = 'retention';
+const boundPeriodMs = 30 * dayMs;
+
+/** A deletion that starts below the bound completes, so the kept mail can exceed it by the content of the mailbox. */
+export function isKeptFull({
+  hasKept,
+  keptBytes = 0,
+  keptQuotasMax = 0,
+  keepDeletedMs = 0,
+  quotaBytes,
+}: HeadRow): boolean {
+  const bytesMax = quotaBytes * keptQuotasMax * Math.ceil(keepDeletedMs / boundPeriodMs);
+  return hasKept === true && bytesMax > 0 && keptBytes >= bytesMax;
+}
 
 /** Records the retention time that a command brought. Leaves `save` to the caller. */
-export function adoptRetention(box: OpenMailbox, keepMs: number): void {
+export function adoptRetention(box: OpenMailbox, keepMs: number, keptQuotasMax?: number): void {
   if (!Number.isSafeInteger(keepMs) || keepMs < 0) throw badRetention();
+  if (keptQuotasMax !== undefined) box.head.keptQuotasMax = keptQuotasMax;
   if (box.head.keepDeletedMs === keepMs) return;
   box.head.keepDeletedMs = keepMs;
   if (box.head.hasKept === true) box.turn.setTimer(retentionTimer, box.turn.nowMs);
@@ -38,7 +56,10 @@ export function keepMessage(
   if (keepDeletedMs === 0) return;
   const id: KeptId = [turn.latestMs, folder.id, uid];
   const { specialUse, isGone: withFolder } = folder.row;
-  turn.put(keptKey(id), { folderName, specialUse, withFolder, message } satisfies KeptRow);
+  const countedBytes = Math.max(messageBytesMin, sizeOf(message));
+  // Earlier releases remove kept mail without counting, so the count restarts whenever none is left.
+  head.keptBytes = (head.hasKept === true ? (head.keptBytes ?? 0) : 0) + countedBytes;
+  turn.put(keptKey(id), { folderName, specialUse, withFolder, countedBytes, message } satisfies KeptRow);
   turn.holdBody(message.body, keptTag(id));
   if (head.hasKept === true) return;
   head.hasKept = true;
@@ -48,6 +69,12 @@ export function keepMessage(
 export function dropKept(turn: Turn, id: KeptId, { message }: KeptRow): void {
   turn.delete(keptKey(id));
   turn.releaseBody(message.body.hash, keptTag(id));
+}
+
+/** Drops a kept message of a mailbox that stays. Leaves `save` to the caller. */
+export function removeKept({ turn, head }: OpenMailbox, id: KeptId, row: KeptRow): void {
+  dropKept(turn, id, row);
+  head.keptBytes = Math.max(0, (head.keptBytes ?? 0) - (row.countedBytes ?? 0));
 }
 
 /** Writes nothing to a mailbox that has never kept a message. */
@@ -73,7 +100,7 @@ export function expireKept(turn: Turn): void {
       nextMs = Math.min(nextCheckMs(turn, dueMs), expireAhead(box, rowsRemovedPerTurnMax - removed));
       break;
     }
-    dropKept(turn, id, value);
+    removeKept(box, id, value);
   }
   box.head.hasKept = nextMs !== null;
   if (nextMs === null) delete box.head.keptAhead;
@@ -85,7 +112,8 @@ export function expireKept(turn: Turn): void {
  * Removes the messages that were deleted while a clock was ahead, once a full period has passed since they were found. Their dates
  * stay, because the present clock may be the wrong one. Returns when to check again.
  */
-function expireAhead({ turn, head }: OpenMailbox, limit: number): number {
+function expireAhead(box: OpenMailbox, limit: number): number {
+  const { turn, head } = box;
   const [newest] = turn.range({ prefix: ['k'], reverse: true, limit: 1 });
   const [untilMs] = keptIdOf(newest!.key);
   const { keptAhead: before, keepDeletedMs = 0 } = head;
@@ -97,7 +125,7 @@ function expireAhead({ turn, head }: OpenMailbox, limit: number): number {
   const dueMs = head.keptAhead.seenMs + keepDeletedMs;
   if (dueMs > turn.earliestMs) return nextCheckMs(turn, dueMs);
   const rows = turn.range<KeptRow>({ prefix: ['k'], from: ['k', turn.latestMs + skewMsMax], limit });
-  for (const { key, value } of rows) dropKept(turn, keptIdOf(key), value);
+  for (const { key, value } of rows) removeKept(box, keptIdOf(key), value);
   return turn.nowMs;
 }
 
@@ -107,14 +135,19 @@ export function purgeKept(
   { progress }: Command<'purgeKept'>,
 ): MailboxAnswers['purgeKept'] | Continue<MailboxCommand> {
   let { messages, sizeBytes } = progress ?? { messages: 0, sizeBytes: 0 };
+  const box = findMailbox(turn);
+  if (box === null) return { messages, sizeBytes };
   const from: { readonly from?: Key } = progress === undefined ? {} : { from: keptKey(progress.after) };
   const rows = turn.range<KeptRow>({ prefix: ['k'], ...from, limit: rowsRemovedPerTurnMax });
   for (const { key, value } of rows) {
-    dropKept(turn, keptIdOf(key), value);
+    removeKept(box, keptIdOf(key), value);
     messages++;
     sizeBytes += sizeOf(value.message);
   }
-  if (rows.length < rowsRemovedPerTurnMax) return { messages, sizeBytes };
+  const isDone = rows.length < rowsRemovedPerTurnMax;
+  if (isDone && box.head.keptBytes !== undefined) box.head.keptBytes = 0;
+  box.save();
+  if (isDone) return { messages, sizeBytes };
   const after = keptIdOf(rows.at(-1)!.key);
   return new Continue<MailboxCommand>({ kind: 'purgeKept', progress: { after, messages, sizeBytes } });
 }

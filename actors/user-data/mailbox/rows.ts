@@ -85,6 +85,8 @@ export interface HeadRow {
   readonly fingerprintsFrom: number;
   /** Tombstones up to here are forgotten. */
   readonly forgottenModSeq: ModSeq;
+  /** The MODSEQ at which the number of tombstones was last limited. */
+  readonly limitedModSeq?: ModSeq;
   /** The MODSEQ of the last restore or quorum recovery, which may have undone a change of any message. */
   readonly recoveredModSeq?: ModSeq;
   /** `purge` is on its way: for all others the mailbox is gone. */
@@ -95,6 +97,10 @@ export interface HeadRow {
   readonly hasThreadIndex?: boolean;
   /** The latest value of `mailbox.keepDeleted` that this mailbox received. Absent if it has never kept a message. */
   readonly keepDeletedMs?: number;
+  /** The latest value of `mailbox.keepDeletedQuotas` that this mailbox received. */
+  readonly keptQuotasMax?: number;
+  /** The sum of `KeptRow.countedBytes`. It is valid only with `hasKept`. */
+  readonly keptBytes?: number;
   /** True while the timer that removes kept messages is set. */
   readonly hasKept?: boolean;
   /** Kept messages up to `untilMs` are dated in the future. They count as deleted at `seenMs`. */
@@ -148,6 +154,8 @@ export interface KeptRow {
   readonly specialUse: string | null;
   /** True if it was removed by the deletion of its folder. */
   readonly withFolder: boolean;
+  /** Its share of the bound. Absent in the rows of earlier releases, which do not count. */
+  readonly countedBytes?: number;
   readonly message: MessageRow;
 }
 

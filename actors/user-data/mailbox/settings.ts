@@ -1,6 +1,6 @@
 /** Cluster-wide settings of mailboxes. */
 import { dayMs } from '../../../runtime/base/durations.ts';
-import { duration, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
+import { count, duration, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
 
 export const mailboxSettings: SettingTable = {
   'mailbox.quotaBytes': {
@@ -15,6 +15,14 @@ export const mailboxSettings: SettingTable = {
     does:
       'How long deleted mail is kept for "ringpost mailbox undelete". It uses disk space, but no quota. A change also applies to ' +
       'mail that is already kept, so none removes all of it.',
+    permission,
+  },
+  'mailbox.keepDeletedQuotas': {
+    is: count(0, 1_000_000),
+    byDefault: '10',
+    does:
+      'Most deleted mail that a mailbox keeps, as a multiple of its quota, for each 30 days of mailbox.keepDeleted or part of them. ' +
+      'At the limit, further deletions are refused. 0 means no limit, and a mailbox without a quota has none.',
     permission,
   },
 };
