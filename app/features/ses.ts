@@ -9,6 +9,7 @@ export default {
       parameters: 'name prefix',
     },
   },
+  settings: async () => [(await import('../../actors/tracking/ses-resources/settings.ts')).sesResourceSettings],
   metrics: async () => [(await import('../../actors/edge/http/ses/metrics.ts')).sesMetrics],
   endpoints: async () => [(await import('../../actors/admin/ses/ses-admin.ts')).sesResourceList],
   routes: async (context) => (await import('../../actors/edge/http/ses/routes.ts')).sesRoutes(context),

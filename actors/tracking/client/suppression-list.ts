@@ -36,17 +36,19 @@ function batchesOf<Item>(items: readonly Item[], addressOf: (item: Item) => stri
 
 /**
  * Returns the number of entries that were new. After a failure some may be stored, and the call can be repeated.
+ * @param addedMax the limit of the list, if its own account adds the entries
  * @throws {OperationError} for an invalid address, before anything is stored
  */
 export async function addSuppressions(
   core: Actors,
   entries: readonly NewSuppression[],
   options: AskOptions,
+  addedMax = 0,
 ): Promise<number> {
   const listed = entries.map((entry) => ({ ...entry, address: suppressedForm(entry.address) }));
   const answers = await Promise.all(
     batchesOf(listed, ({ address }) => address).map(([partition, share]) =>
-      core.ask(suppressionPartition(partition), { kind: 'add', entries: share }, options),
+      core.ask(suppressionPartition(partition), { kind: 'add', entries: share, addedMax }, options),
     ),
   );
   return answers.reduce((sum, { added }) => sum + added, 0);

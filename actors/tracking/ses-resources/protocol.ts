@@ -76,7 +76,14 @@ export interface Page<Item> {
 export type WriteMode = 'create' | 'update';
 
 export type SesResourcesCommand =
-  | { readonly kind: 'putTemplate'; readonly mode: WriteMode; readonly name: string; readonly content: TemplateContent }
+  | {
+      readonly kind: 'putTemplate';
+      readonly mode: WriteMode;
+      readonly name: string;
+      readonly content: TemplateContent;
+      /** The limit for all templates of the account. Absent or 0: none. */
+      readonly totalBytesMax?: number;
+    }
   | { readonly kind: 'deleteTemplate'; readonly name: string }
   | { readonly kind: 'createConfigurationSet'; readonly name: string; readonly options: ConfigurationSetOptions }
   | {

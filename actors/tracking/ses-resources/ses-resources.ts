@@ -5,6 +5,7 @@
  */
 import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { refused } from '../../../runtime/base/errors.ts';
 import { Collection, noSuchResource, resourceExists, tooManyResources } from './collections.ts';
 import {
   type ConfigurationSet,
@@ -22,6 +23,8 @@ interface TemplateRow {
   readonly createdMs: number;
   /** Unique in the cluster, so that a cached template is never mistaken for one that was deleted and created again. */
   readonly version: string;
+  /** Its share of the total. A template of an earlier release counts from its next update. */
+  readonly countedBytes?: number;
 }
 
 const templates = new Collection<TemplateRow>(
@@ -46,14 +49,23 @@ const destinationNoun = {
 };
 
 const contentKey = (name: string): readonly string[] => ['c', name];
+const totalBytesKey = ['b'];
 
 const erasedPerTurn = 100;
 
 const commands: CommandTable<Turn, SesResourcesCommand, SesResourcesAnswers> = {
-  putTemplate(turn, { mode, name, content }) {
-    const version = turn.newId();
-    if (mode === 'create') templates.create(turn, name, { createdMs: turn.nowMs, version });
-    else templates.update(turn, name, (row) => ({ ...row, version }));
+  putTemplate(turn, { mode, name, content, totalBytesMax = 0 }) {
+    const changed = { version: turn.newId(), countedBytes: sizeOf(content) };
+    const totalBytes = recount(turn, name, changed.countedBytes);
+    if (mode === 'create') templates.create(turn, name, { createdMs: turn.nowMs, ...changed });
+    else templates.update(turn, name, (row) => ({ ...row, ...changed }));
+    const isOver = totalBytesMax > 0 && totalBytes > totalBytesMax;
+    if (isOver && changed.countedBytes > sizeOf(turn.get<TemplateContent>(contentKey(name)) ?? {})) {
+      throw refused('sesLimitExceeded', {
+        problem: `The templates of an account can have at most ${totalBytesMax} bytes in total.`,
+        fix: 'delete unused templates, or ask the operator to raise ses.templateBytesPerAccountMax.',
+      });
+    }
     turn.put(contentKey(name), content);
     return {};
   },
@@ -124,13 +136,27 @@ const commands: CommandTable<Turn, SesResourcesCommand, SesResourcesAnswers> = {
       collection.page(turn, { after: null, limit: erasedPerTurn }, (name) => name).items;
     const names = { templates: namesOf(templates), sets: namesOf(sets), identities: namesOf(identities) };
     for (const name of names.templates) deleteTemplate(turn, name);
+    turn.delete(totalBytesKey);
     for (const name of names.sets) sets.delete(turn, name);
     for (const name of names.identities) identities.delete(turn, name);
     return Object.values(names).some(({ length }) => length === erasedPerTurn) ? new Continue(command) : {};
   },
 };
 
+const sizeOf = ({ subject = '', text = '', html = '' }: TemplateContent): number =>
+  Buffer.byteLength(subject + text + html);
+
+/** Replaces the share of one template, and returns the new total. */
+function recount(turn: Turn, name: string, countedBytes: number): number {
+  const totalBytes =
+    (turn.get<number>(totalBytesKey) ?? 0) - (templates.find(turn, name)?.countedBytes ?? 0) + countedBytes;
+  if (totalBytes > 0) turn.put(totalBytesKey, totalBytes);
+  else turn.delete(totalBytesKey);
+  return totalBytes;
+}
+
 function deleteTemplate(turn: Turn, name: string): void {
+  recount(turn, name, 0);
   templates.delete(turn, name);
   turn.delete(contentKey(name));
 }

@@ -51,8 +51,8 @@ export type SuppressionPosition = readonly [list: string, digest: string];
 type Add = { readonly kind: 'add'; readonly entries: readonly NewSuppression[] };
 
 export interface SuppressionProtocol {
-  command:
-    | Add
+  command: /** With `addedMax` above 0, a new address is refused if its list has about that many entries that no message caused. */
+    | (Add & { readonly addedMax?: number })
     /** Starts to remove all entries of an account that no longer exists. */
     | { readonly kind: 'dropList'; readonly accountId: string }
     | {

@@ -1,5 +1,5 @@
 /** Cluster-wide settings of suppression and one-click unsubscribe. */
-import { choice, orNone, permission, secret, type SettingTable } from '../../base/setting-kinds.ts';
+import { choice, count, orNone, permission, secret, type SettingTable } from '../../base/setting-kinds.ts';
 
 /** RFC 8058 §3.1 requires HTTPS. Plain HTTP is accepted for this machine only, to try things out. */
 function originOf(text: string): string | null {
@@ -16,6 +16,14 @@ export const suppressionSettings: SettingTable = {
     does:
       'Mail that is checked against the suppression lists. applications: mail from the HTTP and SES APIs, and bulk streams. ' +
       'all: also other submitted mail, whose suppressed recipients are refused at RCPT TO. With none, the lists still grow.',
+    permission,
+  },
+  'suppression.addedPerAccountMax': {
+    is: count(0, 10_000_000_000),
+    byDefault: '1000000',
+    does:
+      'Approximate number of added or imported entries at which the SES API refuses new addresses for the list of an account. The ' +
+      'bounces, complaints and unsubscribes of sent mail are always stored, and do not count. 0 means no limit.',
     permission,
   },
   'unsubscribe.addLinks': {

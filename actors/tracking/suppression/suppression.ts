@@ -1,10 +1,12 @@
 /** One partition of the suppression list. Entries never expire: they leave only by `remove`, or with their account. */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { refused } from '../../../runtime/base/errors.ts';
 import { scheduledMail } from '../../delivery/scheduled-mail/protocol.ts';
 import {
   addressDigest,
   type NewSuppression,
   type Suppression,
+  suppressionPartitions,
   type SuppressionPosition,
   type SuppressionProtocol,
   type SuppressionReason,
@@ -23,13 +25,15 @@ const rowsPerTurnMax = 1_000;
 const listOf = (accountId: string | null): string => accountId ?? '*';
 const rowKey = (accountId: string | null, address: string) => ['e', listOf(accountId), addressDigest(address)];
 const countsKey = ['n'];
+/** The number of entries on a list that no message caused. Those of earlier releases are not included. */
+const addedKey = (accountId: string | null) => ['a', listOf(accountId)];
 
 export const suppressionKind: ActorKind<SuppressionProtocol> = {
   kind: suppressions.kind,
   rowVersion: 1,
   runsOnFullDisk: (command) => ['remove', 'dropList'].includes(command),
   command(turn, command) {
-    if (command.kind === 'add') return add(turn, command.entries);
+    if (command.kind === 'add') return add(turn, command.entries, command.addedMax);
     if (command.kind === 'remove') return remove(turn, command);
     dropList(turn, command.accountId);
     return {};
@@ -48,12 +52,13 @@ export const suppressionKind: ActorKind<SuppressionProtocol> = {
   timer: dropList,
 };
 
-function add(turn: Turn, entries: readonly NewSuppression[]): Answers['add'] {
+function add(turn: Turn, entries: readonly NewSuppression[], addedMax = 0): Answers['add'] {
   const added: Suppression[] = [];
   for (const { address, accountId, reason, createdAtMs = turn.nowMs, mailId, note } of entries) {
     const key = rowKey(accountId, address);
     const row = turn.get<Row>(key) ?? [];
     if (row.some((entry) => entry.reason === reason)) continue;
+    if (addedMax > 0 && row.length === 0) requireRoom(turn, accountId, addedMax);
     const entry: Suppression = {
       address,
       accountId,
@@ -67,6 +72,15 @@ function add(turn: Turn, entries: readonly NewSuppression[]): Answers['add'] {
   }
   recount(turn, added, 1);
   return { added: added.length };
+}
+
+/** Addresses spread evenly, so each partition enforces its share of the limit. */
+function requireRoom(view: View, accountId: string | null, addedMax: number): void {
+  if ((view.get<number>(addedKey(accountId)) ?? 0) < addedMax / suppressionPartitions) return;
+  throw refused('sesLimitExceeded', {
+    problem: `An account can add about ${addedMax} addresses to its suppression list.`,
+    fix: 'delete unused entries, or ask the operator to raise suppression.addedPerAccountMax.',
+  });
 }
 
 const oneLine = (note: string): string =>
@@ -101,6 +115,12 @@ function recount(turn: Turn, changed: readonly Suppression[], step: 1 | -1): voi
   const counts = { ...turn.get<Partial<Record<SuppressionReason, number>>>(countsKey) };
   for (const { reason } of changed) counts[reason] = (counts[reason] ?? 0) + step;
   turn.put(countsKey, counts);
+  const withoutMessage = changed.filter(({ mailId }) => mailId === undefined);
+  for (const [accountId, { length }] of Map.groupBy(withoutMessage, (entry) => entry.accountId)) {
+    const added = (turn.get<number>(addedKey(accountId)) ?? 0) + step * length;
+    if (added > 0) turn.put(addedKey(accountId), added);
+    else turn.delete(addedKey(accountId));
+  }
 }
 
 function find(view: View, { addresses, accountId }: Query<'find'>): Answers['find'] {

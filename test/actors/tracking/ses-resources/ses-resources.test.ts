@@ -44,3 +44,16 @@ void test('a full quota refuses one more until one is deleted, and erase removes
   bench.ask({ kind: 'erase' });
   assert.deepEqual(bench.rows(), []);
 });
+
+void test('templates above their total size stay and can shrink, but cannot grow', () => {
+  const bench = new ActorBench(sesResourcesKind);
+  const put = (mode: 'create' | 'update', name: string, text: string) =>
+    bench.ask({ ...template(name), mode, content: { text }, totalBytesMax: 6 });
+  for (const name of ['first', 'second']) bench.ask(template(name));
+  assert.throws(() => put('create', 'third', 'x'), { code: 'sesLimitExceeded' });
+  assert.throws(() => put('update', 'first', 'longer'), { code: 'sesLimitExceeded' });
+  put('update', 'first', 'four');
+  bench.ask({ kind: 'deleteTemplate', name: 'second' });
+  put('create', 'third', 'é');
+  assert.throws(() => put('create', 'fourth', 'x'), { code: 'sesLimitExceeded' });
+});

@@ -59,3 +59,25 @@ void test('suppression: a position in another list does not reveal that list', (
     ['a1'],
   );
 });
+
+void test('suppression: a full list refuses only what its account adds', () => {
+  const bench = new ActorBench(suppressionKind);
+  const put = (entry: Partial<NewSuppression>) =>
+    bench.ask({ kind: 'add', entries: many(1, () => entry), addedMax: 64 });
+  const other = { address: 'carol@example.net' };
+  put({});
+  assert.throws(() => put(other), { code: 'sesLimitExceeded' });
+  put({ reason: 'complaint' });
+  put({ ...other, accountId: 'a2' });
+  bench.notify({
+    kind: 'add',
+    entries: many(1, () => ({ address: 'c@example.net', reason: 'complaint', mailId: 'm' })),
+  });
+  bench.ask({
+    kind: 'add',
+    entries: many(1, () => ({ address: 'u@example.net', reason: 'unsubscribe', mailId: 'm' })),
+  });
+  assert.deepEqual(bench.query({ kind: 'count' }), { bounce: 2, complaint: 2, unsubscribe: 1 });
+  bench.ask({ kind: 'remove', address, accountId: 'a1', reasons: ['bounce', 'complaint'] });
+  assert.deepEqual(put(other), { added: 1 });
+});

@@ -1,5 +1,6 @@
 /** Sends commands and queries to the resources of the calling account. */
 import type { Actors, AnswerTo } from '../../../../../runtime/actor/actor.ts';
+import { clusterSettings } from '../../../../base/settings/protocol.ts';
 import {
   sesResources,
   type SesResourcesCommand,
@@ -19,6 +20,12 @@ export interface OwnedCall {
 const timeoutMs = 20_000;
 
 export const askOptionsOf = ({ caller }: OwnedCall) => ({ principal: caller.principal, timeoutMs });
+
+/** Returns the value of a setting that limits an account. It is 0, for no limit, if an older node does not know the setting. */
+export async function limitOf(call: OwnedCall, key: string): Promise<number> {
+  const settings = await call.context.core.query(clusterSettings, { kind: 'all' } as const, askOptionsOf(call));
+  return Number(settings[key]?.value ?? 0);
+}
 
 export function changeResources(call: OwnedCall, command: SesResourcesCommand): Promise<object> {
   return call.context.core.ask(sesResources.ref(call.caller.facts.accountId), command, askOptionsOf(call));

@@ -16,7 +16,7 @@ import { invalidNextToken, invalidRequest, notFound, printable } from '../errors
 import type { SesCall, SesOperation } from '../operation.ts';
 import { refuseUnsupported } from './fields.ts';
 import { nextTokenOf, pageRequestOf } from './paging.ts';
-import { askOptionsOf } from './store.ts';
+import { askOptionsOf, limitOf } from './store.ts';
 
 const putBody = z.object({
   EmailAddress: z.string(),
@@ -63,8 +63,9 @@ async function put(call: SesCall): Promise<object> {
   const accountId = ownList(call, TenantName);
   const [reason, replaced] =
     Reason === 'BOUNCE' ? (['bounce', 'complaint'] as const) : (['complaint', 'bounce'] as const);
+  const addedMax = await limitOf(call, 'suppression.addedPerAccountMax');
   // In this order, the address is suppressed at every moment of a change of its reason.
-  await addSuppressions(call.context.core, [{ address, accountId, reason }], askOptionsOf(call));
+  await addSuppressions(call.context.core, [{ address, accountId, reason }], askOptionsOf(call), addedMax);
   await removeSuppressions(call.context.core, { address, accountId, reasons: [replaced] }, askOptionsOf(call));
   return {};
 }

@@ -5,7 +5,7 @@ import type { WriteMode } from '../../../../tracking/ses-resources/protocol.ts';
 import type { SesCall, SesOperation } from '../operation.ts';
 import { templateName } from './names.ts';
 import { nextTokenOf, pageRequestOf } from './paging.ts';
-import { changeResources, readResources } from './store.ts';
+import { changeResources, limitOf, readResources } from './store.ts';
 import { contentOf, templateFor } from './template-lookup.ts';
 import { compileTemplate, parseTemplateData } from './template/template.ts';
 
@@ -20,10 +20,11 @@ const pathOfOne = `${path}/:TemplateName`;
 
 const nameInPath = ({ params }: SesCall): string => templateName(params['TemplateName']);
 
-function put(call: SesCall, mode: WriteMode, name: string, body: z.output<typeof updateBody>): Promise<object> {
+async function put(call: SesCall, mode: WriteMode, name: string, body: z.output<typeof updateBody>): Promise<object> {
   const content = contentOf(body.TemplateContent);
   compileTemplate(content);
-  return changeResources(call, { kind: 'putTemplate', mode, name, content });
+  const totalBytesMax = await limitOf(call, 'ses.templateBytesPerAccountMax');
+  return await changeResources(call, { kind: 'putTemplate', mode, name, content, totalBytesMax });
 }
 
 async function testRender(call: SesCall): Promise<object> {
