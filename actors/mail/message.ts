@@ -19,6 +19,8 @@ export interface Envelope {
   readonly reversePath: string;
   /** Account id of an authenticated submitter, or null. */
   readonly submitter: string | null;
+  /** The submitter of a message that a Sieve script has redirected. `submitter` is null then. */
+  readonly originalSubmitter?: string;
   readonly tenant: string | null;
   /** Traffic class of outbound mail, e.g. `transactional`; null when unset. */
   readonly stream: string | null;
@@ -28,6 +30,16 @@ export interface Envelope {
   /** Present for tracked mail, which needs the feature `sendingAtScale`. */
   readonly tracking?: Tracking;
 }
+
+/** Returns the id of the account that submitted the message. Other submitters have a prefix, such as `network:`. */
+export function submittingAccountOf(envelope: Pick<Envelope, 'submitter' | 'originalSubmitter'>): string | null {
+  const submitter = envelope.submitter ?? envelope.originalSubmitter ?? null;
+  return submitter === null || submitter.includes(':') ? null : submitter;
+}
+
+/** Returns the envelope of a redirected copy. */
+export const withoutSubmitter = (envelope: Envelope): Envelope =>
+  envelope.submitter === null ? envelope : { ...envelope, submitter: null, originalSubmitter: envelope.submitter };
 
 /** @param root the root span of the message, if it is traced */
 export const tracedEnvelope = (envelope: Envelope, root: Span | null | undefined): Envelope =>

@@ -16,6 +16,8 @@ export interface RemoteRecipient {
    * It decides which domain admin sees the delivery, so it is never taken from a client, as `orcpt` can be.
    */
   readonly via?: string;
+  /** The id of the account whose forward, Sieve redirect or vacation reply leads here. Version 0.1.0 does not set it. */
+  readonly forwarder?: string;
   /**
    * Position in the recipient list of a tracked message. With the mail id it identifies the recipient in the event log. Absent for
    * untracked mail and for the target of a forward, which have no events.

@@ -10,7 +10,7 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { deliveryDomains, type RecipientResult } from '../../delivery/delivery-domain/protocol.ts';
 import { parseSender } from '../../mail/address.ts';
 import { nothingWished, wantsReport } from '../../mail/dsn-wishes.ts';
-import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import { type IncomingMessage, type Recipient, withoutSubmitter } from '../../mail/message.ts';
 
 type Said = Pick<RecipientResult, 'outcome' | 'enhanced' | 'text'>;
 
@@ -40,9 +40,7 @@ export function tellSender(
   if (domain === null) return;
   const result = { address, code: 0, ...outcome };
   // Without a submitter, the report hides the target of the redirect.
-  const reported = recipient.isRedirected
-    ? { ...message, envelope: { ...message.envelope, submitter: null } }
-    : message;
+  const reported = recipient.isRedirected ? { ...message, envelope: withoutSubmitter(message.envelope) } : message;
   const notice = { kind: 'report', report, message: reported, wishes, result } as const;
   turn.tell(deliveryDomains.ref(domain), notice, [message.body]);
 }

@@ -6,7 +6,7 @@
 import type { Turn } from '../../../../runtime/actor/actor.ts';
 import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
 import { bodiesOfDelivery, type Onward } from '../../../mail/filter-plan.ts';
-import type { IncomingMessage } from '../../../mail/message.ts';
+import { type IncomingMessage, withoutSubmitter } from '../../../mail/message.ts';
 import { mailboxes } from '../protocol.ts';
 import { hasMark, putMark } from './marks.ts';
 import { sentKey, type SentRow } from './rows.ts';
@@ -38,7 +38,7 @@ export function sendOnward(
   // The stream is the sender's choice, and without a submitter it could mark the message as exempt from TLS policies.
   // The redirect belongs to the recipient, so the sender's tracking ends here.
   const { tracking: _ofSender, ...envelope } = mail.envelope;
-  const leaving = { ...mail, ...outgoing, envelope: { ...envelope, submitter: null, stream: null } };
+  const leaving = { ...mail, ...outgoing, envelope: { ...withoutSubmitter(envelope), stream: null } };
   for (const { domain, recipients } of remote) {
     turn.tell(deliveryDomains.ref(domain), { kind: 'enqueue', message: leaving, recipients }, [message.body]);
   }
