@@ -2,6 +2,7 @@
 import { h } from 'preact';
 import { type PageRow, Shell } from '../common/shell.ts';
 import { startApp } from '../sign-in/gate.ts';
+import { RequiredPasswordChange } from './password-form.ts';
 
 const pages: readonly PageRow[] = [
   {
@@ -54,4 +55,8 @@ const pages: readonly PageRow[] = [
   },
 ];
 
-startApp('account', ({ state, signOut }) => h(Shell, { base: '/account', pages, user: { name: state.name }, signOut }));
+startApp('account', ({ state, signOut }) =>
+  state.mustChangePassword
+    ? h(RequiredPasswordChange, null)
+    : h(Shell, { base: '/account', pages, user: { name: state.name }, signOut }),
+);

@@ -18,6 +18,7 @@ import { confirmTotp, enterPassword, originOf, saveRecoveryCodes } from './suppo
 enterOwnNetwork();
 
 const user = 'bea@example.org';
+const givenPassword = 'given password of bea';
 const firstPassword = 'first password of bea';
 const newPassword = 'second password of bea';
 /** Markup and Sieve syntax, both of which must stay text. */
@@ -92,7 +93,13 @@ async function imapStatus({ imapPort: port }: Site, pass: string, folder = 'INBO
 
 async function emptyPages(site: Site): Promise<void> {
   await site.page.goto(`${originOf(site.node)}/account`);
-  await enterPassword(site.page, user, firstPassword);
+  await enterPassword(site.page, user, givenPassword);
+  await site.page.getByLabel('Current password').fill(givenPassword);
+  await check(site, 'must-change');
+  assert.equal(await imapStatus(site, givenPassword), null);
+  await site.page.getByLabel('New password', { exact: true }).fill(firstPassword);
+  await site.page.getByLabel('Repeat the new password').fill(firstPassword);
+  await button(site.page, 'Change password').click();
   for (const title of [
     'Overview',
     'Forwarding',
@@ -129,7 +136,8 @@ async function forwarding(site: Site): Promise<void> {
   await check(site, 'forwarding');
   await deliver(site, 'zoe@far.example', 'Forward me');
   assert.match(await mailTo(site, 'bea@home.example'), /Subject: Forward me/);
-  assert.deepEqual(await imapStatus(site, firstPassword), [1, 1]);
+  // The new password and the forward have each left a notice.
+  assert.deepEqual(await imapStatus(site, firstPassword), [3, 3]);
 }
 
 async function vacation(site: Site): Promise<void> {
@@ -212,13 +220,13 @@ async function secondFactor(site: Site): Promise<void> {
   await button(page, 'Revoke Phone').waitFor();
   await check(site, 'app-passwords');
   assert.equal((await page.content()).includes(appPassword), false);
-  assert.deepEqual(await imapStatus(site, appPassword), [3, 3]);
+  assert.deepEqual(await imapStatus(site, appPassword), [8, 8]);
   await button(page, 'Revoke Phone').click();
   await button(page, 'Revoke').click();
   await page.getByText('No app passwords').waitFor();
   assert.equal(await imapStatus(site, appPassword), null);
   await visit(site, 'Overview');
-  await page.getByText(/of 68 KB used · 4 messages/).waitFor();
+  await page.getByText(/of 72 KB used · 9 messages/).waitFor();
   await check(site, 'overview');
 }
 
@@ -263,12 +271,13 @@ void test('self-service', { ...requiresTool('chromium'), ...requiresTool('oathto
   atEnd(t, () => browser.close());
   await node.admin('account-add', {
     address: user,
-    password: firstPassword,
+    password: givenPassword,
+    mustChange: true,
     displayName: 'Bea',
-    quotaBytes: 68 * 1024,
+    quotaBytes: 72 * 1024,
   });
   const site: Site = { ...(await openTab(browser)), node, remote, imapPort };
-  await t.test('every page of a new account', () => emptyPages(site));
+  await t.test('a new account replaces its password, and sees every page', () => emptyPages(site));
   await t.test('a forward sends mail on and keeps a copy', () => forwarding(site));
   await t.test('a vacation reply reaches the sender', () => vacation(site));
   await t.test('a filter sorts mail, and the script of the user is kept', () => filters(site));

@@ -2,18 +2,16 @@
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Button } from '../../common/button.ts';
-import { FormDialog } from '../../common/dialog.ts';
-import { TextField } from '../../common/form.ts';
+import { Dialog } from '../../common/dialog.ts';
 import { Card, Page } from '../../common/layout.ts';
 import { Link } from '../../common/router.ts';
-import { toast } from '../../common/toast.ts';
-import { authGet } from '../../sign-in/auth-client.ts';
 import { SecondFactors, Sessions } from '../../sign-in/security.ts';
 import { useSession } from '../../sign-in/session.ts';
-import { own } from '../api.ts';
+import { PasswordForm } from '../password-form.ts';
 
 export function SecurityPage(): VNode<any> {
   const [isChanging, setChanging] = useState(false);
+  const onClose = (): void => setChanging(false);
   const appPassword = h(Link, { href: '/account/app-passwords' }, 'app password');
   return h(
     Page,
@@ -31,40 +29,6 @@ export function SecurityPage(): VNode<any> {
       ],
     }),
     h(Sessions, null),
-    isChanging && h(PasswordDialog, { onClose: () => setChanging(false) }),
-  );
-}
-
-function PasswordDialog({ onClose }: { readonly onClose: () => void }): VNode<any> {
-  const { state, update } = useSession();
-  const [current, setCurrent] = useState('');
-  const [password, setPassword] = useState('');
-  const [repeated, setRepeated] = useState('');
-  const onSubmit = async (): Promise<void> => {
-    if (password !== repeated) throw new Error('The two new passwords differ. Type them again.');
-    await own('password-change', { current, password });
-    toast('Your password is changed.');
-    update(await authGet('account', 'session'));
-  };
-  const input = { type: 'password', required: true, autocomplete: 'new-password' };
-  return h(
-    FormDialog,
-    { title: 'Change password', submitLabel: 'Change password', onSubmit, onClose },
-    // Tells a password manager which entry to update.
-    h('input', { hidden: true, autocomplete: 'username', value: state.name, readOnly: true }),
-    h(TextField, {
-      label: 'Current password',
-      value: current,
-      onChange: setCurrent,
-      input: { ...input, autocomplete: 'current-password' },
-    }),
-    h(TextField, {
-      label: 'New password',
-      value: password,
-      onChange: setPassword,
-      hint: 'At least 10 characters.',
-      input: { ...input, minlength: 10 },
-    }),
-    h(TextField, { label: 'Repeat the new password', value: repeated, onChange: setRepeated, input }),
+    isChanging && h(Dialog, { title: 'Change password', onClose }, h(PasswordForm, { onClose })),
   );
 }

@@ -152,6 +152,24 @@ void describe('content and notices', () => {
     }
   });
 
+  void test('a grant to send as a domain notifies its other users once', async () => {
+    await local('domain-add', { domain: 'd.example', policy: {} });
+    const [ann, address, cy] = ['ann@d.example', 'bob@d.example', 'cy@d.example'];
+    for (const each of [ann, address, cy]) await local('account-add', newAccount(each));
+    await local('address-add', newAlias('team@d.example', ann, cy));
+    const change = (grant: string[], revoke: string[]): Promise<unknown> =>
+      world.call(operator('domain-admin', ['d.example']), 'account-send-as', { address, grant, revoke });
+    await change(['*@D.example'], []);
+    await change([], ['@d.example']);
+    await change(['@d.example'], []);
+    const inboxes = await Promise.all([ann, address, cy].map(inboxOf));
+    assert.deepEqual(
+      inboxes.map(({ length }) => length),
+      [1, 0, 1],
+    );
+    assert.match(inboxes[0]?.[0] ?? '', /let bob@d\.example send as every address of d\.example/);
+  });
+
   void test('the password stays when the notice cannot be stored', async () => {
     const { context } = world.admin;
     const sent: string[] = [];

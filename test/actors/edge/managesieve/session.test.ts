@@ -11,6 +11,7 @@ import { systemRandom } from '../../../../runtime/base/random.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
 import { adminWorld } from '../../admin/admin-world.ts';
 import { ann, Pop3Client } from '../pop3/pop3-world.ts';
+import { noticesOf, useUp } from '../../admin/access/notices.ts';
 
 const host = '127.0.0.1';
 const plain = (login: string, password: string): string => Buffer.from(`\0${login}\0${password}`).toString('base64');
@@ -195,4 +196,36 @@ void test('ManageSieve: a session ends when its account is disabled, when it tim
   const stopped = edge.stop(60_000);
   assert.match(await idle.response(), /^BYE \(TRYLATER\)/);
   await stopped;
+});
+
+void test('ManageSieve: only a new redirect gets a notice and an audit record', async (t) => {
+  const { admin, logIn } = await start(t);
+  const client = await logIn();
+  const put = (script: string): string =>
+    `PUTSCRIPT "a" ${literal(`require ["variables", "encoded-character"]; ${script}`)}`;
+  await expectAll(client, [
+    [put('keep; # redirect "no@far.example";'), /^OK/],
+    [put('redirect "no@far.example"; nonsense;'), /^NO/],
+    [put('redirect "a@far.example";'), /^OK/],
+    ['SETACTIVE "a"', /^OK/],
+    [put('redirect "a@far.example"; keep;'), /^OK/],
+    [put('redirect "a@far.example"; if true { REDIRECT "${hex:62}@far.example"; }'), /^OK/],
+    ...['c', 'c', 'd'].map((name) => [put(`set "to" "${name}@far.example"; redirect "\${to}";`), /^OK/] as const),
+  ]);
+  const targets = (await noticesOf(admin, ann)).map((act) => act.split(' ').at(-1));
+  assert.deepEqual(targets, ['a@far.example', 'b@far.example', '"${to}"', '"${to}"']);
+  await useUp(admin, ann, 'redirect');
+  await expectAll(client, [
+    [put('redirect "e@far.example";'), /^NO \(QUOTA\)/],
+    ['GETSCRIPT "a"', /d@far/],
+    [put('keep;'), /^OK/],
+  ]);
+  const { records } = await admin.json(['audit', '--action', 'managesieve', '--domain', 'example.org']);
+  assert.deepEqual(records.map(({ details }: any) => details.targets.join()).reverse(), [
+    'a@far.example',
+    'a@far.example',
+    'b@far.example',
+    '${to}',
+    '${to}',
+  ]);
 });

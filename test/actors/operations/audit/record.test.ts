@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { audited, recordAudit, startAudit } from '../../../../actors/operations/audit/record.ts';
-import { denialsMax } from '../../../../actors/operations/audit/series.ts';
+import { denialsMax, signInsMax } from '../../../../actors/operations/audit/series.ts';
 import { type AuditRecord, auditLog } from '../../../../actors/operations/audit-log/protocol.ts';
 import { clusterSettings } from '../../../../actors/base/settings/protocol.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
@@ -143,4 +143,19 @@ void test('a change of audit.keep takes effect with its own record', async () =>
   );
   core.bench(auditLog).advance(1);
   assert.deepEqual(records(), []);
+});
+
+void test("the sign-ins of one account are folded beyond a bound, and another account's are not", async () => {
+  const { context, records, retry } = world();
+  const signIn = (name: string): Promise<void> =>
+    recordAudit(context, { actor: { ...eve, kind: 'account', name }, action: 'sign-in', target: name }, 'ok');
+  for (let count = 0; count < signInsMax + 5; count++) await signIn('ann@example.org');
+  await signIn('bob@example.org');
+  await retry();
+  assert.deepEqual(
+    records()
+      .slice(signInsMax)
+      .map(({ action, target, count }) => `${action} ${target} ${count}`),
+    ['further-sign-ins ann@example.org 5', 'sign-in bob@example.org 1'],
+  );
 });

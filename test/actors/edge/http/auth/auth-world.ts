@@ -18,6 +18,8 @@ import { BenchCore } from '../../../../support/bench-core.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { totpCode } from '../../../../../actors/directory/sign-in/totp.ts';
 import { httpTables } from '../../../../../app/http.ts';
+import type { HttpEnv } from '../../../../../actors/edge/http/http-app.ts';
+import { selfServiceHandler } from '../../../../../actors/edge/http/self-service/app.ts';
 
 export const origin = 'https://mail.example.org';
 export const password = 'correct horse battery';
@@ -76,7 +78,8 @@ export class AuthWorld {
       throw new Error(what, { cause: error });
     };
     const common = { throttle: new LoginThrottle(impatient), logins: new LoginLog('http', log, clock), bug };
-    const app = new Hono()
+    const app = new Hono<HttpEnv>()
+      .post('/account/api/:name', selfServiceHandler({ ...common, node: this.#node }))
       .route('/', authApp({ ...this.#node, ...common, log }))
       .route('/', adminApp({ ...common, commands: this.#node }));
     const env = { incoming, client: { ...remoteClient, ...client }, isPublic: true };

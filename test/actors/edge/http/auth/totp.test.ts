@@ -7,6 +7,8 @@ import { changesMax } from '../../../../../actors/edge/http/self-service/change-
 import { totpCode } from '../../../../../actors/directory/sign-in/totp.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
 import { AuthWorld, ann, minuteMs, password } from './auth-world.ts';
+import { dailyChangesMax } from '../../../../../actors/admin/access/own-changes.ts';
+import { dayMs } from '../../../../../runtime/base/durations.ts';
 
 async function enrolledOperator() {
   const world = new AuthWorld();
@@ -201,4 +203,19 @@ void test('a notice switches an account to app passwords if the request could no
   assert.equal(takeNotice()(), 0);
   // A late message about an earlier state changes nothing.
   assert.equal(removed(), 0);
+});
+
+void test('an account is notified of a new factor and of new recovery codes, up to a bound for each day', async () => {
+  const world = new AuthWorld();
+  await world.addAccount();
+  world.advance(dayMs - (world.core.clock.nowMs() % dayMs));
+  const browser = await world.withPassword('account', ann);
+  const { secret } = await world.addTotp(browser);
+  for (let count = 1; count < dailyChangesMax.secondFactor; count++) await browser.ok('recovery-codes');
+  assert.equal(await browser.outcome('recovery-codes'), 'tooManyChanges');
+  assert.equal((await world.admin('account-show', { address: ann })).messages, dailyChangesMax.secondFactor);
+  world.advance(dayMs);
+  const later = await world.withPassword('account', ann);
+  await later.ok('code', { code: world.code(secret) });
+  await later.ok('recovery-codes');
 });

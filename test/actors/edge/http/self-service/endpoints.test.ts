@@ -11,6 +11,7 @@ import type { FilterAction, FilterRule, OwnCalls } from '../../../../../actors/e
 import { selfServiceSettings } from '../../../../../actors/edge/http/self-service/settings.ts';
 import { type OperationError, refused } from '../../../../../runtime/base/errors.ts';
 import { FilterWorld, soon } from '../../../delivery/filter/filter-world.ts';
+import { noticesOf, useUp } from '../../../admin/access/notices.ts';
 
 let world: FilterWorld;
 
@@ -29,6 +30,7 @@ async function signedIn(script: string | null = null) {
   const state = { isRecent: true, settings: {} as Record<string, string> };
   const context: OwnContext = {
     ...base,
+    principal: { kind: 'account', id: address },
     account: await query(base, accounts.ref((await accountOf(base, address)).accountId), { kind: 'facts' }),
     caller: {
       kind: 'account',
@@ -190,4 +192,39 @@ void test('the changes of an account are limited for an hour', () => {
   limit.count('bob');
   nowMs += 3_600_000;
   limit.count('ann');
+});
+
+void test('each new way in or out gets one notice, which no filter, forward or full mailbox hides', async () => {
+  const { address, call, forward, save } = await signedIn('discard;');
+  await world.admin.json(['mailbox', 'quota', address, '1B']);
+  await assert.rejects(forward('nobody@example.org'), { code: 'noSuchAddress' });
+  await forward('a@notice.example');
+  await forward('a@Notice.Example');
+  await call('app-password-create', { label: 'x\u202e\u2028- y' });
+  await call('password-change', { current: 'current', password: 'a long new password' });
+  const redirect = rule({ kind: 'forward', address: 'b@notice.example' });
+  await save([redirect]);
+  await call('script-activate', { name: 'account-filters' });
+  await save([redirect, rule({ kind: 'flag' })]);
+  assert.deepEqual(await noticesOf(world.admin, address), [
+    'forward your mail to a@notice.example',
+    'create an app password named "x??- y"',
+    'change your password',
+    'let a filter redirect your mail to b@notice.example',
+  ]);
+  assert.deepEqual(await world.queued('notice.example'), []);
+});
+
+void test('beyond the daily bound nothing new is opened, until an operator resets the password', async () => {
+  const [{ address, call, forward }, other] = [await signedIn(), await signedIn()];
+  await forward('a@far.example');
+  for (const name of ['forward', 'password'] as const) await useUp(world.admin, address, name);
+  await call('password-change', { current: 'current', password: 'a long new password' });
+  await assert.rejects(forward('b@far.example'), { code: 'tooManyChanges' });
+  assert.deepEqual((await call('forward-show', {})).forward?.targets, ['a@far.example']);
+  await call('forward-set', { targets: [], keepsCopy: false });
+  assert.equal((await noticesOf(world.admin, address)).length, 1);
+  await other.forward('b@far.example');
+  await world.admin.json(['account', 'passwd', address]);
+  await forward('b@far.example');
 });
