@@ -36,5 +36,5 @@ export default {
     const { setupApp } = await import('../../actors/edge/http/client-setup/setup-app.ts');
     return setupApp({ core, services: clientServices, bug });
   },
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/mailbox/recovery/holdings.ts')).deletedMailHolding],
 } satisfies Feature;

@@ -26,5 +26,5 @@ export default {
     const lessons = await import('../../actors/inbound/spam-lessons/protocol.ts');
     return { [lessons.lessonsDueTopic]: announcedKeys(lessons.spamLessons, lessons.lessonsAnnounceMs) };
   },
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/spam/holdings.ts')).spamHolding],
 } satisfies Feature;

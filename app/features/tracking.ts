@@ -48,5 +48,5 @@ export default {
     };
   },
   runsInRehearsal: true,
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/sender/event-holding.ts')).eventHolding],
 } satisfies Feature;

@@ -62,24 +62,35 @@ export function evict(turn: Turn, head: HeadRow, storedMax: number): Step {
 
 function chooseVictims(turn: Turn, excessEvents: number): NumberedEntry[] {
   const ranked = turn.range({ prefix: ['u', 'r'], reverse: true, limit: rowsPerTurnMax });
-  const largest = new Set(ranked.map(({ key }) => ({ events: Number(key[2]), sender: String(key[3]), seq: 0 })));
+  const largest = new Set(
+    ranked.map(({ key }) => ({ events: Number(key[2]), oldest: entriesOf(turn, String(key[3])) })),
+  );
   const victims: NumberedEntry[] = [];
   for (let left = excessEvents; left > 0 && largest.size > 0 && victims.length < rowsPerTurnMax; ) {
     const top = [...largest].reduce((most, each) => (each.events > most.events ? each : most));
-    const [next] = turn.range({ prefix: ['s', top.sender], from: senderKey(top.sender, top.seq), limit: 1 });
-    top.seq = Number(next?.key[2] ?? 0);
-    const row = turn.get<EntryRow>(entryKey(top.seq));
-    // Rows can be missing after the restore of a damaged backup.
-    if (row === undefined) {
-      largest.delete(top);
-      continue;
+    const { value: entry } = top.oldest.next();
+    if (entry === undefined) top.events = 0;
+    else {
+      victims.push(entry);
+      top.events -= eventCount(entry[1]);
+      left -= eventCount(entry[1]);
     }
-    victims.push([top.seq, row]);
-    top.events -= eventCount(row);
-    left -= eventCount(row);
     if (top.events <= 0) largest.delete(top);
   }
   return victims;
+}
+
+/** Oldest first. The pages grow, so that neither one large sender nor many equal ones cause many reads. */
+function* entriesOf(turn: Turn, sender: string): Generator<NumberedEntry, undefined> {
+  for (let seq = 0, limit = 1; limit <= rowsPerTurnMax; limit *= 2) {
+    for (const { key } of turn.range({ prefix: ['s', sender], from: senderKey(sender, seq), limit })) {
+      seq = Number(key[2]);
+      const row = turn.get<EntryRow>(entryKey(seq));
+      // Rows can be missing after the restore of a damaged backup.
+      if (row !== undefined) yield [seq, row];
+    }
+  }
+  return undefined;
 }
 
 /** Deletes rows, and returns the new head. Expired rows must be the first ones of the log. */

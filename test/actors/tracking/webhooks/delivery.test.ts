@@ -175,6 +175,18 @@ void test('events that leave the log before they are accepted are counted as dro
   assert.ok(runners[0]!.levels().webhookDropAgeSeconds! <= 5);
 });
 
+void test("a backlog keeps a small sender's events, and counts the evicted ones of a flood as dropped", async () => {
+  const { world, id } = await started('n1');
+  world.cutOff.add('n1');
+  world.policy = { ...world.policy, eventsMax: 64 };
+  world.log(['kept@far.example'], {}, undefined, 0);
+  world.log(addresses('flood', 5), {}, { origin: 'api', sender: 'a2' }, 0);
+  world.trimLog();
+  world.cutOff.clear();
+  await world.run(5_000);
+  assert.deepEqual([world.recipients(), world.progress(id).dropped], [['kept@far.example'], 10]);
+});
+
 void test('the jump of the sequence numbers at a restore is not counted', () => {
   assert.deepEqual([entriesBetween(5, 9), entriesBetween(5, 9 + 2 ** 32), entriesBetween(9, 5 + 2 ** 32)], [4, 4, 0]);
 });

@@ -1,0 +1,30 @@
+/** The deleted mail that a mailbox keeps. */
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
+import { nullIfUnsupported } from '../../../user-data/mailbox/sharing.ts';
+import { query } from '../../directory.ts';
+import type { Holding } from '../../life-cycle/holding.ts';
+
+const countedMax = 500;
+const recoverable = { unchanged: '"ringpost mailbox undelete" brings it back until mailbox.keepDeleted ends.' };
+
+export const deletedMailHolding: Holding = {
+  kind: 'deletedMail',
+  title: 'Deleted messages',
+  group: 'data',
+  bound:
+    'The quota times mailbox.keepDeletedQuotas (10), for each 30 days of mailbox.keepDeleted. Further deletions are refused. ' +
+    'Removed UIDs are remembered for 30 days or 2 million changes.',
+  async list(context, { mailboxId }) {
+    const firstPage = { kind: 'keptMessages', after: [0, 0, 0], limit: countedMax } as const;
+    const { messages = [] } =
+      (await query(context, mailboxes.ref(mailboxId), firstPage).catch(nullIfUnsupported)) ?? {};
+    const label = `${messages.length === countedMax ? 'at least ' : ''}${messages.length} kept for recovery`;
+    return messages.length === 0 ? [] : [{ id: 'kept', label, createdMs: messages[0]!.id[0] }];
+  },
+  secure: recoverable,
+  offboard: recoverable,
+  rename: { unchanged: 'It belongs to the mailbox, not to its address.' },
+  remove: { unchanged: 'It is removed with the mailbox.' },
+  removeDomain: { unchanged: 'A domain has none.' },
+  restore: { unchanged: 'Mail that was deleted before the backup is not restored.' },
+};
