@@ -4,6 +4,7 @@
  * It runs on every restart. A repeat changes nothing and does not show the password again.
  */
 import { OperationError } from '../../runtime/base/errors.ts';
+import { shellQuoted } from '../../runtime/cli/advice.ts';
 import { type Address, parseAddress } from '../mail/address.ts';
 import { formatHostPort, type HostPort } from '../mail/host-port.ts';
 import { addAccount } from './account/account-lifecycle.ts';
@@ -131,8 +132,3 @@ const reached = ({ host, port }: HostPort): HostPort => ({
   host: ['0.0.0.0', '::', ''].includes(host) ? '127.0.0.1' : host,
   port,
 });
-
-/** POSIX shells: within single quotes nothing is special but the single quote. */
-export function shellQuoted(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
-}

@@ -44,6 +44,7 @@ export default {
   },
   commands: async () => [
     ...(await import('../../actors/admin/account/account-cli.ts')).accountCli,
+    ...(await import('../../actors/admin/life-cycle/life-cycle-cli.ts')).lifeCycleCli,
     ...(await import('../../actors/admin/account/account-set.ts')).accountSetCli,
     ...(await import('../../actors/admin/account/account-limit.ts')).accountLimitCli,
     ...(await import('../../actors/admin/account/account-unlock.ts')).accountUnlockCli,
@@ -53,6 +54,7 @@ export default {
   ],
   endpoints: async () => [
     ...(await import('../../actors/admin/account/account-admin.ts')).accountAdmin,
+    ...(await import('../../actors/admin/life-cycle/life-cycle-admin.ts')).lifeCycleAdmin,
     ...(await import('../../actors/admin/account/account-search.ts')).accountSearchAdmin,
     ...(await import('../../actors/admin/account/account-set.ts')).accountSetAdmin,
     ...(await import('../../actors/admin/account/account-limit.ts')).accountLimitAdmin,
@@ -60,5 +62,10 @@ export default {
     ...(await import('../../actors/admin/address/address-admin.ts')).addressAdmin,
     ...(await import('../../actors/admin/account/app-password-admin.ts')).appPasswordAdmin,
   ],
-  lifeCycle: async () => [(await import('../../actors/admin/account/account-unlock.ts')).lockOutHolding],
+  lifeCycle: async () => [
+    (await import('../../actors/admin/account/credential-holdings.ts')).passwordHolding,
+    (await import('../../actors/admin/account/credential-holdings.ts')).appPasswordHolding,
+    ...(await import('../../actors/admin/address/holdings.ts')).addressHoldings,
+    (await import('../../actors/admin/account/account-unlock.ts')).lockOutHolding,
+  ],
 } satisfies Feature;

@@ -36,5 +36,8 @@ export default {
     const { setupApp } = await import('../../actors/edge/http/client-setup/setup-app.ts');
     return setupApp({ core, services: clientServices, bug });
   },
-  lifeCycle: async () => [(await import('../../actors/admin/mailbox/recovery/holdings.ts')).deletedMailHolding],
+  lifeCycle: async () => [
+    (await import('../../actors/admin/mailbox/mail-holding.ts')).mailHolding,
+    (await import('../../actors/admin/mailbox/recovery/holdings.ts')).deletedMailHolding,
+  ],
 } satisfies Feature;

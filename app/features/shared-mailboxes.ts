@@ -9,5 +9,5 @@ export default {
   words: { shared: { task: 'mailboxes', summary: 'Manage shared mailboxes and rights' } },
   commands: async () => (await import('../../actors/admin/shared/shared-cli.ts')).sharedCli,
   endpoints: async () => (await import('../../actors/admin/shared/shared-admin.ts')).sharedAdmin,
-  lifeCycle: async () => [],
+  lifeCycle: async () => [...(await import('../../actors/admin/shared/holdings.ts')).shareHoldings],
 } satisfies Feature;

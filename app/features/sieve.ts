@@ -17,5 +17,5 @@ export default {
     ...(await import('../../actors/admin/sieve/account-vacation.ts')).accountVacationAdmin,
     ...(await import('../../actors/admin/sieve/sieve-admin.ts')).sieveAdmin,
   ],
-  lifeCycle: async () => [],
+  lifeCycle: async () => [...(await import('../../actors/admin/sieve/holdings.ts')).sieveHoldings],
 } satisfies Feature;

@@ -27,5 +27,5 @@ export default {
     const { selfServiceRoutes } = await import('../../actors/edge/http/self-service/routes.ts');
     return [authApp({ ...node, throttle, logins, log, bug }), selfServiceRoutes({ node, throttle, logins, bug })];
   },
-  lifeCycle: async () => [],
+  lifeCycle: async () => [...(await import('../../actors/admin/sign-in/holdings.ts')).signInHoldings],
 } satisfies Feature;

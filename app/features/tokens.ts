@@ -12,5 +12,5 @@ export default {
     const { withJoinTokens } = await import('../../cluster/admin/cli/token-row.ts');
     return withJoinTokens((await import('../../actors/admin/token/token.ts')).tokenCli, configSchema);
   },
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/account/credential-holdings.ts')).tokenHolding],
 } satisfies Feature;

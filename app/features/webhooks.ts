@@ -32,5 +32,5 @@ export default {
     const worker = { node: config.node.id, dnsServers: dnsServersOf(config), logLevel: config.log.level };
     return new WebhookService({ ...node, config: worker });
   },
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/webhook/holdings.ts')).webhookHolding],
 } satisfies Feature;

@@ -18,6 +18,7 @@ const adviceFields: ReadonlySet<string> = new Set([
   'notes',
   'problem',
   'refusal',
+  'undo',
   'warnings',
   'why',
 ]);
@@ -37,4 +38,9 @@ function wordsAfterName(data: unknown): string[] {
   if (typeof data === 'string') return Array.from(data.matchAll(/ringpost(?=\s+([a-z[-]+))/g), (match) => match[1]!);
   if (typeof data !== 'object' || data === null || ArrayBuffer.isView(data)) return [];
   return Object.entries(data).flatMap(([field, value]) => (adviceFields.has(field) ? [] : wordsAfterName(value)));
+}
+
+/** POSIX shells: within single quotes nothing is special but the single quote. */
+export function shellQuoted(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -59,7 +59,7 @@ export const accountAdd = adminRow({
   },
 });
 
-function chosenPassword(context: AdminContext, given: string | null) {
+export function chosenPassword(context: AdminContext, given: string | null): { plain: string; isGenerated: boolean } {
   if (given === '') throw emptyPassword();
   return { plain: given ?? readablePassword(context.random), isGenerated: given === null };
 }

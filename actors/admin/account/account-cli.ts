@@ -7,6 +7,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { isConfirmed, readSecret } from '../../../runtime/cli/io.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
+import { noteRemains } from '../life-cycle/report.ts';
 import {
   accountAdd,
   accountEnable,
@@ -20,7 +21,7 @@ import { accountRenameCli } from './account-rename.ts';
 import { accountSendAsCli } from './account-send-as.ts';
 
 const address = { name: '<address>', summary: 'e.g. ann@example.org' };
-const passwordOptions = [
+export const passwordOptions = [
   { flags: '--password-stdin', summary: 'read the password from standard input instead of generating one' },
   { flags: '--must-change', summary: 'accept the password only to choose a new one at /account' },
 ];
@@ -147,7 +148,8 @@ const passwd: CliRow = {
   name: 'account passwd',
   permission: accountPasswd.permission,
   summary: accountPasswd.summary,
-  details: 'The old password stops working immediately. App passwords and tokens stay valid.',
+  details:
+    'The old password stops working immediately. App passwords and tokens stay valid; "ringpost account secure" ends them too.',
   args: [address],
   options: passwordOptions,
   examples: ['ringpost account passwd ann@example.org', 'ringpost account passwd ann@example.org --password-stdin'],
@@ -164,6 +166,7 @@ const passwd: CliRow = {
       (done) =>
         `Changed the password of ${done.address}.${passwordLine(done.generatedPassword)}${mustChangeLine(input)}`,
     );
+    await noteRemains(cli, answer.address);
   },
 };
 
@@ -177,6 +180,7 @@ const switching = (verb: 'enable' | 'disable', summary: string, result: string):
   async run(cli, input) {
     const args = { address: input.argument('address'), enabled: verb === 'enable' };
     await cli.print(await cli.node.call(accountEnable, args), (done) => `${done.address} ${result}`);
+    if (!args.enabled) await noteRemains(cli, args.address);
   },
 });
 

@@ -3,7 +3,21 @@
  *
  * The life-cycle commands walk the holdings of all features and name none. Any step can be interrupted, and is then run again.
  */
+import { errorData } from '../../../runtime/base/errors.ts';
+import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import { shellQuoted } from '../../../runtime/cli/advice.ts';
+import type { FeatureFlag } from '../../../runtime/node/feature-flags.ts';
 import type { AdminContext } from '../admin-context.ts';
+import { requireFeature } from '../require-feature.ts';
+
+/** In the order in which they are shown and ended. */
+export const groupTitles = {
+  in: 'Ways in',
+  out: 'Ways out',
+  addresses: 'Addresses',
+  lockOuts: 'Lock-outs',
+  data: 'Stored data',
+} as const;
 
 export interface Holding {
   /** Appears in JSON, so it is never renamed. */
@@ -11,7 +25,7 @@ export interface Holding {
   /** A plural noun for headings, such as "App passwords". */
   readonly title: string;
   /** `in` gives access to the account. `out` lets mail or facts about it leave. */
-  readonly group: 'in' | 'out' | 'addresses' | 'lockOuts' | 'data';
+  readonly group: keyof typeof groupTitles;
   /** The most that one account can store, as a sentence that names the setting. The reference prints it. */
   readonly bound: string;
   /**
@@ -21,6 +35,8 @@ export interface Holding {
   list(context: AdminContext, account: Account): Promise<readonly Item[]>;
   /** Ends or switches off one listed item, and deletes no mail or script. Afterwards `list` omits the item or its `ending`. */
   end?(context: AdminContext, account: Account, id: string): Promise<void>;
+  /** Needed to end a single item. Default: that of `account secure` if that ends it, and otherwise `account.write`. */
+  readonly endPermission?: Permission;
   /** `end` applies to every item that has an `ending` and no `keptBecause`. */
   readonly secure: 'end' | Unchanged;
   readonly offboard: 'end' | Unchanged;
@@ -49,10 +65,19 @@ export interface Item {
   readonly label: string;
   readonly createdMs?: number;
   readonly lastUsedMs?: number;
-  /** What `end` does to it, and the command or step that undoes that. Absent if it cannot be ended, or already is. */
-  readonly ending?: { readonly effect: string; readonly undo: string };
+  /** Absent if it cannot be ended, or already is. */
+  readonly ending?: Ending;
   /** The reason why securing and offboarding leave it. */
   readonly keptBecause?: string;
+}
+
+export interface Ending {
+  /** The effect of `end`, in the imperative, so that it fits both a plan and a report. */
+  readonly effect: string;
+  /** The command or step that undoes it. */
+  readonly undo: string;
+  /** Replaces `undo` for callers who may read mail, and so may name folders. */
+  readonly fullUndo?: string;
 }
 
 /** States why a step has nothing to do. The reference prints it. */
@@ -64,3 +89,40 @@ export interface Unchanged {
 export type Step<Subject> =
   | Unchanged
   | { readonly effect: string; run(context: AdminContext, subject: Subject): Promise<readonly string[]> };
+
+/** The steps of a holding that lies in the rows of the account or its mailbox. */
+export const keptById = {
+  rename: { unchanged: 'Stays with the account.' },
+  remove: { unchanged: 'Deleted with the account.' },
+  removeDomain: { unchanged: 'Nothing is held for a domain.' },
+  restore: { unchanged: 'Not restored.' },
+} as const;
+
+/** Lists nothing until all nodes have the feature. Any other error is passed on, because it does not prove that there is nothing. */
+export function listIfOn(flag: FeatureFlag, list: Holding['list']): Holding['list'] {
+  return async (context, account) => {
+    try {
+      await requireFeature(context, flag);
+    } catch (error) {
+      if (errorData(error).code === 'featureOff') return [];
+      throw error;
+    }
+    return await list(context, account);
+  };
+}
+
+/** Writes a command for an operator to paste. An intruder may have chosen the values, so none can act as shell syntax or an option. */
+export function commandLine(
+  name: string,
+  args: readonly string[],
+  options: Readonly<Record<string, boolean | string | readonly string[]>> = {},
+): string {
+  const hasDash = (words: readonly string[]): boolean => words.some((word) => word.startsWith('-'));
+  const flags = Object.entries(options).flatMap(([flag, value]) => {
+    if (typeof value === 'boolean') return value ? [`--${flag}`] : [];
+    const values = [value].flat();
+    return hasDash(values) ? values.map((each) => `--${flag}=${each}`) : [`--${flag}`, ...values];
+  });
+  const words = hasDash(args) ? [...flags, '--', ...args] : [...args, ...flags];
+  return ['ringpost', name, ...words.map(shellQuoted)].join(' ');
+}

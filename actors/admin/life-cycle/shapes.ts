@@ -1,22 +1,23 @@
 /** The arguments and answers of `accountEnd`, `accountSecure` and `accountOffboard` in `life-cycle-admin.ts`. */
 import { z } from 'zod';
+import { vacationNotice } from '../sieve/account-vacation.ts';
 import type { Holding } from './holding.ts';
 import type { ListedHolding } from './walk.ts';
 
 /** `account-show` returns the kinds and ids for `withHoldings`. */
-export const endArgs = z.strictObject({ address: z.string(), kind: z.string(), id: z.string() });
+export const endArgs = z.strictObject({ address: z.string(), kind: z.string().max(100), id: z.string() });
 
 export const secureArgs = z.strictObject({
   address: z.string(),
   /** Without one, a password is generated and returned. */
-  password: z.string().nullish(),
+  password: z.string().max(1_024).nullish(),
   dryRun: z.boolean().optional(),
 });
 
 export const offboardArgs = z.strictObject({
   address: z.string(),
   handTo: z.string().nullish(),
-  reply: z.string().nullish(),
+  reply: vacationNotice.shape.text.nullish(),
   dryRun: z.boolean().optional(),
 });
 

@@ -2,10 +2,11 @@
 import { errorData } from '../../../runtime/base/errors.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { holds } from '../access/roles.ts';
 import { scanAddresses } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { accountOf, query } from '../directory.ts';
-import type { Account, Holding, Item, Step } from './holding.ts';
+import type { Account, Ending, Holding, Item, Step } from './holding.ts';
 
 /** @param text any address of the account @throws {OperationError} `noSuchAccount` */
 export async function resolveAccount(context: AdminContext, text: string): Promise<Account> {
@@ -55,11 +56,18 @@ export async function listHoldings(context: AdminContext, account: Account): Pro
     (await context.holdings()).map(async (holding): Promise<ListedHolding> => {
       const { kind, title, group } = holding;
       try {
-        return { kind, title, group, items: await holding.list(context, account) };
+        const items = (await holding.list(context, account)).map((item) =>
+          item.ending ? { ...item, ending: visibleEnding(context, item.ending) } : item,
+        );
+        return { kind, title, group, items };
       } catch (error) {
         return { kind, title, group, items: [], problem: errorData(error).text };
       }
     }),
   );
   return listed.filter(({ items, problem }) => items.length > 0 || problem !== undefined);
+}
+
+export function visibleEnding({ caller }: AdminContext, { effect, undo, fullUndo = undo }: Ending): Ending {
+  return { effect, undo: holds(caller, 'mail.read') ? fullUndo : undo };
 }

@@ -1,4 +1,5 @@
 /** The result of `ringpost setup`: what is in place, what this run changed, the DNS records and the next steps. */
+import { shellQuoted } from '../../../runtime/cli/advice.ts';
 import { resolve } from 'node:path';
 import { keepKeyCopy } from '../../../runtime/cli/first-store-key.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -10,7 +11,6 @@ import { keySourcesOf } from '../../../runtime/node/config.ts';
 import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
 import { clientListeners, type MailConfig } from '../../base/config/config.ts';
 import { formatZone } from '../dns/dns.ts';
-import { shellQuoted } from '../quickstart.ts';
 import type { setupAccount, setupSettings } from './setup-admin.ts';
 import type { SettingCatalogue } from '../../base/settings/protocol.ts';
 

@@ -231,8 +231,19 @@ const queries: CommandTable<View, AccountQuery, AccountAnswers> = {
 export const account: ActorKind<AccountProtocol> = {
   kind: 'account',
   rowVersion: 1,
+  // An intruder can fill the disk, so securing an account must not need free space.
   runsOnFullDisk: (command) =>
-    ['setEnabled', 'unlock', 'remove', 'removeCredential', 'finishRequest', 'releaseRequest'].includes(command),
+    [
+      'setEnabled',
+      'addCredential',
+      'setAppPasswordsOnly',
+      'changeSendAs',
+      'unlock',
+      'remove',
+      'removeCredential',
+      'finishRequest',
+      'releaseRequest',
+    ].includes(command),
   needsOnlyMajority: ({ kind }) => kind === 'recordUse' || kind === 'unlock',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),

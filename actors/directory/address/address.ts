@@ -127,8 +127,8 @@ const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
 export const address: ActorKind<AddressProtocol> = {
   kind: 'address',
   rowVersion: 1,
-  // Removing an account retargets the aliases that include it.
-  runsOnFullDisk: (command) => ['release', 'retarget'].includes(command),
+  // Removing an account retargets the aliases that include it, and securing one ends its forward.
+  runsOnFullDisk: (command) => ['release', 'retarget', 'amendMailbox'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 

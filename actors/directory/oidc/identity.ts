@@ -6,7 +6,7 @@ import { addresses } from '../address/protocol.ts';
 import type { SettingReader } from '../../base/live-settings.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { sharedDirectory } from '../shared-directory/protocol.ts';
-import { signInOf } from '../sign-in/protocol.ts';
+import { blockedUser, signInOf } from '../sign-in/protocol.ts';
 import { askOptions } from './provider.ts';
 
 export interface Identity {
@@ -61,6 +61,7 @@ export async function accountOfIdentity(
   const ref = signInOf({ realm: 'account', id: facts.accountId });
   const { issuer, subject: user } = identity;
   const bound = await core.query(ref, { kind: 'identity' }, askOptions);
+  if (bound?.user === blockedUser) return null;
   if (bound?.issuer === issuer) return bound.user === user ? facts : null;
   const { isBound } = await core.ask(ref, { kind: 'bindIdentity', issuer, user }, askOptions);
   return isBound ? facts : null;

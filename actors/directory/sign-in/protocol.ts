@@ -22,6 +22,9 @@ export const recentSignInMs = 10 * 60_000;
 /** SHA-256 is sufficient, because all these secrets are random and have at least 80 bits. */
 export const hashSecret = (secret: string): string => hash('sha256', secret, 'base64url');
 
+/** An account that is bound to this user accepts no identity, until `reset`. A real `sub` claim is ASCII (OpenID Connect Core §2). */
+export const blockedUser = '«blocked»';
+
 export interface NewSession {
   readonly secretHash: string;
   /** Changes with the subject's password and when the subject is disabled. A session with an older stamp is invalid. */
@@ -117,8 +120,8 @@ export type SignInCommand =
   | { readonly kind: 'revoke'; readonly id: string | null; readonly exceptId?: string }
   /** Binds the subject to a user of an identity provider, unless it is bound to another user of that provider. */
   | { readonly kind: 'bindIdentity'; readonly issuer: string; readonly user: string }
-  /** Removes the factors, sessions, links and the bound identity. */
-  | { readonly kind: 'reset' }
+  /** Removes the factors, sessions, links and the bound identity. An older node ignores `keepsIdentity`. */
+  | { readonly kind: 'reset'; readonly keepsIdentity?: true }
   /** For a subject that was removed. */
   | { readonly kind: 'erase' }
   /** For `challengeKeyHolder`: stores the key unless there is one. */
@@ -129,6 +132,8 @@ export type SignInQuery =
   | { readonly kind: 'sessions' }
   | { readonly kind: 'factors' }
   | { readonly kind: 'hasLink'; readonly linkHash: string }
+  /** The stamp of each unused link. An older node refuses it. */
+  | { readonly kind: 'linkStamps' }
   | { readonly kind: 'identity' }
   | { readonly kind: 'key' };
 
@@ -170,6 +175,7 @@ export interface SignInAnswers {
   sessions: readonly Session[];
   factors: FactorFacts;
   hasLink: boolean;
+  linkStamps: readonly string[];
   identity: { readonly issuer: string; readonly user: string } | null;
   key: string | null;
 }

@@ -31,7 +31,7 @@ const incompleteMs = 10 * 60_000;
 export const sessionRows = (view: View): SessionRow[] =>
   view.range<SessionRow>({ prefix: [sessionPrefix], limit: completeMax + incompleteMax }).map(({ value }) => value);
 
-const linkRows = (view: View): LinkRow[] =>
+export const linkRows = (view: View): LinkRow[] =>
   view.range<LinkRow>({ prefix: [linkPrefix], limit: linksMax }).map(({ value }) => value);
 
 const endOf = ({ expiresMs, lastSeenMs, idleMs }: Session): number => Math.min(expiresMs, lastSeenMs + idleMs);

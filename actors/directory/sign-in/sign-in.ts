@@ -54,6 +54,7 @@ import {
   findSession,
   isLive,
   linkKey,
+  linkRows,
   openSession,
   requireSession,
   type SessionRow,
@@ -186,10 +187,10 @@ const commands: CommandTable<Turn, SignInCommand, SignInAnswers> = {
     return { isBound: true };
   },
 
-  reset(turn) {
+  reset(turn, { keepsIdentity }) {
     const before = factorsOf(turn);
     const hadFactors = hasSecondFactor(before);
-    const revoked = erase(turn);
+    const revoked = erase(turn, keepsIdentity);
     if (hadFactors) tellAccount(turn, false);
     const resetMs = hadFactors ? turn.nowMs : before.resetMs;
     if (resetMs !== null) turn.put(resetKey, resetMs);
@@ -219,6 +220,7 @@ const queries: CommandTable<View, SignInQuery, SignInAnswers> = {
       .filter((row) => row.stage === 'complete' && isLive(view, row))
       .map(withoutPendingKey),
   factors: factorsOf,
+  linkStamps: (view) => linkRows(view).map(({ stamp }) => stamp),
   hasLink: (view, { linkHash }) => findLink(view, linkHash) !== null,
   identity: (view) => view.get<Identity>(identityKey) ?? null,
   key: (view) => view.get<string>(challengeKey) ?? null,
@@ -278,8 +280,8 @@ function tellAccount(turn: Turn, isOn: boolean): void {
   turn.tell(accounts.ref(turn.key.slice('account:'.length)), { kind: 'setAppPasswordsOnly', isOn, revision });
 }
 
-function erase(turn: Turn): number {
+function erase(turn: Turn, keepsIdentity = false): number {
   deleteFactors(turn);
-  turn.delete(identityKey);
+  if (!keepsIdentity) turn.delete(identityKey);
   return endSessionsAndLinks(turn);
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../directory/account/authenticate.ts';
 import { accounts, bearerCredentialId, type Credential } from '../../directory/account/protocol.ts';
+import { blockedUser, signInOf } from '../../directory/sign-in/protocol.ts';
 import { bearerMechanisms } from './sasl-bearer.ts';
 
 /**
@@ -21,5 +22,7 @@ export async function currentCredential(
     return await core.query(ref, { kind: 'credential', credentialId: credential.id } as const, options);
   }
   if ((credential.expiresMs ?? Infinity) <= clock.nowMs() || bearerMechanisms(core).length === 0) return null;
+  const signIn = signInOf({ realm: 'account', id: facts.accountId });
+  if ((await core.query(signIn, { kind: 'identity' }, { principal, timeoutMs }))?.user === blockedUser) return null;
   return (await core.query(ref, { kind: 'facts' } as const, options)).enabled ? credential : null;
 }

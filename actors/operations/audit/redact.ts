@@ -13,7 +13,7 @@ export const redacted = '[redacted]';
 const harmlessFields: ReadonlySet<string> = new Set(
   [
     'account address addresses newAddress displayName domain domains from to target targets forward forwardTo',
-    'catchAll postmaster keep relayTo relayVerify newAccounts detailSeparator aliases sendAs',
+    'catchAll postmaster keep relayTo relayVerify newAccounts detailSeparator aliases sendAs handTo undo fullUndo',
     'grant revoke add remove owner user identifier rights folder into name label key selector itemId id ids',
     'kind type action method methods factor scope scopes role roles permissions alert node by route relay reason cutId section',
   ].flatMap((line) => line.split(' ')),
@@ -57,7 +57,7 @@ export function redactDetails(args: unknown, settings?: SettingCatalogue): Audit
 
 /** Hides the names of a user's folders, which need `mail.read`. A Sieve script can name a folder after a subject. */
 export function withoutFolderNames(record: AuditRecord): AuditRecord {
-  const fields = ['folder', 'folders', 'into', ...(record.action.startsWith('mailbox-') ? ['name'] : [])];
+  const fields = ['folder', 'folders', 'into', 'fullUndo', ...(record.action.startsWith('mailbox-') ? ['name'] : [])];
   const named = fields.filter((field) => record.details[field] != null);
   return { ...record, details: { ...record.details, ...Object.fromEntries(named.map((field) => [field, redacted])) } };
 }

@@ -32,6 +32,15 @@ export interface Grant {
   readonly rights: Rights;
   /** An entry replaces `rights` for one folder. An empty one denies access. */
   readonly folders: readonly (readonly [FolderId, Rights])[];
+  /** Lets `account secure` take back what an intruder gave. An older node drops it when it changes the grant. */
+  readonly passedOn?: readonly PassedOnRights[];
+}
+
+/** Rights that an account other than the owner added with SETACL. Each right on a folder is in at most one of these. */
+export interface PassedOnRights {
+  readonly folderId: FolderId;
+  readonly by: string;
+  readonly rights: Rights;
 }
 
 export const rightsOn = (grant: Omit<Grant, 'accountId'>, folderId: FolderId): Rights =>
@@ -43,6 +52,8 @@ export interface ShareLink {
   readonly linkedMs: number;
   /** By id, so that the choice survives a rename of the folder or of its mailbox. */
   readonly unsubscribed: readonly FolderId[];
+  /** Keeps the link after the account has lost its own rights there, so that those which it passed on can be found. */
+  readonly hasPassedOn?: true;
 }
 
 export interface RightsChange {
@@ -55,6 +66,8 @@ export interface RightsChange {
    */
   readonly mode: 'add' | 'remove' | 'replace' | 'pin' | 'inherit';
   readonly rights: Rights;
+  /** The id of the account that makes the change, unless that is the owner or an operator. */
+  readonly by?: string;
 }
 
 export interface FolderAccess {
@@ -70,7 +83,7 @@ export type RightsCommand =
   | ({ readonly kind: 'setRights' } & RightsChange)
   /** Removes the rights of an account on the mailbox and on all of its folders. */
   | { readonly kind: 'revokeRights'; readonly accountId: string }
-  | { readonly kind: 'linkShare'; readonly mailboxId: string }
+  | { readonly kind: 'linkShare'; readonly mailboxId: string; readonly hasPassedOn?: true }
   /** Does nothing if the link was renewed after `linkedMs`. */
   | { readonly kind: 'unlinkShare'; readonly mailboxId: string; readonly linkedMs: number }
   | {

@@ -11,7 +11,7 @@ import { type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import type { FolderId, MailboxAnswers, MailboxCommand, MailboxQuery } from './protocol.ts';
 import { folderOf, folders } from './queries.ts';
 import { badId, ownerRights, tooManyFolderRights, tooManyGrantees } from './refusals.ts';
-import { entireMailbox, type Grant, type Rights, rightsIn, rightsOn } from './rights-protocol.ts';
+import { entireMailbox, type Grant, type PassedOnRights, type Rights, rightsIn, rightsOn } from './rights-protocol.ts';
 import { folderKey, type FolderRow, grantKey, type GrantRow, type HeadRow, headKey, rootId } from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
@@ -31,7 +31,7 @@ export function setRights(turn: Turn, command: Command<'setRights'>): MailboxAns
   const before = stored ?? { rights: '', folders: [] };
   const after = changed(before, command);
   if (stored === undefined && !isEmpty(after) && grants(turn).length >= granteesMax) throw tooManyGrantees(granteesMax);
-  store(turn, accountId, after);
+  store(turn, accountId, after, passedOnAfter(before, after, command));
   announce(box);
   return { rights: rightsOn(after, folderId) };
 }
@@ -46,8 +46,25 @@ function changed(grant: GrantRow, command: Command<'setRights'>): GrantRow {
   return rights === current ? grant : withEntry(grant, folderId, rights === grant.rights ? null : rights);
 }
 
+/** Rights that the owner or an operator sets no longer count as passed on. */
+function passedOnAfter(before: GrantRow, after: GrantRow, command: Command<'setRights'>): PassedOnRights[] {
+  const { folderId, by, rights: named } = command;
+  const remaining = (before.passedOn ?? []).map((each) => {
+    const lost = without(each.rights, rightsOn(after, each.folderId));
+    const confirmed = by === undefined && each.folderId === folderId ? named : '';
+    return { ...each, rights: without(each.rights, lost + confirmed) };
+  });
+  const added = without(rightsOn(after, folderId), rightsOn(before, folderId));
+  return [...remaining, ...(by === undefined ? [] : [{ folderId, by, rights: added }])].filter(
+    ({ rights }) => rights !== '',
+  );
+}
+
+const without = (rights: Rights, removed: string): Rights =>
+  rights.replace(/./g, (right) => (removed.includes(right) ? '' : right));
+
 function combine(current: Rights, { mode, rights }: Command<'setRights'>): Rights {
-  if (mode === 'remove') return current.replace(/./g, (right) => (rights.includes(right) ? '' : right));
+  if (mode === 'remove') return without(current, rights);
   return rightsIn(mode === 'add' ? current + rights : rights);
 }
 
@@ -63,9 +80,10 @@ function withEntry(grant: GrantRow, folderId: FolderId, rights: Rights | null): 
 
 const isEmpty = (grant: GrantRow): boolean => grant.rights === '' && grant.folders.length === 0;
 
-function store(turn: Turn, accountId: string, grant: GrantRow): void {
+function store(turn: Turn, accountId: string, grant: GrantRow, passedOn: readonly PassedOnRights[]): void {
+  const { rights, folders: entries } = grant;
   if (isEmpty(grant)) turn.delete(grantKey(accountId));
-  else turn.put(grantKey(accountId), grant);
+  else turn.put(grantKey(accountId), { rights, folders: entries, ...(passedOn.length > 0 && { passedOn }) });
 }
 
 /** Changes the head, which wakes the sessions that idle in this mailbox. */
@@ -87,13 +105,19 @@ export function inheritRights(turn: Turn, parentId: FolderId, folderId: FolderId
   if (parentId === rootId) return;
   const inherited = grants(turn)
     .filter((grant) => hasEntry(grant, parentId))
-    .map((grant) => [grant.accountId, withEntry(grant, folderId, rightsOn(grant, parentId))] as const);
-  for (const [accountId, grant] of inherited) store(turn, accountId, grant);
+    .map((grant) => [grant, withEntry(grant, folderId, rightsOn(grant, parentId))] as const);
+  for (const [{ accountId, passedOn = [] }, grant] of inherited) {
+    const ofParent = passedOn.filter((each) => each.folderId === parentId);
+    store(turn, accountId, grant, [...passedOn, ...ofParent.map((each) => ({ ...each, folderId }))]);
+  }
 }
 
 export function forgetRights(turn: Turn, folderId: FolderId): void {
   for (const grant of grants(turn)) {
-    if (hasEntry(grant, folderId)) store(turn, grant.accountId, withEntry(grant, folderId, null));
+    const { accountId, passedOn = [] } = grant;
+    const others = passedOn.filter((each) => each.folderId !== folderId);
+    if (hasEntry(grant, folderId) || others.length < passedOn.length)
+      store(turn, accountId, withEntry(grant, folderId, null), others);
   }
 }
 

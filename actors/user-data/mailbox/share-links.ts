@@ -19,16 +19,22 @@ function keyOf(mailboxId: string): Key {
   return shareKey(mailboxId);
 }
 
-export function linkShare(turn: Turn, { mailboxId }: Command<'linkShare'>): Record<string, never> {
+export function linkShare(turn: Turn, { mailboxId, hasPassedOn }: Command<'linkShare'>): Record<string, never> {
   openMailbox(turn);
   const stored = turn.get<ShareRow>(keyOf(mailboxId));
   if (stored === undefined && links(turn).length >= sharesMax) throw tooManyShares(sharesMax);
-  turn.put(keyOf(mailboxId), { unsubscribed: [], ...stored, linkedMs: turn.nowMs } satisfies ShareRow);
+  turn.put(keyOf(mailboxId), {
+    unsubscribed: [],
+    ...stored,
+    ...(hasPassedOn && { hasPassedOn }),
+    linkedMs: turn.nowMs,
+  } satisfies ShareRow);
   return {};
 }
 
 export function unlinkShare(turn: Turn, { mailboxId, linkedMs }: Command<'unlinkShare'>): Record<string, never> {
-  if (turn.get<ShareRow>(keyOf(mailboxId))?.linkedMs === linkedMs) turn.delete(keyOf(mailboxId));
+  const stored = turn.get<ShareRow>(keyOf(mailboxId));
+  if (stored?.linkedMs === linkedMs && stored.hasPassedOn !== true) turn.delete(keyOf(mailboxId));
   return {};
 }
 

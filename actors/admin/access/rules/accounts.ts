@@ -52,7 +52,7 @@ function ownNames<Key extends string>(addressKeys: readonly Key[], domainKey: Ke
   });
 }
 
-async function isShared(context: AdminContext, address: string): Promise<boolean> {
+export async function isShared(context: AdminContext, address: string): Promise<boolean> {
   const { accountId } = await accountOf(context, address);
   try {
     await requireSharing(context.core);
@@ -64,7 +64,7 @@ async function isShared(context: AdminContext, address: string): Promise<boolean
   return await query(context, sharedDirectory, { kind: 'has', accountId });
 }
 
-async function hasPassword(context: AdminContext, address: string): Promise<boolean> {
+export async function hasPassword(context: AdminContext, address: string): Promise<boolean> {
   const { accountId } = await accountOf(context, address);
   const credentials = await query(context, accountActors.ref(accountId), { kind: 'credentialList' });
   return credentials.some(({ kind }) => kind === 'password');

@@ -16,7 +16,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ],
   [
     'admin support domain-admin',
-    `account-passwd account-unlock account-session-revoke account-second-factor-reset
+    `account-passwd account-secure account-end account-unlock account-session-revoke account-second-factor-reset
      queue-control queue-change queue-pause queue-resume`,
   ],
   ['admin support observer', 'queue-providers queue-limits status stats top alerts-list doctor-process'],
@@ -32,7 +32,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin domain-admin',
     `domain-add domain-set domain-remove domain-recipients-change dkim-rotate dkim-activate dkim-retire dkim-remove
      account-add account-import account-enable account-remove account-rename account-set account-vacation mailbox-quota
-     address-add address-remove token-revoke app-password-revoke shared-create shared-revoke shared-remove`,
+     address-add address-remove token-revoke app-password-revoke shared-create shared-revoke shared-remove account-offboard`,
   ],
   [
     'admin observer',

@@ -1,0 +1,75 @@
+/** The password, app passwords, tokens and SES keys of an account. */
+import { accounts, type ListedCredential } from '../../directory/account/protocol.ts';
+import { ask, query } from '../directory.ts';
+import { commandLine, type Holding, keptById } from '../life-cycle/holding.ts';
+
+const ofCredentials = {
+  group: 'in',
+  bound: '100 credentials of all kinds together.',
+  ...keptById,
+} as const;
+
+/** @param undoOf absent for a credential that cannot be revoked */
+function listOf(
+  isWanted: (credential: ListedCredential) => boolean,
+  undoOf?: (address: string, credential: ListedCredential) => string,
+): Holding['list'] {
+  return async (context, { accountId, address }) => {
+    const credentials = await query(context, accounts.ref(accountId), { kind: 'credentialList' });
+    return credentials.filter(isWanted).map((credential) => {
+      const { id, kind, label, scopes, createdMs, lastUsedMs } = credential;
+      return {
+        id,
+        label: kind === 'token' ? `${label || id} (scope ${scopes.join(', ')})` : label,
+        createdMs,
+        ...(lastUsedMs != null && { lastUsedMs }),
+        ...(undoOf && { ending: { effect: 'Revoke it.', undo: undoOf(address, credential) } }),
+      };
+    });
+  };
+}
+
+const revocable: Omit<Holding, 'kind' | 'title' | 'list'> = {
+  ...ofCredentials,
+  async end(context, { accountId }, credentialId) {
+    await ask(context, accounts.ref(accountId), { kind: 'removeCredential', credentialId });
+  },
+  secure: 'end',
+  offboard: 'end',
+};
+
+const newToken = (address: string, { scopes }: ListedCredential): string =>
+  `Create a new one: ${commandLine('token create', [address], { scope: scopes[0]! })}`;
+
+export const passwordHolding: Holding = {
+  ...ofCredentials,
+  kind: 'password',
+  title: 'Password',
+  list: listOf(({ kind }) => kind === 'password'),
+  secure: { unchanged: 'The command replaces it before anything else.' },
+  offboard: { unchanged: 'The command replaces it with a random one that is not shown.' },
+};
+
+export const appPasswordHolding: Holding = {
+  ...revocable,
+  kind: 'appPasswords',
+  title: 'App passwords',
+  list: listOf(
+    ({ kind }) => kind === 'appPassword',
+    (address, { label }) => `Create a new one: ${commandLine('app-password create', [address, label])}`,
+  ),
+};
+
+export const tokenHolding: Holding = {
+  ...revocable,
+  kind: 'tokens',
+  title: 'Tokens',
+  list: listOf(({ kind, scopes }) => kind === 'token' && !scopes.includes('ses'), newToken),
+};
+
+export const sesKeyHolding: Holding = {
+  ...revocable,
+  kind: 'sesKeys',
+  title: 'SES access keys',
+  list: listOf(({ kind, scopes }) => kind === 'token' && scopes.includes('ses'), newToken),
+};

@@ -1,0 +1,135 @@
+/** The forward, send-as permissions, aliases and memberships of an account. */
+import { accounts, sendAsMax } from '../../directory/account/protocol.ts';
+import { addresses, type AddressTarget, onwardTargets } from '../../directory/address/protocol.ts';
+import { parseAddress } from '../../mail/address.ts';
+import { seesAddress } from '../access/scope.ts';
+import { addressesAtOnceMax, scanAddresses } from '../account/address-scan.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { ask, query, targetOf } from '../directory.ts';
+import { type Account, commandLine, type Holding, type Item, keptById } from '../life-cycle/holding.ts';
+import { mapBounded } from '../map-bounded.ts';
+import { addressRemove, listedAddress } from './address-admin.ts';
+
+/** Leaves out the forwards that only keep a copy in the mailbox. */
+async function ownTargets(context: AdminContext, account: Account) {
+  const found = await mapBounded(account.addresses, addressesAtOnceMax, async (address) => {
+    const target = await targetOf(context, parseAddress(address));
+    return target?.type === 'mailbox' && target.mailboxId === account.mailboxId ? [{ address, ...target }] : [];
+  });
+  return found.flat();
+}
+
+const forward: Holding = {
+  ...keptById,
+  kind: 'forward',
+  title: 'Forward',
+  group: 'out',
+  bound: 'One forward, to which the user can give 10 targets.',
+  async list(context, account) {
+    // After an interrupted change, only some addresses have it.
+    const stored = (await ownTargets(context, account)).find((target) => target.forward)?.forward;
+    if (stored === undefined) return [];
+    const { targets, keepsCopy } = stored;
+    const undo = commandLine('account set', [account.address], { forward: targets, keep: keepsCopy });
+    const label = `to ${targets.join(', ')}${keepsCopy ? '' : ', without a copy'}`;
+    return [{ id: 'forward', label, ending: { effect: 'End it.', undo } }];
+  },
+  async end(context, { addresses: own, mailboxId }) {
+    for (const address of own.toReversed()) {
+      await ask(context, addresses.ref(address), { kind: 'amendMailbox', mailboxId, forward: null });
+    }
+  },
+  secure: 'end',
+  offboard: 'end',
+};
+
+const sendAs: Holding = {
+  ...keptById,
+  kind: 'sendAs',
+  title: 'Send-as permissions',
+  group: 'out',
+  bound: `${sendAsMax} permissions.`,
+  async list(context, { accountId, address }) {
+    const { sendAs: senders = [] } = await query(context, accounts.ref(accountId), { kind: 'facts' });
+    return senders
+      .filter((sender) => seesAddress(context.caller, sender))
+      .map((sender) => ({
+        id: sender,
+        label: `may send as ${sender}`,
+        ending: { effect: 'Revoke it.', undo: commandLine('account send-as', [address], { grant: sender }) },
+      }));
+  },
+  async end(context, { accountId }, sender) {
+    await ask(context, accounts.ref(accountId), { kind: 'changeSendAs', grant: [], revoke: [sender] });
+  },
+  endPermission: 'account.write',
+  secure: { unchanged: 'Only an operator can grant one.' },
+  offboard: 'end',
+};
+
+const aliases: Holding = {
+  ...keptById,
+  kind: 'aliases',
+  title: 'Aliases',
+  group: 'addresses',
+  bound: '500 addresses, which only an operator can add.',
+  list: async (context, account) =>
+    (await ownTargets(context, account))
+      .filter(({ address }) => address !== account.address && seesAddress(context.caller, address))
+      .map(({ address }) => ({
+        id: address,
+        label: address,
+        ending: { effect: 'Remove it.', undo: commandLine('address add', [address], { to: account.address }) },
+      })),
+  end: async (context, _account, address) => void (await addressRemove.handle(context, { address }, new Uint8Array(0))),
+  endPermission: 'address.write',
+  secure: { unchanged: 'Only an operator can add one.' },
+  offboard: { unchanged: 'Their mail goes where that of the primary address goes.' },
+};
+
+/** Splits the targets of a list into those of the account and the others. */
+function membersOf(target: AddressTarget | null, account: Account) {
+  const { own = [], others = [] } = Object.groupBy(onwardTargets(target), (one) =>
+    account.addresses.includes(one) ? 'own' : 'others',
+  );
+  const keepsCopy = target?.type === 'forward' && target.keepIn === account.mailboxId;
+  return { own, others, isMember: keepsCopy || own.length > 0 };
+}
+
+async function membership(context: AdminContext, account: Account, id: string, target: AddressTarget): Promise<Item> {
+  const item = { id, label: id };
+  if (target.type === 'mailbox') return { ...item, keptBecause: 'It is the forward of another account.' };
+  if (membersOf(target, account).others.length === 0) return { ...item, keptBecause: 'It has no other target.' };
+  const { keptBy } = await listedAddress(context, id);
+  const options = target.type === 'alias' ? { to: target.targets } : { forward: target.targets, keep: keptBy ?? false };
+  const undo = `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`;
+  return { ...item, ending: { effect: 'Take the account off it.', undo } };
+}
+
+const memberships: Holding = {
+  ...keptById,
+  kind: 'memberships',
+  title: 'Memberships',
+  group: 'addresses',
+  bound: 'Only an operator can add an account to a list.',
+  async list(context, account) {
+    const lists = (await scanAddresses(context, ({ type }) => type !== 'account')).filter(
+      ({ entry, target }) => membersOf(target, account).isMember && seesAddress(context.caller, entry.address),
+    );
+    return await mapBounded(lists, addressesAtOnceMax, ({ entry, target }) =>
+      membership(context, account, entry.address, target!),
+    );
+  },
+  async end(context, account, id) {
+    const target = await targetOf(context, parseAddress(id));
+    if (target === null || target.type === 'mailbox') return;
+    const keepsCopy = target.type === 'forward' && target.keepIn === account.mailboxId;
+    const changed = { ...target, targets: membersOf(target, account).others, ...(keepsCopy && { keepIn: null }) };
+    await ask(context, addresses.ref(id), { kind: 'retarget', target: changed });
+  },
+  endPermission: 'address.write',
+  secure: { unchanged: 'The user cannot join a list.' },
+  offboard: 'end',
+};
+
+export const addressHoldings: readonly Holding[] = [forward, sendAs, aliases, memberships];

@@ -1,0 +1,182 @@
+/** The endpoints that end one thing that an account holds, secure the account, or offboard it. */
+import { errorData, refused } from '../../../runtime/base/errors.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { hasPassword, isShared } from '../access/rules/accounts.ts';
+import { accountDomains, byAccount } from '../access/scope.ts';
+import { accountEnable, chosenPassword } from '../account/account-admin.ts';
+import { setAccountForward } from '../account/account-forward.ts';
+import { passwordCredential } from '../account/account-lifecycle.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { accountOf, ask, query } from '../directory.ts';
+import { sharedGrant } from '../shared/rights-admin.ts';
+import { accountVacation } from '../sieve/account-vacation.ts';
+import { endItem, isEndable, Lockdown } from './ending.ts';
+import { type Account, commandLine, type Holding } from './holding.ts';
+import { type EndAnswer, endArgs, type LifeCycleAnswer, offboardArgs, secureArgs } from './shapes.ts';
+import { resolveAccount } from './walk.ts';
+
+const noUpload = new Uint8Array(0);
+
+/** @throws {OperationError} `noSuchHolding` */
+async function endableHolding(context: AdminContext, wanted: string): Promise<Holding> {
+  const endable = (await context.holdings()).filter((holding) => 'end' in holding);
+  const found = endable.find(({ kind }) => kind === wanted);
+  if (found !== undefined) return found;
+  throw refused('noSuchHolding', {
+    problem: `"${wanted}" is not a kind of item that can be ended.`,
+    fix: `use one of ${endable.map(({ kind }) => kind).join(', ')}.`,
+  });
+}
+
+export const accountEnd = adminRow({
+  name: 'account-end',
+  permission: 'password.write',
+  summary: 'End one way into or out of an account',
+  args: endArgs,
+  access: {
+    ...byAccount,
+    async alsoFor({ address, kind }, context) {
+      const { secure, endPermission } = await endableHolding(context, kind);
+      if (endPermission !== undefined) return [endPermission];
+      return secure === 'end' && !(await isShared(context, address)) ? [] : ['account.write'];
+    },
+    async notices({ address, kind }, context) {
+      const { group, title } = await endableHolding(context, kind);
+      return group === 'lockOuts' ? [] : [{ address, act: `end an item of ${address} under "${title}"` }];
+    },
+  },
+  async run(context, { address, kind, id }): Promise<EndAnswer> {
+    const [account, holding] = [await resolveAccount(context, address), await endableHolding(context, kind)];
+    // Only a listed id is passed on, so that no id can reach another account or another kind of credential.
+    const item = (await holding.list(context, account)).filter(isEndable).find((each) => each.id === id);
+    return { address: account.address, changes: item ? [await endItem(context, account, holding, item)] : [] };
+  },
+});
+
+/** Returns a function that sets the password. An account without one gets none, unless one is given. */
+async function passwordChange(context: AdminContext, account: Account, lockdown: Lockdown, given: string | null) {
+  const { plain, isGenerated } = chosenPassword(context, given);
+  if (isGenerated && !(await hasPassword(context, account.address))) return { generated: null, set: async () => {} };
+  const change = {
+    kind: 'password',
+    title: 'Password',
+    label: account.address,
+    effect: 'Replace it, and end all sessions and one-time links.',
+    undo: `Set another one: ${commandLine('account passwd', [account.address])}`,
+  };
+  let hash: string | undefined;
+  const set = (): Promise<void> =>
+    lockdown.change(change, async () => {
+      const credential = passwordCredential((hash ??= await context.hashPassword(plain)));
+      await ask(context, accounts.ref(account.accountId), { kind: 'addCredential', credential, replaceKind: true });
+    });
+  return { generated: isGenerated ? plain : null, set };
+}
+
+export const accountSecure = adminRow({
+  name: 'account-secure',
+  permission: 'password.write',
+  summary: 'Set a new password, and end all that an intruder could have set up',
+  args: secureArgs,
+  access: {
+    ...byAccount,
+    // As for `account-passwd`: no user would notice a password that replaces none.
+    alsoFor: async ({ address, password }, context) =>
+      (await isShared(context, address)) || (password != null && !(await hasPassword(context, address)))
+        ? ['mail.read']
+        : [],
+    notices: ({ address, dryRun }) =>
+      dryRun === true
+        ? []
+        : [
+            {
+              address,
+              act: `reset the password of ${address}, and end its other sign-ins, forwards, filters and shares`,
+            },
+          ],
+  },
+  async run(context, { address, password, dryRun = false }): Promise<LifeCycleAnswer> {
+    const account = await resolveAccount(context, address);
+    const lockdown = new Lockdown(context, account, dryRun);
+    const { generated, set } = await passwordChange(context, account, lockdown, password ?? null);
+    await lockdown.endAll('secure', set);
+    const { answer } = lockdown;
+    const isSet = !dryRun && answer.changes.some(({ kind }) => kind === 'password');
+    return { ...answer, password: isSet ? generated : null };
+  },
+});
+
+export const accountOffboard = adminRow({
+  name: 'account-offboard',
+  permission: 'account.write',
+  summary: 'Secure and disable the account of a user who leaves, and take it off lists',
+  args: offboardArgs,
+  access: {
+    scope: 'named',
+    domains: async ({ address, handTo }, context) => [
+      ...(await accountDomains(context, address)),
+      ...(handTo == null ? [] : await accountDomains(context, handTo)),
+    ],
+    // As for `shared-grant`: an operator could name an account of their own.
+    also: [{ permission: 'address.write' }, { permission: 'mail.read', when: ({ handTo }) => handTo != null }],
+    notices: ({ address, handTo, dryRun }) =>
+      dryRun === true
+        ? []
+        : [{ address, act: `close the account ${address}${handTo == null ? '' : `, and give its mail to ${handTo}`}` }],
+  },
+  async run(context, { address: text, handTo, reply, dryRun = false }): Promise<LifeCycleAnswer> {
+    const account = await resolveAccount(context, text);
+    const { address } = account;
+    const colleague = handTo == null ? null : await colleagueOf(context, account, handTo);
+    const lockdown = new Lockdown(context, account, dryRun);
+    const { set } = await passwordChange(context, account, lockdown, null);
+    const login = { kind: 'login', title: 'Login', label: address, effect: 'Disable it. Mail still arrives.' };
+    await lockdown.change({ ...login, undo: commandLine('account enable', [address]) }, () =>
+      accountEnable.handle(context, { address, enabled: false }, noUpload),
+    );
+    await lockdown.endAll('offboard', set);
+    if (colleague !== null) await handOver(context, lockdown, address, colleague, reply != null);
+    if (reply != null) {
+      const vacation = { subject: null, text: reply, fromMs: null, untilMs: null, days: 7 };
+      const change = { kind: 'reply', title: 'Automatic reply', label: address, effect: 'Send it to each sender.' };
+      await lockdown.change({ ...change, undo: commandLine('account vacation', [address], { off: true }) }, () =>
+        accountVacation.handle(context, { address, vacation }, noUpload),
+      );
+    }
+    return { ...lockdown.answer, password: null };
+  },
+});
+
+/** Returns the primary address. @throws {OperationError} `noSuchAccount`, `badTarget` */
+async function colleagueOf(context: AdminContext, account: Account, text: string): Promise<string> {
+  const { accountId } = await accountOf(context, text);
+  const { address, enabled } = await query(context, accounts.ref(accountId), { kind: 'facts' });
+  if (enabled && accountId !== account.accountId && !(await isShared(context, address))) return address;
+  throw refused('badTarget', {
+    problem: `Cannot hand the mail to ${address}: it is the same account, a disabled one or a shared mailbox.`,
+    fix: 'name the account of a colleague who can log in.',
+  });
+}
+
+/** @param keepsCopy the mailbox must receive a message in order to reply to it */
+async function handOver(context: AdminContext, lockdown: Lockdown, address: string, user: string, keepsCopy: boolean) {
+  const read = {
+    kind: 'handOverOldMail',
+    title: 'Old mail',
+    label: user,
+    effect: `Let them read it in Shared/${address}.`,
+  };
+  await lockdown.change({ ...read, undo: commandLine('shared revoke', [address, user]) }, () =>
+    sharedGrant.handle(context, { address, user, rights: 'read' }, noUpload),
+  );
+  const forward = { kind: 'handOverNewMail', title: 'New mail', label: user, effect: 'Forward it to them.' };
+  await lockdown.change({ ...forward, undo: commandLine('account set', [address], { forward: 'none' }) }, () =>
+    setAccountForward(context, address, [user], keepsCopy).catch((error: unknown) => {
+      if (errorData(error).code !== 'aliasLoop') throw error;
+      // The colleague forwards to this account.
+      return setAccountForward(context, address, [user], true);
+    }),
+  );
+}
+
+export const lifeCycleAdmin = [accountEnd, accountSecure, accountOffboard];

@@ -1,0 +1,23 @@
+/** The messages in the mailbox of an account. */
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { query } from '../directory.ts';
+import { type Holding, keptById } from '../life-cycle/holding.ts';
+
+export const mailHolding: Holding = {
+  ...keptById,
+  kind: 'mailbox',
+  title: 'Mailbox',
+  group: 'data',
+  bound: 'The quota of the mailbox, which starts as `mailbox.quotaBytes`.',
+  async list(context, { mailboxId }) {
+    const { messages, usedBytes } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+    return messages === 0
+      ? []
+      : [{ id: 'mail', label: `${formatPlural(messages, 'message')}, ${formatSize(usedBytes)}` }];
+  },
+  secure: { unchanged: 'No message is deleted.' },
+  offboard: { unchanged: 'No message is deleted. `--hand-to` lets a colleague read them.' },
+  restore: { unchanged: 'The command copies the folders and messages from the backup.' },
+};

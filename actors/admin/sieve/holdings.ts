@@ -1,0 +1,59 @@
+/** The Sieve scripts and the vacation reply of an account. Both are switched off, and keep their text. */
+import { timeRangeOf } from '../../../runtime/base/clock.ts';
+import { mailboxes, scriptLimits } from '../../user-data/mailbox/protocol.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { ask, query } from '../directory.ts';
+import { type Account, commandLine, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+
+const dayMs = 86_400_000;
+
+const filterOf = (context: AdminContext, { mailboxId }: Account) =>
+  query(context, mailboxes.ref(mailboxId), { kind: 'filter', knownDigest: null });
+
+/** A script without a redirect counts too: it can reply with parts of a message, or hide messages from the owner. */
+const activeScript: Holding = {
+  ...keptById,
+  kind: 'sieve',
+  title: 'Sieve filter',
+  group: 'out',
+  bound: `${scriptLimits.scriptsMax} scripts, of which one is active.`,
+  list: listIfOn('sieve', async (context, account) => {
+    const { script } = await filterOf(context, account);
+    if (script === null) return [];
+    const label = `script "${script.name}"`;
+    const undo = commandLine('sieve activate', [account.address, script.name]);
+    return [{ id: 'active', label, ending: { effect: 'Deactivate it. The script is kept.', undo } }];
+  }),
+  async end(context, { mailboxId }) {
+    await ask(context, mailboxes.ref(mailboxId), { kind: 'activateScript', name: null });
+  },
+  secure: 'end',
+  offboard: 'end',
+};
+
+const vacationReply: Holding = {
+  ...keptById,
+  kind: 'vacation',
+  title: 'Vacation reply',
+  group: 'out',
+  bound: 'One reply of 16,000 characters.',
+  list: listIfOn('sieve', async (context, account) => {
+    const { vacation } = await filterOf(context, account);
+    const nowMs = timeRangeOf(context.clock).earliestMs;
+    if (vacation === null || (vacation.untilMs ?? Infinity) <= nowMs) return [];
+    const undo = `Set it again with the text that this prints: ${commandLine('account vacation', [account.address])}`;
+    const label = (vacation.fromMs ?? 0) > nowMs ? 'scheduled' : 'on';
+    return [{ id: 'vacation', label, ending: { effect: 'End it. The text is kept.', undo } }];
+  }),
+  async end(context, account) {
+    const { vacation } = await filterOf(context, account);
+    if (vacation === null) return;
+    // A day back, so that it has also ended for a node whose clock is behind.
+    const ended = { ...vacation, fromMs: null, untilMs: timeRangeOf(context.clock).earliestMs - dayMs };
+    await ask(context, mailboxes.ref(account.mailboxId), { kind: 'setVacation', vacation: ended });
+  },
+  secure: 'end',
+  offboard: 'end',
+};
+
+export const sieveHoldings: readonly Holding[] = [activeScript, vacationReply];

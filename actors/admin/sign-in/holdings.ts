@@ -1,0 +1,113 @@
+/** The second factors, browser sessions, one-time links and provider identity of an account. */
+import { accounts } from '../../directory/account/protocol.ts';
+import { accessControlFeature } from '../../directory/operators/protocol.ts';
+import { blockedUser, hasSecondFactor, signInOf } from '../../directory/sign-in/protocol.ts';
+import { nullIfUnsupported } from '../../user-data/mailbox/sharing.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { ask, query, settingOf } from '../directory.ts';
+import { type Account, commandLine, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { alignAppPasswords, userOf } from './users.ts';
+
+const refOf = ({ accountId }: Account) => signInOf({ realm: 'account', id: accountId });
+const factsOf = (context: AdminContext, { accountId }: Account) =>
+  query(context, accounts.ref(accountId), { kind: 'facts' });
+
+const wayIn = { ...keptById, group: 'in', secure: 'end', offboard: 'end' } as const;
+
+/** One item, because nothing tells the owner's factors from an intruder's, and any of them can replace the recovery codes. */
+const secondFactors: Holding = {
+  ...wayIn,
+  kind: 'secondFactors',
+  title: 'Second factors',
+  bound: 'One authenticator app, 20 passkeys and one set of recovery codes.',
+  list: listIfOn(accessControlFeature, async (context, account) => {
+    const factors = await query(context, refOf(account), { kind: 'factors' });
+    // After an interrupted removal, mail clients may still be unable to use the password.
+    if (!hasSecondFactor(factors) && (await factsOf(context, account)).appPasswordsOnly !== true) return [];
+    const { totpCreatedMs, passkeys, recoveryCodesLeft } = factors;
+    const names = [
+      ...(totpCreatedMs === null ? [] : ['authenticator app']),
+      ...passkeys.map(({ label }) => `passkey "${label}"`),
+      `${recoveryCodesLeft} recovery codes`,
+    ];
+    const createdMs = Math.max(totpCreatedMs ?? 0, ...passkeys.map((passkey) => passkey.createdMs));
+    const lastUsedMs = Math.max(0, ...passkeys.map((passkey) => passkey.lastUsedMs ?? 0));
+    const times = { ...(createdMs > 0 && { createdMs }), ...(lastUsedMs > 0 && { lastUsedMs }) };
+    const ending = { effect: 'Remove them.', undo: 'The user sets them up again at /account.' };
+    return [{ id: 'all', label: names.join(', '), ...times, ending }];
+  }),
+  async end(context, account) {
+    await ask(context, refOf(account), { kind: 'reset', keepsIdentity: true });
+    const factors = await query(context, refOf(account), { kind: 'factors' });
+    await alignAppPasswords(context.core, await factsOf(context, account), factors);
+  },
+};
+
+/** It is blocked and not only unbound: an intruder who has confirmed the address at the provider would simply be bound again. */
+const identity: Holding = {
+  ...wayIn,
+  kind: 'providerIdentity',
+  title: 'Single sign-on',
+  bound: 'One user of the identity provider.',
+  list: listIfOn(accessControlFeature, async (context, account) => {
+    const bound = await query(context, refOf(account), { kind: 'identity' });
+    const reset = commandLine('second-factor reset', [], { account: account.address });
+    const undo = `Secure the user at the provider, then run: ${reset}`;
+    if (bound?.user === blockedUser) return [{ id: 'provider', label: `blocked. ${undo}` }];
+    const isOffered =
+      (await settingOf(context, 'oidc.issuer')) !== '' && (await settingOf(context, 'oidc.accounts')) !== 'off';
+    if (bound === null && !isOffered) return [];
+    const label =
+      bound === null ? 'the user who has this address at the provider' : `user ${bound.user} of the provider`;
+    return [{ id: 'provider', label, ending: { effect: 'Block it.', undo } }];
+  }),
+  async end(context, account) {
+    const ref = refOf(account);
+    const issuer =
+      (await query(context, ref, { kind: 'identity' }))?.issuer ?? (await settingOf(context, 'oidc.issuer'));
+    // Only another issuer replaces a binding, and older nodes heed only that of the current issuer.
+    for (const each of ['', issuer]) await ask(context, ref, { kind: 'bindIdentity', issuer: each, user: blockedUser });
+  },
+};
+
+const stampOf = async (context: AdminContext, { accountId }: Account): Promise<string | undefined> =>
+  (await userOf(context, { realm: 'account', id: accountId }))?.stamp;
+
+const sessions: Holding = {
+  ...wayIn,
+  kind: 'sessions',
+  title: 'Browser sessions',
+  bound: '20 sessions, and 5 that wait for the second factor.',
+  list: listIfOn(accessControlFeature, async (context, account) => {
+    const current = await stampOf(context, account);
+    return (await query(context, refOf(account), { kind: 'sessions' }))
+      .filter(({ stamp }) => stamp === current)
+      .map(({ id, clientAddress, userAgent, createdMs, lastSeenMs }) => ({
+        id,
+        label: `from ${clientAddress} ${userAgent}`.trim(),
+        createdMs,
+        lastUsedMs: lastSeenMs,
+        ending: { effect: 'End it.', undo: 'The user signs in again.' },
+      }));
+  }),
+  end: async (context, account, id) => void (await ask(context, refOf(account), { kind: 'revoke', id })),
+};
+
+const links: Holding = {
+  ...wayIn,
+  kind: 'signInLinks',
+  title: 'One-time links',
+  bound: '10 links.',
+  list: listIfOn(accessControlFeature, async (context, account) => {
+    const current = await stampOf(context, account);
+    const stamps = await query(context, refOf(account), { kind: 'linkStamps' }).catch(nullIfUnsupported);
+    const count = stamps?.filter((stamp) => stamp === current).length ?? 0;
+    const undo = `Create a new one: ${commandLine('sign-in-link', [], { account: account.address })}`;
+    const ending = { effect: 'Revoke them, and end all browser sessions.', undo };
+    return count === 0 ? [] : [{ id: 'all', label: `${count} unused`, ending }];
+  }),
+  end: async (context, account) => void (await ask(context, refOf(account), { kind: 'revoke', id: null })),
+};
+
+/** Sessions come last, because each of the others can open one. */
+export const signInHoldings: readonly Holding[] = [secondFactors, identity, links, sessions];
