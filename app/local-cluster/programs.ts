@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { trialEnvironment } from '../../runtime/config/child-environment.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { withTypeStripping } from '../../runtime/threads/type-stripping.ts';
 
@@ -24,7 +25,7 @@ export interface Said {
 /** Runs a command to its end. */
 export function run(words: readonly string[], clock: Clock, input = ''): Promise<Said> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [program, ...words]);
+    const child = spawn(process.execPath, [program, ...words], { env: trialEnvironment(process.env) });
     const cancel = clock.after(commandMsMax, () => void child.kill('SIGKILL'));
     let text = '';
     let err = '';
@@ -53,7 +54,7 @@ export function runDrill(words: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [drillProgram, ...words], {
       stdio: 'inherit',
-      env: withTypeStripping(process.env),
+      env: withTypeStripping(trialEnvironment(process.env)),
     });
     // A signal to this process alone must not leave a cluster behind.
     const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
@@ -89,7 +90,11 @@ export class NodeProcess {
     this.#logPath = logPath;
     mkdirSync(dirname(logPath), { recursive: true });
     const log = openSync(logPath, 'a');
-    this.#child = spawn(process.execPath, [program, ...words], { stdio: ['ignore', log, log], detached: true });
+    this.#child = spawn(process.execPath, [program, ...words], {
+      stdio: ['ignore', log, log],
+      detached: true,
+      env: trialEnvironment(process.env),
+    });
     closeSync(log);
     this.pid = this.#child.pid ?? 0;
     running.add(this.#child);

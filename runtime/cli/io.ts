@@ -1,5 +1,6 @@
 /** The standard streams, as a thing that is handed in: a test reads what a command said. */
 import type { Readable, Writable } from 'node:stream';
+import { safeText } from '../base/safe-text.ts';
 import { badFile } from './codes.ts';
 import { systemTerminal, type Terminal } from './terminal.ts';
 import { decodeText } from './text-encoding.ts';
@@ -29,6 +30,20 @@ export function systemIo(): CliIo {
     isInTerminal: process.stdin.isTTY === true,
     terminal: systemTerminal,
     environment: process.env,
+  };
+}
+
+const clearLine = '\r\x1b[K';
+
+const safeLines = (text: string): string => safeText(text, '\t\r\n').replace(/\r(?!\n)/g, (found) => safeText(found));
+
+/** Escapes all text that a command writes, apart from the start of a progress line. Bytes pass as they are. */
+export function safeIo(io: CliIo): CliIo {
+  return {
+    ...io,
+    out: (chunk) => io.out(typeof chunk === 'string' ? safeLines(chunk) : chunk),
+    err: (text) =>
+      io.err(text.startsWith(clearLine) ? clearLine + safeLines(text.slice(clearLine.length)) : safeLines(text)),
   };
 }
 

@@ -16,7 +16,7 @@ import { exitStatus, exitStatusOf } from './codes.ts';
 import { explainFileError } from './file-errors.ts';
 import { Input } from './input.ts';
 import { directCommand, type Installation } from './installed-node.ts';
-import type { CliIo } from './io.ts';
+import { type CliIo, safeIo } from './io.ts';
 import { buildProgram, CommandLineError, optionsOf } from './program.ts';
 import { localOnly } from './remote-codes.ts';
 import { givenUrl, type RemoteNode, remoteNodeOf } from './remote-node.ts';
@@ -40,7 +40,8 @@ export interface CliSpec {
 type Advise = (text: string, data?: unknown) => string;
 
 /** `words` without the program's own name. Never throws an `OperationError`; a bug it does throw. */
-export async function runCli(words: readonly string[], spec: CliSpec): Promise<number> {
+export async function runCli(words: readonly string[], given: CliSpec): Promise<number> {
+  const spec: CliSpec = { ...given, io: safeIo(given.io) };
   const opened: AdminClient[] = [];
   const notes: string[] = [];
   const advise: Advise = (text, data) => withProgram(text, spec.program ?? 'ringpost', [words, data]);

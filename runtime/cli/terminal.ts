@@ -1,4 +1,5 @@
 /** The terminal of a full-screen command. However the command ends, the terminal gets its screen, cursor and input mode back. */
+import { safeText } from '../base/safe-text.ts';
 
 export interface ScreenEvents {
   /** The size changed, or the command was resumed. */
@@ -62,7 +63,9 @@ function openScreen(events: ScreenEvents): Screen {
   return {
     // Overwriting line by line does not flicker, as clearing the screen would.
     draw: (lines) =>
-      void stdout.write(`\x1b[H${lines.map((line) => `\x1b[2K${line}`).join('\r\n')}${clearBelow(lines.length)}`),
+      void stdout.write(
+        `\x1b[H${lines.map((line) => `\x1b[2K${safeText(line)}`).join('\r\n')}${clearBelow(lines.length)}`,
+      ),
     close() {
       for (const [emitter, event, listener] of listeners) emitter.off(event, listener);
       leave();

@@ -27,12 +27,4 @@ export function formatDuration(ms: number): string {
   return parts.length === 0 ? '0 s' : parts.join(' ');
 }
 
-/**
- * Text of a stranger, made safe for a terminal: control characters (which could move the cursor, set the title or
- * type a command) and bidirectional overrides become `\u….`.
- */
-export function safeText(text: string, keep = ''): string {
-  return text.replace(/[\u0000-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/g, (character) =>
-    keep.includes(character) ? character : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-}
+export { safeText } from '../base/safe-text.ts';

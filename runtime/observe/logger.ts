@@ -6,6 +6,7 @@
  * be written at all (`line-output.ts`), the node continues without them. Each line also goes to the log thread, if there is one.
  */
 import { pino, stdTimeFunctions } from 'pino';
+import { safeText } from '../base/safe-text.ts';
 import { coreThreadName, logFeedOf } from '../threads/log-feed.ts';
 import { LineOutput } from './line-output.ts';
 
@@ -70,12 +71,13 @@ function loggerTo(sink: LogSink, isSync: boolean, level: string, base: LogFields
     messageKey: 'text',
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  if (typeof sink === 'function') return pino(options, { write: sink });
+  if (typeof sink === 'function') return pino(options, { write: (line: string) => sink(safeText(line, '\n')) });
   const out = new LineOutput({ fd: sink, isSync });
   if (!isSync) process.once('exit', () => out.flushSync());
   const feed = logFeedOf(base.thread ?? coreThreadName);
   const write = (line: string): void => {
-    out.write(line);
+    // JSON leaves C1 controls and bidirectional overrides as they are.
+    out.write(safeText(line, '\n'));
     feed?.add(line);
   };
   const flushSync = (): void => {

@@ -1,4 +1,5 @@
 /** Writes XML from plain objects. The output is well-formed for any text. Names are not checked, so they must come from code. */
+import { unsafeCharacters } from '../base/safe-text.ts';
 
 /** A name that starts with `@` is an attribute. A list repeats its element, and null omits it. */
 export interface XmlTree {
@@ -7,7 +8,7 @@ export interface XmlTree {
 
 interface Style {
   readonly lineEnd: string;
-  /** Replaces control characters, most of which XML 1.0 §2.2 cannot express. */
+  /** Replaces control characters, most of which XML 1.0 §2.2 cannot express, and bidirectional overrides. */
   readonly replacement: string;
 }
 
@@ -35,5 +36,6 @@ function element(name: string, content: string | number | XmlTree, style: Style)
 
 const escaped = (value: string | number, markup: RegExp, { replacement }: Style): string =>
   String(value)
-    .replace(/[\p{Cc}\p{Cs}\uFFFE\uFFFF]/gu, replacement)
+    .replace(unsafeCharacters, replacement)
+    .replace(/[\p{Cs}\uFFFE\uFFFF]/gu, replacement)
     .replace(markup, (character) => `&#${character.charCodeAt(0)};`);

@@ -3,6 +3,7 @@ import { type ComponentType, Fragment, h, render, type VNode } from 'preact';
 import type { Realm, SessionState, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { ApiError, setCredentials } from '../common/api.ts';
 import { Dialog, showDialog } from '../common/dialog.ts';
+import { escapeAllText } from '../common/safe-text.ts';
 import { ErrorNotice } from '../common/states.ts';
 import { Toasts, toastError } from '../common/toast.ts';
 import { asError } from '../common/use-load.ts';
@@ -12,6 +13,7 @@ import { Panel, SignInPage } from './sign-in-page.ts';
 import { FirstStep, SecondStep } from './steps.ts';
 
 export function startApp(realm: Realm, app: ComponentType<Session>): void {
+  escapeAllText();
   const gate = new Gate(realm, app);
   // A link that is pasted into an open tab changes only the fragment.
   addEventListener('hashchange', () => location.hash.startsWith('#link=') && void gate.open());

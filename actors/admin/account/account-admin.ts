@@ -1,5 +1,6 @@
 /** The admin API endpoints for accounts. `account-lifecycle.ts` has the steps of creation and removal. */
 import { z } from 'zod';
+import { displayNameText } from './account-set.ts';
 import { type ErrorData, errorData, refused } from '../../../runtime/base/errors.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
@@ -34,7 +35,7 @@ export const accountAdd = adminRow({
     address: z.string(),
     password,
     mustChange: z.boolean().optional(),
-    displayName: z.string().max(200),
+    displayName: displayNameText,
     quotaBytes: z.int().min(0).nullable(),
     keepsOldMail: z.boolean().optional(),
   }),
@@ -190,7 +191,7 @@ const importedAccount = z
     address: z.string(),
     passwordHash: z.string().max(1_024).nullable().default(null),
     password: z.string().min(1).max(1_024).optional(),
-    displayName: z.string().max(200).default(''),
+    displayName: displayNameText.default(''),
     quotaBytes: z.int().min(0).optional(),
     enabled: z.boolean().default(true),
   })

@@ -10,15 +10,16 @@ import { accountOf, ask, query, targetOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 import { setAccountForward } from './account-forward.ts';
 
+export const displayNameText = z
+  .string()
+  .trim()
+  .max(200)
+  .regex(/^\P{Cc}*$/u, 'must not contain control characters');
+
 const changes = z.strictObject({
   address: z.string(),
   savesSent: z.boolean().optional(),
-  displayName: z
-    .string()
-    .trim()
-    .max(200)
-    .regex(/^\P{Cc}*$/u, 'must not contain control characters')
-    .optional(),
+  displayName: displayNameText.optional(),
   /** No targets end the forward. */
   forward: z.strictObject({ targets: z.array(z.string()).max(100), keepsCopy: z.boolean() }).optional(),
 });

@@ -4,6 +4,7 @@
  * Addresses and the replies of remote servers are written by outsiders. A spreadsheet that separates at semicolons starts a new
  * cell after each one, whatever the quotes say, so those places are protected too.
  */
+import { safeText } from '../../../runtime/base/safe-text.ts';
 
 const formula = String.raw`[\s"]*[=+@\-＝＋＠－]`;
 const number = String.raw`\d[\d.,:/ e+%-]*$`;
@@ -14,7 +15,7 @@ const protection = new RegExp(`(?<=^|;)'(?='*${formula})|^'(?='*${number})`, 'gi
 /** Returns one line of CSV (RFC 4180) with its CRLF. */
 export function csvLine(cells: readonly string[]): string {
   const written = cells.map((cell) => {
-    const text = cell.replace(unsafePlace, "'");
+    const text = safeText(cell, '\t\r\n').replace(unsafePlace, "'");
     return /[",;\t\r\n]|^(?:NULL|\\N)$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
   });
   return `${written.join(',')}\r\n`;

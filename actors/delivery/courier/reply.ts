@@ -127,7 +127,7 @@ export function parseReply(lines: readonly string[], charactersMax: number): Rep
 export function printable(text: string, charactersMax: number): string {
   return text
     .slice(0, charactersMax)
-    .replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+    .replace(/[\p{Cc}\p{Zl}\p{Zp}\u202A-\u202E\u2066-\u2069]+/gu, ' ')
     .toWellFormed()
     .trim();
 }

@@ -222,5 +222,5 @@ const oneLine = (text: string): string =>
   text
     .slice(0, textCharactersMax)
     .toWellFormed()
-    .replace(/[\p{Cc}\s]+/gu, ' ')
+    .replace(/[\p{Cc}\s\u202A-\u202E\u2066-\u2069]+/gu, ' ')
     .trim();

@@ -1,5 +1,5 @@
 /** The forms of a notification: the webhook body, the alert for Alertmanager, and the mail. `docs/monitor/alerts.md` documents them. */
-import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
+import { formatDuration, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { Episode } from './ledger.ts';
 
 export interface Origin {
@@ -26,9 +26,9 @@ export function subjectOf({ episode, status, cluster }: Notification): string {
 export function linesOf({ episode, status }: Notification): string[] {
   const { summary, fix, startedMs, resolvedMs } = episode;
   if (status === 'resolved' && resolvedMs !== null) {
-    return [`Resolved after ${formatDuration(resolvedMs - startedMs)}.`, `Last seen: ${summary}`];
+    return [`Resolved after ${formatDuration(resolvedMs - startedMs)}.`, `Last seen: ${safeText(summary)}`];
   }
-  return [summary, `Since: ${formatTime(startedMs)}`, `Fix: ${fix}`, `See ${docsOf(episode)}`];
+  return [safeText(summary), `Since: ${formatTime(startedMs)}`, `Fix: ${safeText(fix)}`, `See ${docsOf(episode)}`];
 }
 
 /** Slack reads these three as markup, so `<!channel>` in the reply of a remote server would notify everyone. */

@@ -2,6 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { constants, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { backupEnvironment } from '../../../runtime/config/child-environment.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { type ErrorData, explained, problemOf, refused } from '../../../runtime/base/errors.ts';
 import { proxyVariables } from '../../../runtime/http/proxy.ts';
@@ -25,7 +26,7 @@ export function startJobProcess(
   let cancelKill: (() => void) | undefined;
   let hasEnded = false;
   const run = new Promise<JobOutcome>((resolve, reject) => {
-    const env = { ...process.env, ...proxyVariables() };
+    const env = { ...backupEnvironment(process.env), ...proxyVariables() };
     const flags = [...(which === 'second' ? ['--second'] : []), ...(job === 'create' ? ['--wait'] : [])];
     // The launcher stops when its standard input closes, so a killed node leaves no job behind.
     child = spawn(process.execPath, [script, 'backup', job, '--data', dataDirectory, '--json', ...flags], { env });

@@ -1,4 +1,5 @@
 /** Copies mail events to standard error. All other lines are written there by the thread that logs them. */
+import { safeText } from '../../base/safe-text.ts';
 import { LineOutput } from '../line-output.ts';
 import type { LogConsumer } from './record.ts';
 
@@ -13,12 +14,13 @@ export function mailEventsToStderr(): LogConsumer {
       let pieceBytes = 0;
       for (const { record, line } of entries) {
         if (record.event === undefined) continue;
-        const bytes = Buffer.byteLength(line) + 1;
+        const text = safeText(line);
+        const bytes = Buffer.byteLength(text) + 1;
         if (pieceBytes + bytes > pieceBytesMax) {
           output.write(piece);
           [piece, pieceBytes] = ['', 0];
         }
-        piece += `${line}\n`;
+        piece += `${text}\n`;
         pieceBytes += bytes;
       }
       output.write(piece);

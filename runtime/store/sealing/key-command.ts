@@ -1,5 +1,6 @@
 /** Runs `store.keyCommand`. Errors never repeat the command or its output, because both may contain secrets. */
 import { spawn } from 'node:child_process';
+import { shellEnvironment } from '../../config/child-environment.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Environment } from '../../config/schema.ts';
 import { storeKeyCommandFailed } from './errors.ts';
@@ -18,7 +19,7 @@ export function runKeyCommand(command: string, { timeoutMs, clock, environment }
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
   // It gets its own process group, so that a timeout ends all processes of a pipeline.
   const child = spawn('/bin/sh', ['-c', command], {
-    env: environment,
+    env: shellEnvironment(environment, command),
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });

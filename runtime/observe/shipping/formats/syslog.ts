@@ -1,4 +1,5 @@
 /** Formats records as RFC 5424 messages. The fields are structured data, and the text is the message. */
+import { unsafeCharacters } from '../../../base/safe-text.ts';
 import type { LogRecord, RecordLevel } from '../../logs/record.ts';
 import { readPem } from '../credentials.ts';
 import { type Destination, type FormatContext, isExtraField, textOf } from '../destination.ts';
@@ -55,10 +56,10 @@ const parameterName = (name: string): string =>
 
 /** Escapes as RFC 5424 §6.3.3 requires. */
 const parameterValue = (value: string): string =>
-  /["\\\]\p{Cc}]/u.test(value) ? withoutControls(value.replaceAll(/["\\\]]/g, '\\$&')) : value;
+  /["\\\]]|[^ -~]/.test(value) ? withoutControls(value.replaceAll(/["\\\]]/g, '\\$&')) : value;
 
 /** A line feed from a client must not start a new line in the files of the receiver. */
-const withoutControls = (text: string): string => text.replaceAll(/\p{Cc}/gu, ' ');
+const withoutControls = (text: string): string => text.replaceAll(unsafeCharacters, ' ');
 
 /** RFC 5424 §6.4 requires a byte order mark before UTF-8. ASCII goes without one, since many receivers show it. */
 const messageOf = (text: string): string => (/^[ -~]*$/.test(text) ? text : `\uFEFF${withoutControls(text)}`);

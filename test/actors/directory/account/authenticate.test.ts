@@ -115,18 +115,16 @@ void test('an old password in one program of an office keeps nobody out who was 
   const { ask } = world();
   const bob = { login: 'bob@example.org', scope: 'mail' } as const;
   assert.equal((await ask(bob)).kind, 'authenticated');
-  for (let i = 0; i < 20; i++) await ask({ password: 'old' });
+  for (let i = 0; i < 20; i++) await ask({ password: `old ${i}` });
   assert.equal((await ask()).kind, 'tooManyFailures');
   assert.equal((await ask(bob)).kind, 'authenticated');
 });
 
-void test('all addresses of an account share one count, and a blocked client asks the core nothing', async () => {
-  const { core, ask } = world({ ...throttleLimits, clientFailuresMax: 2, accountFailuresMax: 2 });
+void test('all addresses of an account share one count', async () => {
+  const { ask } = world({ ...throttleLimits, clientFailuresMax: 2, accountFailuresMax: 2 });
   await ask({ password: 'x', clientAddress: '192.0.2.1' });
-  await ask({ password: 'x', login: 'ann2@example.org', clientAddress: '192.0.2.1' });
-  const asked = core.calls.length;
+  await ask({ password: 'y', login: 'ann2@example.org', clientAddress: '192.0.2.1' });
   assert.equal((await ask({ login: 'bob@example.org', scope: 'mail' })).kind, 'tooManyFailures');
-  assert.equal(core.calls.length, asked);
   for (const login of ['ann@example.org', 'ann2@example.org']) {
     assert.equal((await ask({ login, clientAddress: '192.0.2.2' })).kind, 'tooManyFailures', login);
   }

@@ -83,12 +83,12 @@ void test('who has logged in from a client before is shut out there by his own f
   assert.equal(typeof attempt === 'number' ? attempt : attempt.failureMs, limits.failureMsMin);
 });
 
-void test('a success forgives the account, and itself only to the client', () => {
+void test('a success neither counts nor resets a count', () => {
   const { begin, fail } = world();
   for (let i = 0; i < 4; i++) fail('192.0.2.1', 'ann');
   const right = begin('192.0.2.1', 'ann');
   if (typeof right !== 'number') right.succeeded();
-  for (let i = 0; i < 8; i++) assert.equal(isRefused(fail(`192.0.3.${i}`, 'ann')), false);
+  for (let i = 0; i < 5; i++) assert.equal(isRefused(fail(`192.0.3.${i}`, 'ann')), i === 4);
   assert.equal(isRefused(fail('192.0.2.1', 'x')), false);
   assert.equal(isRefused(begin('192.0.2.1', 'x')), true);
 });

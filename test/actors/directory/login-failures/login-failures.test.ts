@@ -25,13 +25,13 @@ void test('failures are counted for one window, and then leave nothing behind', 
   assert.deepEqual([facts('a').all.count, bench.rows()], [0, []]);
 });
 
-void test('a login resets the count of the account, but not that of its own client', () => {
+void test('a login resets no count', () => {
   const { fail, succeed, facts } = counts();
   succeed('office');
   fail('office');
   fail('elsewhere');
   succeed('office');
-  assert.deepEqual([facts('office').all.count, facts('office').known?.count], [0, 1]);
+  assert.deepEqual([facts('office').all.count, facts('office').known?.count], [2, 1]);
 });
 
 void test('the 32 latest clients are remembered for 30 days', () => {

@@ -76,7 +76,8 @@ void test('behind a proxy, wrong passwords lock out only their client, and the f
     const headers = { 'x-forwarded-for': client, 'x-forwarded-proto': scheme };
     return (await world.call('GET', '/v1/folders', { auth, headers })).status;
   };
-  for (let i = 0; i < 20; i++) assert.equal(await statusOf(`198.51.100.${i}, 192.0.2.1`, 'Bearer guess'), 401);
+  for (let i = 0; i < 20; i++)
+    assert.equal(await statusOf(`198.51.100.${i}, 192.0.2.1`, basic('ann@example.org', `guess ${i}`)), 401);
   assert.equal(await statusOf('192.0.2.1', basic('ann@example.org')), 429);
   assert.equal(await statusOf('192.0.2.2', basic('ann@example.org')), 200);
   assert.equal(await statusOf('192.0.2.2', basic('ann@example.org'), 'http'), 403);

@@ -183,7 +183,8 @@ void test('who guesses passwords is answered later and later, and then not at al
   const world = await worldFor(t, { clock });
   const { address } = await world.newAccount();
   const guesser = new ImapClient(world.port);
-  const guess = (): Promise<string> => passing(clock, guesser.ask(`LOGIN ${address} guess`));
+  let guesses = 0;
+  const guess = (): Promise<string> => passing(clock, guesser.ask(`LOGIN ${address} guess${guesses++}`));
   const beganMs = clock.monotonicMs();
   for (let i = 0; i < 20; i++)
     assert.match(await guess(), /^t NO \[AUTHENTICATIONFAILED\] Invalid username or password/m);

@@ -96,7 +96,7 @@ void test('auth: who guesses on is hung up on, on every connection, and others a
   let client = await world.client();
   let failures = 0;
   for (;;) {
-    const answer = await world.passing(client.ask(plain('wrong')));
+    const answer = await world.passing(client.ask(plain(`wrong ${failures}`)));
     const text = formatAnswer(answer);
     if (text.startsWith('535')) failures++;
     else if (text.startsWith('421 4.7.0 Too many errors')) client = await world.client();
@@ -108,7 +108,7 @@ void test('auth: who guesses on is hung up on, on every connection, and others a
   }
   assert.equal(await client.over(), 'connection closed');
   const next = await world.client();
-  assert.match(formatAnswer(await next.ask(plain('secret'))), /^421 4\.7\.0 Too many failed logins/);
+  assert.match(formatAnswer(await world.passing(next.ask(plain('secret')))), /^421 4\.7\.0 Too many failed logins/);
   const other = await world.client({ localAddress: '127.0.0.2' });
   assert.match(formatAnswer(await other.ask(plain('secret'))), /^235 /);
 });

@@ -47,3 +47,10 @@ void test('a job gets the proxy of its node', async (t) => {
   const { job } = start(t, 'console.log(JSON.stringify({ id: process.env.RINGPOST_HTTP_CLIENT_PROXY }))');
   deepEqual(await job.outcome, { kind: 'done', backupId: 'http://proxy.test/' });
 });
+
+void test('a job does not get the join token of its node', async (t) => {
+  process.env.RINGPOST_JOIN_TOKEN = 'secret';
+  t.after(() => delete process.env.RINGPOST_JOIN_TOKEN);
+  const { job } = start(t, 'console.log(JSON.stringify({ id: process.env.RINGPOST_JOIN_TOKEN ?? "none" }))');
+  deepEqual(await job.outcome, { kind: 'done', backupId: 'none' });
+});

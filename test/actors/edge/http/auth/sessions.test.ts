@@ -143,7 +143,7 @@ void test('failures look alike, are logged and throttled across nodes, and store
     ['account', 'x@example.org'],
   ] as const) {
     for (let i = 0; i < 5; i++) {
-      const { status, body, headers } = await world.browser(realm).post('password', { name, password: 'wrong' });
+      const { status, body, headers } = await world.browser(realm).post('password', { name, password: `wrong ${i}` });
       replies.add(JSON.stringify([status, body, [...headers]]));
     }
   }

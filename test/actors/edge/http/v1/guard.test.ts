@@ -95,7 +95,8 @@ void test('an expired token opens nothing', async () => {
 void test('who guesses passwords is told to wait, and tokens of others behind the same address go on working', async () => {
   const other = await apiWorld();
   const token = await other.token('bob@example.org', 'api');
-  const guess = () => other.call('GET', '/v1/folders', { auth: basic('ann@example.org', 'guess') });
+  let guesses = 0;
+  const guess = () => other.call('GET', '/v1/folders', { auth: basic('ann@example.org', `guess ${guesses++}`) });
   let answer = await guess();
   for (let i = 0; i < 30 && answer.status === 401; i++) answer = await guess();
   assert.equal(answer.status, 429);
