@@ -60,7 +60,7 @@ void test('the command line escapes results, errors and JSON, and refuses a name
   assert.equal(JSON.parse(text).label, hostile);
   for (const words of [
     ['account', 'add'],
-    ['shared', 'add'],
+    ['shared', 'create'],
   ])
     assert.match((await cli([...words, 'cy@example.org', '--name', 'Cy\r\nJones'])).err, /control characters/);
 });

@@ -132,7 +132,7 @@ void test('a new password lifts the lock-out of an operator', async () => {
   const signIn = (given: string) => browser.outcome('password', { name: 'olga', password: given });
   for (let i = 0; i < 20; i++) await signIn(String(i).padEnd(600, 'é'));
   assert.equal(await signIn(password), locked);
-  await world.admin('operator-passwd', { name: 'olga', password });
+  await world.admin('operator-set', { name: 'olga', password });
   await browser.ok('password', { name: 'olga', password });
 });
 
