@@ -61,6 +61,7 @@ export const lockOutHolding: Holding = {
       ending: { effect: 'Lifts all lock-outs of the account.', undo: 'Further failed logins lock it again.' },
     })),
   end: (context, { accountId }) => unlock(context, accountId),
+  endPermission: 'password.write',
   secure: { unchanged: 'The new password lifts them.' },
   offboard: { unchanged: 'A disabled account cannot log in.' },
   rename: { unchanged: 'Failures are counted by account id.' },

@@ -2,8 +2,8 @@
 import { accounts, sendAsMax } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, onwardTargets } from '../../directory/address/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
-import { seesAddress } from '../access/scope.ts';
-import { addressesAtOnceMax, scanAddresses } from '../account/address-scan.ts';
+import { domainOfAddress, seesAddress } from '../access/scope.ts';
+import { addressesAtOnceMax, grantHolders, referencesTo } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, targetOf } from '../directory.ts';
 import { type Account, commandLine, type Holding, type Item, keptById } from '../life-cycle/holding.ts';
@@ -67,6 +67,41 @@ const sendAs: Holding = {
   offboard: 'end',
 };
 
+async function delegatesOf(context: AdminContext, account: Account) {
+  const senders = [...new Set(account.addresses.flatMap((address) => [address, `@${domainOfAddress(address)}`]))];
+  return (await grantHolders(context, senders))
+    .filter(({ accountId, address }) => accountId !== account.accountId && seesAddress(context.caller, address))
+    .flatMap(({ accountId, address, sendAs: granted = [] }) =>
+      granted
+        .filter((sender) => senders.includes(sender) && seesAddress(context.caller, sender))
+        .map((sender) => ({ id: `${address} ${sender}`, accountId, address, sender })),
+    );
+}
+
+const delegates: Holding = {
+  ...keptById,
+  kind: 'delegates',
+  title: 'Accounts that may send as it',
+  group: 'out',
+  bound: 'They count as send-as permissions of those accounts.',
+  list: async (context, account) =>
+    (await delegatesOf(context, account)).map(({ id, address, sender }) => ({
+      id,
+      label: `${address} as ${sender}`,
+      ending: { effect: 'Revoke it.', undo: commandLine('account send-as', [address], { grant: sender }) },
+    })),
+  async end(context, account, id) {
+    const found = (await delegatesOf(context, account)).find((each) => each.id === id);
+    if (found === undefined) return;
+    await ask(context, accounts.ref(found.accountId), { kind: 'changeSendAs', grant: [], revoke: [found.sender] });
+  },
+  secure: { unchanged: 'Only an operator can grant that.' },
+  offboard: { unchanged: 'Colleagues may still need to answer from the address.' },
+  rename: { unchanged: 'See the send-as permissions.' },
+  remove: { unchanged: 'See the send-as permissions.' },
+  removeDomain: { unchanged: 'See the send-as permissions.' },
+};
+
 const aliases: Holding = {
   ...keptById,
   kind: 'aliases',
@@ -87,19 +122,13 @@ const aliases: Holding = {
   offboard: { unchanged: 'Their mail goes where that of the primary address goes.' },
 };
 
-/** Splits the targets of a list into those of the account and the others. */
-function membersOf(target: AddressTarget | null, account: Account) {
-  const { own = [], others = [] } = Object.groupBy(onwardTargets(target), (one) =>
-    account.addresses.includes(one) ? 'own' : 'others',
-  );
-  const keepsCopy = target?.type === 'forward' && target.keepIn === account.mailboxId;
-  return { own, others, isMember: keepsCopy || own.length > 0 };
-}
+const otherMembers = (target: AddressTarget, account: Account): string[] =>
+  onwardTargets(target).filter((one) => !account.addresses.includes(one));
 
 async function membership(context: AdminContext, account: Account, id: string, target: AddressTarget): Promise<Item> {
   const item = { id, label: id };
   if (target.type === 'mailbox') return { ...item, keptBecause: 'It is the forward of another account.' };
-  if (membersOf(target, account).others.length === 0) return { ...item, keptBecause: 'It has no other target.' };
+  if (otherMembers(target, account).length === 0) return { ...item, keptBecause: 'It has no other target.' };
   const { keptBy } = await listedAddress(context, id);
   const options = target.type === 'alias' ? { to: target.targets } : { forward: target.targets, keep: keptBy ?? false };
   const undo = `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`;
@@ -113,18 +142,17 @@ const memberships: Holding = {
   group: 'addresses',
   bound: 'Only an operator can add an account to a list.',
   async list(context, account) {
-    const lists = (await scanAddresses(context, ({ type }) => type !== 'account')).filter(
-      ({ entry, target }) => membersOf(target, account).isMember && seesAddress(context.caller, entry.address),
-    );
-    return await mapBounded(lists, addressesAtOnceMax, ({ entry, target }) =>
-      membership(context, account, entry.address, target!),
+    const { keeping, naming } = await referencesTo(context, account);
+    const lists = [...new Set([...keeping, ...naming])].filter(({ address }) => seesAddress(context.caller, address));
+    return await mapBounded(lists, addressesAtOnceMax, ({ address, target }) =>
+      membership(context, account, address, target),
     );
   },
   async end(context, account, id) {
     const target = await targetOf(context, parseAddress(id));
     if (target === null || target.type === 'mailbox') return;
     const keepsCopy = target.type === 'forward' && target.keepIn === account.mailboxId;
-    const changed = { ...target, targets: membersOf(target, account).others, ...(keepsCopy && { keepIn: null }) };
+    const changed = { ...target, targets: otherMembers(target, account), ...(keepsCopy && { keepIn: null }) };
     await ask(context, addresses.ref(id), { kind: 'retarget', target: changed });
   },
   endPermission: 'address.write',
@@ -132,4 +160,4 @@ const memberships: Holding = {
   offboard: 'end',
 };
 
-export const addressHoldings: readonly Holding[] = [forward, sendAs, aliases, memberships];
+export const addressHoldings: readonly Holding[] = [forward, sendAs, delegates, aliases, memberships];

@@ -97,20 +97,22 @@ export class Lockdown {
         await lockLogin();
       }
       const busy: Holding[] = [];
-      for (const holding of ordered) {
+      for (const holding of ordered.filter((each) => each[step] === 'end')) {
         await this.#attempt(holding, async () => {
-          if (await this.#endHolding(holding, holding[step])) busy.push(holding);
+          if (await this.#endHolding(holding, 'end')) busy.push(holding);
         });
       }
-      if (this.#isDryRun || (pass > 1 && busy.length === 0)) return;
+      if (this.#isDryRun || (pass > 1 && busy.length === 0)) break;
       if (pass === passesMax) for (const holding of busy) this.#fail(holding, 'New ones keep appearing.');
+    }
+    for (const holding of ordered.filter((each) => each[step] !== 'end' && ['in', 'out'].includes(each.group))) {
+      await this.#attempt(holding, () => this.#endHolding(holding, holding[step]));
     }
   }
 
-  /** Returns true if there was something to end. */
+  /** Ends what the rule covers, and notes what stays. Returns true if there was something to end. */
   async #endHolding(holding: Holding, rule: Holding['secure']): Promise<boolean> {
     const { kind, title, group } = holding;
-    if (rule !== 'end' && group !== 'in' && group !== 'out') return false;
     const items = await holding.list(this.#context, this.#account);
     const kept = items.flatMap(({ ending, ...item }) => {
       const keptBecause = item.keptBecause ?? (ending !== undefined && rule !== 'end' ? rule.unchanged : undefined);
@@ -130,7 +132,7 @@ export class Lockdown {
   }
 
   /** A part that has failed is not tried again, because each try can last as long as a timeout. */
-  async #attempt(part: Named, work: () => Promise<void>): Promise<void> {
+  async #attempt(part: Named, work: () => Promise<unknown>): Promise<void> {
     if (!this.#failures.has(part.kind)) await work().catch((error: unknown) => this.#fail(part, errorData(error).text));
   }
 

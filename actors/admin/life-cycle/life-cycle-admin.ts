@@ -3,7 +3,7 @@ import { errorData, refused } from '../../../runtime/base/errors.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { hasPassword, isShared } from '../access/rules/accounts.ts';
 import { accountDomains, byAccount } from '../access/scope.ts';
-import { accountEnable, chosenPassword } from '../account/account-admin.ts';
+import { accountEnable, chosenPassword, requireOwnPasswordChange } from '../account/account-admin.ts';
 import { setAccountForward } from '../account/account-forward.ts';
 import { passwordCredential } from '../account/account-lifecycle.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
@@ -54,7 +54,13 @@ export const accountEnd = adminRow({
 });
 
 /** Returns a function that sets the password. An account without one gets none, unless one is given. */
-async function passwordChange(context: AdminContext, account: Account, lockdown: Lockdown, given: string | null) {
+async function passwordChange(
+  context: AdminContext,
+  account: Account,
+  lockdown: Lockdown,
+  given: string | null,
+  mustChange = false,
+) {
   const { plain, isGenerated } = chosenPassword(context, given);
   if (isGenerated && !(await hasPassword(context, account.address))) return { generated: null, set: async () => {} };
   const change = {
@@ -67,7 +73,7 @@ async function passwordChange(context: AdminContext, account: Account, lockdown:
   let hash: string | undefined;
   const set = (): Promise<void> =>
     lockdown.change(change, async () => {
-      const credential = passwordCredential((hash ??= await context.hashPassword(plain)));
+      const credential = passwordCredential((hash ??= await context.hashPassword(plain)), mustChange);
       await ask(context, accounts.ref(account.accountId), { kind: 'addCredential', credential, replaceKind: true });
     });
   return { generated: isGenerated ? plain : null, set };
@@ -95,10 +101,11 @@ export const accountSecure = adminRow({
             },
           ],
   },
-  async run(context, { address, password, dryRun = false }): Promise<LifeCycleAnswer> {
+  async run(context, { address, password, mustChange = false, dryRun = false }): Promise<LifeCycleAnswer> {
+    if (mustChange) await requireOwnPasswordChange(context);
     const account = await resolveAccount(context, address);
     const lockdown = new Lockdown(context, account, dryRun);
-    const { generated, set } = await passwordChange(context, account, lockdown, password ?? null);
+    const { generated, set } = await passwordChange(context, account, lockdown, password ?? null, mustChange);
     await lockdown.endAll('secure', set);
     const { answer } = lockdown;
     const isSet = !dryRun && answer.changes.some(({ kind }) => kind === 'password');

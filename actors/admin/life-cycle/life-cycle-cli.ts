@@ -1,9 +1,10 @@
 /** `ringpost account show`, `secure` and `offboard`. */
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { isConfirmed } from '../../../runtime/cli/io.ts';
-import { givenPassword, passwordOptions } from '../account/account-cli.ts';
+import { givenPassword, mustChangeOption, passwordOptions } from '../account/account-cli.ts';
 import { accountShow } from '../account/account-search.ts';
 import { accountOffboard, accountSecure } from './life-cycle-admin.ts';
 import { changesText, holdingsText } from './report.ts';
@@ -74,11 +75,15 @@ const secure: CliRow = {
   examples: ['ringpost account secure ann@example.org --dry-run', 'ringpost account secure ann@example.org'],
   needs: 'node',
   async run(cli, input) {
-    // Standard input cannot be read again after the password, so the confirmation comes first.
-    await runSteps(cli, input, async (dryRun) => {
-      const password = dryRun && !input.flag('dry-run') ? null : await givenPassword(cli, input);
-      return await cli.node.call(accountSecure, { address: input.argument('address'), password, dryRun });
-    });
+    if (cli.io.isInTerminal && input.flag('password-stdin') && !input.flag('yes') && !input.flag('dry-run')) {
+      throw wrongUsage('A password that is typed ends the input, so nothing can be confirmed after it. Add --yes.');
+    }
+    const given = {
+      address: input.argument('address'),
+      password: await givenPassword(cli, input),
+      ...mustChangeOption(input),
+    };
+    await runSteps(cli, input, (dryRun) => cli.node.call(accountSecure, { ...given, dryRun }));
   },
 };
 

@@ -45,6 +45,8 @@ export function changesText({ address, dryRun, changes, kept, failures, password
 
 /** Names the ways in and out that `account passwd` or `account disable` has left. It never fails that command. */
 export async function noteRemains(cli: Cli, text: string): Promise<void> {
+  // The search reads every shard, which a script that sets many passwords should not wait for.
+  if (cli.isJson) return;
   try {
     const { address, state, holdings = [] } = await cli.node.call(accountShow, { address: text, withHoldings: true });
     const linesOf = (wanted: ListedHolding['group'], heading: string): string[] => {

@@ -11,6 +11,7 @@ export const secureArgs = z.strictObject({
   address: z.string(),
   /** Without one, a password is generated and returned. */
   password: z.string().max(1_024).nullish(),
+  mustChange: z.boolean().optional(),
   dryRun: z.boolean().optional(),
 });
 

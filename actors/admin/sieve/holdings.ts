@@ -20,7 +20,11 @@ const activeScript: Holding = {
   list: listIfOn('sieve', async (context, account) => {
     const { script } = await filterOf(context, account);
     if (script === null) return [];
-    const label = `script "${script.name}"`;
+    const { redirectTargets } = await import('../../mail/sieve/redirect-targets.ts');
+    const targets = redirectTargets(script.source ?? '').map(({ text, hasVariables }) =>
+      hasVariables ? 'a computed address' : text,
+    );
+    const label = `script "${script.name}"${targets.length === 0 ? '' : `, which redirects to ${targets.join(', ')}`}`;
     const undo = commandLine('sieve activate', [account.address, script.name]);
     return [{ id: 'active', label, ending: { effect: 'Deactivate it. The script is kept.', undo } }];
   }),

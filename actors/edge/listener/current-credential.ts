@@ -1,11 +1,14 @@
 /** Checks whether the credential of an open session is still valid. */
 import type { ReadOptions } from '../../../runtime/actor/read-recent.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { refused } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../directory/account/authenticate.ts';
 import { accounts, bearerCredentialId, type Credential } from '../../directory/account/protocol.ts';
 import { blockedUser, signInOf } from '../../directory/sign-in/protocol.ts';
 import { bearerMechanisms } from './sasl-bearer.ts';
+
+const checkMsMax = 30_000;
 
 /**
  * Returns null when it was revoked or has expired, or when the account is disabled.
@@ -25,4 +28,19 @@ export async function currentCredential(
   const signIn = signInOf({ realm: 'account', id: facts.accountId });
   if ((await core.query(signIn, { kind: 'identity' }, { principal, timeoutMs }))?.user === blockedUser) return null;
   return (await core.query(ref, { kind: 'facts' } as const, options)).enabled ? credential : null;
+}
+
+/**
+ * Call this directly before a change that outlasts the session, because `revocation.ts` closes a session only after a delay.
+ * @throws {OperationError} `credentialRevoked`, or a transient error
+ */
+export async function requireCurrentCredential(
+  edge: { readonly core: CoreApi; readonly clock: Clock },
+  account: Extract<Authentication, { readonly kind: 'authenticated' }>,
+): Promise<void> {
+  if ((await currentCredential(edge, account, checkMsMax)) !== null) return;
+  throw refused('credentialRevoked', {
+    problem: 'The password or token of this session is no longer valid.',
+    fix: 'log in again.',
+  });
 }

@@ -6,6 +6,7 @@ import { accounts } from '../../directory/account/protocol.ts';
 import { limits } from '../../mail/sieve/limits.ts';
 import { redirectTargets } from '../../mail/sieve/redirect-targets.ts';
 import { scriptLimits } from '../../user-data/mailbox/protocol.ts';
+import { requireCurrentCredential } from '../listener/current-credential.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import { literal, statusLine, string } from './responses.ts';
 
@@ -60,7 +61,10 @@ async function applyScript(
   name: string,
   source: string,
 ): Promise<void> {
-  const run = (): Promise<void> => (verb === 'putscript' ? store.put(name, source) : store.activate(name));
+  const run = async (): Promise<void> => {
+    await requireCurrentCredential(dialogue.edge, dialogue.account!);
+    await (verb === 'putscript' ? store.put(name, source) : store.activate(name));
+  };
   if (redirectTargets(source).length === 0) return await run();
   // Most scripts redirect nothing, so the thread loads this code on first use.
   const { announceRedirects } = await import('../../admin/access/own-changes.ts');

@@ -5,7 +5,9 @@ import { errorsPage } from './errors.ts';
 import { metricsPage } from './metrics.ts';
 import { configurationPage, settingsPage } from './options.ts';
 import { featureList } from '../../../app/features.ts';
-import { code, page, table } from './page.ts';
+import { groupTitles, type Holding, type Step } from '../../../actors/admin/life-cycle/holding.ts';
+import { holdings } from '../../../app/catalogues.ts';
+import { code, page, prose, table } from './page.ts';
 
 export async function referencePages(repository: Repository): Promise<SourceFile[]> {
   return [
@@ -15,6 +17,7 @@ export async function referencePages(repository: Repository): Promise<SourceFile
     { path: 'docs/reference/errors.md', text: errorsPage(repository) },
     { path: 'docs/reference/metrics.md', text: metricsPage() },
     { path: 'docs/reference/row-keys.md', text: rowKeysPage() },
+    { path: 'docs/reference/holdings.md', text: await holdingsPage() },
   ];
 }
 
@@ -31,4 +34,38 @@ function rowKeysPage(): string {
       ],
     ),
   ]);
+}
+
+async function holdingsPage(): Promise<string> {
+  const all = await holdings();
+  const reasons = featureList.flatMap(({ lifeCycle }) => (typeof lifeCycle === 'string' ? [`- ${lifeCycle}`] : []));
+  return page('Holdings', [
+    'A holding is one sort of thing that Ringpost keeps for an account or a domain. [`account show`](../mail/break-in-and-leaving.md) lists those of an account.',
+    ...Object.entries(groupTitles).flatMap(([name, title]) => [
+      `## ${title}`,
+      ...all.filter(({ group }) => group === name).flatMap(holdingSection),
+    ]),
+    '## Not held for an account',
+    reasons.join('\n'),
+  ]);
+}
+
+function holdingSection(holding: Holding): string[] {
+  const steps: Record<string, 'end' | Step<never>> = {
+    'account secure': holding.secure,
+    'account offboard': holding.offboard,
+    'account rename': holding.rename,
+    'account remove': holding.remove,
+    'domain remove': holding.removeDomain,
+    'mailbox restore': holding.restore,
+  };
+  const rows = Object.entries(steps).map(([command, step]) => [
+    code(command),
+    step === 'end' ? 'Stops each item, and prints how to undo that.' : 'run' in step ? step.effect : step.unchanged,
+  ]);
+  return [
+    `### ${holding.title}`,
+    `- Kind: ${code(holding.kind)}\n- Bound: ${prose(holding.bound)}`,
+    table(['command', 'effect, or why there is none'], rows),
+  ];
 }

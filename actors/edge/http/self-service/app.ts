@@ -54,7 +54,13 @@ export function selfServiceHandler(options: SelfServiceOptions): (c: Context<Htt
       if (needsNewPassword(session) && name !== 'password-change') throw mustChangePassword();
       // Counted by endpoint, so that a stolen session which floods one cannot keep the owner from using the others.
       if (endpoint.effect !== 'read') changes.count(`${session.facts.accountId} ${name}`);
-      const request = { request: c.req.raw, incoming: c.env.incoming, bytesMax: bodyBytesMax, memoryFactor: 4 };
+      const request = {
+        request: c.req.raw,
+        incoming: c.env.incoming,
+        bytesMax: bodyBytesMax,
+        memoryFactor: 4,
+        recheck: () => accountSession(c, node),
+      };
       const body = await received(receiving, request, (bytes) => Promise.resolve(parsedJson(bytes, z.unknown())));
       const context = { ...contextOf(c, options, session), setting: settings.read };
       return c.json((await callOwn(context, name, endpoint, body)) as object);
@@ -78,7 +84,12 @@ function contextOf(
     account,
     principal: { kind: 'account', id: account.accountId },
     // With the client's address, so that a user does not get the turn of an operator.
-    hashPassword: (password) => hashPassword(password, clientAddress),
+    async hashPassword(password) {
+      const hash = await hashPassword(password, clientAddress);
+      // The hash can wait long for its turn, and must not replace a password that an operator has set meanwhile.
+      await accountSession(c, node);
+      return hash;
+    },
     requireRecentSignIn: async () => void (await accountSession(c, node, { recent: true })),
     keepSession: () => keepSession(node, session),
     async requirePassword(password) {

@@ -47,7 +47,10 @@ export async function withAuthenticated<Value>(
   if (key === null) throw await failure(unknownKey());
   const { facts, credential } = key;
   const bytesMax = Math.ceil(context.messageBytesMax * encodingFactor) + otherFieldsBytes;
-  const limits = { bytesMax, memoryFactor };
+  const recheck = async (): Promise<void> => {
+    if ((await findSesKey(context.core, accessKeyId)) === null) throw unknownKey();
+  };
+  const limits = { bytesMax, memoryFactor, recheck };
   const result = await received(context, { request: c.req.raw, incoming, ...limits }, async (body, memory) => {
     const bodyHash = hash('sha256', body, 'hex');
     if (!isSignedWith(key.secret, signature, signed, bodyHash)) return null;

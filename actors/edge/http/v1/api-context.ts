@@ -47,5 +47,5 @@ export interface Caller {
 /** Hono's name for what travels with one request. */
 export interface ApiEnv {
   Bindings: RequestBindings;
-  Variables: { caller: Caller };
+  Variables: { caller: Caller; recheck: () => Promise<void> };
 }

@@ -8,6 +8,7 @@ import type { Context, MiddlewareHandler } from 'hono';
 import { authenticateToken } from '../../../directory/account/authenticate-token.ts';
 import { type Authentication, authenticate } from '../../../directory/account/authenticate.ts';
 import { mustChangePassword, type Scope } from '../../../directory/account/protocol.ts';
+import { requireCurrentCredential } from '../../listener/current-credential.ts';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { missingScope, notAuthenticated, tlsRequired, tooManyFailures } from './codes.ts';
 import { problemResponse } from './problem.ts';
@@ -36,6 +37,7 @@ export function guard(context: ApiContext, needs: readonly Scope[]): MiddlewareH
       });
     }
     c.set('caller', { principal: who.principal, facts: who.facts, scopes, clientAddress });
+    c.set('recheck', () => requireCurrentCredential(context, who));
     return await next();
   };
 }

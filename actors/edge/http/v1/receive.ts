@@ -17,16 +17,21 @@ export interface Received {
   readonly bytesMax: number;
   /** What a byte of the request costs in memory until the mail is committed: text is held several times. */
   readonly memoryFactor: number;
+  /** Throws if the credential is no longer valid. It runs after a slow upload, which can outlast a revocation by hours. */
+  readonly recheck?: () => Promise<unknown>;
 }
+
+const recheckAfterMs = 1_000;
 
 /** @throws {OperationError} `requestTooLarge`, `busy`, `tooSlow`; and what `use` throws */
 export async function received<Value>(
   { budget, clock }: Pick<ApiContext, 'budget' | 'clock'>,
-  { request, incoming, bytesMax, memoryFactor }: Received,
+  { request, incoming, bytesMax, memoryFactor, recheck }: Received,
   use: (bytes: Uint8Array<ArrayBuffer>, share: Pick<ByteShare, 'take'>) => Promise<Value>,
 ): Promise<Value> {
   const share = budget.open();
   try {
+    const beganMs = clock.monotonicMs();
     const pace = watchPace(clock, () => incoming.destroy());
     let bytes: Uint8Array<ArrayBuffer>;
     try {
@@ -40,6 +45,7 @@ export async function received<Value>(
     } finally {
       pace.stop();
     }
+    if (clock.monotonicMs() - beganMs >= recheckAfterMs) await recheck?.();
     return await use(bytes, share);
   } finally {
     share.close();

@@ -83,7 +83,8 @@ async function foldersBehind(
   }));
 }
 
-async function unlink(dialogue: Dialogue, { mailboxId, linkedMs }: ShareLink): Promise<void> {
+async function unlink(dialogue: Dialogue, { mailboxId, linkedMs, hasPassedOn }: ShareLink): Promise<void> {
+  if (hasPassedOn === true) return;
   const ref = mailboxes.ref(ownMailboxId(dialogue));
   try {
     await dialogue.edge.core.ask(ref, { kind: 'unlinkShare', mailboxId, linkedMs }, dialogue.options);
