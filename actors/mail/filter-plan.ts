@@ -61,6 +61,20 @@ export interface PlannedReply extends Onward {
   readonly message: IncomingMessage;
 }
 
+const keep: PlannedStore = { folder: null, creates: false, specialUse: null, flags: [] };
+/** The plan that only stores the message in its default folder. */
+export const keeping: FilterPlan = {
+  script: null,
+  stores: [keep],
+  redirects: [],
+  reply: null,
+  rejection: null,
+  marks: [],
+  problems: [],
+  noReply: null,
+  sendsPerDayMax: 0,
+};
+
 /** Returns the bodies that a notice with this delivery must hold: the message, and every reply that its plans may send. */
 export function bodiesOfDelivery(message: IncomingMessage, recipient: Recipient): BodyRef[] {
   if (recipient.filter === undefined && recipient.others === undefined) return [message.body];

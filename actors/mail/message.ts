@@ -68,6 +68,11 @@ export interface IncomingMessage {
   readonly inspection?: InspectionRecord;
   /** Of tracked mail, for the event log. The actor that accepts the message removes it. */
   readonly acceptance?: Acceptance;
+  /**
+   * When the limits of its accounts were checked. Unlike `receivedAtMs`, it stays the same when scheduled mail is sent. It is set only
+   * at the release level 0.2.0, so it also tells an actor that it may report the message as an account's backlog.
+   */
+  readonly checkedAtMs?: number;
 }
 
 /** One recipient's share of a mail. With plans, which need the feature `sieve`, `folder` is only the default. */

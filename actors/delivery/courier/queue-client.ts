@@ -28,6 +28,8 @@ import type { AskSite } from './loan.ts';
 import { partsOf } from './parts.ts';
 import { type Allowance, Permits, type PermitsOptions } from './permits.ts';
 import type { ProviderFinder } from './provider-finder.ts';
+import { AccountHolds } from './account-holds.ts';
+import { attemptResult, nowhere } from './verdicts.ts';
 
 export interface QueueClientOptions {
   readonly core: CoreApi;
@@ -65,9 +67,11 @@ export type DotAnswer = 'go' | 'handBack' | 'defer';
 
 export class QueueClient {
   readonly #o: QueueClientOptions;
+  readonly #holds: AccountHolds;
 
   constructor(options: QueueClientOptions) {
     this.#o = options;
+    this.#holds = new AccountHolds(options);
   }
 
   /**
@@ -88,6 +92,7 @@ export class QueueClient {
         const allowance = await permits.take(mailsMax);
         if (allowance.mailsMax > 0) work = await this.#begin(queue, permits, allowance);
       }
+      work = await this.#withoutHeld(queue, permits, work);
     } finally {
       if (work?.dialogue == null) await permits.end();
     }
@@ -125,7 +130,25 @@ export class QueueClient {
     permits.noteResults(results);
     const work = await this.#tell(begun, last, await permits.take(mailsMax));
     permits.used(work);
-    return work;
+    return work && (await this.#withoutHeld(begun.queue, permits, work));
+  }
+
+  /** Returns the jobs of secured accounts to the queue, as held. If the hold fails, the next attempt repeats it. */
+  async #withoutHeld(queue: string, permits: Permits, work: Work): Promise<Work> {
+    const { dialogue, jobs: all } = work;
+    if (dialogue === null || all.every(({ holdChecks }) => holdChecks === undefined)) return work;
+    const holders = await Promise.all(all.map((job) => this.#holds.holderOf(job)));
+    const byHolder = Map.groupBy(all, (_, at) => holders[at] ?? null);
+    const jobs = byHolder.get(null) ?? [];
+    let isOpen = true;
+    for (const [accountId, held] of byHolder) {
+      if (accountId === null) continue;
+      const filter = { accountId, itemIds: held.map(({ itemId }) => itemId) };
+      await this.#report(queue, { kind: 'control', action: 'hold', filter, preview: false });
+      const results = held.map((job) => attemptResult(job, [], { ...nowhere, tookMs: 0 }));
+      isOpen = (await this.#tell({ queue, dialogue, jobs, permits }, results, noMail))?.dialogue != null;
+    }
+    return isOpen ? { ...work, jobs } : { ...work, dialogue: null, jobs: [] };
   }
 
   /** Returns the ids of the attempts whose leases the queue extended. Never throws. */
@@ -144,7 +167,7 @@ export class QueueClient {
   }
 
   /** Null when the queue did not answer, or its leader is too old to know the command. */
-  async #report<Command extends DeliveryDomainCommand & { readonly kind: 'renew' | 'settle' }>(
+  async #report<Command extends DeliveryDomainCommand & { readonly kind: 'renew' | 'settle' | 'control' }>(
     queue: string,
     command: Command,
   ): Promise<DeliveryDomainAnswers[Command['kind']] | null> {

@@ -2,7 +2,7 @@
  * Operator commands on queue items. They run one page per turn, so a large queue does not block other actors.
  *
  * `preview` counts what the command would change and changes nothing. A drop can be undone until its deadline. An item that is
- * being attempted may already be delivered, so only its next route can change.
+ * being attempted may already be delivered, so only its next route can change, or it is held once the attempt has ended.
  */
 import { Continue } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
@@ -11,6 +11,7 @@ import type { DeliveryDomainAnswers, DeliveryDomainCommand, ItemFilter } from '.
 import type { Item, Queue } from './queue.ts';
 import { itemKey, type ItemRow, type StateRow } from './rows.ts';
 import { recordRecipients } from './trace.ts';
+import { accountsOf } from './accounts.ts';
 
 type Control = DeliveryDomainCommand & { readonly kind: 'control' };
 type Changes = (queue: Queue, item: Item, command: Control) => Partial<StateRow> | null;
@@ -27,16 +28,25 @@ const isDropped = ({ state }: Item): boolean => state.droppedUntilMs !== null;
 // The last attempt stays: should its result come after all, it still counts.
 const dueNow = (queue: Queue) => ({ state: 'queued', dueMs: queue.turn.nowMs }) as const;
 
+const released = { isReleased: true } as const;
+
 const actions: Readonly<Record<Control['action'], Changes>> = {
   retry: (queue, item) => (rests(item) ? dueNow(queue) : null),
-  hold: (_, item) => (rests(item) ? { state: 'held', dueMs: null } : null),
-  release: (queue, item) => (item.state.state === 'held' && !isDropped(item) ? dueNow(queue) : null),
+  hold(_, item, { filter }) {
+    if (rests(item)) return { state: 'held', dueMs: null };
+    const { state, isStopping = false } = item.state;
+    return filter.accountId !== undefined && state === 'attempting' && !isStopping ? { isStopping: true } : null;
+  },
+  release(queue, item) {
+    if (item.state.isStopping === true) return { ...released, isStopping: false };
+    return item.state.state === 'held' && !isDropped(item) ? { ...released, ...dueNow(queue) } : null;
+  },
   drop: (queue, item) =>
     rests(item) || (item.state.state === 'held' && !isDropped(item))
       ? { state: 'held', dueMs: null, droppedUntilMs: queue.turn.latestMs + dropHoldMs }
       : null,
   undrop: (queue, item, { staysHeld = false }) =>
-    isDropped(item) ? { ...(staysHeld ? {} : dueNow(queue)), droppedUntilMs: null } : null,
+    isDropped(item) ? { ...(staysHeld ? {} : { ...released, ...dueNow(queue) }), droppedUntilMs: null } : null,
   reroute: (_, item, { route = null }) => (item.state.route === route ? null : { route }),
 };
 
@@ -97,6 +107,7 @@ function nextIds({ turn }: Queue, after: string | null): string[] {
 function matches({ row, state }: Item, filter: ItemFilter, nowMs: number): boolean {
   if (filter.mailId !== undefined && row.message.mailId !== filter.mailId) return false;
   if (filter.sender !== undefined && row.message.envelope.reversePath !== filter.sender) return false;
+  if (filter.accountId !== undefined && accountsOf(row).accountIds?.includes(filter.accountId) !== true) return false;
   if (filter.state !== undefined && state.state !== filter.state) return false;
   return filter.olderThanMs === undefined || nowMs - row.enqueuedMs >= filter.olderThanMs;
 }

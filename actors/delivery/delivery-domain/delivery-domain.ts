@@ -28,6 +28,8 @@ import { callBorrowers, lend } from './site.ts';
 import { hasWorkNow, wakeTimer } from './wake.ts';
 import { begin, endDrops, finish, keepHouse } from './work.ts';
 import { repairTimes } from './repair-times.ts';
+import { backlogTimer, reportBacklog } from '../account-backlog.ts';
+import { countWaiting } from './accounts.ts';
 
 /** The head is written by every command, so it stays small. */
 const pausesMax = 16;
@@ -90,9 +92,13 @@ export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
   },
 
   timer(turn, name, inHand) {
+    if (name === backlogTimer) return reportBacklog(turn, 'queued');
     const queue = new Queue(turn, inHand);
     if (name === forgetTimer) forget(queue);
-    if (name === wakeTimer) wake(queue);
+    if (name === wakeTimer) {
+      wake(queue);
+      countWaiting(queue);
+    }
     queue.save();
   },
 

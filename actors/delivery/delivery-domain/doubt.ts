@@ -11,6 +11,7 @@ import type { DeliveryPolicy, InDoubtEntry } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { recordRecipients } from './trace.ts';
 import { viaList } from './via.ts';
+import { accountsOf } from './accounts.ts';
 
 /** Looked at in one turn; more than a turn may work through (`Queue.mayGoOn`). */
 export const attemptsPerTurnMax = 1_000;
@@ -41,6 +42,7 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
     sender: message.envelope.reversePath,
     recipients: doubted.map(({ address }) => address),
     ...viaList(doubted),
+    ...accountsOf(item.row),
     begunAtMs: attempt.begunMs,
     mx,
     cause,

@@ -88,8 +88,11 @@ function* itemsOf(message: OutgoingMessage, recipients: readonly RemoteRecipient
     }
     return;
   }
-  for (let from = 0; from < recipients.length; from += itemRecipientsMax) {
-    yield { message, recipients: recipients.slice(from, from + itemRecipientsMax) };
+  // Holding or dropping the forwards of one account must not affect other recipients.
+  for (const group of Map.groupBy(recipients, ({ forwarder }) => forwarder).values()) {
+    for (let from = 0; from < group.length; from += itemRecipientsMax) {
+      yield { message, recipients: group.slice(from, from + itemRecipientsMax) };
+    }
   }
 }
 

@@ -17,6 +17,7 @@ const promptFencesMax = 5;
 export function recordDot(queue: Queue, ref: AttemptRef): DeliveryDomainAnswers['recordDot'] {
   const item = queue.running(ref);
   if (item === null) return { go: false };
+  if (item.state.isStopping === true) return { go: false };
   if (isFenceable(item)) queue.change(item, { attempt: { ...item.state.attempt!, dot: 'recorded' } });
   return { go: true };
 }

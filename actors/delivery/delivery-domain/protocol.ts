@@ -88,6 +88,8 @@ export interface Job {
   readonly needsDotRecord?: boolean;
   /** Earlier attempts in a row that were fenced. Absent when there were none. */
   readonly fences?: number;
+  /** The message must be held if one of these accounts holds the mail that was accepted by that time. */
+  readonly holdChecks?: readonly { readonly accountId: string; readonly acceptedMs: number }[];
 }
 
 export type AttemptRef = Pick<Job, 'itemId' | 'attemptId'>;
@@ -160,6 +162,11 @@ export interface ItemFilter {
   readonly itemIds?: readonly ItemId[];
   readonly mailId?: string;
   readonly sender?: string;
+  /**
+   * With it, `hold` also stops a running attempt before its final dot. Needs the release level 0.2.0: an older leader would ignore it
+   * and change the mail of all accounts.
+   */
+  readonly accountId?: string;
   readonly olderThanMs?: number;
   readonly state?: ItemState;
 }
@@ -248,7 +255,12 @@ export interface RecipientsVia {
   readonly via?: readonly (string | null)[];
 }
 
-export interface QueueItem extends RecipientsVia {
+export interface OfAccounts {
+  /** The accounts that submitted and forwarded the message. Absent if there is none, and from an older leader. */
+  readonly accountIds?: readonly string[];
+}
+
+export interface QueueItem extends RecipientsVia, OfAccounts {
   readonly itemId: ItemId;
   readonly mailId: string;
   readonly state: ItemState;
@@ -266,11 +278,13 @@ export interface QueueItem extends RecipientsVia {
   readonly replies?: readonly string[];
   /** Set if the item has or had recipients that came through different domains, so `lastReply` can be about any of them. */
   readonly isMixed?: true;
+  /** Set if the item will be held when its running attempt ends. */
+  readonly isStopping?: true;
   readonly sizeBytes: number;
 }
 
 /** A line of the in-doubt ledger, kept for 30 days. */
-export interface InDoubtEntry extends RecipientsVia {
+export interface InDoubtEntry extends RecipientsVia, OfAccounts {
   readonly entryId: string;
   readonly atMs: number;
   readonly itemId: ItemId;
@@ -400,8 +414,10 @@ export const announceMsMax = 600_000;
 export const itemRecipientsMax = 100;
 /** Recipients that one `enqueue` brings: each costs its turn two reads. A spool brings more in several. */
 export const enqueueRecipientsMax = 1_000;
-/** Each recipient of tracked mail costs an item or a notice with a copy of the header lines, and all must fit into one turn. */
+/** Each tracked or forwarded recipient can cost an item or a notice with a copy of the header lines, and all must fit into one turn. */
 const trackedEnqueueRecipientsMax = 100;
 
-export const enqueueRecipientsMaxOf = (envelope: Envelope): number =>
-  envelope.tracking === undefined ? enqueueRecipientsMax : trackedEnqueueRecipientsMax;
+export const enqueueRecipientsMaxOf = (envelope: Envelope, recipients: readonly RemoteRecipient[]): number =>
+  envelope.tracking === undefined && recipients.every(({ forwarder }) => forwarder === undefined)
+    ? enqueueRecipientsMax
+    : trackedEnqueueRecipientsMax;

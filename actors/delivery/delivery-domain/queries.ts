@@ -29,6 +29,7 @@ import { isMixed, viaList } from './via.ts';
 import { waitingCount } from './waitlist.ts';
 import { ageStartMs } from './expiry.ts';
 import type { Item } from './queue.ts';
+import { accountsOf } from './accounts.ts';
 
 const pageMax = 500;
 
@@ -156,6 +157,8 @@ function queueItem(view: View, head: HeadRow | undefined, { id: itemId, row, sta
     sender: message.envelope.reversePath,
     recipients: left.map(({ address }) => address),
     ...viaList(left),
+    ...accountsOf(row),
+    ...(state.isStopping === true && { isStopping: true }),
     attempts: state.attempts,
     enqueuedAtMs: enqueuedMs,
     nextAttemptAtMs: state.droppedUntilMs === null ? state.dueMs : null,

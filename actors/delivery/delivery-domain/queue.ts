@@ -28,6 +28,7 @@ import {
 } from './rows.ts';
 import { firesSoon, nextCallMs, nextWakeMs, wakeTimer } from './wake.ts';
 import { ageStartMs } from './expiry.ts';
+import { enterBacklog, leaveBacklog } from './accounts.ts';
 
 /** Recipients of one turn's housework: at some 1.5 KB each, report and ledger, half of what a turn may write. */
 const houseworkMax = 1_200;
@@ -97,12 +98,13 @@ export class Queue {
   add(id: ItemId, row: ItemRow, state: StateRow): void {
     this.turn.put(itemKey(id), row);
     this.turn.holdBody(row.message.body, id);
+    enterBacklog(this, { id, row });
     this.#enter(id, enterFlow(this, row, state));
   }
 
   /** Moves the item into another state. */
   change(item: Item, changes: Partial<StateRow>): void {
-    const state = this.#withHoldTime(item, { ...item.state, ...changes });
+    const state = this.#withHoldTime(item, heldIfStopped({ ...item.state, ...changes }));
     // A due message keeps its position when only its route or its warning changes.
     const keepsRank = state.rank !== undefined && state.dueMs === item.state.dueMs;
     this.#leave(item);
@@ -113,6 +115,7 @@ export class Queue {
   }
 
   remove(item: Item): void {
+    leaveBacklog(this, item);
     this.#leave(item);
     leaveFlow(this, item);
     this.#inHand.delete(item.id);
@@ -210,6 +213,11 @@ export class Queue {
     this.head[counter] += by;
     invariant(this.head[counter] >= 0, 'queue counters are never negative');
   }
+}
+
+function heldIfStopped(row: StateRow): StateRow {
+  if (row.isStopping !== true || row.state === 'attempting') return row;
+  return { ...row, state: 'held', dueMs: null, isStopping: false };
 }
 
 /** Returns null for a held or dropped item. */

@@ -50,10 +50,15 @@ export const queueRestore: ActorRestore = {
 };
 
 async function holdQueue(actor: RestoredActor): Promise<void> {
-  const { isPaused, policy, forgets, pauses } = { ...firstHead, ...actor.get<HeadRow>(headKey) };
+  const { isPaused, policy, forgets, pauses, countedTo, hasUncounted } = {
+    ...firstHead,
+    ...actor.get<HeadRow>(headKey),
+  };
   const head: Mutable<HeadRow> = {
     ...firstHead,
     ...(pauses && { pauses }),
+    ...(countedTo !== undefined && { countedTo }),
+    ...(hasUncounted && { hasUncounted }),
     isPaused,
     policy,
     forgets: forgets && !actor.isDamaged,
@@ -62,7 +67,7 @@ async function holdQueue(actor: RestoredActor): Promise<void> {
   for await (const { key, value } of actor.rows<ItemRow>(['i'])) holdItem(actor, head, String(key[1]), value);
   for await (const { value } of actor.rows<ReportRow>(['p'])) keepReport(actor, head, value);
   if (actor.isDamaged) await removeRemains(actor);
-  if (head.dropped + head.reports > 0) {
+  if (head.dropped + head.reports > 0 || hasUncounted === true) {
     head.wakeMs = actor.nowMs;
     actor.setTimer(wakeTimer, actor.nowMs);
   }
@@ -75,7 +80,11 @@ function holdItem(actor: RestoredActor, head: Mutable<HeadRow>, id: ItemId, row:
     actor.delete(stateKey(id));
     return actor.lost({ kind: 'queueEntry', text: `${describe(row)}: its body is lost.` });
   }
-  const { rank: _rank, ...before } = actor.get<StateRow>(stateKey(id)) ?? newState(actor.nowMs, false);
+  const {
+    rank: _rank,
+    isStopping: _isStopping,
+    ...before
+  } = actor.get<StateRow>(stateKey(id)) ?? newState(actor.nowMs, false);
   // No result of an earlier attempt can arrive any more.
   const since = before.state === 'held' ? {} : { heldMs: actor.nowMs - actor.lag.elapsedMs };
   const state: StateRow = { ...before, ...since, state: 'held', dueMs: null, attempt: null };

@@ -92,6 +92,9 @@ export interface HeadRow {
   readonly isOneAtATime?: boolean;
   /** The last courier said that the queue's IP pool cannot send. */
   readonly waitsForPool?: true;
+  /** The items up to this one count towards the backlog of their accounts (`accounts.ts`). */
+  readonly countedTo?: ItemId;
+  readonly hasUncounted?: true;
   /** Present once the queue is shaped. */
   readonly flows?: Flows;
   /** Present once a borrower has asked with a priority. */
@@ -188,6 +191,10 @@ export interface StateRow {
   readonly fences?: number;
   /** Ids of the latest attempts that ended in doubt and were followed by another. Their results still count. */
   readonly doubted?: readonly string[];
+  /** The running attempt may send no further final dot, and the item is held when it ends. */
+  readonly isStopping?: boolean;
+  /** An operator has released the item, so an earlier hold of its account no longer applies. */
+  readonly isReleased?: true;
   /** Both select the index of a waiting item in a shaped queue. `flows.ts` sets them. */
   readonly isBulk?: true;
   readonly rank?: number;

@@ -11,6 +11,7 @@ import type { HeadRow } from './rows.ts';
 import { announceMsMax, type DeliveryPolicy, type Priority, priorities } from './protocol.ts';
 import { countAttempts, perMinuteNow } from './slowdown.ts';
 import { nextCheckMs } from '../../../runtime/base/time-range.ts';
+import { countAfterMs } from './accounts.ts';
 
 export const wakeTimer = 'wake';
 
@@ -56,6 +57,7 @@ export function nextWakeMs(queue: Queue): number | null {
   if (report !== null) times.push(report);
   if (head.waiting !== undefined && !head.isPaused) times.push(Math.max(turn.nowMs + waitingMs, rateAtMs(head)));
   if (Number.isFinite(nextCallMs(queue))) times.push(nextCallMs(queue));
+  if (head.hasUncounted === true) times.push(turn.nowMs + countAfterMs);
   if (times.length === 0) return null;
   // What is due now was announced by the turn that made it so; the timer only makes sure of it.
   const againMs = turn.nowMs + backoffMs(announceMsMin, Math.min(head.announced, 10), announceMsMax);

@@ -29,6 +29,7 @@ import { type AttemptRow, type DialogueRow, dialogueKey } from './rows.ts';
 import { isThrottled, slowDown } from './slowdown.ts';
 import { leaveWaitlist, mustYield, relistOwnMail } from './waitlist.ts';
 import { isStalled, mayHaveLapsed, mayTryAtMs, takePermit } from './wake.ts';
+import { holdChecksOf } from './accounts.ts';
 
 const mailsPerAskMax = 100;
 /** Dropped items that one turn ends. */
@@ -207,7 +208,7 @@ function takeJobs(queue: Queue, { dialogue, courier, policy, mailsMax, bulkMax, 
 function jobOf(queue: Queue, item: Item, { id: attemptId, dot }: AttemptRow, source: string | null): Job {
   const { message, enqueuedMs } = item.row;
   const { mailId, body, prefix, envelope, dsn, smtpUtf8 } = message;
-  const mail = { mailId, body, prefix, envelope, dsn, smtpUtf8 };
+  const mail = { mailId, body, prefix, envelope, dsn, smtpUtf8, ...holdChecksOf(item) };
   const recipients = queue.left(item).map(([, recipient]) => recipient);
   const { attempts, route, fences = 0 } = item.state;
   const fencing = { ...(dot === undefined ? {} : { needsDotRecord: true }), ...(fences === 0 ? {} : { fences }) };

@@ -16,7 +16,7 @@ const destinationsMax = 1_000;
 export function startRun(core: CoreApi, random: Random, { principal }: AskOptions): FilterRun {
   const options = { principal, timeoutMs: lookUpMsMax };
   const router = new RecipientRouter(core, routeLimits, options, null);
-  return { core, random, options, router, bodies: [], destinationsLeft: destinationsMax };
+  return { core, random, options, router, bodies: [], charges: new Map(), destinationsLeft: destinationsMax };
 }
 
 /**

@@ -5,6 +5,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Recipient } from '../../mail/message.ts';
 import type { CopiedMail } from '../routing/copies.ts';
 import type { RecipientRouter } from '../routing/recipient-router.ts';
+import type { SendLimiter } from '../routing/send-limiter.ts';
 
 export interface FilteredMail extends CopiedMail {
   readonly bytes: Uint8Array;
@@ -13,6 +14,8 @@ export interface FilteredMail extends CopiedMail {
   readonly smtpUtf8: boolean;
   /** Returns the DKIM lines that the message gets when it leaves the cluster. Absent for mail from other servers. */
   readonly signature?: () => Promise<string>;
+  /** Absent for a dry run and for the server's own mail. */
+  readonly sendLimiter?: SendLimiter | undefined;
 }
 
 /** One message on its way into one mailbox. */
@@ -33,6 +36,8 @@ export interface FilterRun {
   readonly router: RecipientRouter;
   /** The vacation replies, which must be attached to the commit. */
   readonly bodies: BodyAttachment[];
+  /** Whether each redirect is within the sending limits. Several plans of a mailbox can have the same one, which counts once. */
+  readonly charges: Map<string, Promise<boolean>>;
   /** Keeps the commit within the size of one turn. */
   destinationsLeft: number;
 }

@@ -6,6 +6,7 @@ import { type CopiedMail, localCopies, remoteShares, type RoutedRecipient } from
 import { remoteAddress, type RouteRefusal } from '../routing/recipient-router.ts';
 import type { FilterRun } from './filtered-mail.ts';
 import { digest } from '../../mail/fingerprint.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 
 /** Four redirects and a reply of this size fit into the notices of one turn. */
 const destinationsMax = 50;
@@ -35,6 +36,18 @@ export async function routeOnward(
   if (count > Math.min(destinationsMax, run.destinationsLeft)) throw actionFailed(refusals.aliasTooWide);
   run.destinationsLeft -= count;
   return { ...destinations, ...wishes, given, normalised: address.normalised };
+}
+
+/** Marks the outside targets with the account of the mailbox, except those that the forward of another account chose. */
+export async function withForwarder(
+  run: FilterRun,
+  mailboxId: string,
+  routed: RoutedRecipient,
+): Promise<RoutedRecipient> {
+  if (routed.remote.length === 0) return routed;
+  const { accountId } = await run.core.query(mailboxes.ref(mailboxId), { kind: 'summary' }, run.options);
+  if (accountId === null) return routed;
+  return { ...routed, remote: routed.remote.map((target) => ({ forwarder: accountId, ...target })) };
 }
 
 /**

@@ -8,7 +8,14 @@
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { nothingWished, wantsReport } from '../../mail/dsn-wishes.ts';
-import type { FilterPlan, FilterPlans, Onward, PlannedReply, PlannedStore } from '../../mail/filter-plan.ts';
+import {
+  type FilterPlan,
+  type FilterPlans,
+  keeping,
+  type Onward,
+  type PlannedReply,
+  type PlannedStore,
+} from '../../mail/filter-plan.ts';
 import type { Recipient } from '../../mail/message.ts';
 import type { SieveProblem, SieveResult, StoreAction, VacationAction } from '../../mail/sieve/actions.ts';
 import type { Folder } from '../../user-data/mailbox/protocol.ts';
@@ -29,19 +36,6 @@ const textCharactersMax = 400;
 const runsAtOnceMax = 16;
 /** One turn applies all plans of a mailbox. RFC 5321 §4.5.3.1.8 lets a client rely on this many recipients. */
 const runsPerMailboxMax = 100;
-
-const keep: PlannedStore = { folder: null, creates: false, specialUse: null, flags: [] };
-const keeping: FilterPlan = {
-  script: null,
-  stores: [keep],
-  redirects: [],
-  reply: null,
-  rejection: null,
-  marks: [],
-  problems: [],
-  noReply: null,
-  sendsPerDayMax: 0,
-};
 
 /** Returns the recipients with their plans, in order. One that is not filtered costs nothing. */
 export async function withPlans(
@@ -68,7 +62,13 @@ async function withPlan(run: FilterRun, arrival: Arrival, runs: Map<string, numb
     const problems = [`more than ${runsPerMailboxMax} recipients of the message lead to this mailbox`];
     return { ...recipient, filter: { ...keeping, problems } };
   }
-  return { ...recipient, ...(await plansOf(run, arrival, () => loadFilter(run, recipient.mailboxId))) };
+  const plans = await plansOf(run, arrival, () => loadFilter(run, recipient.mailboxId));
+  if (recipient.filter === undefined) return { ...recipient, ...plans };
+  // The problem of a forward stays in the plan, so that the script cannot discard the only copy.
+  return {
+    ...recipient,
+    filter: { ...plans.filter, problems: [...recipient.filter.problems, ...plans.filter.problems] },
+  };
 }
 
 export async function plansOf(

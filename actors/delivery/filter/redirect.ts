@@ -10,13 +10,12 @@ import { nothingWished } from '../../mail/dsn-wishes.ts';
 import type { Onward } from '../../mail/filter-plan.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { returnPathLine } from '../../mail/received.ts';
-import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { headerLines, originalOf, type RoutedRecipient, withoutSuccess } from '../routing/copies.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { type Arrival, type FilterRun, isSpam } from './filtered-mail.ts';
 import { allowsForward, forwardPolicyOf } from './forward-policy.ts';
 import { headerValues } from './header-values.ts';
-import { actionFailed, onwardCopies, routeOnward } from './onward-route.ts';
+import { actionFailed, onwardCopies, routeOnward, withForwarder } from './onward-route.ts';
 
 const fieldName = 'X-Ringpost-Redirected-By';
 /** Over all Ringpost servers that the message has passed. */
@@ -38,10 +37,12 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   const wishes = withoutSuccess(recipient.wishes ?? nothingWished);
   // A report names the address that the sender used, and not the target of an earlier redirect.
   const orcpt = recipient.isRedirected ? wishes.orcpt : originalOf(recipient.address);
-  const routed = await routeOnward(run, address, { notify: wishes.notify, orcpt });
+  const found = await routeOnward(run, address, { notify: wishes.notify, orcpt });
+  const routed = await withForwarder(run, recipient.mailboxId, found);
   if (routed.mailboxIds.some((id) => id === recipient.mailboxId || through.includes(id))) {
     throw actionFailed('it leads back to a mailbox that has redirected the message');
   }
+  if (!(await charge(run, arrival, routed))) throw actionFailed('the account has reached a sending limit');
   const trace = Buffer.from(recipient.prefix).toString().slice(returnPathLine(envelope.reversePath).length);
   const lines = `${fieldName}: ${stamp}\r\n${trace}`;
   const signature = routed.remote.length === 0 ? '' : ((await mail.signature?.()) ?? '');
@@ -55,13 +56,21 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   };
 }
 
+/** Returns false if a sending limit does not allow the redirect. */
+function charge({ charges }: FilterRun, { mail, recipient }: Arrival, routed: RoutedRecipient): Promise<boolean> {
+  if (mail.sendLimiter === undefined) return Promise.resolve(true);
+  const key = `${recipient.mailboxId} ${routed.given}`;
+  const charged = charges.get(key) ?? mail.sendLimiter.chargeForwards(mail, [routed]).then(([left]) => left === routed);
+  charges.set(key, charged);
+  return charged;
+}
+
 /** Marks an outside target with the account that owns the script. The recipient's address can be an alias in another domain. */
 async function withVia(run: FilterRun, { recipient }: Arrival, routed: RoutedRecipient): Promise<RoutedRecipient> {
   const [target] = routed.remote;
   // The targets of a hosted address have their own `via`.
   if (target === undefined || target.via !== undefined || target.isRelayed === true) return routed;
-  const { accountId } = await run.core.query(mailboxes.ref(recipient.mailboxId), { kind: 'summary' }, run.options);
-  const owner = accountId === null ? null : await run.router.primaryAddressOf(accountId);
+  const owner = target.forwarder === undefined ? null : await run.router.primaryAddressOf(target.forwarder);
   return { ...routed, remote: [{ ...target, via: owner ?? recipient.address }] };
 }
 

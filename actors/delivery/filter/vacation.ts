@@ -17,7 +17,7 @@ import { headerLines } from '../routing/copies.ts';
 import { foreignAddress } from '../routing/own-address.ts';
 import { type Arrival, type FilteredMail, type FilterRun, isSpam } from './filtered-mail.ts';
 import { type HeaderValues, headerValues } from './header-values.ts';
-import { actionFailed, onwardCopies, routeOnward } from './onward-route.ts';
+import { actionFailed, onwardCopies, routeOnward, withForwarder } from './onward-route.ts';
 import { formatReply, type ReplyParts } from './vacation-message.ts';
 import { namedRecipients, whyNoReply } from './vacation-rules.ts';
 
@@ -44,7 +44,7 @@ export async function prepareReply(
 ): Promise<{ readonly reply: PlannedReply; readonly mail: FilteredMail }> {
   const { core, options, random } = run;
   const { mailboxId } = arrival.recipient;
-  const { envelope, header, receivedAtMs: nowMs } = arrival.mail.message;
+  const { envelope, header, receivedAtMs: nowMs, checkedAtMs } = arrival.mail.message;
   const values = headerValues(arrival.mail.bytes);
   const why = isSpam(arrival) ? 'the message is spam' : whyNoReply(envelope.reversePath, values);
   if (why !== null) throw actionFailed(why);
@@ -58,7 +58,7 @@ export async function prepareReply(
   if (!(await isAddressedToOwner(run, arrival, action, values))) {
     throw actionFailed('the recipient is not named in To or Cc');
   }
-  const routed = await routeOnward(run, to, { notify: ['never'], orcpt: null });
+  const routed = await withForwarder(run, mailboxId, await routeOnward(run, to, { notify: ['never'], orcpt: null }));
   if (routed.mailboxIds.includes(mailboxId)) throw actionFailed('the sender is the recipient');
   const from = await authorOf(run, arrival, action);
   const { domain } = parseSender(from.address);
@@ -73,6 +73,7 @@ export async function prepareReply(
     // RFC 5230 §5.1: the null reverse-path, so that nothing answers the reply.
     envelope: { reversePath: '', submitter: null, tenant: null, stream: null, tags: [] },
     receivedAtMs: nowMs,
+    ...(checkedAtMs !== undefined && { checkedAtMs }),
   };
   const { dsn } = nothingWished;
   const smtpUtf8 = hasNonAsciiLocalPart(to) || hasNonAsciiLocalPart(from.address);

@@ -13,6 +13,7 @@ import { returnPathLine } from '../../mail/received.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import type { Destinations } from './recipient-router.ts';
 import { refused } from '../../../runtime/base/errors.ts';
+import { keeping } from '../../mail/filter-plan.ts';
 
 /** A recipient as the client gave it, with its destinations. */
 export interface RoutedRecipient extends Destinations {
@@ -24,6 +25,8 @@ export interface RoutedRecipient extends Destinations {
   readonly orcpt: string | null;
   /** Set for tracked mail, as in `RemoteRecipient`. */
   readonly index?: number;
+  /** The mailboxes that must store the message whatever their scripts say, because it is not forwarded. */
+  readonly keepingMailboxIds?: readonly string[];
 }
 
 export interface CopiedMail {
@@ -35,6 +38,8 @@ export interface CopiedMail {
 
 /** Bounds the size of the commit when many aliases have the same members. SMTP has a lower limit at RCPT. */
 const copiesMax = 3_000;
+
+const unforwarded = { ...keeping, problems: ['forward: the forwarding account has reached a sending limit'] };
 
 const encoder = new TextEncoder();
 
@@ -79,6 +84,7 @@ export function localCopies(
         folder,
         fingerprint,
         ...(isFiltered && { isFiltered }),
+        ...(recipient.keepingMailboxIds?.includes(mailboxId) === true && { filter: unforwarded }),
         ...(hasEvents && index !== undefined && { index }),
       };
       // Events for every copy would reveal how many members an alias has.
@@ -110,7 +116,7 @@ export function withoutSuccess(wishes: DsnWishes): DsnWishes {
 export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[]): RemoteShare[] {
   const byDomain = new Map<string, Map<string, RemoteRecipient>>();
   for (const recipient of routed) {
-    for (const { address: routedAddress, normalised, domain, isRelayed, via } of recipient.remote) {
+    for (const { address: routedAddress, normalised, domain, isRelayed, via, forwarder } of recipient.remote) {
       // RFC 5321 §2.4: only the relay host may ignore the case of its local parts.
       const isAsGiven = isRelayed === true && normalised === recipient.normalised && recipient.given.includes('@');
       const address = isAsGiven ? conformantAddress(recipient.given) : routedAddress;
@@ -121,8 +127,8 @@ export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[
       const tracked = index !== undefined && via === undefined && normalised === recipient.normalised ? { index } : {};
       if (known !== undefined) {
         // An address that the sender named stays the sender's, even if a forward leads to it too.
-        const { via: _dropped, ...direct } = known;
-        if (via === undefined) share.set(address, { ...tracked, ...direct });
+        const { via: _dropped, forwarder: _forwarder, ...direct } = known;
+        if (via === undefined && forwarder === undefined) share.set(address, { ...tracked, ...direct });
         continue;
       }
       const orcpt = recipient.orcpt ?? (normalised === recipient.normalised ? null : originalOf(recipient.given));
@@ -132,6 +138,7 @@ export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[
         orcpt,
         fingerprint: fingerprintFor(mail, address),
         ...tracked,
+        ...(forwarder !== undefined && { forwarder }),
       };
       share.set(address, via === undefined ? remote : { ...remote, via });
     }

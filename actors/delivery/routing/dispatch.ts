@@ -59,8 +59,14 @@ let filtering: Promise<typeof Filtering> | undefined;
 export const loadFiltering = (): Promise<typeof Filtering> => (filtering ??= import('../filter/filter-copies.ts'));
 
 /** @throws {OperationError} `rejectedByFilter`, or if the commit was refused or its outcome is unknown */
-export async function dispatch(core: CoreApi, parcel: Parcel, facts: FilterFacts, options: AskOptions): Promise<Taken> {
-  if (!parcel.local.some(({ isFiltered }) => isFiltered)) return commit(core, parcel, options);
+export async function dispatch(core: CoreApi, given: Parcel, facts: FilterFacts, options: AskOptions): Promise<Taken> {
+  const hasScripts = given.local.some(({ isFiltered }) => isFiltered);
+  const mayWait = hasScripts || given.remote.length > 0 || given.message.envelope.tracking?.notBeforeMs !== undefined;
+  const isCounted = mayWait && (await facts.sendLimiter?.countsBacklog()) === true;
+  const parcel = isCounted
+    ? { ...given, message: { ...given.message, checkedAtMs: given.message.receivedAtMs } }
+    : given;
+  if (!hasScripts) return commit(core, parcel, options);
   const { filterCopies, startRun } = await loadFiltering();
   const { message, contentHash, dsn } = parcel;
   const run = startRun(core, facts.random, options);
@@ -123,7 +129,7 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
   if (
     mailbox === undefined &&
     remote.length === 1 &&
-    share.recipients.length <= enqueueRecipientsMaxOf(message.envelope)
+    share.recipients.length <= enqueueRecipientsMaxOf(message.envelope, share.recipients)
   ) {
     const { domain, recipients } = share;
     const leaving: OutgoingMessage = { ...message, ...outgoing };

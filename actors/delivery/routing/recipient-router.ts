@@ -32,6 +32,7 @@ export interface RemoteAddress {
   readonly isRelayed?: true;
   /** As in `RemoteRecipient`. */
   readonly via?: string;
+  readonly forwarder?: string;
 }
 
 export interface Destinations {
@@ -101,6 +102,8 @@ interface Member {
   readonly holder: string;
   /** Set if the forward is that of an account, and `holder` is only an alias of that account. */
   readonly accountId: string | null;
+  /** Names the last account whose forward led to it. */
+  readonly origin: Pick<RemoteAddress, 'forwarder'>;
 }
 
 export class RecipientRouter {
@@ -294,7 +297,7 @@ export class RecipientRouter {
     };
     const { mailboxIds, remote } = gathered;
     const owners = new Map<string, string>();
-    let next = members(first.normalised, start, gathered);
+    let next = members(first.normalised, start, gathered, {});
     for (let depth = 0; next.length > 0; depth++) {
       if (depth >= aliasDepthMax) return refuse('aliasLoops');
       if (next.length > aliasMailboxesMax) return refuse('aliasTooWide');
@@ -305,15 +308,15 @@ export class RecipientRouter {
       next = [];
       for (const [i, each] of found.entries()) {
         const member = level[i] as Member;
-        const { key, text, address } = member;
+        const { key, text, address, origin } = member;
         if (each.kind === 'notLocal' || each.kind === 'relay') gathered.delivering.add(key);
         if (each.kind === 'notLocal') {
           const one = remoteAddress(text, address);
-          remote.set(one.address, { ...one, via: await this.#viaOf(member, owners) });
+          remote.set(one.address, { ...one, ...origin, via: await this.#viaOf(member, owners) });
         } else if (each.kind === 'relay') {
-          remote.set(each.recipient.address.normalised, relayedAddress(each.recipient.address));
+          remote.set(each.recipient.address.normalised, { ...relayedAddress(each.recipient.address), ...origin });
         } else if (each.kind === 'target') {
-          next.push(...members(key, each, gathered));
+          next.push(...members(key, each, gathered, origin));
         }
       }
       if (mailboxIds.size + remote.size > aliasMailboxesMax) return refuse('aliasTooWide');
@@ -377,18 +380,25 @@ function keepUnforwarded(gathered: Gathered): void {
 }
 
 /** Records the target's mailbox, if any, and returns its alias or forward targets that have not been visited. */
-function members(key: string, { target, full, relayAs, isFiltered }: FoundTarget, gathered: Gathered): Member[] {
+function members(
+  key: string,
+  { target, full, relayAs, isFiltered }: FoundTarget,
+  gathered: Gathered,
+  reachedBy: Member['origin'],
+): Member[] {
   const { seen, remote, namedBy, isOwnership } = gathered;
   const mailboxId = mailboxBehind(target);
   if (mailboxId !== null && isFiltered === true) gathered.filtered.add(mailboxId);
   // An account's forward does not let its targets send as the account. A relay host applies its own forward.
   const forward = target.type === 'mailbox' && !isOwnership && relayAs === undefined ? target.forward : undefined;
-  if (relayAs !== undefined && !isOwnership) remote.set(relayAs.normalised, relayedAddress(relayAs));
+  if (relayAs !== undefined && !isOwnership)
+    remote.set(relayAs.normalised, { ...relayedAddress(relayAs), ...reachedBy });
   else if (mailboxId !== null && forward?.keepsCopy === false) gathered.bypassed.set(key, { mailboxId, full });
   else if (mailboxId !== null) addMailbox(gathered, mailboxId, full);
   if (mailboxId !== null && !gathered.bypassed.has(key)) gathered.delivering.add(key);
   const fresh: Member[] = [];
   const accountId = target.type === 'mailbox' && !target.primary ? target.accountId : null;
+  const origin = target.type === 'mailbox' ? { forwarder: target.accountId } : reachedBy;
   for (const text of (target.type === 'mailbox' ? forward?.targets : target.targets) ?? []) {
     const address = parseSender(text);
     const { address: outgoing } = remoteAddress(text, address);
@@ -397,7 +407,7 @@ function members(key: string, { target, full, relayAs, isFiltered }: FoundTarget
     else holders.push(key);
     if (seen.has(outgoing)) continue;
     seen.add(outgoing);
-    fresh.push({ key: outgoing, address, text, holder: key, accountId });
+    fresh.push({ key: outgoing, address, text, holder: key, accountId, origin });
   }
   return fresh;
 }

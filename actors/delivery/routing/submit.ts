@@ -155,13 +155,13 @@ export async function submitResolved(
   const { suppressionReasons } = submission;
   const tracked =
     tracking === null ? undefined : await tracker?.screen({ message, tracking, bytes, suppressionReasons }, named);
-  const routed = tracked?.kept ?? named;
+  const wanted = tracked?.kept ?? named;
   const mail: CopiedMail = { message, contentHash: submission.contentHash ?? givenKey, dsn };
+  const routed = (await sendLimiter?.chargeSubmission(submission.account, mail, wanted)) ?? wanted;
   const received = (recipient: string | null): string => receivedOf(submission.received, message.mailId, recipient);
   const fields = tracked?.ownFields;
   const local = localCopies(mail, routed, (to, index = -1) => received(to) + (fields?.get(index) ?? ''), 'INBOX');
   const shares = remoteShares(mail, routed);
-  if (submission.account !== undefined) await sendLimiter?.charge(submission.account, shares);
   const isSuppressed = routed.length === 0 && tracked?.leftOut.every(({ type }) => type === 'suppressed');
   if (sentCopy !== null && !isSuppressed) local.push(sentCopyOf(mail, sentCopy));
   const signatureOf = (whole: Uint8Array, knownHash?: string): Promise<string> =>
@@ -178,7 +178,8 @@ export async function submitResolved(
     fields === undefined ? shares : await withOwnFields(shares, { fields, bytes, trace, sign: signatureOf });
   const trackedParts = tracked && {
     message: { ...message, acceptance: tracked.acceptance(local, remote, mail.contentHash) },
-    home: homeOf(message.envelope, named, sentCopy !== null),
+    // A queue could not store the local copy that replaces a forward.
+    home: routed !== wanted ? ({ kind: 'spool' } as const) : homeOf(message.envelope, named, sentCopy !== null),
   };
   const isPrefixShared = remote.some(({ recipients }) => recipients.some((each) => each.prefix === undefined));
   const prefix = headerLines((isPrefixShared ? await signature() : '') + trace);
@@ -188,7 +189,7 @@ export async function submitResolved(
   const taken = await dispatch(
     core,
     { ...mail, ...trackedParts, local, remote, outgoing, call },
-    { random, bytes, smtpUtf8, signature, isSenderKnown: true },
+    { random, bytes, smtpUtf8, signature, isSenderKnown: true, sendLimiter },
     {
       principal: submission.principal,
       trace: message.mailId,

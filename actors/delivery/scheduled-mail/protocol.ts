@@ -16,10 +16,25 @@ export interface ScheduledMessage {
   readonly sender: string;
   readonly recipientCount: number;
   readonly sizeBytes: number;
+  /** The account that submitted it. An older leader does not name it. */
+  readonly accountId?: string;
+  /** An operator has held it, so it is not sent until it is released. */
+  readonly isHeld?: true;
 }
+
+export const scheduleActions = ['hold', 'release', 'cancel'] as const;
+export type ScheduleAction = (typeof scheduleActions)[number];
 
 export type ScheduledMailCommand =
   | { readonly kind: 'hold'; readonly sendAtMs: number; readonly spoolKey: string; readonly accept: SpoolCommand }
+  /** Changes all messages of an account, or counts those that would change. Needs the release level 0.2.0. */
+  | {
+      readonly kind: 'control';
+      readonly action: ScheduleAction;
+      readonly accountId: string;
+      readonly preview: boolean;
+      readonly progress?: { readonly after: string; readonly count: number };
+    }
   /** With `submitter`, only a message of that account is cancelled. */
   | { readonly kind: 'cancel'; readonly mailId: string; readonly submitter?: string };
 
@@ -35,6 +50,7 @@ export interface ScheduledMailAnswers {
   hold: { readonly mailId: string; readonly resend: boolean };
   /** Null if this partition does not hold the message. */
   cancel: ScheduledMessage | null;
+  control: { readonly count: number };
   list: readonly ScheduledMessage[];
 }
 
@@ -50,6 +66,9 @@ export interface ScheduledMailProtocol {
   };
   answers: ScheduledMailAnswers;
 }
+
+export const bySendTime = (a: ScheduledMessage, b: ScheduledMessage): number =>
+  a.sendAtMs - b.sendAtMs || (a.mailId < b.mailId ? -1 : 1);
 
 export const scheduledMail = defineActor<ScheduledMailProtocol>('scheduled-mail');
 

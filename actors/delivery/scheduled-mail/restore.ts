@@ -8,13 +8,13 @@ import { bodiesOf, dueKey, type HeldRow, knownKey, releaseTimer, summaryOf, wake
 export const scheduledMailRestore: ActorRestore = {
   async actor(actor) {
     // The index is built again, in case it has lost rows or names messages that are lost. Checks of the suppression list begin again.
-    for (const name of ['d', 'c', 'r']) for await (const { key } of actor.rows([name])) actor.delete(key);
+    for (const name of ['d', 'h', 'c', 'r']) for await (const { key } of actor.rows([name])) actor.delete(key);
     for await (const { key, value } of actor.rows<HeldRow>(['m'])) {
       if (!keepBodies(actor, value)) {
         actor.delete(key);
         continue;
       }
-      actor.put(dueKey(value.sendAtMs, value.accept.message.mailId), summaryOf(value));
+      actor.put(dueKey(value), summaryOf(value));
       actor.put(key, { ...value, isRestored: true } satisfies HeldRow);
     }
     actor.put(wakeKey, actor.nowMs);

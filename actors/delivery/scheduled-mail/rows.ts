@@ -4,6 +4,7 @@ import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
 import type { SpoolCommand } from '../spool/protocol.ts';
 import type { Suppression } from '../../tracking/suppression/protocol.ts';
 import type { ScheduledMessage } from './protocol.ts';
+import { submittingAccountOf } from '../../mail/message.ts';
 
 export interface HeldRow {
   readonly sendAtMs: number;
@@ -11,11 +12,13 @@ export interface HeldRow {
   readonly accept: SpoolCommand;
   /** It came from a backup, so the original cluster may have sent it. */
   readonly isRestored?: true;
+  /** An operator has held it. */
+  readonly isStopped?: boolean;
 }
 
 export const heldKey = (mailId: string) => ['m', mailId];
-/** Its value is the `ScheduledMessage`. */
-export const dueKey = (sendAtMs: number, mailId: string) => ['d', sendAtMs, mailId];
+/** Its value is the `ScheduledMessage`. The timer does not read the index of stopped messages. */
+export const dueKey = (row: HeldRow) => [row.isStopped === true ? 'h' : 'd', row.sendAtMs, row.accept.message.mailId];
 /** Present from the time of sending until the suppression list has answered. The `dueKey` is gone meanwhile. */
 export interface CheckRow {
   /** The partitions of the list that have not answered. */
@@ -42,8 +45,13 @@ export function bodiesOf({ message, recipients }: SpoolCommand): { readonly body
   return [...distinct.values()].map((body, at) => ({ body, tag: `${message.mailId} ${at}` }));
 }
 
-export function summaryOf({ sendAtMs, accept: { message, recipients, remote = [] } }: HeldRow): ScheduledMessage {
+export function summaryOf({
+  sendAtMs,
+  isStopped,
+  accept: { message, recipients, remote = [] },
+}: HeldRow): ScheduledMessage {
   const copies = remote.reduce((sum, share) => sum + share.recipients.length, recipients.length);
+  const accountId = submittingAccountOf(message.envelope);
   return {
     mailId: message.mailId,
     sendAtMs,
@@ -51,5 +59,7 @@ export function summaryOf({ sendAtMs, accept: { message, recipients, remote = []
     sender: message.envelope.reversePath,
     recipientCount: Math.max(copies, message.acceptance?.recipients.length ?? 0),
     sizeBytes: message.body.sizeBytes,
+    ...(accountId !== null && { accountId }),
+    ...(isStopped === true && { isHeld: true }),
   };
 }

@@ -3,7 +3,7 @@
  *
  * Before that, the suppression list is asked again by notices, because a recipient may have unsubscribed while the message waited.
  */
-import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { limits } from '../../../runtime/base/limits.ts';
@@ -12,6 +12,7 @@ import { enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import { type SpoolCommand, spools } from '../spool/protocol.ts';
 import { partitionOfAddress, type Suppression, suppressionPartition } from '../../tracking/suppression/protocol.ts';
 import {
+  bySendTime,
   type ScheduledMailAnswers,
   type ScheduledMailCommand,
   type ScheduledMailProtocol,
@@ -35,10 +36,15 @@ import {
   wakeKey,
 } from './rows.ts';
 import { nextCheckMs } from '../../../runtime/base/time-range.ts';
+import { submittingAccountOf } from '../../mail/message.ts';
+import { backlogTimer, changeBacklog, reportBacklog } from '../account-backlog.ts';
 
 /** A turn releases messages until it has passed this many recipients, so that its notices fit into one log entry. */
 const recipientsPerTurn = 100;
 const forgottenPerTurnMax = 500;
+const controlledPerTurnMax = 100;
+/** A changed row is written again with all its recipients. */
+const changedRecipientsPerTurn = 200;
 const listedMax = 1_000;
 const repeatCheckMs = hourMs;
 /** How often due messages check whether a jump of the clock has been confirmed. */
@@ -60,11 +66,10 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
     const { mailId, envelope, body, header } = accept.message;
     const row: HeldRow = { sendAtMs, spoolKey, accept };
     const summary = summaryOf(row);
-    turn.put(heldKey(mailId), row);
-    turn.put(dueKey(sendAtMs, mailId), summary);
+    enter(turn, row);
+    count(turn, row, 1);
     turn.put(knownKey(spoolKey), mailId);
     for (const each of bodiesOf(accept)) turn.holdBody(each.body, each.tag);
-    if (sendAtMs < (turn.get<number>(wakeKey) ?? Number.POSITIVE_INFINITY)) wakeAt(turn, sendAtMs);
     const detail = {
       from: envelope.reversePath,
       sizeBytes: body.sizeBytes,
@@ -81,23 +86,42 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
     const row = turn.get<HeldRow>(heldKey(mailId));
     if (row === undefined || (submitter !== undefined && row.accept.message.envelope.submitter !== submitter))
       return null;
-    remove(turn, row);
-    // The sender may schedule the same message again.
-    turn.delete(knownKey(row.spoolKey));
-    const detail = { from: row.accept.message.envelope.reversePath, by: `${turn.principal.kind}:${turn.principal.id}` };
-    turn.record({ subject: mailId, kind: 'cancelled', detail });
+    cancel(turn, row);
     return summaryOf(row);
+  },
+
+  control(turn, command) {
+    const { action, accountId, preview, progress } = command;
+    const from = progress === undefined ? {} : { from: heldKey(progress.after) };
+    const rows = turn.range<HeldRow>({ prefix: ['m'], ...from, limit: controlledPerTurnMax });
+    const reached = { after: '', count: progress?.count ?? 0 };
+    let recipients = 0;
+    for (const { value: row } of rows) {
+      const { mailId, accountId: submitter, recipientCount, isHeld = false } = summaryOf(row);
+      if (recipients >= changedRecipientsPerTurn) return new Continue({ ...command, progress: reached });
+      reached.after = mailId;
+      if (submitter !== accountId || action === (isHeld ? 'hold' : 'release')) continue;
+      reached.count++;
+      if (preview) continue;
+      recipients += recipientCount;
+      if (action === 'cancel') cancel(turn, row);
+      else setStopped(turn, row, action === 'hold');
+    }
+    return rows.length < controlledPerTurnMax
+      ? { count: reached.count }
+      : new Continue({ ...command, progress: reached });
   },
 };
 
 export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
   kind: scheduledMail.kind,
   rowVersion: 1,
-  runsOnFullDisk: (command) => command === 'cancel',
+  runsOnFullDisk: (command) => command !== 'hold',
   command: (turn, command) => runCommand(commands, turn, command),
   query: list,
   notice: checked,
-  timer(turn) {
+  timer(turn, name) {
+    if (name === backlogTimer) return reportBacklog(turn, 'scheduled');
     releaseDue(turn);
     forget(turn);
     const times = ['d', 'r', 'x'].flatMap((index) =>
@@ -112,9 +136,45 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
 };
 
 function list(view: View, { after, limit }: ScheduledMailQuery): ScheduledMessage[] {
-  const from = after === null ? {} : { from: dueKey(after.sendAtMs, after.mailId) };
-  const rows = view.range<ScheduledMessage>({ prefix: ['d'], ...from, limit: Math.min(limit, listedMax) });
-  return rows.map(({ value }) => value);
+  const rowsMax = Math.min(limit, listedMax);
+  const rows = ['d', 'h'].flatMap((index) => {
+    const from = after === null ? {} : { from: [index, after.sendAtMs, after.mailId] };
+    return view.range<ScheduledMessage>({ prefix: [index], ...from, limit: rowsMax }).map(({ value }) => value);
+  });
+  const page = rows.sort(bySendTime).slice(0, rowsMax);
+  // The index rows of earlier releases do not name the account.
+  return page.map((row) => (row.accountId === undefined ? summaryOf(view.get<HeldRow>(heldKey(row.mailId))!) : row));
+}
+
+function enter(turn: Turn, row: HeldRow): void {
+  turn.put(heldKey(row.accept.message.mailId), row);
+  turn.put(dueKey(row), summaryOf(row));
+  if (row.isStopped !== true && row.sendAtMs < (turn.get<number>(wakeKey) ?? Number.POSITIVE_INFINITY))
+    wakeAt(turn, row.sendAtMs);
+}
+
+function count(turn: Turn, { accept: { message } }: HeldRow, by: 1 | -1): void {
+  const accountId = submittingAccountOf(message.envelope);
+  if (accountId !== null && message.checkedAtMs !== undefined)
+    changeBacklog(turn, accountId, by, message.body.sizeBytes);
+}
+
+function cancel(turn: Turn, row: HeldRow): void {
+  remove(turn, row);
+  // The sender may schedule the same message again.
+  turn.delete(knownKey(row.spoolKey));
+  recordChange(turn, row, 'cancelled');
+}
+
+function setStopped(turn: Turn, row: HeldRow, isStopped: boolean): void {
+  leaveIndexes(turn, row);
+  enter(turn, { ...row, isStopped });
+  recordChange(turn, row, isStopped ? 'held' : 'released');
+}
+
+function recordChange(turn: Turn, { accept: { message } }: HeldRow, kind: string): void {
+  const detail = { from: message.envelope.reversePath, by: `${turn.principal.kind}:${turn.principal.id}` };
+  turn.record({ subject: message.mailId, kind, detail });
 }
 
 function wakeAt(turn: Turn, atMs: number): void {
@@ -177,22 +237,30 @@ function forget(turn: Turn): void {
   }
 }
 
-function remove(turn: Turn, { sendAtMs, accept }: HeldRow): void {
-  const { mailId } = accept.message;
-  turn.delete(heldKey(mailId));
-  turn.delete(dueKey(sendAtMs, mailId));
+function remove(turn: Turn, row: HeldRow): void {
+  turn.delete(heldKey(row.accept.message.mailId));
+  leaveIndexes(turn, row);
+  count(turn, row, -1);
+  for (const { body, tag } of bodiesOf(row.accept)) turn.releaseBody(body.hash, tag);
+}
+
+function leaveIndexes(turn: Turn, row: HeldRow): void {
+  const { mailId } = row.accept.message;
+  turn.delete(dueKey(row));
   const check = turn.get<CheckRow>(checkKey(mailId));
   if (check !== undefined) {
     turn.delete(checkKey(mailId));
     turn.delete(repeatKey(check.repeatAtMs, mailId));
   }
-  for (const { body, tag } of bodiesOf(accept)) turn.releaseBody(body.hash, tag);
 }
 
 /** The spool cannot refuse a message whose sender has been acknowledged. It also sends one notice to the event log. */
 function checkFitsSpool({ message, recipients, remote = [] }: SpoolCommand): void {
-  const partMax = enqueueRecipientsMaxOf(message.envelope);
-  const parts = remote.reduce((sum, share) => sum + Math.ceil(share.recipients.length / partMax), 0);
+  const parts = remote.reduce(
+    (sum, share) =>
+      sum + Math.ceil(share.recipients.length / enqueueRecipientsMaxOf(message.envelope, share.recipients)),
+    0,
+  );
   if (recipients.length + parts < limits.turnNoticesMax) return;
   throw refused('tooManyRecipients', {
     problem: `A message can go to at most ${limits.turnNoticesMax} mailboxes and domains.`,

@@ -42,7 +42,7 @@ const commands: CommandTable<Turn, SpoolProtocol['command'], SpoolAnswers> = {
     // Unlike a deliberate resend, the retry of an API call does not go to the recipients that failed or were left out.
     if (known !== undefined && given.envelope.tracking?.isSingleCall) return { mailId: known.mailId, resend: true };
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
-    const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope)));
+    const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope, share.recipients)));
     checkRecipients(recipients, remote, parts.length + (acceptance === undefined ? 0 : 1));
     if (callMask !== undefined) claimRecipients(turn, callMask);
     // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.

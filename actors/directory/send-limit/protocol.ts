@@ -1,5 +1,8 @@
-/** The send limit actor counts the outside recipients of one account over the last day. Its key is the account id. */
-import { defineActor } from '../../../runtime/actor/actor.ts';
+/**
+ * The send limit actor counts the outside recipients of one account over the last day, and its queued and scheduled mail.
+ * Its key is the account id. Everything about that backlog needs the release level 0.2.0.
+ */
+import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
 
 export const periods = ['hour', 'day'] as const;
 export type Period = (typeof periods)[number];
@@ -17,6 +20,25 @@ export function limitsOf(own: Partial<PerPeriod> | undefined, setting: (key: str
   return { hour: own?.hour ?? Number(setting(limitKeys.hour)), day: own?.day ?? Number(setting(limitKeys.day)) };
 }
 
+export type BacklogPlace = 'queued' | 'scheduled';
+
+export interface Amount {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+export const noAmount: Amount = { count: 0, bytes: 0 };
+
+export const backlogKeys = {
+  queued: { count: 'sending.queuedEntriesMax', bytes: 'sending.queuedBytesMax' },
+  scheduled: { count: 'sending.scheduledMessagesMax', bytes: 'sending.scheduledBytesMax' },
+} as const;
+
+export interface Backlog extends Readonly<Record<BacklogPlace, Amount>> {
+  /** Mail that was accepted up to this time is held instead of being attempted. */
+  readonly holdsUpToMs?: number;
+}
+
 export type SendLimitCommand =
   /**
    * Counts a message, unless that would exceed a limit. A message with the `fingerprint` of a recent one is a client's retry, and is
@@ -28,22 +50,31 @@ export type SendLimitCommand =
       readonly fingerprint: string | null;
       readonly limits: PerPeriod;
     }
+  /** Sets `Backlog.holdsUpToMs` to now. */
+  | { readonly kind: 'holdAccepted' }
   /** Forgets what was sent. */
   | { readonly kind: 'reset' };
 
-export type SendLimitQuery = { readonly kind: 'usage' };
+export type SendLimitQuery = { readonly kind: 'usage' } | { readonly kind: 'backlog' };
 
 export interface SendLimitAnswers {
   charge: { readonly exceeded: null } | { readonly exceeded: Period; readonly retryAfterMs: number };
   reset: Record<string, never>;
   usage: PerPeriod;
+  holdAccepted: Record<string, never>;
+  backlog: Backlog;
 }
 
 export interface SendLimitProtocol {
   command: SendLimitCommand;
   query: SendLimitQuery;
-  notice: never;
+  /** The account's present total in one queue or one partition of the scheduled mail, whose key is `source`. */
+  notice: { readonly kind: 'waiting'; readonly place: BacklogPlace; readonly source: string; readonly amount: Amount };
   answers: SendLimitAnswers;
 }
 
 export const sendLimits = defineActor<SendLimitProtocol>('send-limit');
+
+/** Counts what an account forwards for senders without an account. It is separate, so that they cannot block the account's own mail. */
+export const inboundLimitOf = (accountId: string): ActorRef<SendLimitProtocol> =>
+  sendLimits.ref(`${accountId}/inbound`);

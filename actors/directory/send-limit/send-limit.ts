@@ -5,6 +5,9 @@
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import {
+  type Amount,
+  type Backlog,
+  noAmount,
   type Period,
   type SendLimitAnswers,
   type SendLimitCommand,
@@ -33,6 +36,8 @@ interface UsageRow {
 }
 
 const rowKey = ['u'];
+const backlogKey = ['b'];
+const sourceKey = (place: string, source: string) => ['s', place, source];
 const expiryTimer = 'expire';
 const slotMs = 5 * 60_000;
 const periodMs: Readonly<Record<Period, number>> = { hour: 3_600_000, day: 24 * 3_600_000 };
@@ -67,6 +72,11 @@ const commands: CommandTable<Turn, SendLimitCommand, SendLimitAnswers> = {
     return { exceeded: null };
   },
 
+  holdAccepted(turn) {
+    turn.put(backlogKey, { ...backlogOf(turn), holdsUpToMs: turn.nowMs } satisfies Backlog);
+    return {};
+  },
+
   reset(turn) {
     turn.delete(rowKey);
     turn.clearTimer(expiryTimer);
@@ -75,16 +85,20 @@ const commands: CommandTable<Turn, SendLimitCommand, SendLimitAnswers> = {
 };
 
 const queries: CommandTable<View, SendLimitQuery, SendLimitAnswers> = {
+  backlog: backlogOf,
   usage: (view) => ({ hour: total(slotsOf(view, 'hour')), day: total(slotsOf(view, 'day')) }),
 };
 
 export const sendLimit: ActorKind<SendLimitProtocol> = {
   kind: sendLimits.kind,
   rowVersion: 1,
+  runsOnFullDisk: (command) => command === 'holdAccepted',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
+  notice: noteWaiting,
   timer: (turn) => turn.delete(rowKey),
   repairTimes(turn) {
+    if ((backlogOf(turn).holdsUpToMs ?? 0) > turn.nowMs) commands.holdAccepted(turn, { kind: 'holdAccepted' });
     const endMs = (Math.floor(turn.nowMs / slotMs) + 1) * slotMs;
     const { ahead, past = [] } = Object.groupBy(slotsOf(turn, 'day'), ([atMs]) => (atMs > endMs ? 'ahead' : 'past'));
     if (ahead === undefined) return;
@@ -94,6 +108,23 @@ export const sendLimit: ActorKind<SendLimitProtocol> = {
     turn.put(rowKey, { slots, messages: [] } satisfies UsageRow);
   },
 };
+
+function backlogOf(view: View): Backlog {
+  return view.get<Backlog>(backlogKey) ?? { queued: noAmount, scheduled: noAmount };
+}
+
+function noteWaiting(turn: Turn, { place, source, amount }: SendLimitProtocol['notice']): void {
+  const key = sourceKey(place, source);
+  const before = turn.get<Amount>(key) ?? noAmount;
+  if (amount.count === 0) turn.delete(key);
+  else turn.put(key, amount);
+  const known = backlogOf(turn);
+  const sum = (unit: keyof Amount): number => Math.max(0, known[place][unit] - before[unit] + amount[unit]);
+  const backlog: Backlog = { ...known, [place]: { count: sum('count'), bytes: sum('bytes') } };
+  if (backlog.queued.count + backlog.scheduled.count === 0 && backlog.holdsUpToMs === undefined)
+    turn.delete(backlogKey);
+  else turn.put(backlogKey, backlog);
+}
 
 function slotsOf(view: View, period: Period): readonly Slot[] {
   return (view.get<UsageRow>(rowKey)?.slots ?? []).filter(([endMs]) => endMs + periodMs[period] > view.nowMs);

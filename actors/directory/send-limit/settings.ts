@@ -1,6 +1,6 @@
 /** Cluster-wide settings of the sending limits. */
-import { count, permission, type Setting, type SettingTable } from '../../base/setting-kinds.ts';
-import { limitKeys, type Period, recipientsMax } from './protocol.ts';
+import { count, permission, type Setting, type SettingTable, size } from '../../base/setting-kinds.ts';
+import { backlogKeys, limitKeys, type Period, recipientsMax } from './protocol.ts';
 
 const limit = (period: Period): Setting => ({
   is: count(0, recipientsMax),
@@ -11,4 +11,26 @@ const limit = (period: Period): Setting => ({
   permission,
 });
 
-export const sendLimitSettings: SettingTable = { [limitKeys.hour]: limit('hour'), [limitKeys.day]: limit('day') };
+const gibibyte = 1024 ** 3;
+const anyCount = count(0, recipientsMax);
+const anySize = size('a size such as 10GB, or 0', 0, 1024 ** 5);
+
+const bound = (is: Setting['is'], byDefault: number, what: string): Setting => ({
+  is,
+  byDefault: String(byDefault),
+  does: `${what} At this bound, further messages are refused temporarily, and none is deleted. 0 means no bound.`,
+  permission,
+});
+
+export const sendLimitSettings: SettingTable = {
+  [limitKeys.hour]: limit('hour'),
+  [limitKeys.day]: limit('day'),
+  [backlogKeys.queued.count]: bound(anyCount, 2_000_000, 'Most queue entries of one account, including held ones.'),
+  [backlogKeys.queued.bytes]: bound(anySize, 100 * gibibyte, 'Largest total size of the queue entries of one account.'),
+  [backlogKeys.scheduled.count]: bound(anyCount, 1_000_000, 'Most scheduled messages of one account.'),
+  [backlogKeys.scheduled.bytes]: bound(
+    anySize,
+    50 * gibibyte,
+    'Largest total size of the scheduled messages of one account.',
+  ),
+};

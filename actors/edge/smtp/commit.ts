@@ -27,6 +27,7 @@ import { needsSmtpUtf8 } from './mail.ts';
 import { acceptedReply, type Reply, replies } from './replies.ts';
 import { mayBeReport, takeReport } from './return-paths.ts';
 import { traceLine } from './trace-line.ts';
+import { hasForwards } from '../../delivery/routing/send-limiter.ts';
 
 /** The principal of unauthenticated SMTP clients. */
 export const anonymousClient: Principal = { kind: 'anonymous', id: 'smtp' };
@@ -98,9 +99,14 @@ async function store(
   // A resend is recognised by the bytes that the client sent, because inspectors may change them differently each time.
   const copied = { message, contentHash: mail.body.hash, dsn: transaction.dsn };
   const smtpUtf8 = needsSmtpUtf8(transaction, header);
-  const parcel = parcelOf(dialogue, transaction, copied, assessment, smtpUtf8);
+  const { sendLimiter } = edge;
+  const allowed = hasForwards(transaction.recipients)
+    ? { ...transaction, recipients: [...(await sendLimiter.chargeForwards(copied, transaction.recipients))] }
+    : transaction;
+  const parcel = parcelOf(dialogue, allowed, copied, assessment, smtpUtf8);
   const facts = {
     random: edge.random,
+    sendLimiter,
     bytes: body.bytes,
     smtpUtf8,
     isSenderKnown: assessment.findings.isSpfPass === true,
