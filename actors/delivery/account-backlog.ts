@@ -4,15 +4,19 @@
  * Reports are batched, so a campaign costs no notice per message. Each has the total and not a difference, so it corrects a lost one.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
-import { type Amount, type BacklogPlace, noAmount, sendLimits } from '../directory/send-limit/protocol.ts';
+import {
+  type Amount,
+  type BacklogPlace,
+  noAmount,
+  sendLimits,
+  totalKey,
+  unreportedKey,
+} from '../directory/send-limit/protocol.ts';
 
 export const backlogTimer = 'backlog';
 
 const reportDelayMs = 500;
 const reportsPerTurnMax = 200;
-
-const totalKey = (accountId: string) => ['o', accountId];
-const unreportedKey = (accountId: string) => ['n', accountId];
 
 /** @param by 1 for a message that begins to count, and -1 for one that leaves */
 export function changeBacklog(turn: Turn, accountId: string, by: 1 | -1, sizeBytes: number): void {

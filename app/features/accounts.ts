@@ -12,7 +12,10 @@ export default {
     account: { hashes: 'idempotency keys', parameters: 'id key' },
     address: { text: 'addresses' },
     'login-failures': { text: 'client addresses with recent failed logins', hashes: 'login names' },
-    'send-limit': {},
+    'send-limit': {
+      text: 'the remote domains for which an account has queued mail',
+      parameters: 'accountId place source',
+    },
   },
   hintedKinds: ['account', 'address'],
   settings: async () => [
@@ -63,6 +66,7 @@ export default {
     ...(await import('../../actors/admin/account/app-password-admin.ts')).appPasswordAdmin,
   ],
   lifeCycle: async () => [
+    (await import('../../actors/admin/queue/holdings.ts')).sendLimitHolding,
     (await import('../../actors/admin/account/credential-holdings.ts')).passwordHolding,
     (await import('../../actors/admin/account/credential-holdings.ts')).appPasswordHolding,
     ...(await import('../../actors/admin/address/holdings.ts')).addressHoldings,

@@ -48,5 +48,5 @@ export default {
   service: async ({ clock, log }) =>
     (await import('../../actors/delivery/delivery-domain/queue-readings.ts')).queueService(clock, log),
   runsInRehearsal: true,
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/queue/holdings.ts')).queuedMailHolding],
 } satisfies Feature;

@@ -48,5 +48,8 @@ export default {
     };
   },
   runsInRehearsal: true,
-  lifeCycle: async () => [(await import('../../actors/admin/sender/event-holding.ts')).eventHolding],
+  lifeCycle: async () => [
+    (await import('../../actors/admin/scheduled/holdings.ts')).scheduledMailHolding,
+    (await import('../../actors/admin/sender/event-holding.ts')).eventHolding,
+  ],
 } satisfies Feature;

@@ -11,7 +11,10 @@ import type { QueueItem } from '../../delivery/delivery-domain/protocol.ts';
 import { domainOfAddress } from './scope.ts';
 
 /** A queue item or an entry of the in-doubt ledger. */
-export type QueueRow = Pick<QueueItem, 'mailId' | 'sender' | 'recipients' | 'via' | 'isMixed' | 'replies'>;
+export type QueueRow = Pick<
+  QueueItem,
+  'mailId' | 'sender' | 'recipients' | 'via' | 'isMixed' | 'replies' | 'accountIds'
+>;
 
 const hiddenName = '[another domain]';
 
@@ -76,18 +79,21 @@ export class DomainView {
     return this.owns(recipientDomain) || (this.ownsAddress(origin) && !this.#namesOther(`@${recipientDomain}`));
   }
 
-  /** Returns true if all recipients of a row are the caller's. Only then may the caller change it. */
-  ownsEntry(queue: string, row: QueueRow): boolean {
-    return !this.#ownedRecipients(queue, row).includes(false);
+  /**
+   * Returns true if all recipients of a row are the caller's. Only then may the caller change it.
+   * @param origin replaces the envelope sender, if the account of the message is known
+   */
+  ownsEntry(queue: string, row: QueueRow, origin = row.sender): boolean {
+    return !this.#ownedRecipients(queue, row, origin).includes(false);
   }
 
   /** Reduces a row to the caller's recipients. Returns null if it has none. */
-  visibleEntry<Row extends QueueRow>(queue: string, row: Row): Row | null {
+  visibleEntry<Row extends QueueRow>(queue: string, row: Row, origin = row.sender): Row | null {
     if (!this.isLimited) return row;
-    const owned = this.#ownedRecipients(queue, row);
+    const owned = this.#ownedRecipients(queue, row, origin);
     if (!owned.includes(true)) return null;
     const isOwned = (_: unknown, index: number): boolean => owned[index] === true;
-    const { via: all, isMixed, replies, ...rest } = row;
+    const { via: all, isMixed, replies, accountIds: _accountIds, ...rest } = row;
     const via = all?.filter(isOwned) ?? [];
     return {
       ...rest,
@@ -104,7 +110,7 @@ export class DomainView {
   #ownedRecipients(queue: string, { mailId, sender, recipients, via }: QueueRow): boolean[] {
     const domain = domainOf(queue);
     const view = this.ofMessage(mailId);
-    const ownsDirect = view.ownsDelivery(sender, domain);
+    const ownsDirect = view.ownsDelivery(origin, domain);
     return recipients.map((_, index) => (via?.[index] == null ? ownsDirect : view.ownsDelivery(via[index], domain)));
   }
 

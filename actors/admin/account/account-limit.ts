@@ -4,7 +4,14 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { limitsOf, type Period, periods, recipientsMax, sendLimits } from '../../directory/send-limit/protocol.ts';
+import {
+  inboundLimitOf,
+  limitsOf,
+  type Period,
+  periods,
+  recipientsMax,
+  sendLimits,
+} from '../../directory/send-limit/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { accountOf, ask, query } from '../directory.ts';
@@ -24,10 +31,12 @@ const accountLimit = adminRow({
     const [ref, usageRef] = [accounts.ref(accountId), sendLimits.ref(accountId)];
     if (perHour !== undefined) await ask(context, ref, { kind: 'setSendLimit', period: 'hour', limit: perHour });
     if (perDay !== undefined) await ask(context, ref, { kind: 'setSendLimit', period: 'day', limit: perDay });
-    if (resets === true) await ask(context, usageRef, { kind: 'reset' });
-    const [facts, used, settings] = await Promise.all([
+    const inboundRef = inboundLimitOf(accountId);
+    if (resets === true) for (const each of [usageRef, inboundRef]) await ask(context, each, { kind: 'reset' });
+    const [facts, used, forwarded, settings] = await Promise.all([
       query(context, ref, { kind: 'facts' }),
       query(context, usageRef, { kind: 'usage' }),
+      query(context, inboundRef, { kind: 'usage' }),
       query(context, clusterSettings, { kind: 'all' }),
     ]);
     const limits = limitsOf(facts.sendLimits, (key) => settings[key]?.value ?? '');
@@ -35,6 +44,7 @@ const accountLimit = adminRow({
       limit: limits[period],
       isOwn: facts.sendLimits?.[period] !== undefined,
       used: used[period],
+      ...(forwarded[period] > 0 && { forwarded: forwarded[period] }),
     });
     return { address: address.normalised, hour: stateOf('hour'), day: stateOf('day') };
   },
@@ -46,6 +56,8 @@ interface LimitState {
   /** False if the limit is that of the cluster. */
   readonly isOwn: boolean;
   readonly used: number;
+  /** The separate count of what it forwarded for senders without an account. Absent if it is zero. */
+  readonly forwarded?: number;
 }
 
 export const accountLimitAdmin = [accountLimit];
@@ -96,7 +108,8 @@ function limitOption(input: Input, name: string): number | null | undefined {
   throw wrongUsage(`--${name} must be a number from 1 to ${recipientsMax}, none or default, not "${text}".`);
 }
 
-function describe(period: Period, { limit: most, isOwn, used }: LimitState): string {
+function describe(period: Period, { limit: most, isOwn, used, forwarded }: LimitState): string {
   const state = most === 0 ? 'no limit' : `${used} of ${most}`;
-  return `  last ${period}: ${state} (${isOwn ? 'set for this account' : 'cluster setting'})`;
+  const inbound = forwarded === undefined ? '' : `, and ${forwarded} forwarded for outside senders`;
+  return `  last ${period}: ${state} (${isOwn ? 'set for this account' : 'cluster setting'})${inbound}`;
 }

@@ -1,5 +1,5 @@
 /**
- * Reads the queues for a caller that is limited to domains.
+ * Reads the queues for a caller that is limited to domains, or that selects an account.
  *
  * The queues are kept by recipient domain and mix the mail of all senders. So a page is filled with the caller's entries however
  * many others lie between them, and its cursor is one of the caller's entries.
@@ -14,6 +14,7 @@ import {
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { type PageReader, type QueueCursor, type QueuePage, readPage, rowsPerPage } from './queue-pages.ts';
+import type { SelectedAccount } from './selected-account.ts';
 
 type Entry<Row> = QueuePage<Row>['rows'][number];
 
@@ -22,7 +23,11 @@ type Purpose = 'read' | 'change';
 interface Place {
   readonly domain: string | null;
   readonly after: QueueCursor | null;
+  readonly account: SelectedAccount | null;
 }
+
+export const isOfAccount = ({ accountIds }: QueueRow, account: SelectedAccount | null): boolean =>
+  account === null || accountIds?.includes(account.accountId) === true;
 
 export const itemReader =
   (context: AdminContext): PageReader<QueueItem> =>
@@ -39,11 +44,14 @@ async function* ownEntries<Row extends QueueRow>(
   purpose: Purpose = 'read',
 ): AsyncGenerator<Entry<Row>, void, undefined> {
   const view = await DomainView.of(context);
+  const origin = place.account?.address;
   let { after } = place;
   do {
     const page: QueuePage<Row> = await readPage(context, place.domain, after, read);
-    const rows = purpose === 'read' ? page.rows : page.rows.filter((row) => view.ownsEntry(row.domain, row));
-    yield* rows.flatMap((row) => view.visibleEntry(row.domain, row) ?? []);
+    const rows = page.rows.filter(
+      (row) => isOfAccount(row, place.account) && (purpose === 'read' || view.ownsEntry(row.domain, row, origin)),
+    );
+    yield* rows.flatMap((row) => view.visibleEntry(row.domain, row, origin) ?? []);
     after = page.next;
   } while (after !== null);
 }
@@ -55,7 +63,10 @@ export async function visiblePage<Row extends QueueRow>(
   read: PageReader<Row>,
   keyOf: (row: Row) => string,
 ): Promise<QueuePage<Row>> {
-  if (context.caller.domains === null) return await readPage(context, place.domain, place.after, read);
+  if (context.caller.domains === null) {
+    const page = await readPage(context, place.domain, place.after, read);
+    return { ...page, rows: page.rows.filter((row) => isOfAccount(row, place.account)) };
+  }
   const rows: Entry<Row>[] = [];
   for await (const row of ownEntries(context, place, read)) {
     rows.push(row);

@@ -11,7 +11,7 @@ import {
 import { mapBounded } from '../map-bounded.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask, query } from '../directory.ts';
-import { itemReader, ownItemsByQueue, summaryOf, visiblePage } from './own-entries.ts';
+import { isOfAccount, itemReader, ownItemsByQueue, summaryOf, visiblePage } from './own-entries.ts';
 import { queueLimitsAdmin } from './queue-limits.ts';
 import {
   domainsAtOnceMax,
@@ -26,6 +26,7 @@ import {
   queuesOf,
 } from './queue-pages.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { accountArg, selectAccount, type SelectedAccount } from './selected-account.ts';
 
 export type ListedItem = { readonly domain: string } & QueueItem;
 
@@ -40,26 +41,32 @@ export const queueList = adminRow({
     after: queueCursor.nullable(),
   }),
   async run(context, args): Promise<QueuePage<QueueItem>> {
+    const account = await selectAccount(context, args.account);
     const nowMs = context.clock.nowMs();
     const isWanted = (item: QueueItem): boolean =>
       args.dropped === (item.droppedUntilMs !== null) && isSelected(item, args, nowMs);
     // An id that nobody knows (yet: a mail may be on its way into its queue) is no error, but an empty list.
     const page =
       args.id === null
-        ? await visiblePage(context, args, itemReader(context), ({ itemId }) => itemId)
-        : await pageById(context, args.id, args.domain);
+        ? await visiblePage(context, { ...args, account }, itemReader(context), ({ itemId }) => itemId)
+        : await pageById(context, args.id, args.domain, account);
     return { rows: page.rows.filter(isWanted), next: page.next };
   },
 });
 
-async function pageById(context: AdminContext, id: string, domain: string | null): Promise<QueuePage<QueueItem>> {
+async function pageById(
+  context: AdminContext,
+  id: string,
+  domain: string | null,
+  account: SelectedAccount | null,
+): Promise<QueuePage<QueueItem>> {
   const places = (await locate(context, id)).places.filter(
     (place) => domain === null || domainOf(place.domain) === queueOf(domain),
   );
   const view = await DomainView.of(context);
   const items = await mapBounded(places, domainsAtOnceMax, async (place) => {
     const stored = await itemOf(context, place);
-    const item = stored && view.visibleEntry(place.domain, stored);
+    const item = stored !== null && isOfAccount(stored, account) ? view.visibleEntry(place.domain, stored) : null;
     return item === null ? [] : [{ domain: place.domain, ...item }];
   });
   return { rows: items.flat(), next: null };
@@ -71,7 +78,7 @@ export const queueShow = adminRow({
   summary: 'Show the details of a queued message',
   args: z.strictObject({ id: z.string().min(1).max(320) }),
   async run(context, { id }): Promise<readonly ListedItem[]> {
-    const { rows } = await pageById(context, id, null);
+    const { rows } = await pageById(context, id, null, null);
     if (rows.length === 0) throw noSuchQueued(id);
     return rows;
   },
@@ -105,11 +112,11 @@ export const queueInDoubt = adminRow({
   name: 'queue-in-doubt',
   permission: 'queue.read',
   summary: 'List delivery attempts whose outcome is unknown',
-  args: z.strictObject({ domain: z.string().nullable(), after: queueCursor.nullable() }),
-  run: (context, args): Promise<QueuePage<InDoubtEntry>> =>
+  args: z.strictObject({ domain: z.string().nullable(), account: accountArg.nullish(), after: queueCursor.nullable() }),
+  run: async (context, args): Promise<QueuePage<InDoubtEntry>> =>
     visiblePage<InDoubtEntry>(
       context,
-      args,
+      { ...args, account: await selectAccount(context, args.account) },
       async (domain, after, limit) => {
         const page = await query(context, deliveryDomains.ref(domain), { kind: 'inDoubt', after, limit });
         return { rows: page.entries, next: page.next };
@@ -126,9 +133,11 @@ export const queueSummaries = adminRow({
   name: 'queue-domains',
   permission: 'queue.read',
   summary: 'Summarise the queue of each domain',
-  args: z.strictObject({ after: z.string().nullable() }),
-  run: (context, { after }) =>
-    (context.caller.domains === null ? summaries : ownSummaries)(context, after, summariesPerPage),
+  args: z.strictObject({ after: z.string().nullable(), account: accountArg.nullish() }),
+  run: async (context, { after, account }) =>
+    context.caller.domains === null && account == null
+      ? summaries(context, after, summariesPerPage)
+      : ownSummaries(context, after, summariesPerPage, await selectAccount(context, account)),
 });
 
 export interface SummaryPage {
@@ -148,10 +157,15 @@ export async function summaries(context: AdminContext, after: string | null, lim
   return { domains, next: names.length < limit ? null : (names.at(-1) ?? null) };
 }
 
-/** Summarises the entries of a caller that is limited to domains. */
-async function ownSummaries(context: AdminContext, after: string | null, limit: number): Promise<SummaryPage> {
+/** Summarises the entries of one account, or of a caller that is limited to domains. */
+async function ownSummaries(
+  context: AdminContext,
+  after: string | null,
+  limit: number,
+  account: SelectedAccount | null,
+): Promise<SummaryPage> {
   const domains: DomainSummary[] = [];
-  const place = { domain: null, after: after === null ? null : { domain: after, row: null } };
+  const place = { account, domain: null, after: after === null ? null : { domain: after, row: null } };
   for await (const { domain, items } of ownItemsByQueue(context, place)) {
     const { isPaused } = await query(context, deliveryDomains.ref(domain), { kind: 'summary' });
     domains.push({ domain, ...summaryOf(items, isPaused) });

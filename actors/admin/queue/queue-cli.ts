@@ -19,6 +19,7 @@ import {
 import { queueLimitsCli } from './queue-limits.ts';
 import type { QueueCursor, QueuePage } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
+import { accountArgOf, accountOption } from './selected-account.ts';
 
 /** Row after row, a page of the node's at a time. */
 async function* allRows<Args, Row>(
@@ -162,12 +163,12 @@ const inDoubt: CliRow = {
   details:
     'Lists each attempt of the last 30 days whose outcome was lost, and the action taken under the setting queue.inDoubt. ' +
     'To find out whether a message arrived, ask the recipient or check the log of the remote server.',
-  options: [{ flags: '--domain <domain>', summary: 'list only attempts to this domain' }],
+  options: [{ flags: '--domain <domain>', summary: 'list only attempts to this domain' }, accountOption],
   examples: ['ringpost queue in-doubt', 'ringpost queue in-doubt --json'],
   needs: 'node',
   async run(cli, input) {
     await cli.printList<{ readonly domain: string } & InDoubtEntry>({
-      rows: allRows(cli, queueInDoubt, { domain: input.option('domain') }),
+      rows: allRows(cli, queueInDoubt, { domain: input.option('domain'), ...accountArgOf(input) }),
       columns: [
         { title: 'TIME', cell: (row) => formatTime(row.atMs) },
         { title: 'MESSAGE', cell: (row) => row.mailId },
@@ -192,10 +193,16 @@ const inDoubt: CliRow = {
   },
 };
 
-async function* allSummaries(cli: Cli): AsyncGenerator<DomainSummary, void, undefined> {
+async function* allSummaries(
+  cli: Cli,
+  selection: { readonly account?: string },
+): AsyncGenerator<DomainSummary, void, undefined> {
   let after: string | null = null;
   do {
-    const page: Awaited<ReturnType<typeof queueSummaries.handle>> = await cli.node.call(queueSummaries, { after });
+    const page: Awaited<ReturnType<typeof queueSummaries.handle>> = await cli.node.call(queueSummaries, {
+      ...selection,
+      after,
+    });
     yield* page.domains;
     after = page.next;
   } while (after !== null);
@@ -208,9 +215,10 @@ const domains: CliRow = {
   details:
     'A domain that the lanes setting splits has one line per sub-queue: example.com, example.com/2 … ' +
     'Mail for an IP pool is listed as example.com/pool-NAME.',
+  options: [accountOption],
   examples: ['ringpost queue domains', 'ringpost queue domains --json'],
   needs: 'node',
-  async run(cli) {
+  async run(cli, input) {
     const nowMs = cli.clock.nowMs();
     const state = (title: string, name: keyof DomainSummary['byState']): Column<DomainSummary> => ({
       title,
@@ -218,7 +226,7 @@ const domains: CliRow = {
       cell: (row) => formatCount(row.byState[name]),
     });
     await cli.printList<DomainSummary>({
-      rows: allSummaries(cli),
+      rows: allSummaries(cli, accountArgOf(input)),
       columns: [
         { title: 'DOMAIN', cell: (row) => row.domain },
         { title: 'ENTRIES', align: 'right', cell: (row) => formatCount(row.items) },

@@ -15,6 +15,7 @@ import { ownItemsByQueue } from './own-entries.ts';
 import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { selectAccount, type SelectedAccount } from './selected-account.ts';
 
 const actions = ['retry', 'hold', 'release', 'drop', 'undrop', 'reroute'] as const;
 export type QueueAction = (typeof actions)[number];
@@ -23,7 +24,7 @@ export type QueueAction = (typeof actions)[number];
 const domainsPerCall = 20;
 const itemsPerCommand = 100;
 /** A long queue is gone through in many turns; the admin socket's own limit is above it. */
-const controlMsMax = 240_000;
+export const controlMsMax = 240_000;
 
 const queueControl = adminRow({
   name: 'queue-control',
@@ -39,10 +40,11 @@ const queueControl = adminRow({
     after: z.string().nullable(),
   }),
   async run(context, { action, route, preview, after, ...selection }) {
-    const targets = await targetsOf(context, selection, after);
+    const account = await selectAccount(context, selection.account);
+    const targets = await targetsOf(context, selection, after, account);
     const counts = new Map<string, number>();
     for (const { domain, itemIds } of targets.domains) {
-      const filter = filterOf(selection, itemIds);
+      const filter = { ...filterOf(selection, itemIds), ...(account && { accountId: account.accountId }) };
       const command = { kind: 'control', action, filter, preview, route } as const;
       const options = { principal: context.principal, timeoutMs: controlMsMax };
       const { count } = await context.core.ask(deliveryDomains.ref(domain), command, options);
@@ -65,6 +67,7 @@ async function targetsOf(
   context: AdminContext,
   { domain, id, sender }: QueueSelection,
   after: string | null,
+  account: SelectedAccount | null,
 ): Promise<Targets> {
   // A filter must not confirm a sender that is hidden from the caller.
   if ((await DomainView.of(context)).masked(sender) !== sender) return { domains: [], next: null };
@@ -81,7 +84,7 @@ async function targetsOf(
       unplaced,
     };
   }
-  if (context.caller.domains !== null) return await ownTargets(context, domain);
+  if (context.caller.domains !== null) return await ownTargets(context, domain, account);
   if (domain !== null) {
     return { domains: (await queuesOf(context, domain)).map((queue) => ({ domain: queue })), next: null };
   }
@@ -97,9 +100,13 @@ const notEntirelyOwned = (id: string): OperationError =>
   });
 
 /** Names the entries of a caller that is limited to domains, in batches that fit into one turn. */
-async function ownTargets(context: AdminContext, named: string | null): Promise<Targets> {
+async function ownTargets(
+  context: AdminContext,
+  named: string | null,
+  account: SelectedAccount | null,
+): Promise<Targets> {
   const domains: { readonly domain: string; readonly itemIds: readonly string[] }[] = [];
-  for await (const { domain, items } of ownItemsByQueue(context, { domain: named, after: null }, 'change')) {
+  for await (const { domain, items } of ownItemsByQueue(context, { domain: named, after: null, account }, 'change')) {
     for (let at = 0; at < items.length; at += itemsPerCommand) {
       domains.push({ domain, itemIds: items.slice(at, at + itemsPerCommand).map(({ itemId }) => itemId) });
     }
@@ -146,9 +153,9 @@ const wordings: Readonly<Record<QueueAction, Wording>> = {
   },
   hold: {
     summary: 'Hold queued messages until they are released',
-    details: 'Held messages do not expire. Attempts in progress are not affected.',
+    details: 'Held messages do not expire. Attempts in progress are stopped only with --account.',
     result: 'held',
-    example: '--sender ann@example.org',
+    example: '--account ann@example.org',
   },
   release: {
     summary: 'Release held messages',
@@ -204,7 +211,7 @@ const controlCli = (action: QueueAction): CliRow => {
 async function runControl(cli: Cli, input: Input, action: QueueAction): Promise<void> {
   const selection = selectionOf(cli, input);
   if (Object.values(selection).every((given) => given === null) && !input.flag('all')) {
-    throw wrongUsage('Select messages with --domain, --id, --sender, --older, --state or --all.');
+    throw wrongUsage('Select messages with --domain, --id, --sender, --account, --older, --state or --all.');
   }
   const route = routeOf(input, action);
   const control = (preview: boolean): Promise<Outcome> => controlAll(cli, { ...selection, action, route, preview });

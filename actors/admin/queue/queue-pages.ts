@@ -14,6 +14,7 @@ import { mapBounded } from '../map-bounded.ts';
 import { query } from '../directory.ts';
 import type { InspectedEvent } from '../status/trace.ts';
 import type { AdminContext } from '../admin-context.ts';
+import { accountArg } from './selected-account.ts';
 
 /** The rows that one page reads, so that it returns quickly even when few of them match. */
 export const rowsPerPage = 500;
@@ -168,6 +169,7 @@ export const queueSelection = {
   id: z.string().min(1).max(320).nullable(),
   /** As in MAIL FROM; '' is the null path. */
   sender: z.string().nullable(),
+  account: accountArg.nullish(),
   olderThanMs: z.int().min(0).nullable(),
   state: z.enum(['queued', 'attempting', 'inDoubt', 'held']).nullable(),
 };

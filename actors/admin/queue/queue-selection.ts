@@ -5,11 +5,13 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import type { QueueSelection } from './queue-pages.ts';
+import { accountArgOf, accountOption } from './selected-account.ts';
 
 export const selectionOptions: readonly OptionSpec[] = [
   { flags: '--domain <domain>', summary: 'select by recipient domain' },
   { flags: '--id <id>', summary: 'select by message id or entry id' },
   { flags: '--sender <address>', summary: 'select by envelope sender; "<>" for bounces' },
+  accountOption,
   { flags: '--older <duration>', summary: 'select entries queued for at least this long, e.g. 2h' },
   { flags: '--state <state>', summary: 'select by state: queued, attempting, inDoubt or held' },
 ];
@@ -32,6 +34,7 @@ export function selectionOf(cli: Cli, input: Input): QueueSelection {
     domain: input.option('domain'),
     id: input.option('id'),
     sender: sender === null ? null : sender.replace(/^<(.*)>$/, '$1'),
+    ...accountArgOf(input),
     olderThanMs,
     state,
   };

@@ -1,13 +1,24 @@
-/** `ringpost scheduled list|cancel`: the messages that wait for their time. */
+/** `ringpost scheduled list|hold|release|cancel`: the messages that wait for their time. */
 import { z } from 'zod';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
-import { formatCount, formatTime } from '../../../runtime/cli/units.ts';
+import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import type { Input } from '../../../runtime/cli/input.ts';
+import { isConfirmed } from '../../../runtime/cli/io.ts';
 import { clusterWide } from '../access/access.ts';
 import { cancelScheduled } from '../../delivery/routing/cancel-scheduled.ts';
-import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
-import { adminRow } from '../admin-context.ts';
+import {
+  bySendTime,
+  type ScheduleAction,
+  scheduleActions,
+  type ScheduledMessage,
+  schedulePartitions,
+} from '../../delivery/scheduled-mail/protocol.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
+import { controlMsMax } from '../queue/queue-control.ts';
+import { accountArg, accountArgOf, accountOption, selectAccount, selectedDomains } from '../queue/selected-account.ts';
 
 const mailId = z.string().regex(/^[0-9a-z]{26}$/, 'must be a message id of 26 letters and digits');
 const position = z.strictObject({ sendAtMs: z.int().min(0), mailId });
@@ -17,18 +28,23 @@ export const scheduledList = adminRow({
   permission: 'queue.read',
   summary: 'List the scheduled messages, the earliest first',
   access: clusterWide,
-  args: z.strictObject({ after: position.nullable().default(null), limit: z.int().min(1).max(500).default(500) }),
-  async run(context, { after, limit }) {
+  args: z.strictObject({
+    after: position.nullable().default(null),
+    limit: z.int().min(1).max(500).default(500),
+    account: accountArg.nullish(),
+  }),
+  async run(context, { after, limit, account }) {
     await requireFeature(context, 'sendingAtScale');
+    const selected = await selectAccount(context, account);
     const pages = await Promise.all(
       schedulePartitions.map((ref) => query(context, ref, { kind: 'list', after, limit })),
     );
-    const rows = pages
-      .flat()
-      .sort((a, b) => a.sendAtMs - b.sendAtMs || (a.mailId < b.mailId ? -1 : 1))
-      .slice(0, limit);
+    const rows = pages.flat().sort(bySendTime).slice(0, limit);
     const last = rows[limit - 1];
-    return { rows, next: last === undefined ? null : { sendAtMs: last.sendAtMs, mailId: last.mailId } };
+    return {
+      rows: rows.filter(({ accountId }) => selected === null || accountId === selected.accountId),
+      next: last === undefined ? null : { sendAtMs: last.sendAtMs, mailId: last.mailId },
+    };
   },
 });
 
@@ -44,37 +60,91 @@ export const scheduledCancel = adminRow({
   },
 });
 
-export const scheduledAdmin = [scheduledList, scheduledCancel];
+const scheduledControl = adminRow({
+  name: 'scheduled-control',
+  permission: 'queue.write',
+  summary: 'Hold, release or cancel the scheduled messages of an account, or count those that would change',
+  args: z.strictObject({ account: accountArg, action: z.enum(scheduleActions), preview: z.boolean() }),
+  access: { scope: 'named', domains: selectedDomains },
+  async run(context, { account, action, preview }) {
+    const { accountId } = (await selectAccount(context, account))!;
+    return { action, done: !preview, count: await controlScheduled(context, accountId, action, preview) };
+  },
+});
+
+/** Returns the number of messages that changed, or that would change. @throws {OperationError} `featureOff` */
+export async function controlScheduled(
+  context: AdminContext,
+  accountId: string,
+  action: ScheduleAction,
+  preview = false,
+): Promise<number> {
+  await requireFeature(context, '0.2.0');
+  const command = { kind: 'control', action, accountId, preview } as const;
+  const answers = await Promise.all(schedulePartitions.map((ref) => ask(context, ref, command, controlMsMax)));
+  return answers.reduce((sum, { count }) => sum + count, 0);
+}
+
+export const scheduledAdmin = [scheduledList, scheduledCancel, scheduledControl];
+
+const controlOptions = [accountOption, { flags: '--yes', summary: 'do not ask for confirmation' }];
+
+const controlCli = (action: ScheduleAction, summary: string, details: string): CliRow => ({
+  name: `scheduled ${action}`,
+  permission: scheduledControl.permission,
+  summary,
+  details,
+  options: controlOptions,
+  examples: [`ringpost scheduled ${action} --account ann@example.org --yes`],
+  needs: 'node',
+  run: (cli, input) => runControl(cli, input, action),
+});
 
 export const scheduledCli: readonly CliRow[] = [
   {
     name: 'scheduled list',
     permission: scheduledList.permission,
     summary: scheduledList.summary,
-    examples: ['ringpost scheduled list'],
+    options: [accountOption],
+    examples: ['ringpost scheduled list', 'ringpost scheduled list --account ann@example.org'],
     needs: 'node',
-    run: (cli) =>
+    run: (cli, input) =>
       cli.printList({
-        rows: allScheduled(cli),
+        rows: allScheduled(cli, input),
         columns: [
           { title: 'ID', cell: (row) => row.mailId },
           { title: 'SEND AT', cell: (row) => formatTime(row.sendAtMs) },
           { title: 'SENDER', cell: (row) => row.sender },
           { title: 'RECIPIENTS', cell: (row) => formatCount(row.recipientCount) },
+          { title: 'STATE', cell: (row) => (row.isHeld === true ? 'held' : 'waiting') },
         ],
         empty: 'No messages are scheduled.',
       }),
   },
+  controlCli('hold', 'Hold the scheduled messages of an account', 'They are not sent until they are released.'),
+  controlCli(
+    'release',
+    'Release the held scheduled messages of an account',
+    'Each is sent at its time, or now if that has passed.',
+  ),
   {
     name: 'scheduled cancel',
     permission: scheduledCancel.permission,
     summary: scheduledCancel.summary,
     details: 'This cannot be undone, and the sender is not notified.',
-    args: [{ name: '<id>', summary: 'message id, as "ringpost scheduled list" shows it' }],
-    examples: ['ringpost scheduled cancel 01kd7c2m4x8e5t9q3v6b0n1r2s'],
+    args: [{ name: '[id]', summary: 'message id, as "ringpost scheduled list" shows it' }],
+    options: controlOptions,
+    examples: [
+      'ringpost scheduled cancel 01kd7c2m4x8e5t9q3v6b0n1r2s',
+      'ringpost scheduled cancel --account ann@example.org --yes',
+    ],
     needs: 'node',
     async run(cli, input) {
-      const cancelled = await cli.node.call(scheduledCancel, { id: input.argument('id').toLowerCase() });
+      const id = input.argumentOr('id', null);
+      if ((id === null) === (input.option('account') === null))
+        throw wrongUsage('Give either a message id or --account.');
+      if (id === null) return runControl(cli, input, 'cancel');
+      const cancelled = await cli.node.call(scheduledCancel, { id: id.toLowerCase() });
       await cli.print(
         cancelled,
         (row) => `Cancelled ${row.mailId}, which was scheduled for ${formatTime(row.sendAtMs)}.`,
@@ -83,12 +153,32 @@ export const scheduledCli: readonly CliRow[] = [
   },
 ];
 
-async function* allScheduled(cli: Cli): AsyncGenerator<ScheduledMessage> {
+async function runControl(cli: Cli, input: Input, action: ScheduleAction): Promise<void> {
+  const account = input.option('account');
+  if (account === null) throw wrongUsage('Select the messages with --account.');
+  const result = { hold: 'held', release: 'released', cancel: 'cancelled' }[action];
+  const line = (count: number, verb: string): string =>
+    `${formatPlural(count, 'scheduled message', 'scheduled messages')} ${verb} ${result}.`;
+  const planned = await cli.node.call(scheduledControl, { account, action, preview: true });
+  const isAgreed = async (): Promise<boolean> =>
+    cli.io.isInTerminal &&
+    !cli.isJson &&
+    (await isConfirmed(cli.io, `${line(planned.count, 'would be')} Type yes to confirm:`, 'yes'));
+  const isMeant = planned.count > 0 && (input.flag('yes') || (await isAgreed()));
+  const outcome = isMeant ? await cli.node.call(scheduledControl, { account, action, preview: false }) : planned;
+  await cli.print(outcome, ({ done, count }) => {
+    if (count === 0) return `No scheduled messages match; nothing was ${result}.`;
+    if (done) return line(count, count === 1 ? 'was' : 'were');
+    return `${line(count, 'would be')} Nothing was changed. To apply, repeat the command with --yes.`;
+  });
+}
+
+async function* allScheduled(cli: Cli, input: Input): AsyncGenerator<ScheduledMessage> {
   let after: z.output<typeof position> | null = null;
   do {
     const page: { rows: readonly ScheduledMessage[]; next: z.output<typeof position> | null } = await cli.node.call(
       scheduledList,
-      { after },
+      { after, ...accountArgOf(input) },
     );
     yield* page.rows;
     after = page.next;

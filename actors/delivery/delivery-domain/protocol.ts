@@ -417,7 +417,10 @@ export const enqueueRecipientsMax = 1_000;
 /** Each tracked or forwarded recipient can cost an item or a notice with a copy of the header lines, and all must fit into one turn. */
 const trackedEnqueueRecipientsMax = 100;
 
-export const enqueueRecipientsMaxOf = (envelope: Envelope, recipients: readonly RemoteRecipient[]): number =>
+export const enqueueRecipientsMaxOf = (
+  envelope: Envelope,
+  recipients: readonly Pick<RemoteRecipient, 'forwarder'>[],
+): number =>
   envelope.tracking === undefined && recipients.every(({ forwarder }) => forwarder === undefined)
     ? enqueueRecipientsMax
     : trackedEnqueueRecipientsMax;

@@ -16,7 +16,7 @@ export function homeOf(envelope: Envelope, named: readonly RoutedRecipient[], ha
   // A local recipient never bounces hard, and one mailbox can accept its message in a single commit.
   if (first === undefined) return { kind: named.length === 1 ? 'any' : 'spool' };
   const isOneQueue =
-    remote.length <= enqueueRecipientsMaxOf(envelope) &&
+    remote.length <= enqueueRecipientsMaxOf(envelope, remote) &&
     remote.every(({ domain }) => domain === first.domain) &&
     named.every(({ mailboxIds }) => mailboxIds.length === 0);
   return isOneQueue ? { kind: 'queue', domain: first.domain } : { kind: 'spool' };

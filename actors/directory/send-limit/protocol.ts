@@ -34,6 +34,10 @@ export const backlogKeys = {
   scheduled: { count: 'sending.scheduledMessagesMax', bytes: 'sending.scheduledBytesMax' },
 } as const;
 
+/** The rows of an actor that sends `waiting` (`actors/delivery/account-backlog.ts`). */
+export const totalKey = (accountId: string) => ['o', accountId];
+export const unreportedKey = (accountId: string) => ['n', accountId];
+
 export interface Backlog extends Readonly<Record<BacklogPlace, Amount>> {
   /** Mail that was accepted up to this time is held instead of being attempted. */
   readonly holdsUpToMs?: number;

@@ -3,6 +3,7 @@ import { queueOf } from '../../queue/queue-pages.ts';
 import { clusterWide } from '../access.ts';
 import { accountDomains, byAccount } from '../scope.ts';
 import { rule, type Rules } from './rules.ts';
+import { selectedDomains } from '../../queue/selected-account.ts';
 
 const reading = ['summary', 'list', 'message', 'raw', 'export', 'owner', 'kept', 'identities'];
 const writing = ['import', 'import-folders', 'restore', 'restore-folders', 'verify-step', 'repair', 'undelete'];
@@ -22,9 +23,13 @@ export const mailRules: Rules = {
   ...rule('send', clusterWide),
   // These endpoints select by the caller's domains while they read, so that counts and cursors reveal nothing either.
   ...rule(['trace', 'trace-search', 'logs'], { scope: 'filtered' }),
-  ...rule(['queue-list', 'queue-show', 'queue-in-doubt', 'queue-domains'], { scope: 'filtered' }),
-  ...rule<{ action: string }>('queue-control', {
+  ...rule<{ account?: string }>(['queue-list', 'queue-show', 'queue-in-doubt', 'queue-domains'], {
     scope: 'filtered',
+    domains: selectedDomains,
+  }),
+  ...rule<{ action: string; account?: string }>('queue-control', {
+    scope: 'filtered',
+    domains: selectedDomains,
     also: [{ permission: 'reroute.write', when: ({ action }) => action === 'reroute' }],
   }),
   // A pause holds the mail of all senders, so a domain admin may pause only the queue of its own relay domain.

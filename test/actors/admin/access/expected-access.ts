@@ -17,7 +17,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin support domain-admin',
     `account-passwd account-secure account-end account-unlock account-session-revoke account-second-factor-reset
-     queue-control queue-change queue-pause queue-resume`,
+     queue-control queue-change queue-pause queue-resume scheduled-control`,
   ],
   ['admin support observer', 'queue-providers queue-limits status stats top alerts-list doctor-process'],
   ['admin support observer', 'scheduled-list clock-status'],

@@ -1,0 +1,125 @@
+/** The queued mail and the sending limits of an account. */
+import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
+import { deliveryDomains, type QueueItem } from '../../delivery/delivery-domain/protocol.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { periods, sendLimits } from '../../directory/send-limit/protocol.ts';
+import { DomainView } from '../access/domain-view.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { ask, query } from '../directory.ts';
+import type { Account, Holding, Item } from '../life-cycle/holding.ts';
+import { mapBounded } from '../map-bounded.ts';
+import { hasFeature, requireFeature } from '../require-feature.ts';
+import { controlScheduled } from '../scheduled/scheduled.ts';
+import { isOfAccount, itemReader } from './own-entries.ts';
+import { controlMsMax } from './queue-control.ts';
+import { domainsAtOnceMax, type QueueCursor, queueDomains, type QueuePage, readPage } from './queue-pages.ts';
+
+/** The queues have no index by account, and showing or removing an account must stay quick. */
+const listedPagesMax = 20;
+const domainsPerPage = 500;
+
+const entries = (count: number): string => formatPlural(count, 'queue entry', 'queue entries');
+
+export const queuedMailHolding: Holding = {
+  kind: 'queuedMail',
+  title: 'Queued mail',
+  group: 'out',
+  bound: 'The settings sending.queuedEntriesMax and sending.queuedBytesMax.',
+  list: listQueued,
+  end: holdQueued,
+  async endUnlisted(context, account) {
+    // First, so that no scheduled message starts towards a queue after the hold.
+    await controlScheduled(context, account.accountId, 'hold');
+    await holdQueued(context, account);
+  },
+  secure: 'end',
+  offboard: 'end',
+  rename: { unchanged: 'Entries name the account by its id.' },
+  remove: {
+    effect: 'Queued mail is still delivered, and held mail stays held.',
+    async run(context, account) {
+      const found = (await listQueued(context, account)).map(({ label }) => label);
+      if (found.length === 0) return [];
+      return [
+        `Its mail stays in the queue: ${found.join('; ')}. See "ringpost queue list --account ${account.accountId}".`,
+      ];
+    },
+  },
+  removeDomain: { unchanged: 'Accepted mail is still delivered.' },
+  restore: { unchanged: 'It is not restored, because it has probably been sent.' },
+};
+
+async function listQueued(context: AdminContext, account: Account): Promise<Item[]> {
+  if (!(await hasFeature(context, '0.2.0'))) return [];
+  const view = await DomainView.of(context);
+  const counts = { waiting: 0, held: 0, pages: 0 };
+  let after: QueueCursor | null = null;
+  do {
+    const page: QueuePage<QueueItem> = await readPage(context, null, after, itemReader(context));
+    for (const row of page.rows) {
+      if (
+        !isOfAccount(row, account) ||
+        row.droppedUntilMs !== null ||
+        view.visibleEntry(row.domain, row, account.address) === null
+      )
+        continue;
+      counts[row.state === 'held' || row.isStopping === true ? 'held' : 'waiting']++;
+    }
+    after = page.next;
+  } while (after !== null && ++counts.pages < listedPagesMax);
+  const ending = { effect: 'held', undo: `ringpost queue release --account ${account.address}` };
+  return [
+    ...(counts.waiting === 0 ? [] : [{ id: 'waiting', label: entries(counts.waiting), ending }]),
+    ...(counts.held === 0 ? [] : [{ id: 'held', label: `${entries(counts.held)} on hold` }]),
+    ...(after === null ? [] : [{ id: 'uncounted', label: 'possibly more, in a queue that is too long to count here' }]),
+  ];
+}
+
+async function holdQueued(context: AdminContext, { accountId }: Account): Promise<void> {
+  await requireFeature(context, '0.2.0');
+  // From now on the couriers hold what is still on its way to a queue.
+  await ask(context, sendLimits.ref(accountId), { kind: 'holdAccepted' });
+  const command = { kind: 'control', action: 'hold', filter: { accountId }, preview: false } as const;
+  let domains: readonly string[] = [];
+  do {
+    domains = await queueDomains(context, domains.at(-1) ?? null, domainsPerPage);
+    await mapBounded(domains, domainsAtOnceMax, async (domain) => {
+      const ref = deliveryDomains.ref(domain);
+      // Most queues are empty, and a command would cost each of them a commit.
+      if ((await query(context, ref, { kind: 'summary' })).items > 0) await ask(context, ref, command, controlMsMax);
+    });
+  } while (domains.length === domainsPerPage);
+}
+
+const limitsStay = { unchanged: 'The limits and counts stay. "ringpost account limit --reset" clears the counts.' };
+
+export const sendLimitHolding: Holding = {
+  kind: 'sendLimits',
+  title: 'Sending limits',
+  group: 'data',
+  bound: 'Two limits, and the counts of one day.',
+  async list(context, { accountId }) {
+    if (!(await hasFeature(context, 'accountLimits'))) return [];
+    const [facts, used] = await Promise.all([
+      query(context, accounts.ref(accountId), { kind: 'facts' }),
+      query(context, sendLimits.ref(accountId), { kind: 'usage' }),
+    ]);
+    return periods.flatMap((period) => {
+      const own = facts.sendLimits?.[period];
+      if (own === undefined && used[period] === 0) return [];
+      const limit = own === undefined ? '' : ` (own limit: ${own === 0 ? 'none' : formatCount(own)})`;
+      return [
+        {
+          id: period,
+          label: `${formatPlural(used[period], 'outside recipient', 'outside recipients')} in the last ${period}${limit}`,
+        },
+      ];
+    });
+  },
+  secure: limitsStay,
+  offboard: limitsStay,
+  rename: { unchanged: 'They belong to the account id.' },
+  remove: { unchanged: 'The limits go with the account, and the counts expire within a day.' },
+  removeDomain: { unchanged: 'A domain has none.' },
+  restore: { unchanged: 'The counts start from zero.' },
+};

@@ -1,0 +1,56 @@
+/** The scheduled mail of an account, to local and outside recipients. */
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { query } from '../directory.ts';
+import type { Account, Holding, Item } from '../life-cycle/holding.ts';
+import { hasFeature } from '../require-feature.ts';
+import { controlScheduled } from './scheduled.ts';
+
+/** For each partition. There is no index by account, and showing an account must stay quick. */
+const listedMax = 1_000;
+
+const messages = (count: number): string => formatPlural(count, 'scheduled message', 'scheduled messages');
+
+export const scheduledMailHolding: Holding = {
+  kind: 'scheduledMail',
+  title: 'Scheduled mail',
+  group: 'out',
+  bound: 'The settings sending.scheduledMessagesMax and sending.scheduledBytesMax.',
+  list: listScheduled,
+  end: async (context, { accountId }) => void (await controlScheduled(context, accountId, 'hold')),
+  secure: 'end',
+  offboard: 'end',
+  rename: { unchanged: 'Messages name the account by its id, and keep their sender address.' },
+  remove: {
+    effect: 'It is held until an operator releases or cancels it.',
+    async run(context, account) {
+      if ((await listScheduled(context, account)).length === 0) return [];
+      const { accountId } = account;
+      await controlScheduled(context, accountId, 'hold');
+      const count = await controlScheduled(context, accountId, 'release', true);
+      if (count === 0) return [];
+      return [
+        `On hold: ${messages(count)}. Run "ringpost scheduled cancel --account ${accountId}", or "release" to send.`,
+      ];
+    },
+  },
+  removeDomain: { unchanged: 'It belongs to accounts.' },
+  restore: { unchanged: 'It is not restored. What the removal held stays held.' },
+};
+
+async function listScheduled(context: AdminContext, { accountId, address }: Account): Promise<Item[]> {
+  if (!(await hasFeature(context, '0.2.0'))) return [];
+  const pages: (readonly ScheduledMessage[])[] = await Promise.all(
+    schedulePartitions.map((ref) => query(context, ref, { kind: 'list', after: null, limit: listedMax })),
+  );
+  const own = pages.flat().filter((message) => message.accountId === accountId);
+  const held = own.filter(({ isHeld }) => isHeld).length;
+  const ending = { effect: 'held', undo: `ringpost scheduled release --account ${address}` };
+  const isComplete = pages.every(({ length }) => length < listedMax);
+  return [
+    ...(own.length === held ? [] : [{ id: 'waiting', label: messages(own.length - held), ending }]),
+    ...(held === 0 ? [] : [{ id: 'held', label: `${messages(held)} on hold` }]),
+    ...(isComplete ? [] : [{ id: 'uncounted', label: 'possibly more, in a schedule that is too long to count here' }]),
+  ];
+}
