@@ -107,7 +107,7 @@ export class DomainView {
   }
 
   /** @param queue the key of a queue, which can name a sub-queue */
-  #ownedRecipients(queue: string, { mailId, sender, recipients, via }: QueueRow): boolean[] {
+  #ownedRecipients(queue: string, { mailId, recipients, via }: QueueRow, origin: string): boolean[] {
     const domain = domainOf(queue);
     const view = this.ofMessage(mailId);
     const ownsDirect = view.ownsDelivery(origin, domain);

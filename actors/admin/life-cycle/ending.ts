@@ -102,6 +102,9 @@ export class Lockdown {
           if (await this.#endHolding(holding, 'end')) busy.push(holding);
         });
       }
+      for (const holding of this.#isDryRun ? [] : ordered) {
+        await this.#attempt(holding, async () => await holding.endUnlisted?.(this.#context, this.#account));
+      }
       if (this.#isDryRun || (pass > 1 && busy.length === 0)) break;
       if (pass === passesMax) for (const holding of busy) this.#fail(holding, 'New ones keep appearing.');
     }

@@ -6,7 +6,7 @@ import { periods, sendLimits } from '../../directory/send-limit/protocol.ts';
 import { DomainView } from '../access/domain-view.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import type { Account, Holding, Item } from '../life-cycle/holding.ts';
+import { type Account, commandLine, type Holding, type Item } from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { hasFeature, requireFeature } from '../require-feature.ts';
 import { controlScheduled } from '../scheduled/scheduled.ts';
@@ -67,11 +67,22 @@ async function listQueued(context: AdminContext, account: Account): Promise<Item
     }
     after = page.next;
   } while (after !== null && ++counts.pages < listedPagesMax);
-  const ending = { effect: 'held', undo: `ringpost queue release --account ${account.address}` };
+  const ending = {
+    effect: 'Hold it.',
+    undo: commandLine('queue release', [], { account: account.address, yes: true }),
+  };
   return [
     ...(counts.waiting === 0 ? [] : [{ id: 'waiting', label: entries(counts.waiting), ending }]),
     ...(counts.held === 0 ? [] : [{ id: 'held', label: `${entries(counts.held)} on hold` }]),
-    ...(after === null ? [] : [{ id: 'uncounted', label: 'possibly more, in a queue that is too long to count here' }]),
+    ...(after === null
+      ? []
+      : [
+          {
+            id: 'uncounted',
+            label: 'possibly more, in a queue that is too long to count here',
+            keptBecause: `Securing holds it too. To undo that: ${ending.undo}`,
+          },
+        ]),
   ];
 }
 

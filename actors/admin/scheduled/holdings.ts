@@ -3,7 +3,7 @@ import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
-import type { Account, Holding, Item } from '../life-cycle/holding.ts';
+import { type Account, commandLine, type Holding, type Item } from '../life-cycle/holding.ts';
 import { hasFeature } from '../require-feature.ts';
 import { controlScheduled } from './scheduled.ts';
 
@@ -46,11 +46,19 @@ async function listScheduled(context: AdminContext, { accountId, address }: Acco
   );
   const own = pages.flat().filter((message) => message.accountId === accountId);
   const held = own.filter(({ isHeld }) => isHeld).length;
-  const ending = { effect: 'held', undo: `ringpost scheduled release --account ${address}` };
+  const ending = { effect: 'Hold it.', undo: commandLine('scheduled release', [], { account: address, yes: true }) };
   const isComplete = pages.every(({ length }) => length < listedMax);
   return [
     ...(own.length === held ? [] : [{ id: 'waiting', label: messages(own.length - held), ending }]),
     ...(held === 0 ? [] : [{ id: 'held', label: `${messages(held)} on hold` }]),
-    ...(isComplete ? [] : [{ id: 'uncounted', label: 'possibly more, in a schedule that is too long to count here' }]),
+    ...(isComplete
+      ? []
+      : [
+          {
+            id: 'uncounted',
+            label: 'possibly more, in a schedule that is too long to count here',
+            keptBecause: `Securing holds it too. To undo that: ${ending.undo}`,
+          },
+        ]),
   ];
 }

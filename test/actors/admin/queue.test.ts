@@ -252,7 +252,7 @@ void describe('queue: changing', () => {
     assert.match((await world.cli(['queue', 'retry', '--id', 'nonsense'])).err, /\[noSuchQueued\]/);
     const all = await world.cli(['queue', 'drop', '--yes']);
     assert.equal(all.status, 2);
-    assert.match(all.err, /--domain, --id, --sender, --older, --state or --all/);
+    assert.match(all.err, /--domain, --id, --sender, --account, --older, --state or --all/);
   });
 
   void test('mail is sent another way, and back', async () => {

@@ -10,9 +10,10 @@ import type { ActorRef } from '../../../../runtime/actor/actor.ts';
 import { openLogger } from '../../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { resultOf } from '../../../support/queue-bench.ts';
+import { resultOf, sampleOutgoing, to } from '../../../support/queue-bench.ts';
 import { ShapedBench } from '../../../support/shaping-bench.ts';
 
+const securedMs = 1_000;
 const site = 'mx:google.com';
 const googleMx: Answer<MxRecord> = {
   status: 'found',
@@ -39,7 +40,7 @@ function world(values: Readonly<Record<string, string>> = {}, mx = () => Promise
     askAgain: (key) => void askedAgain.push(key),
   });
   const client = new QueueClient({
-    core: { ask } as unknown as CoreApi,
+    core: { ask, query: () => Promise.resolve({ holdsUpToMs: securedMs }) } as unknown as CoreApi,
     courier: { node: 'n1', start: 'first' },
     principal: { kind: 'node', id: 'n1' },
     clock,
@@ -161,4 +162,21 @@ void test('a slow MX lookup continues in the background, and a failed one allows
   await settled();
   assert.deepEqual(askedAgain, ['a.example']);
   assert.equal((await client.begin('a.example'))?.jobs.length, 1);
+});
+
+void test('mail that reaches its queue after its account was secured is held until it is released', async () => {
+  const { client, queue } = world();
+  const bench = queue('late.example');
+  const arrive = (mailId: string, checkedAtMs: number): void => {
+    const message = { ...sampleOutgoing({ mailId }), checkedAtMs };
+    bench.notify({ kind: 'enqueue', message, recipients: [to('x@late.example', { forwarder: 'bob' })] });
+  };
+  const begun = async () => (await client.begin('late.example', 9))?.jobs.map(({ mailId }) => mailId);
+  arrive('first', securedMs);
+  assert.equal(await begun(), undefined);
+  arrive('second', securedMs);
+  arrive('new', securedMs + 1);
+  assert.deepEqual([await begun(), bench.states()], [['new'], ['held', 'held', 'attempting']]);
+  bench.ask({ kind: 'control', action: 'release', filter: { accountId: 'bob' }, preview: false });
+  assert.deepEqual(await begun(), ['first', 'second']);
 });

@@ -119,3 +119,16 @@ void test('a renamed Junk folder gets the spam of every recipient, and what is f
   await world.admin.json(['account', 'vacation', ann, '--text', 'Away']);
   assert.deepEqual(await world.trace(await world.send([ann])), ['accepted', 'delivered']);
 });
+
+void test('outside senders cannot make a limited account lose mail, or use up its own count', async () => {
+  const [forwards, redirects] = [await world.account('discard;'), await world.account('redirect "r@limited.test";')];
+  await world.admin.json(['account', 'set', forwards, '--forward', 'f@limited.test']);
+  for (const address of [forwards, redirects]) {
+    await world.admin.json(['account', 'limit', address, '--per-hour', '1']);
+    for (let i = 0; i < 3; i++) assert.match(await send([address]), /^250/);
+    await soon(() => world.places(address), ['INBOX', 'INBOX']);
+    const { hour } = await world.admin.json(['account', 'limit', address]);
+    assert.deepEqual([hour.used, hour.forwarded], [0, 1]);
+  }
+  await soon(() => world.queued('limited.test'), ['f@limited.test', 'r@limited.test']);
+});

@@ -4,16 +4,27 @@ import type { AccountFacts } from '../../../../actors/directory/account/protocol
 import { SendLimiter } from '../../../../actors/delivery/routing/send-limiter.ts';
 import { BenchCore, silentLog } from '../../../support/bench-core.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
+import { sampleMail } from '../../../support/mail-samples.ts';
+import { sendLimits as limitActors } from '../../../../actors/directory/send-limit/protocol.ts';
 
 function limiter(sendLimits: AccountFacts['sendLimits']) {
   const core = new BenchCore();
   const limited = new SendLimiter(core, new FakeClock(), silentLog);
   const account = { accountId: 'a', address: 'ann@example.org', sendLimits } as AccountFacts;
-  /** Sends one message, with a recipient for each fingerprint. */
-  const send = (...fingerprints: (string | null)[]) => {
-    const recipient = { address: 'x@far.example', notify: null, orcpt: null };
-    const recipients = fingerprints.map((fingerprint) => ({ ...recipient, fingerprint }));
-    return limited.charge(account, [{ domain: 'far.example', recipients }]);
+  /** Sends one message, with a recipient for each name. With null, it has no Message-ID. */
+  const send = (...names: (string | null)[]) => {
+    const routed = names.map((name, at) => {
+      const address = `${name ?? at}@far.example`;
+      const remote = [{ address, normalised: address, domain: 'far.example' }];
+      return { given: address, normalised: address, notify: null, orcpt: null, mailboxIds: [], remote };
+    });
+    const sample = sampleMail();
+    const message = { ...sample, header: { ...sample.header, messageId: names.includes(null) ? null : 'm@x' } };
+    return limited.chargeSubmission(
+      account,
+      { message, contentHash: 'h', dsn: { ret: null, envelopeId: null } },
+      routed,
+    );
   };
   return { core, send };
 }
@@ -42,4 +53,21 @@ void test('an unavailable count defers the mail of limited accounts only', async
   }
   await assert.rejects(limited.send('b'), { code: 'noLeader' });
   await free.send('b');
+});
+
+void test('the bound of queued mail covers all queues, and lifts as soon as one shrinks', async () => {
+  for (const half of [
+    { count: 1_000_000, bytes: 1 },
+    { count: 1, bytes: 50 * 1024 ** 3 },
+  ]) {
+    const { core, send } = limiter({});
+    const report = (source: string, amount: typeof half) =>
+      core.bench(limitActors.ref('a')).notify({ kind: 'waiting', place: 'queued', source, amount });
+    for (const source of ['x.test', 'x.test', 'y.test']) report(source, half);
+    // The first message only starts the reading of the totals.
+    await send('a');
+    await assert.rejects(send('b'), { code: 'sendLimitReached' });
+    report('x.test', { count: 0, bytes: 0 });
+    await send('b');
+  }
 });

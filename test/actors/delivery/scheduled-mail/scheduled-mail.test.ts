@@ -117,3 +117,35 @@ void test('restored mail is held if its time has passed when the node starts', a
     [true, undefined, undefined],
   );
 });
+
+void test('held mail outlasts its time and a restore, and is sent once after its release', async () => {
+  const schedule = new Schedule();
+  for (let i = 0; i < 150; i++) schedule.hold(`m${i}`, hourMs);
+  const control = (action: 'hold' | 'release', accountId = 'ann'): number =>
+    schedule.ask({ kind: 'control', action, accountId, preview: false }).count;
+  assert.deepEqual([control('hold', 'bob'), control('hold'), control('hold')], [0, 150, 0]);
+  await scheduledMailRestore.actor(schedule.restoredActor());
+  assert.deepEqual(schedule.releasedAfter(dayMs), []);
+  assert.equal(control('release'), 150);
+  assert.equal(schedule.releasedAfter(2 * dayMs).length, 150);
+  assert.deepEqual([schedule.rows().length, schedule.holds.size], [0, 0]);
+});
+
+void test('the total of an account is reported in batches, and falls when mail is cancelled or sent', () => {
+  const schedule = new Schedule();
+  const sample = sampleMail();
+  for (const mailId of ['a', 'b', 'c']) {
+    const message = { ...sample, mailId, checkedAtMs: 1, envelope: { ...sample.envelope, submitter: 'ann' } };
+    const accept = { kind: 'accept', message, recipients: [sampleRecipient()] } as const;
+    schedule.ask({ kind: 'hold', sendAtMs: schedule.nowMs + hourMs, spoolKey: mailId, accept });
+  }
+  schedule.ask({ kind: 'cancel', mailId: 'c' });
+  schedule.advance(dayMs);
+  assert.deepEqual(
+    schedule.takeTold().flatMap(({ notice }) => notice['amount'] ?? []),
+    [
+      { count: 2, bytes: 2 * sample.body.sizeBytes },
+      { count: 0, bytes: 0 },
+    ],
+  );
+});

@@ -12,7 +12,10 @@ type Listed = Answer<'scheduled-list'>;
 type Message = Listed['rows'][number];
 
 const columns: readonly Column<Message>[] = [
-  { title: 'Send at', cell: ({ sendAtMs }) => twoLines(formatTime(sendAtMs), formatRelative(sendAtMs)) },
+  {
+    title: 'Send at',
+    cell: ({ sendAtMs, isHeld }) => twoLines(formatTime(sendAtMs), isHeld ? 'Held' : formatRelative(sendAtMs)),
+  },
   { title: 'Sender', cell: ({ sender, mailId }) => twoLines(sender || muted('No sender'), mailId) },
   { title: 'Recipients', kind: 'number', cell: ({ recipientCount }) => formatNumber(recipientCount) },
   { title: 'Size', kind: 'number', cell: ({ sizeBytes }) => formatBytes(sizeBytes) },
