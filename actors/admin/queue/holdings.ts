@@ -6,9 +6,9 @@ import { periods, sendLimits } from '../../directory/send-limit/protocol.ts';
 import { DomainView } from '../access/domain-view.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { type Account, commandLine, type Holding, type Item } from '../life-cycle/holding.ts';
+import { type Account, commandLine, type Holding, type Item, listIfOn } from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
-import { hasFeature, requireFeature } from '../require-feature.ts';
+import { requireFeature } from '../require-feature.ts';
 import { controlScheduled } from '../scheduled/scheduled.ts';
 import { isOfAccount, itemReader } from './own-entries.ts';
 import { controlMsMax } from './queue-control.ts';
@@ -20,12 +20,14 @@ const domainsPerPage = 500;
 
 const entries = (count: number): string => formatPlural(count, 'queue entry', 'queue entries');
 
+const list = listIfOn('0.2.0', listQueued);
+
 export const queuedMailHolding: Holding = {
   kind: 'queuedMail',
   title: 'Queued mail',
   group: 'out',
   bound: 'The settings sending.queuedEntriesMax and sending.queuedBytesMax.',
-  list: listQueued,
+  list,
   end: holdQueued,
   async endUnlisted(context, account) {
     // First, so that no scheduled message starts towards a queue after the hold.
@@ -38,7 +40,7 @@ export const queuedMailHolding: Holding = {
   remove: {
     effect: 'Queued mail is still delivered, and held mail stays held.',
     async run(context, account) {
-      const found = (await listQueued(context, account)).map(({ label }) => label);
+      const found = (await list(context, account)).map(({ label }) => label);
       if (found.length === 0) return [];
       return [
         `Its mail stays in the queue: ${found.join('; ')}. See "ringpost queue list --account ${account.accountId}".`,
@@ -50,7 +52,6 @@ export const queuedMailHolding: Holding = {
 };
 
 async function listQueued(context: AdminContext, account: Account): Promise<Item[]> {
-  if (!(await hasFeature(context, '0.2.0'))) return [];
   const view = await DomainView.of(context);
   const counts = { waiting: 0, held: 0, pages: 0 };
   let after: QueueCursor | null = null;
@@ -109,8 +110,7 @@ export const sendLimitHolding: Holding = {
   title: 'Sending limits',
   group: 'data',
   bound: 'Two limits, and the counts of one day.',
-  async list(context, { accountId }) {
-    if (!(await hasFeature(context, 'accountLimits'))) return [];
+  list: listIfOn('accountLimits', async (context, { accountId }) => {
     const [facts, used] = await Promise.all([
       query(context, accounts.ref(accountId), { kind: 'facts' }),
       query(context, sendLimits.ref(accountId), { kind: 'usage' }),
@@ -126,7 +126,7 @@ export const sendLimitHolding: Holding = {
         },
       ];
     });
-  },
+  }),
   secure: limitsStay,
   offboard: limitsStay,
   rename: { unchanged: 'They belong to the account id.' },

@@ -3,8 +3,7 @@ import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
-import { type Account, commandLine, type Holding, type Item } from '../life-cycle/holding.ts';
-import { hasFeature } from '../require-feature.ts';
+import { type Account, commandLine, type Holding, type Item, listIfOn } from '../life-cycle/holding.ts';
 import { controlScheduled } from './scheduled.ts';
 
 /** For each partition. There is no index by account, and showing an account must stay quick. */
@@ -12,12 +11,14 @@ const listedMax = 1_000;
 
 const messages = (count: number): string => formatPlural(count, 'scheduled message', 'scheduled messages');
 
+const list = listIfOn('0.2.0', listScheduled);
+
 export const scheduledMailHolding: Holding = {
   kind: 'scheduledMail',
   title: 'Scheduled mail',
   group: 'out',
   bound: 'The settings sending.scheduledMessagesMax and sending.scheduledBytesMax.',
-  list: listScheduled,
+  list,
   end: async (context, { accountId }) => void (await controlScheduled(context, accountId, 'hold')),
   secure: 'end',
   offboard: 'end',
@@ -25,7 +26,7 @@ export const scheduledMailHolding: Holding = {
   remove: {
     effect: 'It is held until an operator releases or cancels it.',
     async run(context, account) {
-      if ((await listScheduled(context, account)).length === 0) return [];
+      if ((await list(context, account)).length === 0) return [];
       const { accountId } = account;
       await controlScheduled(context, accountId, 'hold');
       const count = await controlScheduled(context, accountId, 'release', true);
@@ -40,7 +41,6 @@ export const scheduledMailHolding: Holding = {
 };
 
 async function listScheduled(context: AdminContext, { accountId, address }: Account): Promise<Item[]> {
-  if (!(await hasFeature(context, '0.2.0'))) return [];
   const pages: (readonly ScheduledMessage[])[] = await Promise.all(
     schedulePartitions.map((ref) => query(context, ref, { kind: 'list', after: null, limit: listedMax })),
   );

@@ -15,6 +15,7 @@ import type { CourierLimits } from './limits.ts';
 import { reportDomainOf } from './report-domain.ts';
 import { formatReport, originalOf } from './reports.ts';
 import type { ReportFate } from './stats.ts';
+import { submittingAccountOf } from '../../mail/message.ts';
 
 export interface ReportMail {
   /** The sender of the mail that it is about. Its own reverse path is null. */
@@ -123,14 +124,14 @@ export class ReportClient {
   /** Null: there is nobody to tell. @throws {OperationError} when it may work later */
   async #submit(report: Report): Promise<ReportFate | null> {
     const { core, hostname, log, principal, submit } = this.#o;
-    const { reversePath, submitter } = report.envelope;
+    const { reversePath } = report.envelope;
     // RFC 5321 §4.5.5: never a report about a report.
     if (reversePath === '') return null;
     const original = await originalOf(core, report);
     const domain = await reportDomainOf(core, principal, report);
     try {
       const contentHash = `report ${report.reportId}`;
-      const about = { reversePath, submitter, acceptedMs: report.arrivedAtMs };
+      const about = { reversePath, submitter: submittingAccountOf(report.envelope), acceptedMs: report.arrivedAtMs };
       await submit({ to: reversePath, about, ...formatReport(report, original, { hostname, domain }), contentHash });
       return report.kind;
     } catch (error) {
