@@ -20,7 +20,14 @@ export const WhoamiContext = createContext<Whoami>({
   endpoints: [],
 });
 
-export function useWhoami(): Whoami & { readonly may: (endpoint: string) => boolean } {
+export function useWhoami(): Whoami & {
+  readonly may: (endpoint: string) => boolean;
+  readonly holds: (permission: string) => boolean;
+} {
   const whoami = useContext(WhoamiContext);
-  return { ...whoami, may: (endpoint) => whoami.endpoints.includes(endpoint) };
+  return {
+    ...whoami,
+    may: (endpoint) => whoami.endpoints.includes(endpoint),
+    holds: (permission) => whoami.permissions === 'all' || whoami.permissions.includes(permission),
+  };
 }

@@ -13,7 +13,7 @@ import { accountVacation } from '../sieve/account-vacation.ts';
 import { endItem, isEndable, Lockdown } from './ending.ts';
 import { type Account, commandLine, type Holding } from './holding.ts';
 import { type EndAnswer, endArgs, type LifeCycleAnswer, offboardArgs, secureArgs } from './shapes.ts';
-import { resolveAccount } from './walk.ts';
+import { furtherEndPermissions, resolveAccount } from './walk.ts';
 
 const noUpload = new Uint8Array(0);
 
@@ -36,9 +36,7 @@ export const accountEnd = adminRow({
   access: {
     ...byAccount,
     async alsoFor({ address, kind }, context) {
-      const { secure, endPermission } = await endableHolding(context, kind);
-      if (endPermission !== undefined) return [endPermission];
-      return secure === 'end' && !(await isShared(context, address)) ? [] : ['account.write'];
+      return await furtherEndPermissions(context, await endableHolding(context, kind), address);
     },
     async notices({ address, kind }, context) {
       const { group, title } = await endableHolding(context, kind);

@@ -1,8 +1,10 @@
 /** Walks the holdings of all features, in the order of the feature list. */
 import { errorData } from '../../../runtime/base/errors.ts';
+import type { Permission } from '../../../runtime/cli/admin-row.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { holds } from '../access/roles.ts';
+import { isShared } from '../access/rules/accounts.ts';
 import { scanAddresses } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { accountOf, query } from '../directory.ts';
@@ -46,6 +48,8 @@ export async function runStep<Subject>(
 
 export interface ListedHolding extends Pick<Holding, 'kind' | 'title' | 'group'> {
   readonly items: readonly Item[];
+  /** True if the caller has the permissions that `account-end` needs for these items. */
+  readonly mayEnd?: boolean;
   /** The reason why it could not be read. */
   readonly problem?: string;
 }
@@ -59,13 +63,28 @@ export async function listHoldings(context: AdminContext, account: Account): Pro
         const items = (await holding.list(context, account)).map((item) =>
           item.ending ? { ...item, ending: visibleEnding(context, item.ending) } : item,
         );
-        return { kind, title, group, items };
+        if (!items.some(({ ending }) => ending !== undefined)) return { kind, title, group, items };
+        const { caller } = context;
+        const further =
+          caller.permissions === 'all' ? [] : await furtherEndPermissions(context, holding, account.address);
+        const mayEnd = holds(caller, 'password.write') && further.every((permission) => holds(caller, permission));
+        return { kind, title, group, items, mayEnd };
       } catch (error) {
         return { kind, title, group, items: [], problem: errorData(error).text };
       }
     }),
   );
   return listed.filter(({ items, problem }) => items.length > 0 || problem !== undefined);
+}
+
+/** Returns what `account-end` needs besides `password.write`. */
+export async function furtherEndPermissions(
+  context: AdminContext,
+  { secure, endPermission }: Holding,
+  address: string,
+): Promise<readonly Permission[]> {
+  if (endPermission !== undefined) return [endPermission];
+  return secure === 'end' && !(await isShared(context, address)) ? [] : ['account.write'];
 }
 
 export function visibleEnding({ caller }: AdminContext, { effect, undo, fullUndo = undo }: Ending): Ending {

@@ -4,6 +4,7 @@ import { requiresTool } from '../../../drill/harness/tools.ts';
 import { enterOwnNetwork } from '../own-network.ts';
 import { checkRoles, useOperators } from './pages/access.ts';
 import { useAccounts, useDomains } from './pages/directory.ts';
+import { useLifeCycle } from './pages/life-cycle.ts';
 import { useQueue, useTrace } from './pages/mail.ts';
 import { useSending } from './pages/sending.ts';
 import { checkBackups, scheduleBackups, useAudit, useSettings } from './pages/system.ts';
@@ -47,6 +48,7 @@ const steps: readonly (readonly [string, (world: World) => Promise<void>])[] = [
   ['the audit log shows a change without its secret', useAudit],
   ['the scheduled backup and its test restore are listed', checkBackups],
   ['each role gets only the pages and buttons that it may use', checkRoles],
+  ['an account is secured and offboarded', useLifeCycle],
 ];
 
 void test('the pages of the console', requiresTool('chromium'), async (t) => {

@@ -8,6 +8,7 @@ import type { backupStatus } from '../../../actors/admin/backup/backup-status.ts
 import type * as dns from '../../../actors/admin/dns/dns.ts';
 import type * as dkim from '../../../actors/admin/domain/dkim.ts';
 import type * as domain from '../../../actors/admin/domain/domain.ts';
+import type * as lifeCycle from '../../../actors/admin/life-cycle/life-cycle-admin.ts';
 import type { mailSearchAdmin } from '../../../actors/admin/logs/mail-search.ts';
 import type * as mailbox from '../../../actors/admin/mailbox/mailbox-admin.ts';
 import type * as operator from '../../../actors/admin/operator/operator-admin.ts';
@@ -31,13 +32,12 @@ import { useWhoami } from '../whoami.ts';
 interface Endpoints {
   'account-add': typeof account.accountAdd;
   'account-enable': typeof account.accountEnable;
+  'account-end': typeof lifeCycle.accountEnd;
+  'account-offboard': typeof lifeCycle.accountOffboard;
   'account-passwd': typeof account.accountPasswd;
   'account-remove': typeof account.accountRemove;
   'account-search': typeof accountSearch.accountSearch;
-  'account-second-factor-reset': typeof signIn.accountFactorReset;
-  'account-second-factor-show': typeof signIn.accountFactorShow;
-  'account-session-list': typeof signIn.accountSessionList;
-  'account-session-revoke': typeof signIn.accountSessionRevoke;
+  'account-secure': typeof lifeCycle.accountSecure;
   'account-set': typeof accountSet;
   'account-show': typeof accountSearch.accountShow;
   'address-add': typeof address.addressAdd;

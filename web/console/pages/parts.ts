@@ -43,6 +43,7 @@ interface Field {
   readonly label: string;
   readonly value?: string;
   readonly hint?: ComponentChildren;
+  /** With the type `checkbox`, the value is `on` or empty. */
   readonly input?: Readonly<Record<string, string | number | boolean>>;
   /** Makes the field a choice. With `isMultiple`, its value is the chosen options separated by spaces. */
   readonly options?: readonly { readonly value: string; readonly label: string; readonly hint?: string }[];
@@ -52,6 +53,8 @@ interface Field {
 interface FormSpec<Name extends string, Result> {
   readonly title: string;
   readonly text?: ComponentChildren;
+  /** Tables or other blocks between the text and the fields. */
+  readonly details?: ComponentChildren;
   readonly submitLabel: string;
   readonly isDanger?: boolean;
   readonly isWide?: boolean;
@@ -62,6 +65,9 @@ interface FormSpec<Name extends string, Result> {
 
 function fieldView({ options, isMultiple, ...field }: Field, value: string, onChange: (value: string) => void) {
   const props = { ...field, value, onChange };
+  if (field.input?.['type'] === 'checkbox') {
+    return h(CheckField, { ...field, value: value !== '', onChange: (isOn) => onChange(isOn ? 'on' : '') });
+  }
   if (options === undefined) return h(field.input?.['rows'] === undefined ? TextField : TextArea, props);
   if (isMultiple !== true) {
     return h(SelectField, { hint: options.find((option) => option.value === value)?.hint, ...props, options });
@@ -80,7 +86,7 @@ function fieldView({ options, isMultiple, ...field }: Field, value: string, onCh
 
 /** Shows a form in a dialog. Resolves to the result of `submit`, or to null if the operator cancels. */
 export function askForm<Name extends string, Result>(spec: FormSpec<Name, Result>): Promise<Result | null> {
-  const { text, fields, submit, ...dialog } = spec;
+  const { text, details, fields, submit, ...dialog } = spec;
   const entries = Object.entries(fields) as [Name, Field][];
   let result: Result | null = null;
   function View({ onClose }: { readonly onClose: () => void }): VNode<any> {
@@ -93,6 +99,7 @@ export function askForm<Name extends string, Result>(spec: FormSpec<Name, Result
       FormDialog,
       { ...dialog, onSubmit, onClose },
       text ? h('p', null, text) : null,
+      details,
       entries.map(([name, field]) =>
         fieldView(field, values[name], (value) => setValues((last) => ({ ...last, [name]: value }))),
       ),

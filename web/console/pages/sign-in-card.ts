@@ -1,4 +1,4 @@
-/** The second factors and browser sessions of an account or an operator, for a user who lost a device. */
+/** The second factors and browser sessions of an operator, for one who lost a device. */
 import { h, type VNode } from 'preact';
 import { Button } from '../../common/button.ts';
 import { formatCount, Time } from '../../common/format.ts';
@@ -10,34 +10,27 @@ import { call, useMay } from './endpoints.ts';
 import { askForm, muted } from './parts.ts';
 
 interface Props {
-  readonly realm: 'account' | 'operator';
-  /** The address of the account, or the name of the operator. */
   readonly name: string;
   /** The card is read again when this changes, because a new password ends the sessions. */
   readonly version: unknown;
 }
 
-const afterReset = {
-  account: 'The password alone works again, also in mail clients. The user is notified by mail.',
-  operator: 'The operator sets up a new one at the next sign-in.',
-};
-
-export function SignInCard({ realm, name, version }: Props): VNode<any> {
+export function SignInCard({ name, version }: Props): VNode<any> {
   const may = useMay();
-  const who = realm === 'account' ? { address: name } : { name };
-  const read = () => Promise.all([call(`${realm}-second-factor-show`, who), call(`${realm}-session-list`, who)]);
+  const who = { name };
+  const read = () => Promise.all([call('operator-second-factor-show', who), call('operator-session-list', who)]);
   const load = useLoad(read, [version]);
   const reset = () =>
     askForm({
       title: `Remove the second factors of ${name}?`,
-      text: `Confirm the identity of the user first. All sessions end. ${afterReset[realm]}`,
+      text: 'Confirm the identity of the user first. All sessions end. The operator sets up a new one at the next sign-in.',
       submitLabel: 'Remove second factors',
       isDanger: true,
       fields: {},
-      submit: () => call(`${realm}-second-factor-reset`, who),
+      submit: () => call('operator-second-factor-reset', who),
     }).then(load.reload);
   const endSessions = async (): Promise<void> => {
-    const { revoked } = await call(`${realm}-session-revoke`, { ...who, id: null });
+    const { revoked } = await call('operator-session-revoke', { ...who, id: null });
     toast(`Ended ${formatCount(revoked, 'session')}.`);
     load.reload();
   };
@@ -52,10 +45,10 @@ export function SignInCard({ realm, name, version }: Props): VNode<any> {
       const [latest] = sessions;
       const buttons = [
         factors.length > 0 &&
-          may(`${realm}-second-factor-reset`) &&
+          may('operator-second-factor-reset') &&
           h(Button, { isSmall: true, onClick: reset }, 'Reset second factors'),
         latest &&
-          may(`${realm}-session-revoke`) &&
+          may('operator-session-revoke') &&
           h(Button, { isSmall: true, onClick: endSessions }, 'End all sessions'),
       ].filter(Boolean);
       return [

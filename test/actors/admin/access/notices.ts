@@ -10,7 +10,7 @@ import type { AdminWorld } from '../admin-world.ts';
 export async function noticesOf({ context }: AdminWorld, address: string): Promise<string[]> {
   const mailbox = mailboxes.ref((await accountOf(context, address)).mailboxId);
   const messages = await query(context, mailbox, { kind: 'messages', folderId: inboxId, afterUid: 0, limit: 200 });
-  const bodies = await Promise.all(messages.map(({ body }) => context.core.readBody(body.hash, 0, body.sizeBytes)));
+  const bodies = await Promise.all(messages.map(({ body }) => context.core.readBody(body.hash)));
   return bodies.map((bytes) =>
     (
       Buffer.from(bytes)

@@ -69,7 +69,7 @@ const paths = {
 
 /** The buttons that change something, by their text. */
 const changes =
-  /^(Add|Change|Reset|Edit|Remove|Disable|Generate|Activate|Retire|Delete|New|Revoke|Retry|Hold|Release|Drop|Pause|End|Show recent)/;
+  /^(Add|Change|Reset|Edit|Remove|Disable|Generate|Activate|Retire|Delete|New|Revoke|Retry|Hold|Release|Drop|Pause|End|Secure|Offboard|Show recent)/;
 
 const queueButtons = ['Drop', 'Hold', 'Release', 'Retry'];
 
@@ -82,7 +82,7 @@ const expected: Readonly<Record<string, Partial<Record<keyof typeof paths, reado
     Webhooks: [],
     Providers: [],
     'Scheduled mail': [],
-    Accounts: ['Reset'],
+    Accounts: ['Reset', 'Secure'],
     Domains: [],
   },
   observer: {
@@ -105,7 +105,7 @@ const expected: Readonly<Record<string, Partial<Record<keyof typeof paths, reado
     Senders: [],
     Suppressions: ['Add'],
     Webhooks: ['Add'],
-    Accounts: ['Add', 'Change', 'Disable', 'Remove', 'Reset'],
+    Accounts: ['Add', 'Change', 'Disable', 'Offboard', 'Remove', 'Reset', 'Secure'],
     Domains: ['Activate', 'Delete', 'Edit', 'Generate', 'Remove', 'Retire'],
     'Audit log': [],
   },

@@ -49,7 +49,7 @@ export async function useAccounts(world: World): Promise<void> {
   await shows(page, 'of 1.5 GB');
   await button(page, 'Add alias').click();
   await submit(page, 'Create alias', { 'Alias address': 'info@example.org' });
-  await counts(rowsOf(page, 'Aliases'), 1);
+  await shows(rowsOf(page, 'Addresses'), 'info@example.org');
   await button(page, 'Reset password').click();
   await submit(page, 'Reset password');
   await takeSecret(page);

@@ -12,6 +12,11 @@ const passwordField = {
   hint: 'Leave it empty to generate one.',
   input: { type: 'password', autocomplete: 'new-password' },
 };
+export const mustChangeField = {
+  label: 'The user must change the password',
+  hint: 'Mail clients cannot log in with it. The user chooses a new one at /account.',
+  input: { type: 'checkbox' },
+};
 const gigabyte = 2 ** 30;
 const quotaInput = { type: 'number', min: 0, max: 1_000_000, step: 'any' };
 // Rounding up keeps a tiny quota from becoming 0, which means no limit.
@@ -25,13 +30,15 @@ export async function addAccount(): Promise<string | null> {
       address: { label: 'Address', input: { ...addressInput, placeholder: 'ann@example.org' } },
       displayName: { label: 'Name' },
       password: passwordField,
+      mustChange: mustChangeField,
       quota: { label: 'Quota in GB', hint: 'Leave it empty for the default. 0 means no limit.', input: quotaInput },
     },
-    submit: ({ address, displayName, password, quota }) =>
+    submit: ({ address, displayName, password, mustChange, quota }) =>
       call('account-add', {
         address: address.trim(),
         displayName: displayName.trim(),
         password: password || null,
+        ...(mustChange !== '' && { mustChange: true }),
         quotaBytes: quota === '' ? null : quotaBytesOf(quota),
       }),
   });
@@ -45,10 +52,11 @@ export async function addAccount(): Promise<string | null> {
 export async function resetPassword(address: string): Promise<void> {
   const reset = await askForm({
     title: `Reset the password of ${address}`,
-    text: 'The old password stops working. The reset is recorded in the audit log, and the user is notified by mail.',
+    text: 'The old password stops working, and the user is notified by mail. App passwords, forwards and shares stay. After a break-in, use Secure account.',
     submitLabel: 'Reset password',
-    fields: { password: passwordField },
-    submit: ({ password }) => call('account-passwd', { address, password: password || null }),
+    fields: { password: passwordField, mustChange: mustChangeField },
+    submit: ({ password, mustChange }) =>
+      call('account-passwd', { address, password: password || null, ...(mustChange !== '' && { mustChange: true }) }),
   });
   if (reset === null) return;
   if (reset.generatedPassword !== null) await showSecret(`Password of ${address}`, 'password', reset.generatedPassword);

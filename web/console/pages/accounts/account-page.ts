@@ -1,18 +1,19 @@
-/** One account: its facts, storage and aliases, and the actions on it. */
+/** One account: its facts, storage and ways in and out, and the actions on it. */
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { formatNumber, formatTime } from '../../../common/format.ts';
 import { Card, Facts, Page } from '../../../common/layout.ts';
 import { Link, navigate } from '../../../common/router.ts';
 import { loaded, Notice } from '../../../common/states.ts';
-import { type Column, table } from '../../../common/table.ts';
 import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
+import { useWhoami } from '../../whoami.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
-import { muted, pathOf, rowButton } from '../parts.ts';
-import { SignInCard } from '../sign-in-card.ts';
+import { muted, pathOf } from '../parts.ts';
 import { stateBadge, storageText } from './account-cells.ts';
-import { addAlias, changeName, changeQuota, removeAccount, removeAlias, resetPassword } from './account-dialogs.ts';
+import { changeName, changeQuota, removeAccount, resetPassword } from './account-dialogs.ts';
+import { Holdings } from './holdings.ts';
+import { offboardAccount, secureAccount } from './life-cycle-dialogs.ts';
 import { RecentMessages } from './recent-messages.ts';
 
 interface Props {
@@ -36,12 +37,7 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
           'Adding, renaming or removing this account was interrupted. Repeat that step to finish it.',
         ),
       h('div', { class: 'columns' }, h(Details, { account, reload }), h(Storage, { account, reload })),
-      h(
-        'div',
-        { class: 'columns' },
-        h(Aliases, { account, reload }),
-        account.state !== 'unfinished' && h(SignInCard, { realm: 'account', name: account.address, version: account }),
-      ),
+      h(Holdings, { account, reload }),
       may('mailbox-list') && h(RecentMessages, { address: account.address }),
     ]),
   );
@@ -49,6 +45,7 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
 
 function Actions({ account, reload }: Props): ComponentChildren {
   const may = useMay();
+  const { holds } = useWhoami();
   const { address, state } = account;
   const setEnabled = async (enabled: boolean): Promise<void> => {
     await call('account-enable', { address, enabled });
@@ -60,6 +57,10 @@ function Actions({ account, reload }: Props): ComponentChildren {
   };
   return [
     may('account-passwd') && h(Button, { onClick: () => resetPassword(address).then(reload) }, 'Reset password'),
+    may('account-secure') && h(Button, { onClick: () => secureAccount(address).then(reload) }, 'Secure account'),
+    may('account-offboard') &&
+      holds('address.write') &&
+      h(Button, { onClick: () => offboardAccount(address, holds('mail.read')).then(reload) }, 'Offboard'),
     may('account-enable') &&
       h(Button, { onClick: () => setEnabled(state === 'disabled') }, state === 'disabled' ? 'Enable' : 'Disable'),
     may('account-remove') && h(Button, { kind: 'danger', onClick: remove }, 'Remove'),
@@ -68,7 +69,7 @@ function Actions({ account, reload }: Props): ComponentChildren {
 
 function Details({ account, reload }: Props): VNode<any> {
   const may = useMay();
-  const { address, forward, sendAs } = account;
+  const { address } = account;
   const actions =
     may('account-set') && h(Button, { isSmall: true, onClick: () => changeName(account).then(reload) }, 'Change name');
   const search = (side: 'from' | 'to', text: string) =>
@@ -81,11 +82,6 @@ function Details({ account, reload }: Props): VNode<any> {
         ['Status', stateBadge(account.state)],
         ['Name', account.displayName || muted('None')],
         ['Created', formatTime(account.createdAtMs)],
-        [
-          'Forwards to',
-          forward && `${forward.targets.join(', ')} (${forward.keepsCopy ? 'keeps a copy' : 'keeps no copy'})`,
-        ],
-        ['May also send as', sendAs.length === 0 ? null : sendAs.join(', ')],
         ['Recent mail', may('trace-search') ? [search('to', 'Received'), ' · ', search('from', 'Sent')] : null],
       ],
     }),
@@ -109,27 +105,5 @@ function Storage({ account, reload }: Props): VNode<any> {
     }),
     quotaBytes > 0 &&
       h('meter', { 'aria-label': 'Used storage', value: usedBytes / quotaBytes, high: 0.9, optimum: 0 }),
-  );
-}
-
-function Aliases({ account: { address, aliases }, reload }: Props): VNode<any> {
-  const may = useMay();
-  const actions =
-    may('address-add') && h(Button, { isSmall: true, onClick: () => addAlias(address).then(reload) }, 'Add alias');
-  const columns: Column<string>[] = [{ title: 'Address', cell: (alias) => alias }];
-  if (may('address-remove')) {
-    columns.push({
-      title: 'Actions',
-      kind: 'actions',
-      cell: (alias) => rowButton('Remove', alias, () => removeAlias(alias).then(reload), 'danger'),
-    });
-  }
-  const empty = muted(
-    aliases === null ? 'Aliases are listed once every node is upgraded.' : 'This account has no aliases.',
-  );
-  return h(
-    Card,
-    { title: 'Aliases', description: 'Other addresses that deliver directly to this mailbox.', actions },
-    table({ label: 'Aliases', columns, rows: aliases ?? [], keyOf: (alias) => alias, empty }),
   );
 }

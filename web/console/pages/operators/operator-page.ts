@@ -67,7 +67,7 @@ export function OperatorPage({ name }: { readonly name: string }): VNode<any> {
         facts: [...operatorFacts.map(({ title, cell }) => [title, cell(operator)] as const), ['Activity', activity]],
       }),
     ),
-    h(SignInCard, { realm: 'operator', name, version: operator }),
+    h(SignInCard, { name, version: operator }),
     may('operator-token-list') && h(Tokens, { name }),
   ];
   return h(
