@@ -96,6 +96,11 @@ void test('lock-outs are the same on all protocols and nodes', onlyInLongRun, as
     await expectAll(accepted, bob, () => 'a-new-password');
   });
 
+  await t.test('mail clients learn that a password must be changed, and are not locked out for it', async () => {
+    expectDone(await n1.cli(['account', 'passwd', bob, '--must-change', '--password-stdin'], 'temporary'), 'passwd');
+    for (let round = 0; round < 5; round++) await expectAll(/must be changed|^403/, bob, () => 'temporary', 5);
+  });
+
   await t.test('a password that the user changes resets the count', async () => {
     const browser = browserAt(n1);
     await browser.ok('password', { name: ann, password: testPassword });

@@ -1,4 +1,4 @@
-/** Ends one item of an account that was broken into, then secures and offboards it. */
+/** Unlocks an account that was broken into and ends one item, then secures and offboards it. */
 import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict';
 import { checkPage } from '../support/browser.ts';
 import { originOf } from '../support/sign-in.ts';
@@ -26,11 +26,16 @@ export async function useLifeCycle(world: World): Promise<void> {
     type: 'alias',
     keep: null,
   });
+  await Promise.all(Array.from({ length: 20 }, (_, index) => logIn(`guess ${index}`)));
+  equal(await logIn(stolen), 'tooManyFailures');
 
   await page.goto(`${originOf(node)}/console/accounts/${encodeURIComponent(address)}`);
   await shows(rowsOf(page, 'Ways in'), markup);
   await shows(rowsOf(page, 'Ways out'), 'eve@near.example');
   await checkPage(tab, 'account-holdings');
+  await button(page, /^Unlock /).click();
+  await submit(page, 'Unlock');
+  await counts(rowsOf(page, 'Lock-outs'), 0);
   await button(page, 'End App passwords: Phone').click();
   await submit(page, 'End');
   await counts(rowsOf(page, 'Ways in'), 2);
