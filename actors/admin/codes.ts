@@ -21,8 +21,14 @@ export const noSuchAccount = (address: string): OperationError =>
 
 export const removalUnfinished = (address: string): OperationError =>
   refused('removalUnfinished', {
-    problem: `The account ${address} is disabled and has no address: its removal was interrupted, or the address was lost in a promotion.`,
-    fix: `to restore it with its remaining mail, run "ringpost account add ${address} --keep-mail".`,
+    problem: `The account ${address} is disabled and has no address: its removal or restore was interrupted, or the address was lost in a promotion.`,
+    fix: `repeat the interrupted command. To keep the account with its remaining mail, run "ringpost account add ${address} --keep-mail".`,
+  });
+
+export const leftOverAccount = (address: string): OperationError =>
+  refused('removalUnfinished', {
+    problem: `An interrupted command has left a part of an earlier account at ${address}.`,
+    fix: `repeat that command, or delete that account with "ringpost account remove ${address}".`,
   });
 
 export const addressTaken = (address: string): OperationError =>

@@ -34,5 +34,5 @@ export default {
     ...(await import('../../actors/admin/domain/dkim.ts')).dkimAdmin,
     ...(await import('../../actors/admin/dns/dns.ts')).dnsAdmin,
   ],
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/domain/holdings.ts')).domainRoleHolding],
 } satisfies Feature;

@@ -36,5 +36,5 @@ export default {
     const { adminApp } = await import('../../actors/edge/http/admin-v1/app.ts');
     return adminApp({ commands: node, throttle, logins, bug });
   },
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/operator/domain-rights-holding.ts')).domainRightsHolding],
 } satisfies Feature;

@@ -18,5 +18,5 @@ export default {
   words: { reports: { task: 'monitoring', summary: 'Read the DMARC and TLS reports about your domains' } },
   commands: async () => (await import('../../actors/admin/reports/reports-cli.ts')).reportsCli,
   endpoints: async () => (await import('../../actors/admin/reports/reports-admin.ts')).reportsAdmin,
-  lifeCycle: 'DMARC and TLS reports describe servers, and expire by age.',
+  lifeCycle: 'DMARC and TLS reports expire by age. The next admin of a removed domain does not see them.',
 } satisfies Feature;

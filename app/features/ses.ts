@@ -13,5 +13,8 @@ export default {
   metrics: async () => [(await import('../../actors/edge/http/ses/metrics.ts')).sesMetrics],
   endpoints: async () => [(await import('../../actors/admin/ses/ses-admin.ts')).sesResourceList],
   routes: async (context) => (await import('../../actors/edge/http/ses/routes.ts')).sesRoutes(context),
-  lifeCycle: async () => [(await import('../../actors/admin/account/credential-holdings.ts')).sesKeyHolding],
+  lifeCycle: async () => [
+    (await import('../../actors/admin/ses/holdings.ts')).sesResourceHolding,
+    (await import('../../actors/admin/account/credential-holdings.ts')).sesKeyHolding,
+  ],
 } satisfies Feature;

@@ -25,5 +25,5 @@ export default {
     const { settingsTopic } = await import('../../actors/base/settings/protocol.ts');
     return { [settingsTopic]: (await import('../topics.ts')).currentSettings };
   },
-  lifeCycle: 'Only operators change settings.',
+  lifeCycle: async () => [(await import('../../actors/admin/settings/holdings.ts')).settingHolding],
 } satisfies Feature;

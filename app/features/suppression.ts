@@ -15,5 +15,5 @@ export default {
   endpoints: async () => (await import('../../actors/admin/suppression/suppression-admin.ts')).suppressionAdmin,
   routes: async ({ core, bug }) =>
     (await import('../../actors/edge/http/unsubscribe-app.ts')).unsubscribeApp(core, bug),
-  lifeCycle: async () => [],
+  lifeCycle: async () => [(await import('../../actors/admin/suppression/holdings.ts')).suppressionHolding],
 } satisfies Feature;

@@ -49,6 +49,7 @@ export default {
   },
   runsInRehearsal: true,
   lifeCycle: async () => [
+    (await import('../../actors/admin/sender/pause-holding.ts')).pauseHolding,
     (await import('../../actors/admin/scheduled/holdings.ts')).scheduledMailHolding,
     (await import('../../actors/admin/sender/event-holding.ts')).eventHolding,
   ],

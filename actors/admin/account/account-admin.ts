@@ -16,6 +16,7 @@ import { requireFeature } from '../require-feature.ts';
 import { emptyPassword } from '../codes.ts';
 import { accountOf, ask, listArgs, listPage, query, requireDomain, settingOf, targetOf } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { listInherited } from '../life-cycle/walk.ts';
 
 /** Accounts of one call that are made, or looked at, at the same time. */
 const accountsAtOnceMax = 64;
@@ -48,6 +49,7 @@ export const accountAdd = adminRow({
     const passwordHash = await context.hashPassword(plain);
     const quotaBytes = args.quotaBytes ?? (await defaultQuotaBytes(context));
     const { displayName, keepsOldMail = false } = args;
+    const notes = await listInherited(context, address.normalised);
     const made = await addAccount(context, {
       address,
       displayName,
@@ -56,7 +58,7 @@ export const accountAdd = adminRow({
       quotaBytes,
       keepsOldMail,
     });
-    return { ...made, generatedPassword: isGenerated ? plain : null };
+    return { ...made, generatedPassword: isGenerated ? plain : null, notes };
   },
 });
 

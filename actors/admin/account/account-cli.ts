@@ -19,6 +19,7 @@ import {
 import type { RemovedAccount } from './account-lifecycle.ts';
 import { accountRenameCli } from './account-rename.ts';
 import { accountSendAsCli } from './account-send-as.ts';
+import { withNotes } from '../life-cycle/walk.ts';
 
 const address = { name: '<address>', summary: 'e.g. ann@example.org' };
 export const passwordOptions = [
@@ -100,10 +101,11 @@ const add: CliRow = {
     });
     if (keepsOldMail)
       cli.note(`A disabled account stays disabled until you run "ringpost account enable ${answer.address}".`);
-    await cli.print(
-      answer,
-      (made) =>
+    await cli.print(answer, (made) =>
+      withNotes(
         `Created the account ${made.address}.${quotaLine(quotaBytes)}${passwordLine(made.generatedPassword)}${mustChangeLine(input)}`,
+        made,
+      ),
     );
   },
 };
@@ -212,14 +214,15 @@ export async function confirmRemoval(cli: Cli, input: Input): Promise<void> {
 }
 
 export function removalText(gone: RemovedAccount): string {
-  return [
+  const lines = [
     `Removed ${gone.releasedAddresses.join(', ')} and ${formatPlural(gone.removedMessages, 'message')}.`,
     ...gone.danglingAliases.map((alias) => `The alias or forward ${alias} still points to it.`),
     ...gone.danglingDomains.map(
       (domain) =>
         `The catch-all or postmaster of ${domain} still points to it. To change that: ringpost domain set ${domain} --help`,
     ),
-  ].join('\n');
+  ];
+  return withNotes(lines.join('\n'), gone);
 }
 
 export const accountCli: readonly CliRow[] = [

@@ -5,7 +5,7 @@
  * exactly one succeeds, and its password applies.
  *
  *      add:     reserve (assigns the ids) > mailbox > account > CLAIM the address > password, if the account was left over
- *      remove:  disable > release addresses, end kept copies > purge mailbox > remove account > FORGET the reservation
+ *      remove:  disable > holdings > release addresses, end kept copies > purge mailbox > remove account > FORGET the reservation
  *
  * Mail arrives from the claim on, so the claim is what makes an account exist. The reservation is forgotten last, because only it
  * holds the ids of what remains to be removed. A disabled account without a claim indicates an interrupted removal.
@@ -16,23 +16,25 @@
  */
 import { type Credential, accounts, renameUnfinished, hasOwnCost } from '../../directory/account/protocol.ts';
 import { type AccountForward, addresses, onwardTargets } from '../../directory/address/protocol.ts';
-import { type DomainAddress, localDomains } from '../../directory/local-domain/protocol.ts';
+import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
-import { accessControlFeature } from '../../directory/operators/protocol.ts';
-import { dropSuppressionList } from '../../tracking/client/suppression-list.ts';
-import { removeWebhooksOf } from '../../tracking/webhooks/manage.ts';
-import { senders } from '../../tracking/senders/protocol.ts';
-import { sesResources } from '../../tracking/ses-resources/protocol.ts';
-import { signInOf } from '../../directory/sign-in/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { mapBounded } from '../map-bounded.ts';
-import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from '../codes.ts';
-import { ask, query, domainPolicy, allDomains, findEntry, targetOf } from '../directory.ts';
+import { nullIfUnsupported } from '../../user-data/mailbox/sharing.ts';
+import { forgetAddress } from '../address/address-admin.ts';
+import {
+  accountExists,
+  addressTaken,
+  leftOverAccount,
+  noSuchAccount,
+  notAccountAddress,
+  removalUnfinished,
+} from '../codes.ts';
+import { ask, query, findEntry, targetOf } from '../directory.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type RelayMark, relayMarkOfNew } from '../domain/relayed-accounts.ts';
-import { changeGrantsOf } from './account-send-as.ts';
-import { addressesAtOnceMax, type ScannedAddress, scanAddresses } from './address-scan.ts';
+import { runStep } from '../life-cycle/walk.ts';
+import { domainRoles, referencesTo, scanAddresses } from './address-scan.ts';
 
 export interface NewAccount {
   readonly address: Address;
@@ -49,6 +51,10 @@ export interface NewAccount {
   readonly relayMark?: RelayMark;
   /** What looks like the rest of a removal is taken over with its mail, and stays disabled. */
   readonly keepsOldMail?: boolean;
+  /** Replaces the ids that the domain would assign. */
+  readonly ids?: Omit<MadeAccount, 'address'>;
+  /** Leaves the claim to a second call. */
+  readonly stopsBeforeClaim?: boolean;
   /** Further steps that must be complete before the account exists. They are repeated after an interruption. */
   readonly beforeClaim?: (made: MadeAccount) => Promise<void>;
 }
@@ -79,11 +85,13 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   const { normalised: address, domain } = account.address;
   const there = await targetOf(context, account.address);
   if (there !== null && (there.type !== 'mailbox' || !there.primary)) throw addressTaken(address);
-  const known = there === null ? {} : { ids: { accountId: there.accountId, mailboxId: there.mailboxId } };
-  const reserve = { kind: 'reserve', address, type: 'account', ...known } as const;
+  const ids = there === null ? account.ids : { accountId: there.accountId, mailboxId: there.mailboxId };
+  const reserve = { kind: 'reserve', address, type: 'account', ...(ids && { ids }) } as const;
   const { entry, isNew } = await ask(context, localDomains.ref(domain), reserve);
   if (entry.type !== 'account' || entry.accountId === null || entry.mailboxId === null) throw addressTaken(address);
   const { accountId, mailboxId } = entry;
+  const isOfAnother = account.ids !== undefined && account.ids.accountId !== accountId;
+  if (there === null && (entry.isPurged === true || isOfAnother)) throw leftOverAccount(address);
   const isRepairing = there?.accountId === accountId && (await hasLostPart(context, account.address, there));
   if (!isRepairing && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account, accountId);
 
@@ -108,10 +116,12 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   });
   const { created } = await ask(context, accounts.ref(accountId), create);
   await account.beforeClaim?.({ address, accountId, mailboxId });
+  if (account.stopsBeforeClaim === true) return { address, accountId, mailboxId };
   const forward = there === null ? account.forward : there.forward;
   const target = { type: 'mailbox', mailboxId, accountId, primary: true, ...(forward && { forward }) } as const;
   const relayMark = account.relayMark ?? (await relayMarkOfNew(context, account.address));
-  const claim = await ask(context, addresses.ref(address), { kind: 'claim', target, ...relayMark });
+  const filterMark = !box.created && (await isFiltered(context, mailboxId)) ? { isFiltered: true } : {};
+  const claim = await ask(context, addresses.ref(address), { kind: 'claim', target, ...relayMark, ...filterMark });
   // Somebody else finished it meanwhile, and that one's password holds.
   if (!claim.created && !isRepairing) throw accountExists(address);
   // The account is a rest of an interrupted addition, so it still has that one's password.
@@ -119,6 +129,12 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   // A mailbox that was there may be full, and an address hears of that only once it leads there.
   if (!box.created && claim.created) await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address });
   return { address, accountId, mailboxId };
+}
+
+async function isFiltered(context: AdminContext, mailboxId: string): Promise<boolean> {
+  const question = { kind: 'filter', knownDigest: null } as const;
+  const filter = await query(context, mailboxes.ref(mailboxId), question).catch(nullIfUnsupported);
+  return (filter?.script ?? filter?.vacation) != null;
 }
 
 async function hasLostPart(
@@ -147,6 +163,8 @@ export interface RemovedAccount {
   readonly danglingAliases: readonly string[];
   /** Domains whose catch-all or postmaster still is one of them. */
   readonly danglingDomains: readonly string[];
+  /** Further consequences, as sentences for the operator. */
+  readonly notes: readonly string[];
 }
 
 /** @throws {OperationError} `noSuchAccount`, `renameUnfinished`, `isAccountAddress` when it is a further address of an account */
@@ -160,89 +178,64 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
   if (facts.renamedFrom !== undefined) throw renameUnfinished(facts.renamedFrom, facts.address);
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled: false });
-  const scanned = await scanAddresses(context);
-  const { further, strays, keeping, danglingAliases } = addressesThatLeadTo(scanned, mailboxId, address.normalised);
-  const releasedAddresses = [address, ...further].map((one) => one.normalised);
-  // A permission must not pass to the next owner of an address.
-  await changeGrantsOf(context, scanned, releasedAddresses, { grant: [], revoke: releasedAddresses });
+  const mailbox = mailboxes.ref(mailboxId);
+  const summary = await query(context, mailbox, { kind: 'summary', withAddresses: true });
+  const listed = summary.addresses ?? [];
+  const found = await referencesTo(context, { mailboxId, addresses: [address.normalised, ...listed] });
+  const further = found.own.map((one) => one.address).filter((one) => one !== address.normalised);
+  const releasedAddresses = [address.normalised, ...further];
+  const account = { accountId, mailboxId, address: address.normalised, addresses: releasedAddresses };
+  const notes = await runStep(context, ({ remove }) => remove, account);
   for (const one of further) {
-    await ask(context, addresses.ref(one.normalised), { kind: 'release' });
-    await ask(context, localDomains.ref(one.domain), { kind: 'forget', address: one.normalised });
+    await ask(context, addresses.ref(one), { kind: 'release' });
+    notes.push(...(await forgetAddress(context, parseAddress(one))));
   }
-  for (const stray of strays) await forgetStray(context, stray);
-  for (const { address: one, target } of keeping) {
-    const without = { kind: 'retarget', target: { ...target, keepIn: null } } as const;
-    await ask(context, addresses.ref(one.normalised), without);
+  // The mailbox still lists an address that an interrupted run has released, but an older node does not return that list.
+  const strays = summary.exists && summary.addresses === undefined ? await unclaimedAliases(context) : listed;
+  for (const stray of strays) if (!releasedAddresses.includes(stray)) await forgetStray(context, stray);
+  for (const { address: one, target } of found.keeping) {
+    if (target.type === 'forward')
+      await ask(context, addresses.ref(one), { kind: 'retarget', target: { ...target, keepIn: null } });
   }
   await ask(context, addresses.ref(address.normalised), { kind: 'release' });
-  const summary = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
-  const purge = summary.exists
-    ? await ask(context, mailboxes.ref(mailboxId), { kind: 'purge' }, purgeMsMax)
-    : { removed: 0 };
+  const purge = summary.exists ? await ask(context, mailbox, { kind: 'purge' }, purgeMsMax) : { removed: 0 };
+  // Without its account, the entry would look like an interrupted creation, and give its ids to the next owner.
+  if (await new FeatureCheck(context.core, context.clock, '0.2.0').isOn()) {
+    await ask(context, localDomains.ref(address.domain), { kind: 'markPurged', address: address.normalised });
+  }
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
-  if (await new FeatureCheck(context.core, context.clock, accessControlFeature).isOn()) {
-    await ask(context, signInOf({ realm: 'account', id: accountId }), { kind: 'erase' });
-  }
-  if (await new FeatureCheck(context.core, context.clock, 'sendingAtScale').isOn()) {
-    await ask(context, sesResources.ref(accountId), { kind: 'erase' });
-    await dropSuppressionList(context.core, accountId, { principal: context.principal });
-    await removeWebhooksOf(context, { accountId });
-    // A pause never expires, and would keep its alert firing.
-    await ask(context, senders, { kind: 'resume', sender: accountId });
-  }
-  const danglingDomains = await domainsThatName(context, releasedAddresses, address);
-  await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });
+  const isReleased = (one: string): boolean => releasedAddresses.includes(one);
+  // Its own domain chooses another postmaster.
+  const roles = (await domainRoles(context, isReleased)).filter(
+    (one) => one.role !== 'postmaster' || one.domain !== address.domain || one.address !== address.normalised,
+  );
+  notes.push(...(await forgetAddress(context, address)));
   return {
     address: address.normalised,
     removedMessages: purge.removed,
     releasedAddresses,
-    danglingAliases,
-    danglingDomains,
+    danglingAliases: found.naming
+      .filter(({ target }) => onwardTargets(target).some(isReleased))
+      .map((one) => one.address),
+    danglingDomains: [...new Set(roles.map(({ domain }) => domain))],
+    notes,
   };
 }
 
-/** @param primary where it is postmaster of its own domain, that finds another one by itself */
-async function domainsThatName(
-  context: AdminContext,
-  gone: readonly string[],
-  primary: Address,
-): Promise<readonly string[]> {
-  const named = await mapBounded(await allDomains(context), addressesAtOnceMax, async (domain) => {
-    const { catchAll = null, postmaster = null } = (await domainPolicy(context, domain)) ?? {};
-    const isReassigned = domain === primary.domain && postmaster === primary.normalised;
-    return gone.some((one) => one === catchAll || (one === postmaster && !isReassigned)) ? [domain] : [];
-  });
-  return named.flat();
+async function unclaimedAliases(context: AdminContext): Promise<string[]> {
+  const scanned = await scanAddresses(context, ({ type }) => type !== 'account');
+  return scanned.filter(({ target }) => target === null).map(({ entry }) => entry.address);
 }
 
 /**
  * Takes an entry out of its domain's list that leads nowhere. An addition that is under way looks the same until its claim: so
  * nothing is released here, and what was claimed meanwhile is in the list afterwards. One that claims later enters itself again.
  */
-async function forgetStray(context: AdminContext, { address: text, type }: DomainAddress): Promise<void> {
+async function forgetStray(context: AdminContext, text: string): Promise<void> {
   const address = parseAddress(text);
-  if ((await targetOf(context, address)) !== null) return;
+  const type = (await findEntry(context, address))?.type;
+  if (type === undefined || type === 'account' || (await targetOf(context, address)) !== null) return;
   const domain = localDomains.ref(address.domain);
   await ask(context, domain, { kind: 'forget', address: address.normalised });
   if ((await targetOf(context, address)) !== null) await ask(context, domain, { kind: 'reserve', address: text, type });
-}
-
-/** `strays` are entries without a target, left by an interrupted removal of this account or of an address. */
-function addressesThatLeadTo(scanned: readonly ScannedAddress[], mailboxId: string, primary: string) {
-  const targets = scanned.filter(({ entry }) => entry.type !== 'account');
-  const further = targets
-    .filter(({ target }) => target?.type === 'mailbox' && target.mailboxId === mailboxId)
-    .map(({ address }) => address);
-  const strays = targets.filter(({ target }) => target === null).map(({ entry }) => entry);
-  const gone = new Set([primary, ...further.map((address) => address.normalised)]);
-  const danglingAliases = scanned
-    .filter(
-      ({ address, target }) => !gone.has(address.normalised) && onwardTargets(target).some((one) => gone.has(one)),
-    )
-    .map(({ address }) => address.normalised);
-  // Forwards that keep a copy there: they go on without it.
-  const keeping = targets.flatMap(({ address, target }) =>
-    target?.type === 'forward' && target.keepIn === mailboxId ? [{ address, target }] : [],
-  );
-  return { further, strays, keeping, danglingAliases };
 }

@@ -4,7 +4,7 @@
  * The account and its mailbox keep their ids, so mail, UIDs, passwords, tokens and sessions are not touched. Both addresses
  * deliver to the mailbox before anything else changes, and neither is ever released, so no message can be rejected meanwhile.
  *
- *      add the new address > BEGIN > make it primary > repoint references > make the old one an alias > FINISH
+ *      add the new address > BEGIN > make it primary > repoint references > holdings > make the old one an alias > FINISH
  *
  * Every step can be repeated. From BEGIN to FINISH the account stores its old address. That lets a repetition continue, and
  * blocks another rename and a removal.
@@ -14,19 +14,17 @@ import { refused } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { type AccountFacts, accounts, renameUnfinished } from '../../directory/account/protocol.ts';
 import { addresses, onwardTargets } from '../../directory/address/protocol.ts';
-import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { webhookRegistry } from '../../tracking/webhooks/protocol.ts';
 import { createAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { addressTaken, noSuchAccount } from '../codes.ts';
-import { ask, domainPolicy, allDomains, findEntry, query, requireDomain, targetOf } from '../directory.ts';
+import { ask, findEntry, query, requireDomain, targetOf } from '../directory.ts';
 import { refuseIfRelayed } from '../domain/relayed-accounts.ts';
 import { requireFeature } from '../require-feature.ts';
-import { changeGrantsOf } from './account-send-as.ts';
-import { scanAddresses } from './address-scan.ts';
+import { runStep, withAddresses, withNotes } from '../life-cycle/walk.ts';
+import { domainRoles, searchAddresses } from './address-scan.ts';
 
 export const accountRename = adminRow({
   name: 'account-rename',
@@ -40,7 +38,7 @@ export const accountRename = adminRow({
     const facts = await accountToRename(context, from, to);
     const names = { address: to.normalised, oldAddress: from.normalised };
     if (facts.address === to.normalised && facts.renamedFrom === undefined) {
-      return { ...names, renamed: false, updatedAddresses: [], updatedDomains: [] };
+      return { ...names, renamed: false, updatedAddresses: [], updatedDomains: [], notes: [] };
     }
     await refuseIfRelayed(context, from);
     const { accountId, mailboxId } = facts;
@@ -50,13 +48,11 @@ export const accountRename = adminRow({
     await setPrimary(context, to, { accountId, mailboxId }, true);
     const updatedAddresses = await repointAddresses(context, from.normalised, to.normalised);
     const updatedDomains = await repointDomains(context, from.normalised, to.normalised);
+    const renamed = await withAddresses(context, { accountId, mailboxId, address: to.normalised });
+    const notes = await runStep(context, ({ rename }) => rename, { ...renamed, oldAddress: from.normalised });
     await setPrimary(context, from, { accountId, mailboxId }, false);
-    if (await new FeatureCheck(context.core, context.clock, 'sendingAtScale').isOn()) {
-      const { normalised: address, domain } = to;
-      await ask(context, webhookRegistry, { kind: 'renameAccount', accountId, address, domain });
-    }
     await ask(context, account, { kind: 'finishRename', from: from.normalised });
-    return { ...names, renamed: true, updatedAddresses, updatedDomains };
+    return { ...names, renamed: true, updatedAddresses, updatedDomains, notes };
   },
 });
 
@@ -115,33 +111,19 @@ async function setPrimary(
   await ask(context, localDomains.ref(domain), { kind: 'retype', address, type: primary ? 'account' : 'alias', ids });
 }
 
-/** Makes aliases, forwards and send-as permissions name the new address, so that the old one can be removed. */
+/** Makes aliases and forwards name the new address, so that the old one can be removed. */
 async function repointAddresses(context: AdminContext, from: string, to: string): Promise<string[]> {
-  const scanned = await scanAddresses(context);
-  const updated: string[] = [];
-  for (const { entry, target } of scanned) {
-    if (!onwardTargets(target).includes(from)) continue;
-    await ask(context, addresses.ref(entry.address), { kind: 'replaceTarget', from, to });
-    updated.push(entry.address);
-  }
-  // The permission for the old address stays, because mail clients still use it.
-  await changeGrantsOf(context, scanned, [from], { grant: [to], revoke: [] });
-  return updated;
+  const naming = (await searchAddresses(context, [from])).filter(({ target }) => onwardTargets(target).includes(from));
+  for (const { address } of naming) await ask(context, addresses.ref(address), { kind: 'replaceTarget', from, to });
+  return naming.map(({ address }) => address);
 }
 
 async function repointDomains(context: AdminContext, from: string, to: string): Promise<string[]> {
-  const updated: string[] = [];
-  for (const domain of await allDomains(context)) {
-    const { catchAll, postmaster } = (await domainPolicy(context, domain)) ?? {};
-    if (catchAll !== from && postmaster !== from) continue;
-    const policy = {
-      ...(catchAll === from ? { catchAll: to } : {}),
-      ...(postmaster === from ? { postmaster: to } : {}),
-    };
-    await ask(context, localDomains.ref(domain), { kind: 'setPolicy', policy });
-    updated.push(domain);
+  const roles = await domainRoles(context, (address) => address === from);
+  for (const { domain, role } of roles) {
+    await ask(context, localDomains.ref(domain), { kind: 'setPolicy', policy: { [role]: to } });
   }
-  return updated;
+  return [...new Set(roles.map(({ domain }) => domain))];
 }
 
 export const accountRenameCli: CliRow = {
@@ -151,7 +133,8 @@ export const accountRenameCli: CliRow = {
   details:
     'The account keeps its mail, password and tokens. The new address may be in another hosted domain. The old one remains an\n' +
     'additional address of the account, for mail and logins, until you remove it. Aliases, forwards, catch-alls and postmasters\n' +
-    'that name the old address are changed to the new one. If the command is interrupted, repeat it to finish.',
+    'that name the old address are changed to the new one. Sieve redirects and settings that name it are listed.\n' +
+    'If the command is interrupted, repeat it to finish.',
   args: [
     { name: '<account>', summary: 'the current primary address' },
     { name: '<address>', summary: 'the new primary address' },
@@ -163,12 +146,13 @@ export const accountRenameCli: CliRow = {
     await cli.print(await cli.node.call(accountRename, args), (done) => {
       const { address, oldAddress, updatedAddresses, updatedDomains } = done;
       if (!done.renamed) return `The primary address of the account is already ${address}.`;
-      return [
+      const lines = [
         `Renamed ${oldAddress} to ${address}.`,
         ...updatedAddresses.map((one) => `${one} now points to ${address}.`),
         ...updatedDomains.map((domain) => `The catch-all or postmaster of ${domain} now points to ${address}.`),
         `${oldAddress} still works for mail and logins. To end that: ringpost address remove ${oldAddress}`,
-      ].join('\n');
+      ];
+      return withNotes(lines.join('\n'), done);
     });
   },
 };

@@ -2,13 +2,14 @@
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { accounts, sendAsMax } from '../../directory/account/protocol.ts';
+import { type AccountFacts, accounts, sendAsMax } from '../../directory/account/protocol.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { seesAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, requireDomain } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
-import { addressesAtOnceMax, type ScannedAddress } from './address-scan.ts';
+import { addressesAtOnceMax, grantHolders } from './address-scan.ts';
 
 const senders = z.array(z.string()).max(sendAsMax);
 
@@ -43,19 +44,34 @@ export const accountSendAs = adminRow({
   },
 });
 
-/** Changes the permissions of every account that may send as one of `named`. */
+/** Changes the permissions of every account that may send as one of `named`. Returns a note for each account that lost some. */
 export async function changeGrantsOf(
   context: AdminContext,
-  scanned: readonly ScannedAddress[],
   named: readonly string[],
-  change: { readonly grant: readonly string[]; readonly revoke: readonly string[] },
-): Promise<void> {
-  const accountIds = new Set(scanned.flatMap(({ entry }) => entry.accountId ?? []));
-  await mapBounded([...accountIds], addressesAtOnceMax, async (accountId) => {
-    const ref = accounts.ref(accountId);
-    const { sendAs = [] } = await query(context, ref, { kind: 'facts' });
-    if (sendAs.some((sender) => named.includes(sender))) await ask(context, ref, { kind: 'changeSendAs', ...change });
+  { grant, revoke }: { readonly grant: readonly string[]; readonly revoke: readonly string[] },
+): Promise<string[]> {
+  return await changeGrants(context, await grantHolders(context, named), grant, (sender) => revoke.includes(sender));
+}
+
+/** Revokes every permission for the domain or one of its addresses. Returns a note for each account. */
+export async function revokeDomainGrants(context: AdminContext, domain: string): Promise<string[]> {
+  const isOfDomain = (sender: string): boolean => sender.endsWith(`@${domain}`);
+  return await changeGrants(context, await grantHolders(context, [`@${domain}`], isOfDomain), [], isOfDomain);
+}
+
+async function changeGrants(
+  context: AdminContext,
+  holders: readonly AccountFacts[],
+  grant: readonly string[],
+  isRevoked: (sender: string) => boolean,
+): Promise<string[]> {
+  const notes = await mapBounded(holders, addressesAtOnceMax, async ({ accountId, address, sendAs = [] }) => {
+    const revoke = sendAs.filter(isRevoked);
+    await ask(context, accounts.ref(accountId), { kind: 'changeSendAs', grant, revoke });
+    const isShown = revoke.length > 0 && seesAddress(context.caller, address);
+    return isShown ? [`${address} may no longer send as ${revoke.join(', ')}.`] : [];
   });
+  return notes.flat();
 }
 
 export const accountSendAsCli: CliRow = {

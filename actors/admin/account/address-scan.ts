@@ -11,7 +11,7 @@ import { addresses, type AddressTarget, mailboxBehind, onwardTargets } from '../
 import type { DomainAddress } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { domainEntries, allDomains, ifUnknown, query, targetOf } from '../directory.ts';
+import { domainEntries, allDomains, domainPolicy, ifUnknown, query, targetOf } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
 
 export const addressesAtOnceMax = 32;
@@ -122,6 +122,34 @@ export async function grantHolders(
   const found = await mapBounded([...ids], addressesAtOnceMax, async (accountId) => {
     const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
     return facts.sendAs?.some(isWanted) === true ? [facts] : [];
+  });
+  return found.flat();
+}
+
+/** Returns the accounts that have an active Sieve script or a vacation reply. */
+export async function filteredAccounts(context: AdminContext): Promise<{ address: string; mailboxId: string }[]> {
+  return (await searchAddresses(context, ['filteredBy'])).flatMap(({ address, target, isFiltered }) =>
+    isFiltered && target.type === 'mailbox' && target.primary ? [{ address, mailboxId: target.mailboxId }] : [],
+  );
+}
+
+export interface DomainRole {
+  readonly domain: string;
+  readonly role: 'postmaster' | 'catchAll';
+  readonly address: string;
+}
+
+/** Returns the postmasters and catch-alls of all domains whose address is wanted. */
+export async function domainRoles(
+  context: AdminContext,
+  isWanted: (address: string) => boolean,
+): Promise<DomainRole[]> {
+  const found = await mapBounded(await allDomains(context), addressesAtOnceMax, async (domain) => {
+    const policy = await domainPolicy(context, domain);
+    return (['postmaster', 'catchAll'] as const).flatMap((role) => {
+      const address = policy?.[role];
+      return address != null && isWanted(address) ? [{ domain, role, address }] : [];
+    });
   });
   return found.flat();
 }

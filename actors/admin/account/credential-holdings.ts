@@ -1,6 +1,8 @@
 /** The password, app passwords, tokens and SES keys of an account. */
+import { z } from 'zod';
 import { accounts, type ListedCredential } from '../../directory/account/protocol.ts';
 import { ask, query } from '../directory.ts';
+import { rowsOf } from '../life-cycle/backed-up-rows.ts';
 import { commandLine, type Holding, keptById } from '../life-cycle/holding.ts';
 
 const ofCredentials = {
@@ -29,6 +31,18 @@ function listOf(
   };
 }
 
+const storedCredential = z.object({ kind: z.string(), label: z.string(), scopes: z.array(z.string()) });
+
+const leftOut = (wanted: ListedCredential['kind'], isSes = false): Holding['restore'] => ({
+  effect: 'Left out and listed, because they may have been revoked after the backup.',
+  isLeftOut: true,
+  rows: ({ accountId }) => [{ ...accounts.ref(accountId), prefix: ['k'] }],
+  list: (rows) =>
+    rowsOf(rows, 'k', storedCredential)
+      .filter(({ value: { kind, scopes } }) => kind === wanted && scopes.includes('ses') === isSes)
+      .map(({ name, value }) => value.label || name),
+});
+
 const revocable: Omit<Holding, 'kind' | 'title' | 'list'> = {
   ...ofCredentials,
   async end(context, { accountId }, credentialId) {
@@ -48,6 +62,7 @@ export const passwordHolding: Holding = {
   list: listOf(({ kind }) => kind === 'password'),
   secure: { unchanged: 'The command replaces it before anything else.' },
   offboard: { unchanged: 'The command replaces it with a random one that is not shown.' },
+  restore: { unchanged: 'The command restores that of the backup.' },
 };
 
 export const appPasswordHolding: Holding = {
@@ -58,6 +73,7 @@ export const appPasswordHolding: Holding = {
     ({ kind }) => kind === 'appPassword',
     (address, { label }) => `Create a new one: ${commandLine('app-password create', [address, label])}`,
   ),
+  restore: leftOut('appPassword'),
 };
 
 export const tokenHolding: Holding = {
@@ -65,6 +81,7 @@ export const tokenHolding: Holding = {
   kind: 'tokens',
   title: 'Tokens',
   list: listOf(({ kind, scopes }) => kind === 'token' && !scopes.includes('ses'), newToken),
+  restore: leftOut('token'),
 };
 
 export const sesKeyHolding: Holding = {
@@ -72,4 +89,5 @@ export const sesKeyHolding: Holding = {
   kind: 'sesKeys',
   title: 'SES access keys',
   list: listOf(({ kind, scopes }) => kind === 'token' && scopes.includes('ses'), newToken),
+  restore: leftOut('token', true),
 };

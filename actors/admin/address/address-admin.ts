@@ -14,6 +14,7 @@ import { addressOfAccount, aliasLoop, primaryAddressNotRemovable, noSuchAddress 
 import {
   accountOf,
   ask,
+  domainPolicy,
   findEntry,
   listArgs,
   listPage,
@@ -24,7 +25,6 @@ import {
 } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { changeGrantsOf } from '../account/account-send-as.ts';
-import { scanAddresses } from '../account/address-scan.ts';
 import { type RelayMark, relayMarkOf } from '../domain/relayed-accounts.ts';
 import { isDeliverable } from './deliverable.ts';
 
@@ -184,15 +184,30 @@ export const addressRemove = adminRow({
     const isPrimary = target?.type === 'mailbox' && target.primary;
     if (entry?.type === 'account' || isPrimary) throw primaryAddressNotRemovable(address.normalised);
     // A permission must not pass to the next owner of the address.
-    const holders = await scanAddresses(context, ({ type }) => type === 'account');
-    await changeGrantsOf(context, holders, [address.normalised], { grant: [], revoke: [address.normalised] });
+    const revoked = await changeGrantsOf(context, [address.normalised], { grant: [], revoke: [address.normalised] });
     await ask(context, addresses.ref(address.normalised), { kind: 'release' });
     await tellMailbox(context, target, 'removeAddress', address);
     // Last, so that an interrupted removal still finds it.
-    const forget = { kind: 'forget', address: address.normalised } as const;
-    await ask(context, localDomains.ref(address.domain), forget);
-    return { address: address.normalised, removed: true };
+    const notes = [...revoked, ...(await forgetAddress(context, address))];
+    return { address: address.normalised, removed: true, notes };
   },
 });
+
+/** Takes an address off the list of its domain. If it was the postmaster, returns a note that names the successor. */
+export async function forgetAddress(
+  context: AdminContext,
+  { normalised: address, domain }: Address,
+): Promise<string[]> {
+  const before = await domainPolicy(context, domain);
+  await ask(context, localDomains.ref(domain), { kind: 'forget', address });
+  const isPostmaster = before?.postmaster === address || address === `postmaster@${domain}`;
+  if (!isPostmaster || context.caller.domains?.includes(domain) === false) return [];
+  const successor = (await domainPolicy(context, domain))?.postmaster;
+  const now =
+    successor == null
+      ? `The next account of ${domain} becomes its postmaster.`
+      : `The postmaster of ${domain} is now ${successor}.`;
+  return [`${now} To change that: ringpost domain set ${domain} --postmaster ADDRESS`];
+}
 
 export const addressAdmin = [addressAdd, addressList, addressRemove];

@@ -5,6 +5,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { addressAdd, addressList, addressRemove, type ListedAddress } from './address-admin.ts';
 import { addressImportCli } from './address-import.ts';
 import { allAddresses } from './address-pages.ts';
+import { withNotes } from '../life-cycle/walk.ts';
 
 export const addressCli: readonly CliRow[] = [
   {
@@ -70,7 +71,7 @@ export const addressCli: readonly CliRow[] = [
     needs: 'node',
     async run(cli, input) {
       const answer = await cli.node.call(addressRemove, { address: input.argument('address') });
-      await cli.print(answer, ({ address }) => `Removed the address ${address}.`);
+      await cli.print(answer, (done) => withNotes(`Removed the address ${done.address}.`, done));
     },
   },
   addressImportCli,

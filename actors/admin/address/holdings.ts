@@ -9,6 +9,7 @@ import { ask, query, targetOf } from '../directory.ts';
 import { type Account, commandLine, type Holding, type Item, keptById } from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { addressRemove, listedAddress } from './address-admin.ts';
+import { membershipSteps, sendAsSteps } from './owner-steps.ts';
 
 /** Leaves out the forwards that only keep a copy in the mailbox. */
 async function ownTargets(context: AdminContext, account: Account) {
@@ -41,6 +42,7 @@ const forward: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  restore: { unchanged: 'The command restores and prints it.' },
 };
 
 const sendAs: Holding = {
@@ -65,6 +67,7 @@ const sendAs: Holding = {
   endPermission: 'account.write',
   secure: { unchanged: 'Only an operator can grant one.' },
   offboard: 'end',
+  ...sendAsSteps,
 };
 
 async function delegatesOf(context: AdminContext, account: Account) {
@@ -120,6 +123,7 @@ const aliases: Holding = {
   endPermission: 'address.write',
   secure: { unchanged: 'Only an operator can add one.' },
   offboard: { unchanged: 'Their mail goes where that of the primary address goes.' },
+  restore: { unchanged: 'The command restores those that are free, and lists the others.' },
 };
 
 const otherMembers = (target: AddressTarget, account: Account): string[] =>
@@ -158,6 +162,7 @@ const memberships: Holding = {
   endPermission: 'address.write',
   secure: { unchanged: 'The user cannot join a list.' },
   offboard: 'end',
+  ...membershipSteps,
 };
 
 export const addressHoldings: readonly Holding[] = [forward, sendAs, delegates, aliases, memberships];

@@ -4,14 +4,23 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { makeDkimKeys } from '../../directory/dkim/key-pair.ts';
-import { type DomainPolicy, localDomains } from '../../directory/local-domain/protocol.ts';
+import { domainInUse, type DomainPolicy, localDomains } from '../../directory/local-domain/protocol.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
-import { removeWebhooksOf } from '../../tracking/webhooks/manage.ts';
-import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { unknownPolicyTarget } from '../codes.ts';
-import { ask, domainPolicy, domainsOf, query, requireDomain, settingOf } from '../directory.ts';
+import {
+  allDomains,
+  ask,
+  domainPolicy,
+  domainRemovals,
+  domainsOf,
+  query,
+  requireDomain,
+  settingOf,
+} from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { revokeDomainGrants } from '../account/account-send-as.ts';
+import { runStep, withNotes } from '../life-cycle/walk.ts';
 import { isDeliverable } from '../address/deliverable.ts';
 import { accountSwitch, accountSwitchCli } from './account-switch.ts';
 import { domainShow, domainShowCli } from './domain-show.ts';
@@ -48,6 +57,10 @@ export async function addDomain(context: AdminContext, text: string, given: z.ou
   const byDefault = { detailSeparator: separator === 'none' ? null : separator };
   const policy = { ...byDefault, ...checkedPolicy(given), ...(await relayPolicyOf(context, domain, null, given)) };
   await requireTargets(context, domain, policy);
+  // An earlier release left them behind when it removed the domain.
+  if ((await domainRemovals(context, [domain])).has(domain) && !(await allDomains(context)).includes(domain)) {
+    await revokeDomainGrants(context, domain);
+  }
   // The list last: what it names is whole. All repeat harmlessly when this was interrupted in between.
   const { created } = await ask(context, localDomains.ref(domain), { kind: 'create', policy });
   await addFirstKeys(context, domain);
@@ -108,25 +121,21 @@ export const domainRemove = adminRow({
     const domain = parseDomain(args.domain);
     const isListed = (await domainsOf(context, null)).includes(domain);
     if (!isListed) await requireDomain(context, domain);
-    if ((await domainPolicy(context, domain))?.relay != null)
-      await prepareRelayRemoval(context, domain, args.force === true);
-    // The actor refuses while it has addresses. The list last, so that an interrupted removal can be repeated.
+    // The actor checks this too, but a removal that is refused must change nothing.
+    const { addresses } = await query(context, localDomains.ref(domain), { kind: 'addresses', after: null, limit: 1 });
+    if (addresses[0] !== undefined) throw domainInUse(domain, addresses[0].address);
+    if ((await domainPolicy(context, domain))?.relay != null) {
+      if (args.force !== true) await requireEmptyQueue(context, domain);
+      // They may be too many for the turn that removes the domain.
+      await clearRelayRecipients(context, domain);
+    }
+    const notes = await runStep(context, ({ removeDomain }) => removeDomain, domain);
     await ask(context, localDomains.ref(domain), { kind: 'remove' });
-    if (await new FeatureCheck(context.core, context.clock, 'sendingAtScale').isOn())
-      await removeWebhooksOf(context, { domain });
+    // The list comes last, so that an interrupted removal can be repeated.
     await ask(context, clusterSettings, { kind: 'removeDomain', domain });
-    return { domain, removed: true };
+    return { domain, removed: true, notes };
   },
 });
-
-/** Deletes the known recipients first, because they may be too many for the turn that removes the domain. */
-async function prepareRelayRemoval(context: AdminContext, domain: string, isForced: boolean): Promise<void> {
-  const { addresses } = await query(context, localDomains.ref(domain), { kind: 'addresses', after: null, limit: 1 });
-  // The removal will be refused, and must change nothing.
-  if (addresses.length > 0) return;
-  if (!isForced) await requireEmptyQueue(context, domain);
-  await clearRelayRecipients(context, domain);
-}
 
 export const domainAdmin = [
   domainAdd,
@@ -291,14 +300,18 @@ export const domainCli: readonly CliRow[] = [
     name: 'domain remove',
     permission: domainRemove.permission,
     summary: domainRemove.summary,
-    details: 'Fails while the domain has addresses.',
+    details:
+      'Fails while the domain has addresses. Deletes its DKIM keys and webhooks, and revokes the send-as permissions and the rights\n' +
+      'of operators for it. If the command is interrupted, repeat it.',
     args: [{ name: '<domain>', summary: 'a local domain' }],
     options: [forceOption],
     examples: ['ringpost domain remove example.org'],
     needs: 'node',
     async run(cli, input) {
       const answer = await cli.node.call(domainRemove, { domain: input.argument('domain'), ...forceOf(input) });
-      await cli.print(answer, ({ domain }) => `Removed the domain ${domain}. Mail for it is now rejected.`);
+      await cli.print(answer, (done) =>
+        withNotes(`Removed the domain ${done.domain}. Mail for it is now rejected.`, done),
+      );
     },
   },
   accountSwitchCli,

@@ -9,6 +9,7 @@ import { shellQuoted } from '../../../runtime/cli/advice.ts';
 import type { FeatureFlag } from '../../../runtime/node/feature-flags.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { requireFeature } from '../require-feature.ts';
+import type { BackedUpRow, RowRange } from './backed-up-rows.ts';
 
 /** In the order in which they are shown and ended. */
 export const groupTitles = {
@@ -47,8 +48,12 @@ export interface Holding {
   readonly remove: Step<Account>;
   readonly removeDomain: Step<string>;
   /** Runs when `mailbox restore` brings back a removed account. */
-  readonly restore: Step<RestoredAccount>;
+  readonly restore: Unchanged | RestoreStep;
+  /** Describes what already names an address, and so passes to the account that `account add` creates for it. */
+  inherited?(context: AdminContext, address: string): Promise<readonly string[]>;
 }
+
+export type OwnerSteps = Partial<Pick<Holding, 'rename' | 'remove' | 'removeDomain' | 'restore' | 'inherited'>>;
 
 export interface Account {
   readonly accountId: string;
@@ -58,7 +63,26 @@ export interface Account {
   readonly addresses: readonly string[];
 }
 
-export type RestoredAccount = Account;
+/** It has its old `accountId` and a new `mailboxId`. It is disabled, and its address does not deliver yet. */
+export interface RestoredAccount extends Omit<Account, 'addresses'> {
+  readonly rows: readonly BackedUpRow[];
+}
+
+/** `list` and `run` get the rows in batches of up to 1,000, in the order of the ranges. Without rows, neither is called. */
+export interface RestoreStep {
+  readonly effect: string;
+  /** Set if the listed items do not come back. */
+  readonly isLeftOut?: true;
+  /** Names the rows to read from the backup, by the ids that the account has there. */
+  rows(account: Omit<Account, 'addresses'>): readonly RowRange[];
+  /** Returns the name of each item, and changes nothing. */
+  list(
+    rows: readonly BackedUpRow[],
+    account: Pick<Account, 'accountId' | 'address'>,
+    context: AdminContext,
+  ): readonly string[] | Promise<readonly string[]>;
+  run?(context: AdminContext, account: RestoredAccount): Promise<unknown>;
+}
 
 export interface Item {
   /** Unique within its holding and account. */
@@ -100,16 +124,22 @@ export const keptById = {
   restore: { unchanged: 'Not restored.' },
 } as const;
 
-/** Lists nothing until all nodes have the feature. Any other error is passed on, because it does not prove that there is nothing. */
-export function listIfOn(flag: FeatureFlag, list: Holding['list']): Holding['list'] {
-  return async (context, account) => {
+/** Lists nothing until all nodes have the feature. */
+export const listIfOn = (flag: FeatureFlag, list: Holding['list']): Holding['list'] => runIfOn(flag, list);
+
+/** Does nothing until all nodes have the feature. Any other error is passed on, because it does not prove that there is nothing. */
+export function runIfOn<Subject, Result = never>(
+  flag: FeatureFlag,
+  run: (context: AdminContext, subject: Subject) => Promise<readonly Result[] | void>,
+): (context: AdminContext, subject: Subject) => Promise<readonly Result[]> {
+  return async (context, subject) => {
     try {
       await requireFeature(context, flag);
     } catch (error) {
       if (errorData(error).code === 'featureOff') return [];
       throw error;
     }
-    return await list(context, account);
+    return (await run(context, subject)) ?? [];
   };
 }
 

@@ -1,6 +1,7 @@
 /** Walks the holdings of all features, in the order of the feature list. */
 import { errorData } from '../../../runtime/base/errors.ts';
 import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import { safeText } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { holds } from '../access/roles.ts';
@@ -44,6 +45,24 @@ export async function runStep<Subject>(
     if ('run' in step) notes.push(...(await step.run(context, subject)));
   }
   return notes;
+}
+
+/** Appends the notes of an answer to its text. A node of an earlier version sends none. */
+export const withNotes = (text: string, { notes = [] }: { readonly notes?: readonly string[] }): string =>
+  [text, ...notes.map((note) => safeText(note))].join('\n');
+
+/** Describes what would pass to a new account. A shard that is down must not prevent its creation, so a failure is only reported. */
+export async function listInherited(context: AdminContext, address: string): Promise<string[]> {
+  const notes = (await context.holdings()).map(async (holding) => {
+    try {
+      return (await holding.inherited?.(context, address)) ?? [];
+    } catch (error) {
+      const { code, text } = errorData(error);
+      if (code === 'internal') throw error;
+      return [`Could not check what already names this address: ${text}`];
+    }
+  });
+  return [...new Set((await Promise.all(notes)).flat())];
 }
 
 export interface ListedHolding extends Pick<Holding, 'kind' | 'title' | 'group'> {

@@ -11,6 +11,7 @@ import { type Account, commandLine, type Ending, type Holding, keptById, listIfO
 import { mapBounded } from '../map-bounded.ts';
 import { levelOf } from './levels.ts';
 import { requesterOf } from './rights-admin.ts';
+import { heldRightsSteps, restoreShares } from './owner-steps.ts';
 
 type Owner = Pick<Account, 'address' | 'mailboxId'>;
 type Levels = Pick<Grant, 'rights' | 'folders'>;
@@ -74,6 +75,7 @@ const ownShares: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  restore: restoreShares,
 };
 
 async function passedOnBy(context: AdminContext, account: Account) {
@@ -139,7 +141,7 @@ const heldRights: Holding = {
   endPermission: 'account.write',
   secure: { unchanged: 'Others gave these rights. An intruder could use them, so check those mailboxes.' },
   offboard: 'end',
-  remove: { unchanged: 'They name the id of the account, so no later owner of the address gets them.' },
+  ...heldRightsSteps,
 };
 
 export const shareHoldings: readonly Holding[] = [ownShares, passedOn, heldRights];

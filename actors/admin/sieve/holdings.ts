@@ -4,6 +4,7 @@ import { mailboxes, scriptLimits } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type Account, commandLine, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { restoreVacation, scriptSteps } from './owner-steps.ts';
 
 const dayMs = 86_400_000;
 
@@ -33,6 +34,7 @@ const activeScript: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  ...scriptSteps,
 };
 
 const vacationReply: Holding = {
@@ -58,6 +60,7 @@ const vacationReply: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  restore: restoreVacation,
 };
 
 export const sieveHoldings: readonly Holding[] = [activeScript, vacationReply];

@@ -7,6 +7,7 @@ import type { AdminContext } from '../admin-context.ts';
 import { ask, query, settingOf } from '../directory.ts';
 import { type Account, commandLine, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
 import { alignAppPasswords, userOf } from './users.ts';
+import { restoreIdentity, secondFactorSteps } from './owner-steps.ts';
 
 const refOf = ({ accountId }: Account) => signInOf({ realm: 'account', id: accountId });
 const factsOf = (context: AdminContext, { accountId }: Account) =>
@@ -41,6 +42,7 @@ const secondFactors: Holding = {
     const factors = await query(context, refOf(account), { kind: 'factors' });
     await alignAppPasswords(context.core, await factsOf(context, account), factors);
   },
+  ...secondFactorSteps,
 };
 
 /** It is blocked and not only unbound: an intruder who has confirmed the address at the provider would simply be bound again. */
@@ -68,6 +70,7 @@ const identity: Holding = {
     // Only another issuer replaces a binding, and older nodes heed only that of the current issuer.
     for (const each of ['', issuer]) await ask(context, ref, { kind: 'bindIdentity', issuer: each, user: blockedUser });
   },
+  restore: restoreIdentity,
 };
 
 const stampOf = async (context: AdminContext, { accountId }: Account): Promise<string | undefined> =>

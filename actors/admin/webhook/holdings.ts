@@ -1,10 +1,18 @@
 /** The webhooks that receive the events of one account. */
+import { z } from 'zod';
+import { removeWebhooksOf } from '../../tracking/webhooks/manage.ts';
 import { webhookRegistry, webhooksPerDomainMax } from '../../tracking/webhooks/protocol.ts';
+import { domainOfAddress } from '../access/scope.ts';
 import { ask, query } from '../directory.ts';
-import { commandLine, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { rowsOf } from '../life-cycle/backed-up-rows.ts';
+import { commandLine, type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+
+const storedWebhook = z.object({
+  scope: z.object({ accountId: z.string().optional() }),
+  destination: z.object({ url: z.url() }),
+});
 
 export const webhookHolding: Holding = {
-  ...keptById,
   kind: 'webhooks',
   title: 'Webhooks',
   group: 'out',
@@ -28,4 +36,32 @@ export const webhookHolding: Holding = {
   endPermission: 'webhook.write',
   secure: { unchanged: 'Only an operator can add one.' },
   offboard: 'end',
+  rename: {
+    effect: 'They follow the account.',
+    run: runIfOn('sendingAtScale', async (context, { accountId, address }) => {
+      await ask(context, webhookRegistry, {
+        kind: 'renameAccount',
+        accountId,
+        address,
+        domain: domainOfAddress(address),
+      });
+    }),
+  },
+  remove: {
+    effect: 'Deletes them.',
+    run: runIfOn('sendingAtScale', (context, { accountId }) => removeWebhooksOf(context, { accountId })),
+  },
+  removeDomain: {
+    effect: 'Deletes those of the domain.',
+    run: runIfOn('sendingAtScale', (context, domain) => removeWebhooksOf(context, { domain })),
+  },
+  restore: {
+    effect: 'Left out and listed.',
+    isLeftOut: true,
+    rows: () => [{ ...webhookRegistry, prefix: ['w'] }],
+    list: (rows, { accountId }) =>
+      rowsOf(rows, 'w', storedWebhook)
+        .filter(({ value }) => value.scope.accountId === accountId)
+        .map(({ value }) => `to ${new URL(value.destination.url).host}`),
+  },
 };

@@ -35,7 +35,7 @@ const rowKey = ['t'];
 const targetsMax = 1000;
 
 const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
-  claim(turn, { target, relayAs }) {
+  claim(turn, { target, relayAs, isFiltered }) {
     checkTarget(turn.key, target);
     const there = turn.get<TargetRow>(rowKey);
     if (there !== undefined && !isDeepStrictEqual(there.target, target)) {
@@ -47,6 +47,7 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
     const mailboxId = mailboxBehind(target);
     const mark = relayAs === undefined || mailboxId === null ? {} : { relayed: { mailboxId, address: relayAs } };
     if (there === undefined) turn.put(rowKey, { target, full: false, ...mark } satisfies TargetRow);
+    if (isFiltered === true && mailboxId !== null) setFiltered(turn, mailboxId, true);
     return { created: there === undefined };
   },
 

@@ -46,7 +46,7 @@ export type Resolution =
 
 export type AddressCommand =
   /** Creates the address, or repeats an equal creation. Refused with `addressExists` when it goes elsewhere. */
-  | { readonly kind: 'claim'; readonly target: AddressTarget; readonly relayAs?: string }
+  | { readonly kind: 'claim'; readonly target: AddressTarget; readonly relayAs?: string; readonly isFiltered?: boolean }
   /** Changes where an existing address goes. Refused with `noSuchAddress`. */
   | { readonly kind: 'retarget'; readonly target: AddressTarget }
   /** Sets or clears `relayAs` for one mailbox. It survives `retarget`. Needs the feature `relayDomains`. */

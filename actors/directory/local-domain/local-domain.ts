@@ -11,14 +11,15 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { parseAddress, parseDomain } from '../../mail/address.ts';
 import { formatHostPort, parseHostPort } from '../../mail/host-port.ts';
 import { deleteKeys, keyCommands, keyQueries } from './keys.ts';
-import type {
-  DomainAddress,
-  DomainPolicy,
-  DomainRelay,
-  LocalDomainAnswers,
-  LocalDomainCommand,
-  LocalDomainProtocol,
-  LocalDomainQuery,
+import {
+  type DomainAddress,
+  domainInUse,
+  type DomainPolicy,
+  type DomainRelay,
+  type LocalDomainAnswers,
+  type LocalDomainCommand,
+  type LocalDomainProtocol,
+  type LocalDomainQuery,
 } from './protocol.ts';
 import { relayCommands, relayQueries } from './relay-recipients.ts';
 
@@ -52,12 +53,7 @@ const commands: CommandTable<Turn, LocalDomainCommand, LocalDomainAnswers> = {
   remove(turn) {
     if (turn.get(policyKey) === undefined) return { removed: false };
     const [first] = turn.range({ prefix: ['a'], limit: 1 });
-    if (first !== undefined) {
-      throw refused('domainInUse', {
-        problem: `Cannot remove ${turn.key}: it still has addresses, such as ${first.key[1]}.`,
-        fix: `run "ringpost address list ${turn.key}" to see them; only a domain without addresses can be removed.`,
-      });
-    }
+    if (first !== undefined) throw domainInUse(turn.key, String(first.key[1]));
     turn.delete(policyKey);
     deleteKeys(turn);
     return { removed: true };
@@ -89,6 +85,12 @@ const commands: CommandTable<Turn, LocalDomainCommand, LocalDomainAnswers> = {
     if (type === 'alias') turn.delete(accountKey(address));
     else turn.put(accountKey(address), true);
     if (type === 'account' && policy.postmaster === null) turn.put(policyKey, { ...policy, postmaster: address });
+    return {};
+  },
+
+  markPurged(turn, { address }) {
+    const entry = turn.get<DomainAddress>(addressKey(address));
+    if (entry !== undefined) turn.put(addressKey(address), { ...entry, isPurged: true } satisfies DomainAddress);
     return {};
   },
 
@@ -143,7 +145,8 @@ const queries: CommandTable<View, LocalDomainQuery, LocalDomainAnswers> = {
 export const localDomain: ActorKind<LocalDomainProtocol> = {
   kind: 'local-domain',
   rowVersion: 1,
-  runsOnFullDisk: (command) => ['forget', 'remove', 'removeKey', 'clearRelayRecipients'].includes(command),
+  runsOnFullDisk: (command) =>
+    ['markPurged', 'forget', 'remove', 'removeKey', 'clearRelayRecipients'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

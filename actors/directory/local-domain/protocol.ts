@@ -1,5 +1,6 @@
 /** The local-domain actor: a domain that we receive for, its policy, addresses and DKIM keys. Key: the domain, lower-case, A-labels. */
 import { defineActor } from '../../../runtime/actor/actor.ts';
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 
 export interface DomainPolicy {
   /** Address that gets mail for unknown local parts; null refuses it with 550. */
@@ -35,7 +36,15 @@ export interface DomainAddress {
   /** Set for accounts. Stable from the reservation on, so that an interrupted `account add` can be repeated. */
   readonly accountId: string | null;
   readonly mailboxId: string | null;
+  /** Set once a removal has deleted the mail. No new account may get these ids. */
+  readonly isPurged?: true;
 }
+
+export const domainInUse = (domain: string, address: string): OperationError =>
+  refused('domainInUse', {
+    problem: `Cannot remove ${domain}: it still has addresses, such as ${address}.`,
+    fix: `run "ringpost address list ${domain}" to see them; only a domain without addresses can be removed.`,
+  });
 
 export type DkimAlgorithm = 'rsa-sha256' | 'ed25519-sha256';
 
@@ -86,6 +95,8 @@ export type LocalDomainCommand =
       readonly type: 'account' | 'alias';
       readonly ids: { readonly accountId: string; readonly mailboxId: string };
     }
+  /** Needs the level 0.2.0. */
+  | { readonly kind: 'markPurged'; readonly address: string }
   | { readonly kind: 'forget'; readonly address: string }
   /** A selector that is there already stays as it is. An active key retires the active one of its algorithm. */
   | { readonly kind: 'addKeys'; readonly keys: readonly NewDkimKey[]; readonly state: 'active' | 'published' }
@@ -118,6 +129,7 @@ export interface LocalDomainAnswers {
   remove: { readonly removed: boolean };
   reserve: { readonly entry: DomainAddress; readonly isNew: boolean };
   retype: Record<string, never>;
+  markPurged: Record<string, never>;
   forget: { readonly forgotten: boolean };
   /** Selectors. */
   addKeys: { readonly added: readonly string[]; readonly retired: readonly string[] };

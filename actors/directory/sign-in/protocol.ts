@@ -78,6 +78,12 @@ export interface FactorFacts {
   readonly revision: number;
 }
 
+export interface StoredFactors {
+  readonly totp: { readonly key: string; readonly usedStep: number; readonly createdMs: number } | null;
+  readonly passkeys: readonly Passkey[];
+  readonly recoveryHashes: readonly string[];
+}
+
 export const hasSecondFactor = ({ totpCreatedMs, passkeys }: FactorFacts): boolean =>
   totpCreatedMs !== null || passkeys.length > 0;
 
@@ -122,6 +128,8 @@ export type SignInCommand =
   | { readonly kind: 'bindIdentity'; readonly issuer: string; readonly user: string }
   /** Removes the factors, sessions, links and the bound identity. An older node ignores `keepsIdentity`. */
   | { readonly kind: 'reset'; readonly keepsIdentity?: true }
+  /** For an account that returns from a backup. Needs the level 0.2.0. */
+  | (StoredFactors & { readonly kind: 'restoreFactors' })
   /** For a subject that was removed. */
   | { readonly kind: 'erase' }
   /** For `challengeKeyHolder`: stores the key unless there is one. */
@@ -168,6 +176,7 @@ export interface SignInAnswers {
   revoke: { readonly revoked: number };
   bindIdentity: { readonly isBound: boolean };
   reset: { readonly hadFactors: boolean; readonly revoked: number };
+  restoreFactors: FactorFacts;
   erase: Record<string, never>;
   ensureKey: string;
   session: Session | null;

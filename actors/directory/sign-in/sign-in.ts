@@ -197,6 +197,15 @@ const commands: CommandTable<Turn, SignInCommand, SignInAnswers> = {
     return { hadFactors, revoked };
   },
 
+  restoreFactors(turn, { totp, passkeys, recoveryHashes }) {
+    deleteFactors(turn);
+    if (totp !== null) turn.put(totpKey, totp satisfies TotpRow);
+    turn.put(passkeysKey, passkeys);
+    turn.put(recoveryKey, recoveryHashes);
+    tellAccount(turn, hasSecondFactor(factorsOf(turn)));
+    return factorsOf(turn);
+  },
+
   erase(turn) {
     erase(turn);
     turn.delete(revisionKey);

@@ -10,7 +10,13 @@ import type { AuditRecord } from '../audit-log/protocol.ts';
 const batchActions: ReadonlySet<string> = new Set([
   ...['backup-rows', 'backup-bodies', 'backup-renew', 'backup-release', 'backup-settings', 'backup-facts'],
   ...['mailbox-import', 'mailbox-import-folders', 'mailbox-export', 'mailbox-list', 'mailbox-kept'],
-  ...['mailbox-restore', 'mailbox-restore-folders', 'mailbox-identities', 'mailbox-undelete'],
+  ...[
+    'mailbox-restore',
+    'mailbox-restore-folders',
+    'mailbox-restore-holding',
+    'mailbox-identities',
+    'mailbox-undelete',
+  ],
   ...['mailbox-verify-step', 'mailbox-repair', 'objects-repair'],
   ...['mailbox-sync-state', 'mailbox-sync-link', 'mailbox-sync-origins', 'mailbox-sync-digests'],
   ...['mailbox-sync-append', 'mailbox-sync-update', 'mailbox-sync-remove'],

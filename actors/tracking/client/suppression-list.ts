@@ -105,7 +105,9 @@ export async function listSuppressions(
   return { entries, next: [partition, ...(after ?? [])].join('.') };
 }
 
-const allPartitions = Array.from({ length: suppressionPartitions }, (_, partition) => suppressionPartition(partition));
+export const allPartitions = Array.from({ length: suppressionPartitions }, (_, partition) =>
+  suppressionPartition(partition),
+);
 
 /** Returns the number of entries on all lists, by reason. */
 export async function countSuppressions(
@@ -119,11 +121,13 @@ export async function countSuppressions(
   return total;
 }
 
-/** Removes the list of an account. It commits only where the account has entries, and a long list empties in the background. */
+/** Removes the list of an account. It waits until the list is empty, because a restore may fill it again. */
 export async function dropSuppressionList(core: Actors, accountId: string, options: AskOptions): Promise<void> {
   const dropping = allPartitions.map(async (ref) => {
-    const { entries } = await core.query(ref, { kind: 'page', filter: { accountId }, after: null, limit: 1 }, options);
-    if (entries.length > 0) await core.ask(ref, { kind: 'dropList', accountId }, options);
+    const first = { kind: 'page', filter: { accountId }, after: null, limit: 1 } as const;
+    while ((await core.query(ref, first, options)).entries.length > 0) {
+      await core.ask(ref, { kind: 'dropList', accountId }, options);
+    }
   });
   await Promise.all(dropping);
 }

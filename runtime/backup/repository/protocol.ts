@@ -68,8 +68,15 @@ export interface BackupWriter {
 
 export interface BackupReader {
   readonly summary: BackupSummary;
-  /** Yields pages of rows and the gaps between them, in ascending key order. Intact rows within the bounds of a gap follow it. */
-  readRows(shard: number, section: Section): AsyncIterable<readonly BackupRow[] | RowGap>;
+  /**
+   * Yields pages of rows and the gaps between them, in ascending key order. Intact rows within the bounds of a gap follow it.
+   * @param within only the blocks that overlap these keys are read; `end` is exclusive
+   */
+  readRows(
+    shard: number,
+    section: Section,
+    within?: { readonly start: string; readonly end: string },
+  ): AsyncIterable<readonly BackupRow[] | RowGap>;
   /** Yields each body once, checked against its hash, in the order that is cheapest to read. */
   readBodies(hashes: Iterable<string>): AsyncIterable<ReadBody>;
   close(): Promise<void>;

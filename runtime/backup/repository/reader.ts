@@ -71,12 +71,24 @@ class Reader implements BackupReader {
     this.#absent = new Set(manifest.absentBodies);
   }
 
-  async *readRows(shard: number, section: Section): AsyncGenerator<readonly BackupRow[] | RowGap> {
+  async *readRows(
+    shard: number,
+    section: Section,
+    within?: { readonly start: string; readonly end: string },
+  ): AsyncGenerator<readonly BackupRow[] | RowGap> {
     const stored = this.#manifest.sections.find((other) => other.shard === shard && other.section === section);
     if (stored === undefined) return;
-    for await (const item of readSection(this.#target, stored)) {
+    const overlaps = (first: string, last: string): boolean =>
+      within === undefined || (first < within.end && last >= within.start);
+    const wanted = (blocks: typeof stored.base) => blocks.filter(({ first, last }) => overlaps(first, last));
+    for await (const item of readSection(this.#target, {
+      ...stored,
+      base: wanted(stored.base),
+      delta: wanted(stored.delta),
+    })) {
       if ('problem' in item && item.problem === missing) await this.#assertNotPruned();
-      yield item;
+      // A row outside the range may be outdated, because its block of the delta was skipped.
+      yield within === undefined || 'problem' in item ? item : item.filter(({ key }) => overlaps(key, key));
     }
   }
 

@@ -3,7 +3,7 @@ import { shardOf } from '../../../../runtime/actor/shard.ts';
 import type { BackupReader, ObjectDamage } from '../../../../runtime/backup/repository/protocol.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { CorruptRowError, decodeRow } from '../../../../runtime/codec/row.ts';
-import { below, type KeyPart, keyParts, type RowKey, statePrefix } from '../../../../runtime/store/keys.ts';
+import { below, joinKey, type KeyPart, keyParts, type RowKey, statePrefix } from '../../../../runtime/store/keys.ts';
 import { type AccountFacts, accounts, type Credential } from '../../../directory/account/protocol.ts';
 import { addresses, type AccountForward, type AddressTarget } from '../../../directory/address/protocol.ts';
 import { type FolderId, mailboxes, type MessageIdentity, type Uid } from '../../../user-data/mailbox/protocol.ts';
@@ -18,10 +18,12 @@ import {
   sizeOf,
   type SubscriptionRow,
 } from '../../../user-data/mailbox/rows.ts';
+import type { BackedUpRow } from '../../life-cycle/backed-up-rows.ts';
 import { foldedName } from './live-mailbox.ts';
 
 export interface BackedUpAccount extends Omit<AccountFacts, 'exists' | 'createdMs'> {
   readonly passwordHash: string | null;
+  readonly mustChange?: boolean;
   readonly forward?: AccountForward;
   /** The number of tokens and app passwords. */
   readonly tokens: number;
@@ -50,18 +52,22 @@ export interface BackedUpMailbox {
   readonly damage: readonly ObjectDamage[];
 }
 
-/** `key` has only the actor's own parts. */
-type ActorRow = { readonly key: readonly KeyPart[]; readonly value: unknown };
 type Damaged = (damage: ObjectDamage) => void;
 
-async function* actorRows(
+export async function* actorRows(
   reader: BackupReader,
-  { kind, key: actorKey }: { readonly kind: string; readonly key: string },
+  {
+    kind,
+    key: actorKey,
+    prefix,
+  }: { readonly kind: string; readonly key: string; readonly prefix?: readonly KeyPart[] },
   damaged: Damaged,
-): AsyncGenerator<ActorRow, void, undefined> {
+): AsyncGenerator<BackedUpRow, void, undefined> {
   const shard = shardOf(kind, actorKey, reader.summary.cluster.shardCount);
-  const { start, end } = below(statePrefix(shard, kind, actorKey));
-  for await (const page of reader.readRows(shard, 'rows')) {
+  const actor = statePrefix(shard, kind, actorKey);
+  const start = prefix === undefined ? actor : joinKey(actor, prefix);
+  const { end } = below(start);
+  for await (const page of reader.readRows(shard, 'rows', { start, end })) {
     if ('problem' in page) {
       if (page.first < end && page.last >= start) damaged(page);
       continue;
@@ -70,7 +76,7 @@ async function* actorRows(
       if (row.key >= end) return;
       if (row.key < start) continue;
       try {
-        yield { key: keyParts(row.key.slice(start.length) as RowKey), value: decodeRow(row.value).value };
+        yield { key: keyParts(row.key.slice(actor.length + 1) as RowKey), value: decodeRow(row.value).value };
       } catch (error) {
         if (!(error instanceof CorruptRowError)) throw error;
         damaged({ object: `shard ${shard}`, problem: error.message });
@@ -124,6 +130,7 @@ export async function readAccount(reader: BackupReader, accountId: string): Prom
     ...facts,
     accountId,
     passwordHash: credentials.find(({ kind }) => kind === 'password')?.hash ?? null,
+    mustChange: credentials.some(({ mustChange }) => mustChange === true),
     tokens: credentials.filter(({ kind }) => kind !== 'password').length,
   };
 }

@@ -6,7 +6,14 @@ import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../../runtime/cli/units.ts';
 import { fromOptions, secondOption } from '../../backup/target-options.ts';
 import type { ListPage } from '../../directory.ts';
-import { mailboxOwner, mailboxRestore, mailboxRestoreAccount, mailboxRestoreFolders } from './restore-admin.ts';
+import {
+  mailboxOwner,
+  mailboxRestore,
+  mailboxRestoreAccount,
+  mailboxRestoreBegin,
+  mailboxRestoreFolders,
+  mailboxRestoreHolding,
+} from './restore-admin.ts';
 import { mailboxIdentities, mailboxKept, mailboxPurgeDeleted, mailboxUndelete } from './retention-admin.ts';
 
 const address = { name: '<address>', summary: 'an address of the mailbox' };
@@ -84,7 +91,8 @@ const restore: CliRow = {
   summary: mailboxRestore.summary,
   details:
     'Adds missing folders and messages to the running cluster, under new UIDs. A message that was moved to another folder is not\n' +
-    'missing. A removed account is created again with its password and aliases, but without its tokens. The command is safe to\n' +
+    'missing. A removed account is created again with its password, second factors, aliases, filters, templates, limits and\n' +
+    'suppression list. What it does not get back, such as tokens and shares, is listed. The command is safe to\n' +
     'interrupt and to repeat. It also downloads the objects of the mailbox from object storage, and repairs those that are missing\n' +
     'or corrupt. The exit status is 1 when something could not be restored.',
   args: [address],
@@ -92,6 +100,7 @@ const restore: CliRow = {
     ...fromOptions,
     secondOption,
     { flags: '--backup <id>', summary: 'backup from "ringpost backup list" (default: the newest)' },
+    { flags: '--same-owner', summary: 'confirm that a newer account with this address belongs to the same person' },
     ...recoveryOptions,
   ],
   examples: [
@@ -104,6 +113,8 @@ const restore: CliRow = {
 
 export const mailboxRecoveryAdmin = [
   mailboxOwner,
+  mailboxRestoreBegin,
+  mailboxRestoreHolding,
   mailboxRestoreAccount,
   mailboxRestoreFolders,
   mailboxRestore,

@@ -2,7 +2,8 @@
 import type { BackupReader } from '../../../../runtime/backup/repository/protocol.ts';
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
-import { formatPlural, formatTime } from '../../../../runtime/cli/units.ts';
+import { formatTime } from '../../../../runtime/cli/units.ts';
+import { domainOfAddress } from '../../access/scope.ts';
 import { describeForward } from '../../account/account-set.ts';
 import { addressTaken, notAMailbox } from '../../codes.ts';
 import {
@@ -13,7 +14,8 @@ import {
   wasRelayed,
   readMailbox,
 } from './backed-up-mailbox.ts';
-import { mailboxOwner, mailboxRestoreAccount } from './restore-admin.ts';
+import { mailboxOwner, mailboxRestoreAccount, mailboxRestoreBegin } from './restore-admin.ts';
+import { describeHoldings, type HoldingOutcome, restoreHoldings } from './restore-holdings.ts';
 
 /** `replaced`: the account was removed, and its address belongs to an account that was created since. */
 export type AccountState = 'existing' | 'replaced' | 'recreated';
@@ -21,13 +23,15 @@ export type AccountState = 'existing' | 'replaced' | 'recreated';
 /**
  * Pairs accounts with different primary addresses only if one was renamed to the other. Anything else would give one person's mail
  * to another.
+ * @param isSameOwner the operator confirms that a newer account with the same address belongs to the same person
  * @throws {OperationError} `notInBackup`, `addressReassigned`, `addressExists`, `notAMailbox`
  */
 export async function findAccount(
   cli: Cli,
   reader: BackupReader,
   given: string,
-): Promise<{ readonly account: BackedUpAccount; readonly state: AccountState }> {
+  isSameOwner = false,
+): Promise<{ readonly account: BackedUpAccount; readonly state: AccountState; readonly isSameMailbox: boolean }> {
   const now = await cli.node.call(mailboxOwner, { address: given });
   let target = await readAddress(reader, now.address);
   // An alias may be newer than the backup.
@@ -36,13 +40,14 @@ export async function findAccount(
   const found = target === null ? null : await readAccount(reader, target.accountId);
   const account = found === null ? null : { ...found, ...(target?.forward && { forward: target.forward }) };
   const renamed = await renamedSince(reader, now.account, account);
-  if (renamed !== null) return { account: renamed, state: 'existing' };
+  if (renamed !== null)
+    return { account: renamed, state: 'existing', isSameMailbox: renamed.mailboxId === now.account?.mailboxId };
   if (account === null) {
     // A backup of one node (`backup salvage`) can have the shard of the mailbox without those of its address and account.
     if (now.account !== null && (await readMailbox(reader, now.account.mailboxId)).folders.size > 0) {
       // Only a removed account is created from these.
       const unused = { displayName: '', enabled: true, savesSent: false, passwordHash: null, tokens: 0 };
-      return { account: { ...now.account, ...unused }, state: 'existing' };
+      return { account: { ...now.account, ...unused }, state: 'existing', isSameMailbox: true };
     }
     throw refused('notInBackup', {
       problem: `Backup ${reader.summary.id} of ${formatTime(reader.summary.startedMs)} has no mailbox for ${now.address}.`,
@@ -59,10 +64,17 @@ export async function findAccount(
           : `to restore the account of the backup, name ${account.address}; ${other}.`,
     });
   }
-  const primary = await cli.node.call(mailboxOwner, { address: account.address });
-  if (!primary.isTaken) return { account, state: 'recreated' };
+  if (now.account?.mailboxId === account.mailboxId) return { account, state: 'existing', isSameMailbox: true };
+  const primary = await cli.node.call(mailboxOwner, { address: account.address, formerAccountId: account.accountId });
+  const isSameMailbox = primary.account?.mailboxId === account.mailboxId;
+  if (!primary.isTaken) return { account, state: 'recreated', isSameMailbox };
   if (primary.account?.address !== account.address) throw addressTaken(account.address);
-  return { account, state: primary.account.mailboxId === account.mailboxId ? 'existing' : 'replaced' };
+  if (primary.account.accountId === account.accountId) return { account, state: 'existing', isSameMailbox };
+  if (isSameOwner) return { account, state: 'replaced', isSameMailbox };
+  throw refused('addressReassigned', {
+    problem: `The current account ${account.address} is not the one in the backup, so it may belong to another person.`,
+    fix: 'if the same person owns both, repeat the command with --same-owner.',
+  });
 }
 
 /**
@@ -92,6 +104,9 @@ export interface AccountOutcome {
   /** Aliases that are taken or whose domain is gone, and forwards that kept a copy in the mailbox. */
   readonly addressesNotRestored: readonly string[];
   readonly tokensNotRestored: number;
+  /** Permissions for addresses and domains that have changed their owner. */
+  readonly sendAsNotRestored: readonly string[];
+  readonly holdings: readonly HoldingOutcome[];
 }
 
 export const untouchedAccount = (state: AccountState): AccountOutcome => ({
@@ -99,63 +114,110 @@ export const untouchedAccount = (state: AccountState): AccountOutcome => ({
   aliasesRestored: [],
   addressesNotRestored: [],
   tokensNotRestored: 0,
+  sendAsNotRestored: [],
+  holdings: [],
 });
+
+/** Damage to the row of one address must not prevent the restore. */
+function ifDamaged(error: unknown): undefined {
+  if (!(error instanceof OperationError) || error.code !== 'backupDamaged') throw error;
+}
+
+/** The unreadable rows may have held a second factor or unsubscribes. */
+const lacksProtection = (holdings: readonly HoldingOutcome[]): boolean =>
+  holdings.some(({ isLeftOut, damage }) => !isLeftOut && damage.length > 0);
 
 export async function recreateAccount(
   cli: Cli,
   reader: BackupReader,
-  { address, displayName, passwordHash, enabled, savesSent, forward, sendAs = [], mailboxId, tokens }: BackedUpAccount,
+  backedUp: BackedUpAccount,
   { addresses, quotaBytes }: BackedUpMailbox,
-  options: { readonly withoutDefaultFolders: boolean; readonly isDryRun: boolean },
+  options: { readonly withoutDefaultFolders: boolean; readonly isDryRun: boolean; readonly showsProgress: boolean },
 ): Promise<AccountOutcome> {
+  const {
+    address,
+    accountId,
+    mailboxId,
+    displayName,
+    passwordHash,
+    mustChange,
+    forward,
+    sendAs: granted = [],
+  } = backedUp;
+  const { withoutDefaultFolders, isDryRun, showsProgress } = options;
   const others = addresses.filter((one) => one !== address);
+  const account = { address, accountId, displayName, passwordHash, mustChange, quotaBytes, isDryRun };
+  const domains = [...new Set([...others, ...granted].map(domainOfAddress))];
+  const plan = await cli.node.call(mailboxRestoreBegin, {
+    ...account,
+    mailboxId,
+    domains,
+    backedUpMs: reader.summary.startedMs,
+  });
+  const holdings = await restoreHoldings(cli, reader, plan.holdings, { address, accountId, isDryRun, showsProgress });
+  const isInKeptDomain = (one: string): boolean => !plan.lostDomains.includes(domainOfAddress(one));
   const aliases: string[] = [];
-  for (const other of others) {
-    const target = await readAddress(reader, other).catch((error: unknown) => {
-      // The address is then reported as not restored.
-      if (error instanceof OperationError && error.code === 'backupDamaged') return null;
-      throw error;
-    });
+  for (const other of others.filter(
+    (one) => isInKeptDomain(one) || domainOfAddress(one) === domainOfAddress(address),
+  )) {
+    const target = await readAddress(reader, other).catch(ifDamaged);
     if (target?.type === 'mailbox' && target.mailboxId === mailboxId) aliases.push(other);
   }
-  const account = { address, displayName, passwordHash, enabled, savesSent, quotaBytes, aliases };
-  const isRelayed = await wasRelayed(reader, address, mailboxId).catch((error: unknown) => {
-    // Damage to this one row must not prevent the restore. The mail is then delivered here.
-    if (error instanceof OperationError && error.code === 'backupDamaged') return false;
-    throw error;
+  const sendAs: string[] = [];
+  for (const sender of granted.filter(isInKeptDomain)) {
+    if (sender.startsWith('@') || (await hasSameOwner(cli, reader, sender))) sendAs.push(sender);
+  }
+  const { aliases: aliasesRestored } = await cli.node.call(mailboxRestoreAccount, {
+    ...account,
+    enabled: backedUp.enabled && !lacksProtection(holdings),
+    savesSent: backedUp.savesSent,
+    isRelayed: await wasRelayed(reader, address, mailboxId).catch(ifDamaged),
+    aliases,
+    forward,
+    ...(sendAs.length > 0 && { sendAs }),
+    withoutDefaultFolders,
   });
-  // Left out when unused, because a node of an earlier version rejects them.
-  const newer = {
-    ...(forward && { forward }),
-    ...(sendAs.length === 0 ? {} : { sendAs }),
-    ...(isRelayed && { isRelayed }),
+  return {
+    state: 'recreated',
+    aliasesRestored,
+    addressesNotRestored: others.filter((one) => !aliasesRestored.includes(one)),
+    tokensNotRestored: backedUp.tokens,
+    sendAsNotRestored: granted.filter((one) => !sendAs.includes(one)),
+    holdings,
   };
-  const { aliases: aliasesRestored } = await cli.node.call(mailboxRestoreAccount, { ...account, ...newer, ...options });
-  const addressesNotRestored = others.filter((one) => !aliasesRestored.includes(one));
-  return { state: 'recreated', aliasesRestored, addressesNotRestored, tokensNotRestored: tokens };
+}
+
+async function hasSameOwner(cli: Cli, reader: BackupReader, address: string): Promise<boolean> {
+  const then = await readAddress(reader, address).catch(ifDamaged);
+  const { isTaken, account } = await cli.node.call(mailboxOwner, { address });
+  if (then === undefined || isTaken !== (then !== null)) return false;
+  return account?.accountId === (then?.type === 'mailbox' ? then.accountId : undefined);
 }
 
 export function describeAccount(account: BackedUpAccount, outcome: AccountOutcome, isDryRun: boolean): string[] {
-  const { address, enabled, passwordHash, forward, sendAs = [] } = account;
-  const { state, aliasesRestored, addressesNotRestored, tokensNotRestored } = outcome;
+  const { address, enabled, passwordHash, forward } = account;
+  const { state, aliasesRestored, addressesNotRestored, sendAsNotRestored, holdings } = outcome;
   if (state === 'existing') return [];
   if (state === 'replaced') {
-    return [`The current account ${address} is newer than this backup. It keeps its password and aliases.`];
+    return [
+      `The current account ${address} gets only the mail. It keeps its own password, aliases, filters and suppression list.`,
+    ];
   }
   const password = passwordHash === null ? 'without a password' : 'with the password that it had in the backup';
   const lines = [`${isDryRun ? 'Would recreate' : 'Recreated'} the account ${address} ${password}.`];
-  if (!enabled)
-    lines.push(`It is disabled, as in the backup. To allow logins, run "ringpost account enable ${address}".`);
+  if (!enabled || lacksProtection(holdings)) {
+    const reason = enabled ? 'because the backup is damaged' : 'as in the backup';
+    lines.push(`It is disabled, ${reason}. To allow logins, run "ringpost account enable ${address}".`);
+  }
   if (forward !== undefined) lines.push(describeForward(address, forward));
+  const sendAs = account.sendAs?.filter((one) => !sendAsNotRestored.includes(one)) ?? [];
   if (sendAs.length > 0) lines.push(`It may also send as ${sendAs.join(', ')}.`);
+  if (sendAsNotRestored.length > 0) {
+    lines.push(`Send-as permissions not restored, because the owner has changed: ${sendAsNotRestored.join(', ')}.`);
+  }
   if (aliasesRestored.length > 0) lines.push(`Aliases: ${aliasesRestored.join(', ')}.`);
   if (addressesNotRestored.length > 0) {
     lines.push(`Addresses not restored: ${addressesNotRestored.join(', ')}. Check them with "ringpost address list".`);
   }
-  if (tokensNotRestored > 0) {
-    lines.push(
-      `${formatPlural(tokensNotRestored, 'token')} not restored, because removing an account revokes its tokens. Run "ringpost token create" for new ones.`,
-    );
-  }
-  return lines;
+  return [...lines, ...describeHoldings(holdings, isDryRun)];
 }

@@ -1,16 +1,35 @@
-/** The admin API endpoints through which `mailbox restore` writes what it read from a backup. Each is safe to repeat. */
+/**
+ * The admin API endpoints through which `mailbox restore` writes what it read from a backup. Each is safe to repeat.
+ *
+ *      removed account:  begin (disabled, without an address) > each holding > account (claims the address) > folders > messages
+ */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { accounts, isArgon2id } from '../../../directory/account/protocol.ts';
-import { parseAddress } from '../../../mail/address.ts';
+import { parseAddress, parseDomain } from '../../../mail/address.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
 import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
-import { addAccount, type MadeAccount } from '../../account/account-lifecycle.ts';
+import { seesAddress } from '../../access/scope.ts';
+import { addAccount, type MadeAccount, type NewAccount } from '../../account/account-lifecycle.ts';
 import { createAddress } from '../../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';
-import { ask, domainPolicy, findEntry, mailboxOf, query, requireDomain, targetOf } from '../../directory.ts';
+import { accountExists, noSuchAccount } from '../../codes.ts';
+import {
+  allDomains,
+  ask,
+  domainPolicy,
+  domainRemovals,
+  findEntry,
+  mailboxOf,
+  query,
+  requireDomain,
+  targetOf,
+} from '../../directory.ts';
 import type { RelayMark } from '../../domain/relayed-accounts.ts';
+import { parseBatch, type RowRange } from '../../life-cycle/backed-up-rows.ts';
 import { mapBounded } from '../../map-bounded.ts';
 import { requireFeature } from '../../require-feature.ts';
 import { decodeFrames, type Frame } from '../message-frames.ts';
@@ -18,14 +37,22 @@ import { outcomeOf } from './retention-admin.ts';
 
 const commandsAtOnceMax = 64;
 export const foldersPerCallMax = 200;
+export const namesShownMax = 10;
+
+const objectId = z.string().regex(/^[\w-]{1,255}$/);
 
 export const mailboxOwner = adminRow({
   name: 'mailbox-owner',
   permission: 'mail.read',
   summary: 'Find the account that an address leads to',
-  args: z.strictObject({ address: z.string() }),
+  args: z.strictObject({
+    address: z.string(),
+    /** The account that had the address in a backup. The request fails if it has another address now. */
+    formerAccountId: objectId.optional(),
+  }),
   async run(context, args) {
     const address = parseAddress(args.address);
+    if (args.formerAccountId !== undefined) await refuseIfRenamed(context, args.formerAccountId, address.normalised);
     const target = await targetOf(context, address);
     const facts =
       target?.type === 'mailbox' ? await query(context, accounts.ref(target.accountId), { kind: 'facts' }) : null;
@@ -37,10 +64,24 @@ export const mailboxOwner = adminRow({
   },
 });
 
+/** @throws {OperationError} `addressReassigned` */
+async function refuseIfRenamed(context: AdminContext, accountId: string, address: string): Promise<void> {
+  const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
+  if (!facts.exists || facts.address === address) return;
+  const now = seesAddress(context.caller, facts.address) ? facts.address : 'an address of another domain';
+  throw refused('addressReassigned', {
+    problem: `The account that has ${address} in the backup was renamed to ${now}.`,
+    fix: 'to restore its mail, name its current address.',
+  });
+}
+
 const restoredAccount = z.strictObject({
   address: z.string(),
   displayName: z.string(),
   passwordHash: z.string().nullable(),
+  mustChange: z.boolean().default(false),
+  /** Its id in the backup. Unsubscribe links and events name it. */
+  accountId: objectId.optional(),
   enabled: z.boolean(),
   savesSent: z.boolean(),
   forward: z.strictObject({ targets: z.array(z.string()).readonly(), keepsCopy: z.boolean() }).optional(),
@@ -52,6 +93,102 @@ const restoredAccount = z.strictObject({
   /** The caller restores all folders, so the default ones would only be in the way. */
   withoutDefaultFolders: z.boolean(),
   isDryRun: z.boolean(),
+});
+
+const coreFields = {
+  address: true,
+  displayName: true,
+  passwordHash: true,
+  mustChange: true,
+  quotaBytes: true,
+} as const;
+
+async function newAccount(
+  context: AdminContext,
+  args: Pick<z.output<typeof restoredAccount>, keyof typeof coreFields | 'accountId'>,
+): Promise<NewAccount> {
+  const isHashImported = args.passwordHash !== null && !isArgon2id(args.passwordHash);
+  if (isHashImported) await requireFeature(context, 'importedHashes');
+  if (args.mustChange) await requireFeature(context, '0.2.0');
+  const account = { ...args, address: parseAddress(args.address), isHashImported };
+  if (args.accountId === undefined) return account;
+  await refuseIfRenamed(context, args.accountId, account.address.normalised);
+  // The mailbox gets a new id, because caches and clients know the UIDs of the old one.
+  const ids = { accountId: args.accountId, mailboxId: timeOrderedId(context.clock.nowMs(), context.random) };
+  return { ...account, ids, keepsOldMail: true };
+}
+
+export interface WantedHolding {
+  readonly kind: string;
+  readonly title: string;
+  readonly isLeftOut: boolean;
+  readonly ranges: readonly RowRange[];
+}
+
+/** These endpoints write credentials and limits without the checks of their own endpoints. */
+const access = { scope: 'cluster', also: [{ permission: 'mail.write' }] } as const;
+
+export const mailboxRestoreBegin = adminRow({
+  name: 'mailbox-restore-begin',
+  permission: 'account.write',
+  summary: 'Prepare a removed account for its restore',
+  args: restoredAccount.pick({ ...coreFields, isDryRun: true }).extend({
+    accountId: objectId,
+    mailboxId: objectId,
+    backedUpMs: z.number(),
+    /** The domains of its aliases and send-as permissions. */
+    domains: z.array(z.string()).max(1_000),
+  }),
+  access,
+  async run(context, args) {
+    const account = await newAccount(context, args);
+    await requireDomain(context, account.address.domain);
+    const beforeClaim = async ({ accountId }: MadeAccount): Promise<void> => {
+      await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled: false });
+    };
+    const domains = args.domains.map((domain) => parseDomain(domain));
+    const [hosted, removals] = await Promise.all([allDomains(context), domainRemovals(context, domains)]);
+    if (!args.isDryRun) await addAccount(context, { ...account, beforeClaim, stopsBeforeClaim: true });
+    return {
+      /** Those of `domains` that were removed after the backup, and so may have another owner. */
+      lostDomains: domains.filter(
+        (domain) => !hosted.includes(domain) || (removals.get(domain) ?? 0) > args.backedUpMs,
+      ),
+      holdings: (await context.holdings()).flatMap(({ kind, title, restore }): WantedHolding[] =>
+        'rows' in restore ? [{ kind, title, isLeftOut: restore.isLeftOut === true, ranges: restore.rows(args) }] : [],
+      ),
+    };
+  },
+});
+
+export const mailboxRestoreHolding = adminRow({
+  name: 'mailbox-restore-holding',
+  permission: 'account.write',
+  summary: 'Restore what one feature held for a removed account',
+  transfer: 'upload',
+  args: z.strictObject({ address: z.string(), accountId: objectId, kind: z.string(), isDryRun: z.boolean() }),
+  access,
+  async run(context, { address: text, accountId, kind, isDryRun }, upload) {
+    const address = parseAddress(text);
+    const step = (await context.holdings()).find((holding) => holding.kind === kind)?.restore;
+    if (step === undefined || !('rows' in step)) {
+      throw refused('badArguments', {
+        problem: `This node cannot restore "${kind}".`,
+        fix: 'repeat "ringpost mailbox restore".',
+      });
+    }
+    const rows = parseBatch(upload);
+    const account = { accountId, address: address.normalised };
+    const names = await step.list(rows, account, context);
+    if (!isDryRun) {
+      // An account that is in use must keep its second factors and limits.
+      if ((await targetOf(context, address)) !== null) throw accountExists(account.address);
+      const entry = await findEntry(context, address);
+      if (entry?.accountId !== accountId || entry.mailboxId === null) throw noSuchAccount(account.address);
+      await step.run?.(context, { ...account, mailboxId: entry.mailboxId, rows });
+    }
+    return { count: names.length, names: names.slice(0, namesShownMax) };
+  },
 });
 
 export const mailboxRestoreAccount = adminRow({
@@ -76,15 +213,13 @@ export const mailboxRestoreAccount = adminRow({
     }
     if (args.isDryRun) return { aliases };
     const beforeClaim = (made: MadeAccount): Promise<void> => configure(context, made, { ...args, aliases }, relayMark);
-    const isHashImported = args.passwordHash !== null && !isArgon2id(args.passwordHash);
-    if (isHashImported) await requireFeature(context, 'importedHashes');
     if (args.forward !== undefined || args.sendAs !== undefined) await requireFeature(context, 'accountChanges');
+    const account = await newAccount(context, args);
     await addAccount(context, {
-      ...args,
-      address,
-      isHashImported,
-      relayMark,
       keepsOldMail: !args.enabled,
+      ...account,
+      forward: args.forward,
+      relayMark,
       beforeClaim,
     });
     return { aliases };
@@ -98,7 +233,7 @@ async function configure(
   relayMark: RelayMark,
 ): Promise<void> {
   const mailbox = mailboxes.ref(mailboxId);
-  await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled });
+  if (!enabled) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled });
   await ask(context, accounts.ref(accountId), { kind: 'setSavesSent', savesSent });
   if (sendAs !== undefined)
     await ask(context, accounts.ref(accountId), { kind: 'changeSendAs', grant: sendAs, revoke: [] });
@@ -108,6 +243,8 @@ async function configure(
   }
   const target = { type: 'mailbox', mailboxId, accountId, primary: false, ...(forward && { forward }) } as const;
   for (const alias of aliases) await createAddress(context, parseAddress(alias), 'alias', target, relayMark);
+  // Last, because `account add` does not take over a disabled account.
+  if (enabled) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled });
 }
 
 export const mailboxRestoreFolders = adminRow({
@@ -128,7 +265,6 @@ export const mailboxRestoreFolders = adminRow({
   },
 });
 
-const objectId = z.string().regex(/^[\w-]{1,255}$/);
 const restoreHead = z.strictObject({
   folder: z.string(),
   fingerprint: z.string(),

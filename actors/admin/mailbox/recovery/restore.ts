@@ -33,13 +33,7 @@ import {
 } from './live-mailbox.ts';
 import { missingMessages } from './missing-messages.ts';
 import { RecoveryReport } from './recovery-report.ts';
-import {
-  type AccountState,
-  describeAccount,
-  findAccount,
-  recreateAccount,
-  untouchedAccount,
-} from './restore-account.ts';
+import { describeAccount, findAccount, recreateAccount, untouchedAccount } from './restore-account.ts';
 import { foldersPerCallMax, mailboxRestore, mailboxRestoreFolders, type RestoreHead } from './restore-admin.ts';
 import { repairObjects, runJob } from '../../objects/object-job.ts';
 import { mailboxRepair } from '../../objects/objects-admin.ts';
@@ -70,22 +64,31 @@ export async function runRestore(cli: Cli, input: Input): Promise<void> {
 
 async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promise<void> {
   const [only, into, isDryRun] = [input.option('folder'), intoOption(input), input.flag('dry-run')];
-  const { account, state } = await findAccount(cli, reader, input.argument('address'));
+  const { account, state, isSameMailbox } = await findAccount(
+    cli,
+    reader,
+    input.argument('address'),
+    input.flag('same-owner'),
+  );
   const { address } = account;
   const backedUp = await readMailbox(reader, account.mailboxId);
   let live: LiveMailbox = state === 'recreated' ? { folders: [], messages: [] } : await readLiveMailbox(cli, address);
-  const selected = selectFolders(backedUp, pairFolders(backedUp, live, state), only);
+  const selected = selectFolders(backedUp, pairFolders(backedUp, live, isSameMailbox), only);
   let outcome = untouchedAccount(state);
   if (state === 'recreated') {
     const withoutDefaultFolders = only === null && into === null && backedUp.damage.length === 0;
-    outcome = await recreateAccount(cli, reader, account, backedUp, { withoutDefaultFolders, isDryRun });
+    outcome = await recreateAccount(cli, reader, account, backedUp, {
+      withoutDefaultFolders,
+      isDryRun,
+      showsProgress: input.flag('progress'),
+    });
     if (!isDryRun) live = await readLiveMailbox(cli, address);
   }
   // Printed now, because a repetition after an interruption would not report it again.
   if (!cli.isJson)
-    for (const line of describeAccount(account, outcome, isDryRun)) await cli.io.out(`${cli.advice(line)}\n`);
+    for (const line of describeAccount(account, outcome, isDryRun)) await cli.io.out(`${safeText(cli.advice(line))}\n`);
 
-  const current = pairFolders(backedUp, live, state);
+  const current = pairFolders(backedUp, live, isSameMailbox);
   const missing = missingMessages(
     backedUp.messages,
     live.messages,
@@ -95,6 +98,7 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
   const report = new RecoveryReport(address, isDryRun);
   report.alreadyPresent = backedUp.messages.filter(({ folderId }) => selected.has(folderId)).length - missing.length;
   for (const damage of backedUp.damage) reportDamage(report, 'a part of the list of folders and messages', damage);
+  for (const { title, damage } of outcome.holdings) for (const one of damage) reportDamage(report, title, one);
   const destination = (id: FolderId): string => into ?? (current.get(id) ?? backedUp.folders.get(id)!).name;
   const job: Job = { cli, reader, account, report, isDryRun, destination };
   const folders = [...selected].map(([id, folder]) => ({ ...folder, name: destination(id) }));
@@ -121,13 +125,13 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
 function pairFolders(
   { folders }: BackedUpMailbox,
   live: LiveMailbox,
-  state: AccountState,
+  isSameMailbox: boolean,
 ): ReadonlyMap<FolderId, Folder> {
   const byId = new Map(live.folders.map((folder) => [`${folder.folderId} ${folder.uidValidity}`, folder]));
   const byName = new Map(live.folders.map((folder) => [foldedName(folder.name), folder]));
   const pairs = new Map<FolderId, Folder>();
   for (const [id, { name, uidValidity }] of folders) {
-    const same = state === 'existing' ? byId.get(`${id} ${uidValidity}`) : undefined;
+    const same = isSameMailbox ? byId.get(`${id} ${uidValidity}`) : undefined;
     const folder = same ?? byName.get(foldedName(name));
     if (folder !== undefined) pairs.set(id, folder);
   }

@@ -1,0 +1,41 @@
+/** The pause of an account's tracked mail. */
+import { senders } from '../../tracking/senders/protocol.ts';
+import { ask, query } from '../directory.ts';
+import { type Holding, keptById, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { requireFeature } from '../require-feature.ts';
+
+const causes = {
+  bounceRate: 'for its bounce rate',
+  complaintRate: 'for its complaint rate',
+  operator: 'by an operator',
+};
+const endedByOperator = { unchanged: 'Only "ringpost sender resume" ends it.' };
+
+export const pauseHolding: Holding = {
+  ...keptById,
+  kind: 'senderPause',
+  title: 'Sending pause',
+  group: 'lockOuts',
+  bound: 'One pause, and the counts of 24 hours.',
+  list: listIfOn('sendingAtScale', async (context, { accountId }) => {
+    const pause = (await query(context, senders, { kind: 'sender', sender: accountId }))?.pause;
+    return pause == null ? [] : [{ id: 'pause', label: `paused ${causes[pause.cause]}`, createdMs: pause.atMs }];
+  }),
+  secure: endedByOperator,
+  offboard: endedByOperator,
+  remove: {
+    effect: 'Ends it, so that its alert stops.',
+    run: runIfOn('sendingAtScale', async (context, { accountId }) => {
+      await ask(context, senders, { kind: 'resume', sender: accountId });
+    }),
+  },
+  restore: {
+    effect: 'Restores it.',
+    rows: ({ accountId }) => [{ ...senders, prefix: ['p', accountId] }],
+    list: () => ['paused'],
+    async run(context, { accountId, address }) {
+      await requireFeature(context, 'sendingAtScale');
+      await ask(context, senders, { kind: 'pause', sender: accountId, account: address });
+    },
+  },
+};

@@ -1,0 +1,55 @@
+/**
+ * The settings that name an address or a domain, such as IP pools, allow lists, routes and the receivers of alerts.
+ *
+ * They are reported and never changed. Otherwise a domain admin could leave an assigned IP pool by removing and adding an account.
+ */
+import { clusterSettings } from '../../base/settings/protocol.ts';
+import { holds } from '../access/roles.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { query } from '../directory.ts';
+import type { Holding } from '../life-cycle/holding.ts';
+
+/** @param names addresses or domains; a domain also stands for its addresses */
+async function settingsNaming(
+  context: AdminContext,
+  names: readonly string[],
+): Promise<{ key: string; name: string }[]> {
+  const { caller, settingCatalogue } = context;
+  if (caller.domains !== null || !holds(caller, 'settings.read')) return [];
+  const all = Object.entries(await query(context, clusterSettings, { kind: 'all' }));
+  return all.flatMap(([key, { value, isDefault }]) => {
+    if (isDefault) return [];
+    const words = value.toLowerCase().split(/[\s,;=:<>]+/);
+    const isNamed = (name: string): boolean =>
+      words.some((word) => word === name || word.endsWith(`@${name}`)) ||
+      (key.includes(name) &&
+        settingCatalogue.patterns.some((pattern) => pattern.name.replace('<domain>', name) === key));
+    return names.filter(isNamed).map((name) => ({ key, name }));
+  });
+}
+
+async function report(context: AdminContext, names: readonly string[]): Promise<string[]> {
+  const found = await settingsNaming(context, names);
+  return found.map(({ key, name }) => `The setting ${key} names ${name}. To check it: ringpost get ${key}`);
+}
+
+const leftAlone = { unchanged: 'Only an operator changes them.' };
+const effect = 'Lists them.';
+
+export const settingHolding: Holding = {
+  kind: 'settings',
+  title: 'Settings that name it',
+  group: 'addresses',
+  bound: 'Only an operator can change a setting.',
+  async list(context, { addresses }) {
+    const keys = new Set((await settingsNaming(context, addresses)).map(({ key }) => key));
+    return [...keys].map((key) => ({ id: key, label: key }));
+  },
+  secure: leftAlone,
+  offboard: leftAlone,
+  rename: { effect, run: (context, { oldAddress }) => report(context, [oldAddress]) },
+  remove: { effect, run: (context, { addresses }) => report(context, addresses) },
+  removeDomain: { effect, run: (context, domain) => report(context, [domain]) },
+  restore: leftAlone,
+  inherited: (context, address) => report(context, [address]),
+};

@@ -1,0 +1,59 @@
+/** The suppression list of an account. */
+import { z } from 'zod';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { addSuppressions, allPartitions, dropSuppressionList } from '../../tracking/client/suppression-list.ts';
+import { suppressionReasons } from '../../tracking/suppression/protocol.ts';
+import { query } from '../directory.ts';
+import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
+import { type Holding, keptById, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { requireFeature } from '../require-feature.ts';
+
+const countedPerPartitionMax = 100;
+
+const storedEntries = z.array(
+  z.object({
+    address: z.string(),
+    reason: z.enum(suppressionReasons),
+    createdAtMs: z.number(),
+    mailId: z.string().exactOptional(),
+    note: z.string().exactOptional(),
+  }),
+);
+
+const entriesOf = (rows: readonly BackedUpRow[]) => rowsOf(rows, 'e', storedEntries).flatMap(({ value }) => value);
+
+const protectsRecipients = { unchanged: 'It protects the recipients.' };
+
+export const suppressionHolding: Holding = {
+  ...keptById,
+  kind: 'suppression',
+  title: 'Suppression list',
+  group: 'data',
+  bound:
+    'suppression.addedPerAccountMax entries of its own, plus the bounces, complaints and unsubscribes of its mail.',
+  list: listIfOn('sendingAtScale', async (context, { accountId }) => {
+    const request = { kind: 'page', filter: { accountId }, after: null, limit: countedPerPartitionMax } as const;
+    const pages = await Promise.all(allPartitions.map((ref) => query(context, ref, request)));
+    const count = pages.reduce((sum, { entries }) => sum + entries.length, 0);
+    const label = `${pages.some(({ next }) => next !== null) ? 'at least ' : ''}${formatPlural(count, 'entry', 'entries')}`;
+    return count === 0 ? [] : [{ id: 'all', label }];
+  }),
+  secure: protectsRecipients,
+  offboard: protectsRecipients,
+  remove: {
+    effect: 'Deletes it.',
+    run: runIfOn('sendingAtScale', ({ core, principal }, { accountId }) =>
+      dropSuppressionList(core, accountId, { principal }),
+    ),
+  },
+  restore: {
+    effect: 'Restores it. Earlier unsubscribe links work again.',
+    rows: ({ accountId }) => allPartitions.map((ref) => ({ ...ref, prefix: ['e', accountId] })),
+    list: (rows) => entriesOf(rows).map(({ address }) => address),
+    async run(context, { accountId, rows }) {
+      await requireFeature(context, 'sendingAtScale');
+      const entries = entriesOf(rows).map((entry) => ({ ...entry, accountId }));
+      await addSuppressions(context.core, entries, { principal: context.principal });
+    },
+  },
+};
