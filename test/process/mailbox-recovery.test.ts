@@ -111,7 +111,13 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   await run(`account rename rob@example.org ${bob}`);
 
   await run(`account remove ${bob} --yes`);
-  assert.deepEqual((await run(restore)).account, {
+  const { holdings, ...recreated } = (await run(restore)).account;
+  assert.deepEqual(
+    holdings.map(({ kind }: any) => kind),
+    ['tokens'],
+  );
+  assert.deepEqual(recreated, {
+    sendAsNotRestored: [],
     state: 'recreated',
     aliasesRestored: ['robert@example.org'],
     addressesNotRestored: [],
@@ -127,7 +133,7 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   assert.match(JSON.stringify(await run(restore, 1)), /addressReassigned/);
   await addAccount(node, bob);
   damageLargestFile(target);
-  const { account, restored, failures } = await run(`mailbox restore ${bob} --from ${target}`, 1);
+  const { account, restored, failures } = await run(`mailbox restore ${bob} --from ${target} --same-owner`, 1);
   assert.deepEqual([account.state, restored + failures.length, failures[0].code], ['replaced', 3, 'backupDamaged']);
   assert.ok(restored > 0, 'intact messages are restored');
   // The new account has Sent, which takes the place of the renamed folder of the backup.

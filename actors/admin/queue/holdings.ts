@@ -1,4 +1,5 @@
 /** The queued mail and the sending limits of an account. */
+import { z } from 'zod';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { deliveryDomains, type QueueItem } from '../../delivery/delivery-domain/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
@@ -6,6 +7,7 @@ import { periods, sendLimits } from '../../directory/send-limit/protocol.ts';
 import { DomainView } from '../access/domain-view.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
+import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
 import { type Account, commandLine, type Holding, type Item, listIfOn } from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
@@ -103,6 +105,13 @@ async function holdQueued(context: AdminContext, { accountId }: Account): Promis
   } while (domains.length === domainsPerPage);
 }
 
+const storedAccount = z.object({ sendLimits: z.partialRecord(z.enum(periods), z.int().min(0)).default({}) });
+
+function limitsIn(rows: readonly BackedUpRow[]) {
+  const limits = rowsOf(rows, 'f', storedAccount)[0]?.value.sendLimits ?? {};
+  return periods.flatMap((period) => (limits[period] === undefined ? [] : [{ period, limit: limits[period] }]));
+}
+
 const limitsStay = { unchanged: 'The limits and counts stay. "ringpost account limit --reset" clears the counts.' };
 
 export const sendLimitHolding: Holding = {
@@ -132,5 +141,14 @@ export const sendLimitHolding: Holding = {
   rename: { unchanged: 'They belong to the account id.' },
   remove: { unchanged: 'The limits go with the account, and the counts expire within a day.' },
   removeDomain: { unchanged: 'A domain has none.' },
-  restore: { unchanged: 'The counts start from zero.' },
+  restore: {
+    effect: 'Restores its own limits.',
+    rows: ({ accountId }) => [{ ...accounts.ref(accountId), prefix: ['f'] }],
+    list: (rows) =>
+      limitsIn(rows).map(({ period, limit }) => `${limit === 0 ? 'no limit' : formatCount(limit)} per ${period}`),
+    async run(context, { accountId, rows }) {
+      for (const limit of limitsIn(rows))
+        await ask(context, accounts.ref(accountId), { kind: 'setSendLimit', ...limit });
+    },
+  },
 };

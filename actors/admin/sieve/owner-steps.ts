@@ -10,15 +10,14 @@ import type { OwnerSteps, RestoreStep } from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 
-/** Returns the addresses that are written in its redirects, with and without a +detail. */
-function redirectTargets(source: string): string[] {
-  return (source.toLowerCase().match(/\bredirect\b[^;]{0,1000}/g) ?? [])
-    .flatMap((command) => command.split(/[\s"<>]+/))
-    .filter((word) => word.includes('@'))
-    .flatMap((word) => {
-      const local = word.slice(0, word.lastIndexOf('@'));
-      return [local, local.split('+')[0]].map((each) => `${each}@${domainOfAddress(word)}`);
-    });
+/** Returns the targets of its redirects, with and without a +detail. The compiler is loaded only if there may be any. */
+async function targetsOf(source: string): Promise<string[]> {
+  if (!/redirect/i.test(source)) return [];
+  const { redirectTargets } = await import('../../mail/sieve/redirect-targets.ts');
+  return redirectTargets(source).flatMap(({ text }) => {
+    const local = text.slice(0, text.lastIndexOf('@')).toLowerCase().normalize('NFC');
+    return [local, local.split('+')[0]].map((each) => `${each}@${domainOfAddress(text)}`);
+  });
 }
 
 /** @param name an address or a domain */
@@ -26,7 +25,7 @@ async function reportRedirects(context: AdminContext, name: string): Promise<str
   const visible = (await filteredAccounts(context)).filter(({ address }) => seesAddress(context.caller, address));
   const notes = await mapBounded(visible, addressesAtOnceMax, async ({ address, mailboxId }) => {
     const { script } = await query(context, mailboxes.ref(mailboxId), { kind: 'filter', knownDigest: null });
-    const target = redirectTargets(script?.source ?? '').find((one) => one === name || one.endsWith(`@${name}`));
+    const target = (await targetsOf(script?.source ?? '')).find((one) => one === name || one.endsWith(`@${name}`));
     return target === undefined ? [] : [`The Sieve filter of ${address} still redirects mail to ${target}.`];
   });
   return notes.flat();
@@ -53,8 +52,10 @@ export const scriptSteps: OwnerSteps = {
     effect: 'Restores all scripts, and activates the one that was active.',
     rows: ({ mailboxId }) => ['scriptSource', 'filter'].map((row) => ({ ...mailboxes.ref(mailboxId), prefix: [row] })),
     list: (rows) =>
-      scriptsIn(rows).map(
-        ({ name, value }) => `script "${name}"${redirectTargets(value).length > 0 ? ' (with a redirect)' : ''}`,
+      mapBounded(
+        scriptsIn(rows),
+        1,
+        async ({ name, value }) => `script "${name}"${(await targetsOf(value)).length > 0 ? ' (with a redirect)' : ''}`,
       ),
     async run(context, { mailboxId, rows }) {
       await requireFeature(context, 'sieve');

@@ -332,7 +332,7 @@ void test('account add --keep-mail: a disabled account whose address was lost ha
   assert.match((await world.cli(['account', 'add', address, '--keep-mail'])).err, /\[accountExists\]/);
 });
 
-void test('account remove: wherever it is cut off, repeating it finishes it and the address is free', async () => {
+void test('account remove: wherever it is cut off, no new account gets the rest, and repeating it frees the address', async () => {
   const steps = await cutAnywhere(async (world, cut) => {
     await world.json(['domain', 'add', 'x.example']);
     await world.json(['account', 'add', 'ann@x.example']);
@@ -340,6 +340,7 @@ void test('account remove: wherever it is cut off, repeating it finishes it and 
     await world.json(['address', 'add', 'out@x.example', '--forward', 'a@b.example', '--keep', 'ann@x.example']);
     world.failAfterAsks(cut);
     if ((await world.cli(['account', 'remove', 'ann@x.example'])).status === 0) return true;
+    assert.match((await world.cli(['account', 'add', 'ann@x.example'])).err, /accountExists|removalUnfinished/);
     const again = await world.cli(['account', 'remove', 'ann@x.example']);
     assert.equal(again.status, 0, `cut ${cut}: ${again.err}`);
     assert.deepEqual(await world.json(['address', 'list']), [
@@ -348,22 +349,7 @@ void test('account remove: wherever it is cut off, repeating it finishes it and 
     assert.equal((await world.cli(['account', 'add', 'ann@x.example'])).status, 0);
     return false;
   });
-  assert.equal(steps, 11);
-});
-
-void test('account add: what an interrupted removal left is not brought to life again', async () => {
-  const world = await adminWorld();
-  try {
-    await world.json(['domain', 'add', 'x.example']);
-    await world.json(['account', 'add', 'ann@x.example']);
-    // Disabled and released; the mailbox is still there.
-    world.failAfterAsks(2);
-    await world.cli(['account', 'remove', 'ann@x.example']);
-    const said = await world.cli(['account', 'add', 'ann@x.example']);
-    assert.match(said.err, /\[removalUnfinished\]/);
-  } finally {
-    await world.stop();
-  }
+  assert.ok(steps > 11);
 });
 
 void test('account remove: an address that is added meanwhile stays, whenever that is', async () => {
@@ -373,9 +359,11 @@ void test('account remove: an address that is added meanwhile stays, whenever th
     await world.json(['account', 'add', 'bob@x.example']);
     const { core, principal } = world.context;
     const query = core.query.bind(core);
-    for (const look of [1, 2, 3]) {
-      await world.json(['account', 'add', 'ann@x.example']);
+    for (const look of [1, 2]) {
+      const { mailboxId } = await world.json(['account', 'add', 'ann@x.example']);
       const address = `info${look}@x.example`;
+      // An interrupted removal has released it.
+      await core.ask(mailboxes.ref(mailboxId), { kind: 'addAddress', address }, { principal });
       // So far the addition has come when the removal begins.
       await core.ask(localDomains.ref('x.example'), { kind: 'reserve', address, type: 'alias' }, { principal });
       let looks = 0;

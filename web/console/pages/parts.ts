@@ -5,6 +5,7 @@ import { Button, Copyable } from '../../common/button.ts';
 import { Dialog, FormDialog, showDialog } from '../../common/dialog.ts';
 import { CheckField, SelectField, TextArea, TextField } from '../../common/form.ts';
 import { Link } from '../../common/router.ts';
+import { toast } from '../../common/toast.ts';
 
 /** Returns the path of a page, or of one item on it. */
 export const pathOf = (page: string, item?: string): string =>
@@ -120,4 +121,9 @@ export function showSecret(title: string, label: string, secret: string): Promis
       h('div', { class: 'row' }, h(Button, { kind: 'primary', onClick: onClose }, 'Done')),
     );
   });
+}
+
+/** Shows the further consequences of a change, if it has any. */
+export function toastNotes({ notes = [] }: { readonly notes?: readonly string[] }): void {
+  if (notes.length > 0) toast(notes.join(' '), { tone: 'bad' });
 }

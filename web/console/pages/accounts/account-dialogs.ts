@@ -2,7 +2,7 @@
 import { formatCount } from '../../../common/format.ts';
 import { toast } from '../../../common/toast.ts';
 import { type Answer, call } from '../endpoints.ts';
-import { askForm, showSecret, wordsOf } from '../parts.ts';
+import { askForm, showSecret, toastNotes, wordsOf } from '../parts.ts';
 
 type Account = Answer<'account-show'>;
 
@@ -46,6 +46,7 @@ export async function addAccount(): Promise<string | null> {
   if (made.generatedPassword !== null)
     await showSecret(`Password of ${made.address}`, 'password', made.generatedPassword);
   toast(`Added ${made.address}.`);
+  toastNotes(made);
   return made.address;
 }
 
@@ -135,6 +136,7 @@ export const removeAccount = ({ address, messages }: Account) =>
       const dangling = [...removed.danglingAliases, ...removed.danglingDomains];
       if (dangling.length === 0) toast(`Removed ${address}.`);
       else toast(`Removed ${address}. These still deliver to it: ${dangling.join(', ')}.`, { tone: 'bad' });
+      toastNotes(removed);
       return removed;
     },
   });

@@ -9,7 +9,7 @@ import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { useWhoami } from '../../whoami.ts';
 import { type Answer, call } from '../endpoints.ts';
-import { askForm, muted, orNull, pathOf } from '../parts.ts';
+import { askForm, muted, orNull, pathOf, toastNotes } from '../parts.ts';
 import { DkimKeys } from './dkim-keys.ts';
 import { DnsRecords } from './dns-records.ts';
 
@@ -46,7 +46,7 @@ const editPolicy = (before: Policy, mayReroute: boolean) =>
 async function removeDomain(domain: string): Promise<void> {
   const removed = await askForm({
     title: `Remove ${domain}?`,
-    text: 'Mail for the domain is refused from then on, and its DKIM keys are deleted. Remove its accounts and aliases first.',
+    text: 'Mail for the domain is refused from then on, and its DKIM keys are deleted. Operators who are limited to domains lose this one. Remove its accounts and aliases first.',
     submitLabel: 'Remove domain',
     isDanger: true,
     fields: {},
@@ -54,6 +54,7 @@ async function removeDomain(domain: string): Promise<void> {
   });
   if (removed === null) return;
   toast(`Removed ${domain}.`);
+  toastNotes(removed);
   navigate(pathOf('domains'));
 }
 
