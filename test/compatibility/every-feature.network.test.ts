@@ -226,6 +226,16 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
     const { [sessionList]: _sessions, ...kept } = outputs;
     await assertSameData(kept);
   });
+  await t.test('removed accounts come back from the backup', onlyInLongRun, async () => {
+    await node.start();
+    const expected = { [ann]: /100 per day.*template welcome/, [cy]: /"sieve".*"senderPause"/ };
+    for (const [address, holdings] of Object.entries(expected)) {
+      await run(node, `account remove ${address} --yes`);
+      assert.match(await run(node, `mailbox restore ${address} --from ${backups}`), holdings);
+    }
+    for (const line of [`sieve get ${cy}`, `account limit ${ann}`])
+      assert.ok((await run(node, line)).includes(listings[line]!));
+  });
 }
 
 for (const { commit, appFolder } of releases) {

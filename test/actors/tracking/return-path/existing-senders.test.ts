@@ -4,7 +4,9 @@ import { test } from 'node:test';
 import { ReturnPathSigner } from '../../../../actors/delivery/courier/return-path-signer.ts';
 import type { RewriterContext } from '../../../../actors/delivery/courier/sender-rewriter.ts';
 import type { Job } from '../../../../actors/delivery/delivery-domain/protocol.ts';
-import type { Dialogue, TakenRecipient, Transaction } from '../../../../actors/edge/smtp/dialogue.ts';
+import { accounts } from '../../../../actors/directory/account/protocol.ts';
+import type { Dialogue, Transaction } from '../../../../actors/edge/smtp/dialogue.ts';
+import { replies } from '../../../../actors/edge/smtp/replies.ts';
 import { takeReport } from '../../../../actors/edge/smtp/return-paths.ts';
 import { looksSigned, signReturnPath } from '../../../../actors/tracking/return-path/address.ts';
 import { clusterSettings } from '../../../../actors/base/settings/protocol.ts';
@@ -32,23 +34,24 @@ void test('a sender in a relay domain is not rewritten, because its bounces may 
   );
 });
 
-void test('a bounce is delivered under the original sender, which Sieve scripts and relay hosts know', async () => {
+void test('a bounce is delivered under the original sender, which Sieve scripts and relay hosts know, while its account exists', async () => {
   for (const reversePath of ['App@example.org', 'bounces+bob=far.example@example.org']) {
     const world = new EventsWorld();
     world.bench(clusterSettings).principal = { kind: 'node', id: 'n1' };
     world.bench(clusterSettings).ask({ kind: 'set', key: 'bounces.secret', value: 'secret' });
+    const account = world.bench(accounts.ref('app'));
+    account.ask({ kind: 'create', address: 'app@example.org', mailboxId: 'box', displayName: '', credential: null });
+    account.ask({ kind: 'changeSendAs', grant: ['@example.org'], revoke: [] });
     const { mailId } = await world.send(['bob@far.example'], { reversePath });
     world.deliverNotices();
     const given = signReturnPath(reversePath, { mailId, index: 0 }, 'secret', world.clock.nowMs())!;
-    const dialogue = { edge: { core: world, clock: world.clock } } as unknown as Dialogue;
+    const dialogue = { edge: { core: world, clock: world.clock, limits: {} } } as unknown as Dialogue;
     const recipient = { given, normalised: given.toLowerCase(), mailboxIds: ['box'], remote: [] };
     const transaction = { recipients: [recipient] } as unknown as Transaction;
-    const kept = (await takeReport(
-      dialogue,
-      transaction,
-      Buffer.from(dsnAbout('bob@far.example')),
-    )) as TakenRecipient[];
-    assert.deepEqual(kept, [{ ...recipient, given: reversePath, normalised: reversePath.toLowerCase() }]);
+    const take = () => takeReport(dialogue, transaction, Buffer.from(dsnAbout('bob@far.example')));
+    assert.deepEqual(await take(), [{ ...recipient, given: reversePath, normalised: reversePath.toLowerCase() }]);
     assert.deepEqual(world.outcomes(), ['bob@far.example bounced hard unknownUser']);
+    account.ask({ kind: 'remove' });
+    assert.equal(await take(), replies.reportRecorded);
   }
 });
