@@ -15,7 +15,7 @@ import type { Change, LifeCycleAnswer } from './shapes.ts';
 import { type ListedHolding, visibleEnding } from './walk.ts';
 
 /** Longer than a listener takes to notice a revoked credential (`edge/listener/revocation.ts`). */
-const settleMs = 1_500;
+export const settleMs = 1_500;
 const passesMax = 6;
 const itemsAtOnceMax = 16;
 /** These fit the limits of `audit/redact.ts`. */

@@ -7,6 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { localCaller } from '../../../actors/admin/access/caller.ts';
+import { settleMs } from '../../../actors/admin/life-cycle/ending.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { kinds } from '../../../app/kinds.ts';
 import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
@@ -63,7 +64,7 @@ const fakeHash = (password: string): string =>
   `$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$${Buffer.from(password).toString('base64url')}`;
 
 /** One of each kind for all tests: an RSA key takes 50 to 200 ms. */
-const keyPairs = {
+export const keyPairs = {
   rsa: pairOf(generateKeyPairSync('rsa', { modulusLength: 2_048 })),
   ed25519: pairOf(generateKeyPairSync('ed25519')),
 };
@@ -105,7 +106,8 @@ export async function adminWorld(
     core: failing,
     caller: localCaller,
     principal: { kind: 'operator', id: 'test' },
-    clock: systemClock,
+    // `account secure` need not wait for open sessions here.
+    clock: { ...systemClock, after: (delayMs, wake) => systemClock.after(delayMs === settleMs ? 0 : delayMs, wake) },
     random: systemRandom,
     hostname: 'mail.test',
     hashPassword: (password) => Promise.resolve(fakeHash(password)),

@@ -28,6 +28,7 @@ const statuses: ReadonlyMap<string, ContentfulStatusCode> = new Map<string, Cont
   ['addressLiteral', 400],
   ['addressRoute', 400],
   ['notAuthenticated', 401],
+  ['credentialRevoked', 403],
   ['missingScope', 403],
   ['mustChangePassword', 403],
   ['tlsRequired', 403],

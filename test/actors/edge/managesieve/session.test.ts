@@ -198,6 +198,14 @@ void test('ManageSieve: a session ends when its account is disabled, when it tim
   await stopped;
 });
 
+void test('ManageSieve: a session that is still open cannot activate a script after account secure', async (t) => {
+  const { admin, logIn } = await start(t);
+  const client = await logIn();
+  assert.match(await client.command('PUTSCRIPT "a" "discard;"'), /^OK/);
+  await admin.json(['account', 'secure', ann]);
+  assert.match(await client.command('SETACTIVE "a"'), /^NO .*no longer valid/);
+});
+
 void test('ManageSieve: only a new redirect gets a notice and an audit record', async (t) => {
   const { admin, logIn } = await start(t);
   const client = await logIn();

@@ -3,12 +3,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { accountRemove } from '../../../../../actors/admin/account/account-admin.ts';
 import { accountOf, ask, query } from '../../../../../actors/admin/directory.ts';
-import { readMailbox } from '../../../../../actors/admin/mailbox/recovery/backed-up-mailbox.ts';
-import {
-  describeAccount,
-  findAccount,
-  recreateAccount,
-} from '../../../../../actors/admin/mailbox/recovery/restore-account.ts';
 import { mailboxRestoreHolding } from '../../../../../actors/admin/mailbox/recovery/restore-admin.ts';
 import { ScriptStore } from '../../../../../actors/delivery/filter/script-store.ts';
 import { accounts } from '../../../../../actors/directory/account/protocol.ts';
@@ -19,15 +13,12 @@ import { findSuppressions } from '../../../../../actors/tracking/client/suppress
 import { senders } from '../../../../../actors/tracking/senders/protocol.ts';
 import { sesResources } from '../../../../../actors/tracking/ses-resources/protocol.ts';
 import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
-import { cutSource } from '../../../../../runtime/backup/cut-source.ts';
-import type { BackupReader } from '../../../../../runtime/backup/repository/protocol.ts';
-import type { BackupRow } from '../../../../../runtime/backup/source.ts';
-import type { Cli } from '../../../../../runtime/cli/cli-row.ts';
 import { type AdminWorld, adminWorld } from '../../admin-world.ts';
+import { backUp, type MemoryBackup, restoreFrom } from './memory-backup.ts';
 
 const ann = 'ann@x.example';
 let world: AdminWorld;
-let backup: { readonly startedMs: number; readonly shards: readonly (readonly BackupRow[])[] };
+let backup: MemoryBackup;
 let original: Awaited<ReturnType<typeof stateOfAnn>>;
 
 const run = (line: string) => world.json(line.replace(/@(?![a-z])/g, '@x.example').split(' '));
@@ -100,49 +91,14 @@ async function stateOfAnn() {
   };
 }
 
-async function backUp(): Promise<typeof backup> {
-  const { core, clock } = world.context;
-  const [source, startedMs] = [cutSource(core, clock), clock.nowMs()];
-  await source.begin('cut');
-  const pages = await Promise.all(
-    Array.from({ length: core.shardCount }, (_, shard) => source.readRows('cut', shard, 'rows', null)),
-  );
-  await source.end('cut');
-  return { startedMs, shards: pages.map(({ rows }) => rows) };
-}
-
-/** Returns what the command prints about the account. @param damaged the kind of actor whose rows are corrupt */
-async function restore({
-  address = ann,
-  isDryRun = false,
-  isSameOwner = false,
-  damaged = 'none',
-} = {}): Promise<string> {
-  const summary = { id: 'b', startedMs: backup.startedMs, cluster: { shardCount: backup.shards.length } };
-  const readRows = (shard: number) => [
-    backup.shards[shard]!.map((row) =>
-      row.key.includes(`\0${damaged}\0`) ? { ...row, value: new Uint8Array(9) } : row,
-    ),
-  ];
-  const reader = { summary, readRows } as unknown as BackupReader;
-  const cli = {
-    node: { call, upload: call },
-    io: { isErrTerminal: false },
-    clock: world.context.clock,
-  } as unknown as Cli;
-  const { account, state } = await findAccount(cli, reader, address, isSameOwner);
-  if (state !== 'recreated') return state;
-  const options = { withoutDefaultFolders: false, isDryRun, showsProgress: false };
-  const outcome = await recreateAccount(cli, reader, account, await readMailbox(reader, account.mailboxId), options);
-  return describeAccount(account, outcome, isDryRun).join('\n');
-}
+const restore = (options = {}): Promise<string> => restoreFrom(world, backup, { address: ann, ...options });
 
 void describe('the restore of a removed account', () => {
   before(async () => {
     world = await adminWorld();
     await giveAnnEverything();
     original = await stateOfAnn();
-    backup = await backUp();
+    backup = await backUp(world);
   });
   after(() => world.stop());
 

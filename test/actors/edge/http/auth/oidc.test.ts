@@ -82,6 +82,19 @@ void test('an account is matched by its verified main address, and stays bound t
   assert.equal(await world.browser('account').outcome('oidc'), 'oidcOff');
 });
 
+void test('blocked single sign-on admits no user of the provider until an operator resets it', async (t) => {
+  const user = { email: ann, email_verified: true };
+  const { world, signIn } = await oidcWorld(t, { first: user, second: user });
+  await world.addAccount();
+  assert.equal(await signIn(world.browser('account'), 'first'), 'complete');
+  await world.addTotp(await world.withPassword('account', ann));
+  await world.admin('account-end', { address: ann, kind: 'providerIdentity', id: 'provider' });
+  await world.admin('account-end', { address: ann, kind: 'secondFactors', id: 'all' });
+  for (const name of ['first', 'second']) assert.equal(await signIn(world.browser('account'), name), 'oidcNoAccount');
+  await world.admin('account-second-factor-reset', { address: ann });
+  assert.equal(await signIn(world.browser('account'), 'second'), 'complete');
+});
+
 void test('a callback works once, at any node, and only for the browser and the request that began it', async (t) => {
   const { world, provider, callbackUrl, finish } = await oidcWorld(t, { u1: { groups: ['admins'], amr: ['mfa'] } });
   const [browser, other] = [world.browser('operator'), world.browser('operator')];

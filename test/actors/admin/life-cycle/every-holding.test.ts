@@ -1,0 +1,125 @@
+/** An account with some of every holding goes through each step of its life, on the real engine. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+import { resolveAccount } from '../../../../actors/admin/life-cycle/walk.ts';
+import { holdings } from '../../../../app/catalogues.ts';
+import { featureList } from '../../../../app/features.ts';
+import { until } from '../../../../drill/harness/wait.ts';
+import { adminWorld, say } from '../admin-world.ts';
+import { backUp, restoreFrom } from '../mailbox/recovery/memory-backup.ts';
+import { ann, bob, call, giveEverything, info, kindsAfter, liveKinds, samples } from './samples.ts';
+
+/** Reviewed: they store nothing that belongs to an account, or that could pass to the next owner of a domain. */
+const kindsWithoutHoldings =
+  `backup-schedule certificates cluster greylist ip-pools object-keys object-owner refusal-log report-archive
+  report-outbox spool sts-cache`.split(/\s+/);
+
+void test('every holding has a sample, and every feature with actors has holdings or was reviewed', async () => {
+  const all = await holdings();
+  assert.deepEqual(all.map(({ kind }) => kind).sort(), Object.keys(samples).sort());
+  for (const holding of all)
+    assert.ok('end' in holding || (holding.secure !== 'end' && holding.offboard !== 'end'), holding.kind);
+  const undeclared: string[] = [];
+  for (const { lifeCycle, kinds } of featureList) {
+    if (typeof lifeCycle === 'string') undeclared.push(...((await kinds?.()) ?? []).map(({ kind }) => kind));
+    else assert.notDeepEqual(await lifeCycle(), []);
+  }
+  assert.deepEqual(undeclared.sort(), kindsWithoutHoldings);
+});
+
+void test('rename, secure, offboard, removal and restore do to each holding what its sample states', async (t) => {
+  const world = await adminWorld();
+  t.after(() => world.stop());
+  const { context } = world;
+  let account = await giveEverything(context);
+  const live = (): Promise<string[]> => liveKinds(context, account);
+  await until('the events are stored', async () => (await live()).includes('events'), 60_000);
+  assert.deepEqual(await live(), kindsAfter());
+  assert.match(
+    (await world.cli(['account', 'show', ann])).text,
+    /Ways in[^]*phone, created[^]*Ways out[^]*redirects to r@outside/,
+  );
+  const backup = await backUp(world);
+
+  for (const [address, newAddress] of [
+    [ann, 'anna@a.example'],
+    ['anna@a.example', ann],
+  ] as const) {
+    await call(context, 'account-rename', { address, newAddress });
+    account = await resolveAccount(context, newAddress);
+    assert.deepEqual(await live(), kindsAfter());
+  }
+
+  for (const verb of ['secure', 'offboard']) {
+    assert.equal((await world.json(['account', verb, ann, '--dry-run'])).password, null);
+    assert.match(
+      (await say(['account', verb, ann, '--data', world.directory], 'no\n', true)).err,
+      /phone[^]*not confirmed/,
+    );
+  }
+  assert.deepEqual(await live(), kindsAfter());
+  assert.match((await world.cli(['account', 'passwd', ann])).err, /still work:[^]*phone[^]*Forward: to f@outside/);
+
+  assert.match(
+    (await world.cli(['account', 'secure', ann])).text,
+    /Undo: ringpost sieve activate[^]*Not changed:[^]*Webhooks[^]*only once\): \w/,
+  );
+  assert.deepEqual(await live(), kindsAfter('secure'));
+  for (const words of [
+    ['sieve', 'get', ann, 'main'],
+    ['account', 'vacation', ann],
+  ])
+    assert.match((await world.cli(words)).text, /telltale/);
+
+  await world.json(['account', 'offboard', ann]);
+  assert.deepEqual(await live(), kindsAfter('secure', 'offboard'));
+  await call(context, 'account-remove', { address: ann });
+  const outlasting = kindsAfter('secure', 'offboard', 'remove');
+  assert.deepEqual(await live(), outlasting);
+
+  await restoreFrom(world, backup, { address: ann });
+  account = await resolveAccount(context, ann);
+  assert.deepEqual(
+    await live(),
+    kindsAfter().filter((kind) => samples[kind]!.isRestored ?? outlasting.includes(kind)),
+  );
+
+  await call(context, 'operator-add', {
+    name: 'dora',
+    roles: ['domain-admin'],
+    domains: ['a.example'],
+    password: null,
+  });
+  await call(context, 'address-remove', { address: 'team@a.example' });
+  for (const address of [ann, bob, info]) await call(context, 'account-remove', { address });
+  await call(context, 'domain-remove', { domain: 'a.example' });
+  assert.deepEqual((await call(context, 'operator-list', {}))[0].domains, []);
+});
+
+void test('the printed commands undo an offboarding in a shell, whatever names the user chose', async (t) => {
+  const world = await adminWorld();
+  t.after(() => world.stop());
+  const { context } = world;
+  const account = await giveEverything(context);
+  const name = `--json' $(echo x) \u202e`;
+  const forward = { targets: ['-a@outside.test', "o'b$c@outside.test"], keepsCopy: true };
+  await call(context, 'sieve-put', { address: ann, name, source: 'keep;', activates: true });
+  await call(context, 'account-set', { address: ann, forward });
+  assert.doesNotMatch((await world.cli(['account', 'secure', ann, '--dry-run'])).text, /\u202e/);
+  const { changes } = await call(context, 'account-offboard', { address: ann });
+  const undoable = changes.filter(({ undo }: any) => undo.startsWith('ringpost '));
+  const script = [`ringpost() { printf '%s\\t' "$@"; echo; }`, ...undoable.map(({ undo }: any) => undo)].join('\n');
+  for (const line of execFileSync('sh', ['-c', script], { encoding: 'utf8' }).split('\t\n').slice(0, -1)) {
+    const said = await say(line.split('\t').toSpliced(2, 0, '--data', world.directory));
+    assert.equal(said.status, 0, `${line}: ${said.err}`);
+  }
+  const live = await liveKinds(context, account);
+  // Rights that an operator gives again no longer count as passed on.
+  assert.deepEqual(
+    undoable.map(({ kind }: any) => kind).filter((kind: string) => !live.includes(kind)),
+    ['login', 'passedOnRights'],
+  );
+  assert.deepEqual((await call(context, 'account-show', { address: ann })).forward, forward);
+  assert.equal((await call(context, 'sieve-get', { address: ann, name: null })).name, name);
+});

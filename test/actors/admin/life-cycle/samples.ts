@@ -1,0 +1,243 @@
+/** Gives an account some of every holding, and states what each step must do to it. */
+import assert from 'node:assert/strict';
+import { localCaller } from '../../../../actors/admin/access/caller.ts';
+import { invoke } from '../../../../actors/admin/access/invoke.ts';
+import type { AdminContext } from '../../../../actors/admin/admin-context.ts';
+import { ask, query } from '../../../../actors/admin/directory.ts';
+import type { Account } from '../../../../actors/admin/life-cycle/holding.ts';
+import { listHoldings, resolveAccount } from '../../../../actors/admin/life-cycle/walk.ts';
+import { userOf } from '../../../../actors/admin/sign-in/users.ts';
+import { SendLimiter } from '../../../../actors/delivery/routing/send-limiter.ts';
+import { submit } from '../../../../actors/delivery/routing/submit.ts';
+import { Tracker } from '../../../../actors/delivery/routing/tracker.ts';
+import { accounts } from '../../../../actors/directory/account/protocol.ts';
+import { failuresOfAccount } from '../../../../actors/directory/login-failures/protocol.ts';
+import { signInOf } from '../../../../actors/directory/sign-in/protocol.ts';
+import { spamModel } from '../../../../actors/inbound/spam-model/protocol.ts';
+import { sesResources } from '../../../../actors/tracking/ses-resources/protocol.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { httpTables } from '../../../../app/http.ts';
+import { dayMs } from '../../../../runtime/base/durations.ts';
+import { silentLog } from '../../../support/bench-core.ts';
+import { newAccount, newAlias } from '../access/access-world.ts';
+
+export const [ann, bob, info] = ['ann@a.example', 'bob@a.example', 'info@a.example'];
+const address = ann;
+
+export function call(context: AdminContext, name: string, args: object, caller = localCaller): Promise<any> {
+  return invoke(httpTables.rows.find((row) => row.name === name)!, caller, context, args, Buffer.from('text'));
+}
+
+type Give = (context: AdminContext, account: Account) => Promise<unknown>;
+
+interface Sample {
+  /** Null for a holding of domains only. */
+  readonly give: Give | null;
+  /** The first step after which none of it works. `never`: it outlasts the account, under the account's id or name. */
+  readonly endsAt: 'secure' | 'offboard' | 'remove' | 'never';
+  readonly isRestored?: true;
+}
+
+const by =
+  (name: string, args: object): Give =>
+  (context) =>
+    call(context, name, args);
+const signIn = ({ accountId }: Account) => signInOf({ realm: 'account', id: accountId });
+const token = (scope: string): Give => by('token-create', { address, scope, label: 'shop', expiresInMs: null });
+const incoming = by('send', { from: bob, to: [ann], subject: 'telltale' });
+
+const outgoing =
+  (delayMs: number): Give =>
+  async (context, { accountId }) => {
+    const { core, clock, random, principal } = context;
+    await submit(
+      {
+        ...context,
+        sendLimiter: new SendLimiter(core, clock, silentLog),
+        tracker: new Tracker(core, clock, random, []),
+      },
+      {
+        principal,
+        reversePath: ann,
+        submitter: accountId,
+        account: await query(context, accounts.ref(accountId), { kind: 'facts' }),
+        tracking: { origin: 'api', ...(delayMs > 0 && { notBeforeMs: clock.nowMs() + delayMs }) },
+        recipients: [{ address: 'x@outside.test', notify: null, orcpt: null }],
+        bytes: new TextEncoder().encode(`From: ${ann}\r\nSubject: telltale\r\n\r\n${delayMs}\r\n`),
+        signs: false,
+        sentCopy: null,
+        received: null,
+        smtpUtf8: false,
+        dsn: { ret: null, envelopeId: null },
+      },
+    );
+  };
+
+async function inboxOf(context: AdminContext, { mailboxId }: Account): Promise<number> {
+  return (await query(context, mailboxes.ref(mailboxId), { kind: 'folders' })).find(({ name }) => name === 'INBOX')!
+    .folderId;
+}
+
+/** By kind, in the order in which they are given. */
+export const samples: Readonly<Record<string, Sample>> = {
+  password: { endsAt: 'remove', isRestored: true, give: by('account-passwd', { address, password: 'stolen' }) },
+  appPasswords: { endsAt: 'secure', give: by('app-password-create', { address, label: 'phone' }) },
+  tokens: { endsAt: 'secure', give: token('all') },
+  sesKeys: { endsAt: 'secure', give: token('ses') },
+  secondFactors: {
+    endsAt: 'secure',
+    isRestored: true,
+    give: (context, account) =>
+      ask(context, signIn(account), {
+        kind: 'restoreFactors',
+        totp: { key: 'abcd', usedStep: 1, createdMs: 1 },
+        passkeys: [],
+        recoveryHashes: ['h'],
+      }),
+  },
+  providerIdentity: {
+    endsAt: 'secure',
+    isRestored: true,
+    give: (context, account) => ask(context, signIn(account), { kind: 'bindIdentity', issuer: 'i', user: 'u' }),
+  },
+  signInLinks: { endsAt: 'secure', give: by('sign-in-link', { address }) },
+  sessions: {
+    endsAt: 'secure',
+    async give(context, account) {
+      const { stamp } = (await userOf(context, { realm: 'account', id: account.accountId }))!;
+      const session = {
+        secretHash: 's',
+        stamp,
+        clientAddress: '192.0.2.1',
+        userAgent: '',
+        idleMs: dayMs,
+        lifetimeMs: dayMs,
+      };
+      await ask(context, signIn(account), { kind: 'open', session, method: 'oidc', isMultiFactor: true });
+    },
+  },
+  lockOuts: {
+    endsAt: 'secure',
+    async give(context, { accountId }) {
+      const { lockOutEpoch: epoch = 0 } = await query(context, accounts.ref(accountId), { kind: 'facts' });
+      const ref = failuresOfAccount(accountId);
+      await ask(context, ref, { kind: 'succeeded', client: '192.0.2.1' });
+      const failed = {
+        kind: 'failed',
+        client: '192.0.2.1',
+        windowMs: dayMs,
+        target: { account: ref.key, epoch },
+      } as const;
+      await Promise.all(Array.from({ length: 20 }, () => ask(context, ref, failed)));
+    },
+  },
+  mailbox: { endsAt: 'remove', give: incoming },
+  deletedMail: {
+    endsAt: 'remove',
+    async give(context, account) {
+      await incoming(context, account);
+      const folderId = await inboxOf(context, account);
+      await ask(context, mailboxes.ref(account.mailboxId), { kind: 'expunge', folderId, uids: [1], keepMs: dayMs });
+    },
+  },
+  aliases: { endsAt: 'remove', isRestored: true, give: by('address-add', newAlias('a.smith@a.example', ann)) },
+  memberships: { endsAt: 'offboard', give: by('address-add', newAlias('team@a.example', ann, bob)) },
+  domainRoles: { endsAt: 'remove', give: by('domain-set', { domain: 'a.example', policy: { postmaster: ann } }) },
+  forward: {
+    endsAt: 'secure',
+    isRestored: true,
+    give: by('account-set', { address, forward: { targets: ['f@outside.test'], keepsCopy: true } }),
+  },
+  sieve: {
+    endsAt: 'secure',
+    isRestored: true,
+    give: by('sieve-put', { address, name: 'main', source: 'redirect "r@outside.test"; # telltale', activates: true }),
+  },
+  vacation: {
+    endsAt: 'secure',
+    isRestored: true,
+    give: by('account-vacation', {
+      address,
+      vacation: { subject: null, text: 'telltale', fromMs: null, untilMs: null, days: 1 },
+    }),
+  },
+  shares: {
+    endsAt: 'secure',
+    async give(context, { mailboxId }) {
+      await ask(context, mailboxes.ref(mailboxId), { kind: 'createFolder', name: 'telltale', specialUse: null });
+      await call(context, 'shared-grant', { address, user: bob, rights: 'write', folder: 'telltale' });
+    },
+  },
+  heldRights: { endsAt: 'offboard', give: by('shared-grant', { address: info, user: ann, rights: 'admin' }) },
+  passedOnRights: {
+    endsAt: 'secure',
+    async give(context, account) {
+      const [shared, { accountId }] = [await resolveAccount(context, info), await resolveAccount(context, bob)];
+      const change = { accountId, folderId: await inboxOf(context, shared), by: account.accountId };
+      await ask(context, mailboxes.ref(shared.mailboxId), { kind: 'setRights', mode: 'add', rights: 'lr', ...change });
+    },
+  },
+  sendAs: { endsAt: 'offboard', isRestored: true, give: by('account-send-as', { address, grant: [info], revoke: [] }) },
+  delegates: { endsAt: 'remove', give: by('account-send-as', { address: bob, grant: [ann], revoke: [] }) },
+  webhooks: { endsAt: 'offboard', give: by('webhook-add', { url: 'https://hooks.test/telltale', account: ann }) },
+  queuedMail: { endsAt: 'secure', give: outgoing(0) },
+  scheduledMail: { endsAt: 'secure', give: outgoing(dayMs) },
+  events: { endsAt: 'never', give: outgoing(2 * dayMs) },
+  sendLimits: { endsAt: 'remove', isRestored: true, give: by('account-limit', { address, perDay: 7 }) },
+  senderPause: { endsAt: 'remove', isRestored: true, give: by('sender-pause', { sender: ann }) },
+  suppression: {
+    endsAt: 'remove',
+    isRestored: true,
+    give: by('suppression-add', { sender: ann, entries: [{ address: 'left@outside.test' }] }),
+  },
+  sesResources: {
+    endsAt: 'remove',
+    isRestored: true,
+    give: (context, { accountId }) =>
+      ask(context, sesResources.ref(accountId), {
+        kind: 'putTemplate',
+        mode: 'create',
+        name: 't',
+        content: { text: 'telltale' },
+      }),
+  },
+  spamLessons: {
+    endsAt: 'remove',
+    give: (context, { mailboxId }) =>
+      ask(context, spamModel, {
+        kind: 'learn',
+        samples: [{ label: 'spam', teacher: mailboxId, tokens: new Uint8Array(8), digest: 'd', source: 's' }],
+      }),
+  },
+  domainRights: { endsAt: 'never', give: null },
+  settings: { endsAt: 'never', give: null },
+};
+
+export async function giveEverything(context: AdminContext): Promise<Account> {
+  await call(context, 'domain-add', { domain: 'a.example', policy: {} });
+  for (const each of [bob, ann]) await call(context, 'account-add', newAccount(each));
+  await call(context, 'shared-create', { address: info });
+  const account = await resolveAccount(context, ann);
+  for (const { give } of Object.values(samples)) await give?.(context, account);
+  return await resolveAccount(context, ann);
+}
+
+/** Returns the kinds that still work after these steps, according to the samples. */
+export const kindsAfter = (...steps: Sample['endsAt'][]): string[] =>
+  Object.keys(samples)
+    .filter((kind) => samples[kind]!.give !== null && !steps.includes(samples[kind]!.endsAt))
+    .sort();
+
+/** Returns the kinds of which the account has an item that is not switched off. */
+export async function liveKinds(context: AdminContext, account: Account): Promise<string[]> {
+  const endable = (await context.holdings()).filter((holding) => 'end' in holding).map(({ kind }) => kind);
+  const listed = await listHoldings(context, account);
+  assert.deepEqual(
+    listed.filter(({ problem }) => problem !== undefined && !/mailbox does not exist/.test(problem)),
+    [],
+  );
+  return listed
+    .filter(({ kind, items }) => items.some(({ ending }) => ending !== undefined || !endable.includes(kind)))
+    .map(({ kind }) => kind)
+    .sort();
+}

@@ -1,0 +1,212 @@
+/** On three nodes: nothing that was set up with a user's password survives `account secure`, and kill -9 interrupts no command permanently. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { addAccount, listMailbox, testPassword } from '../../drill/harness/process-mailboxes.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { AuthWorld } from '../actors/edge/http/auth/auth-world.ts';
+import { Authenticator } from '../actors/edge/http/auth/authenticator.ts';
+import { ok } from '../actors/edge/imap/sharing/team.ts';
+import { AuthClient } from '../support/auth-client.ts';
+import { startRemote } from '../support/courier-remote.ts';
+import { ImapClient } from '../support/imap-client.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
+import { ann, atEnd, tempDir } from '../support/process-place.ts';
+
+type Nodes = readonly [ClusterNode, ClusterNode, ClusterNode];
+
+const [bob, info] = ['bob@example.org', 'info@example.org'];
+const waitMs = 120_000;
+const lastSieveLine = /^(OK|NO|BYE).*\r\n/m;
+const lastSmtpLine = /^\d+ .*\r\n/m;
+
+const run = (node: ClusterNode, line: string): Promise<any> => node.ask(line.split(' '));
+const admin = (node: ClusterNode, name: string, args: object): Promise<any> => node.life.admin(name, args);
+const browserAt = ({ httpPort }: ClusterNode): AuthClient => new AuthClient(`http://localhost:${httpPort}`, 'account');
+
+function say(client: ImapClient, line: string, reply: RegExp): Promise<string> {
+  client.write(`${line}\r\n`);
+  return client.until(reply);
+}
+
+/** The client only exchanges lines, so it serves every protocol. */
+async function greeted(t: TestContext, node: ClusterNode, listener: string): Promise<ImapClient> {
+  const isSieve = listener === 'managesieve';
+  const client = new ImapClient(node.portOf(listener), !isSieve);
+  atEnd(t, () => client.hangUp());
+  await client.until(isSieve ? lastSieveLine : /\r\n/);
+  return client;
+}
+
+async function imapOf(t: TestContext, node: ClusterNode, user: string, password = testPassword): Promise<ImapClient> {
+  const client = await greeted(t, node, 'imaps');
+  await ok(client, `LOGIN ${user} "${password}"`);
+  return client;
+}
+
+async function openSessions(t: TestContext, node: ClusterNode, password: string) {
+  const plain = btoa(`\0${ann}\0${password}`);
+  const [pop3, smtp, sieve] = [
+    await greeted(t, node, 'pop3s'),
+    await greeted(t, node, 'submissions'),
+    await greeted(t, node, 'managesieve'),
+  ];
+  assert.match(await say(pop3, `AUTH PLAIN ${plain}`, /\r\n/), /^\+OK/);
+  await say(smtp, 'EHLO client.test', lastSmtpLine);
+  assert.match(await say(smtp, `AUTH PLAIN ${plain}`, lastSmtpLine), /^235/);
+  await say(sieve, 'STARTTLS', lastSieveLine);
+  await sieve.startTls();
+  await sieve.until(lastSieveLine);
+  assert.match(await say(sieve, `AUTHENTICATE "PLAIN" "${plain}"`, lastSieveLine), /^OK/m);
+  return { pop3, smtp, sieve, imap: await imapOf(t, node, ann, password) };
+}
+
+async function breakIn(t: TestContext, nodes: Nodes): Promise<void> {
+  const [n1, n2, n3] = nodes;
+  const remote = await startRemote();
+  atEnd(t, () => remote.stop());
+  for (const line of [
+    `set relay 127.0.0.1:${remote.port}`,
+    'queue pause slow.example',
+    `shared create ${info}`,
+    `shared grant ${info} ${ann} admin`,
+  ])
+    await run(n1, line);
+
+  const [browser, key] = [browserAt(n2), new Authenticator()];
+  await browser.ok('password', { name: ann, password: testPassword });
+  const { password: appPassword } = await browser.ok('/account/api/app-password-create', { label: 'tablet' });
+  await browser.ok('/account/api/forward-set', { targets: ['forward@far.example'], keepsCopy: true });
+  await browser.ok('/account/api/vacation-set', {
+    vacation: { subject: null, text: 'away', fromMs: null, untilMs: null, days: 1 },
+  });
+  await new AuthWorld().addTotp(browser);
+  await browser.ok('passkeys/confirm', {
+    credential: key.create((await browser.ok('passkeys/begin')).options, browser),
+    label: 'key',
+  });
+  const sessions = await Promise.all(nodes.map((node) => openSessions(t, node, appPassword)));
+  const { imap, sieve, smtp } = sessions[2]!;
+  for (const folder of ['INBOX', `Shared/${info}/INBOX`]) await ok(imap, `SETACL ${folder} ${bob} lr`);
+  for (const line of ['PUTSCRIPT "a" "redirect \\"sieve@far.example\\"; keep;"', 'SETACTIVE "a"'])
+    assert.match(await say(sieve, line, lastSieveLine), /^OK/);
+  for (const field of ['Subject: queued', `X-Ringpost-Send-At: ${new Date(Date.now() + 3_600_000).toISOString()}`]) {
+    for (const line of [
+      `MAIL FROM:<${ann}>`,
+      'RCPT TO:<x@slow.example>',
+      'DATA',
+      `From: ${ann}\r\n${field}\r\n\r\ntext\r\n.`,
+    ]) {
+      assert.match(await say(smtp, line, lastSmtpLine), /^[23]/);
+    }
+  }
+  const reader = await imapOf(t, n3, bob);
+  const working = async (): Promise<boolean[]> => {
+    const fresh = browserAt(n2);
+    const credential = key.get((await fresh.ok('passkey/options')).options, fresh);
+    return [
+      (await browser.stage()) === 'complete',
+      (await fresh.outcome('passkey', { credential })) === 'ok',
+      (await browserAt(n3).outcome('password', { name: ann, password: testPassword })) === 'ok',
+      (await browserAt(n3).get('/v1/folders', { authorization: `Basic ${btoa(`${ann}:${appPassword}`)}` })).status ===
+        200,
+      /^t OK/m.test(await reader.ask(`STATUS Shared/${ann}/INBOX (MESSAGES)`)),
+      /^t OK/m.test(await reader.ask(`STATUS Shared/${info}/INBOX (MESSAGES)`)),
+    ];
+  };
+  const write = (from: string, to: string) =>
+    n3.ask(['send', '--from', from, '--to', to, '--subject', from, '--text', 'text']);
+  await write('before@far.example', ann);
+  await until('the forward, the redirect and the reply leave', () => remote.mails.length === 3, waitMs);
+  assert.deepEqual(await working(), Array(6).fill(true));
+
+  const { password } = await run(n1, `account secure ${ann} --yes`);
+
+  assert.deepEqual(await working(), Array(6).fill(false));
+  for (const { smtp: sender, ...others } of sessions) {
+    assert.match(await say(sender, `MAIL FROM:<${ann}>`, lastSmtpLine), /^[45]/);
+    await Promise.all(Object.values(others).map((client) => client.ended()));
+  }
+  for (const node of nodes) await imapOf(t, node, ann, password);
+  await run(n1, 'queue resume slow.example');
+  await write('after@far.example', ann);
+  await until(
+    'the message arrives',
+    async () => (await listMailbox(n1.life, ann)).some(({ subject }) => subject.startsWith('after')),
+    waitMs,
+  );
+  await write(bob, 'last@far.example');
+  await until('a later message leaves', () => remote.mails.some(({ to }) => to.join().includes('last@')), waitMs);
+  assert.equal(remote.mails.length, 4);
+  assert.match(
+    JSON.stringify(await run(n2, `account show ${ann}`)),
+    /1 queue entry on hold.*1 scheduled message on hold/,
+  );
+}
+
+async function killEachCommand(t: TestContext, cluster: ProcessCluster): Promise<void> {
+  const [n1, n2] = cluster.nodes as Nodes;
+  const [cy, renamed] = ['cy@example.org', 'cyril@example.org'];
+  await addAccount(n2.life, cy);
+  // Each address adds commits, which leaves time for the kill.
+  await Promise.all(
+    Array.from({ length: 120 }, (_, i) =>
+      admin(n2, 'address-add', {
+        address: `a${i}@example.org`,
+        type: 'alias',
+        targets: i % 2 === 0 ? [cy] : [cy, bob],
+        keep: null,
+      }),
+    ),
+  );
+  await run(n2, `account set ${cy} --forward ${ann}`);
+  const show = (address = renamed) => admin(n2, 'account-show', { address }).catch(() => undefined);
+  const listed = async (): Promise<string> =>
+    JSON.stringify(await admin(n2, 'address-list', { domain: null, after: null, limit: 500 }));
+  async function interrupt(line: string, hasBegun: () => Promise<boolean>): Promise<any> {
+    const first = n1.cli(line.split(' '));
+    await until(`"${line}" has begun`, hasBegun, waitMs, 1);
+    await n1.kill();
+    assert.notEqual((await first).code, 0, line);
+    await n1.start();
+    await cluster.waitSettled();
+    return await run(n1, line);
+  }
+
+  await interrupt(`account rename ${cy} ${renamed}`, async () => (await show(cy))?.state === 'unfinished');
+  assert.equal((await show()).state, 'active');
+  assert.equal((await listed()).split(`["${renamed}","${bob}"]`).length - 1, 60);
+
+  await run(n2, `token create ${renamed}`);
+  const { password } = await interrupt(
+    `account secure ${renamed}`,
+    async () => (await admin(n2, 'token-list', { address: renamed })).length === 0,
+  );
+  assert.equal((await show()).forward, null);
+  assert.match(
+    JSON.stringify(await run(n2, `audit --action undo-note --target ${renamed}`)),
+    /--forward ann@.*token create/,
+  );
+  await imapOf(t, n2, renamed, password);
+
+  await interrupt(`account offboard ${renamed} --hand-to ${bob}`, async () => (await show())?.state === 'disabled');
+  assert.deepEqual((await show()).forward.targets, [bob]);
+  assert.ok(!(await listed()).includes(`["${renamed}","${bob}"]`));
+
+  await run(n2, `account enable ${renamed}`);
+  await interrupt(`account remove ${renamed} --yes`, async () => (await show())?.state !== 'active');
+  assert.doesNotMatch(await listed(), /cy|unfinished/);
+}
+
+void test('the life cycle of an account on three nodes', onlyInLongRun, async (t) => {
+  const listeners = ['imaps', 'pop3s', 'submissions', 'managesieve'];
+  const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false, listeners });
+  atEnd(t, () => cluster.close());
+  await cluster.form();
+  const nodes = cluster.nodes as Nodes;
+  await run(nodes[0], 'domain add example.org');
+  for (const address of [ann, bob]) await addAccount(nodes[0].life, address);
+  await t.test('account secure ends all that a password can set up', (inner) => breakIn(inner, nodes));
+  await t.test('a second run completes each command after kill -9', (inner) => killEachCommand(inner, cluster));
+});
