@@ -18,8 +18,8 @@ type Nodes = readonly [ClusterNode, ClusterNode, ClusterNode];
 
 const [bob, info] = ['bob@example.org', 'info@example.org'];
 const waitMs = 120_000;
-const lastSieveLine = /^(OK|NO|BYE).*\r\n/m;
-const lastSmtpLine = /^\d+ .*\r\n/m;
+const lastSieveLine = /(OK|NO|BYE)/;
+const lastSmtpLine = /\d+ /;
 
 const run = (node: ClusterNode, line: string): Promise<any> => node.ask(line.split(' '));
 const admin = (node: ClusterNode, name: string, args: object): Promise<any> => node.life.admin(name, args);
@@ -35,7 +35,7 @@ async function greeted(t: TestContext, node: ClusterNode, listener: string): Pro
   const isSieve = listener === 'managesieve';
   const client = new ImapClient(node.portOf(listener), !isSieve);
   atEnd(t, () => client.hangUp());
-  await client.until(isSieve ? lastSieveLine : /\r\n/);
+  await client.until(isSieve ? lastSieveLine : /./);
   return client;
 }
 
@@ -52,11 +52,11 @@ async function openSessions(t: TestContext, node: ClusterNode, password: string)
     await greeted(t, node, 'submissions'),
     await greeted(t, node, 'managesieve'),
   ];
-  assert.match(await say(pop3, `AUTH PLAIN ${plain}`, /\r\n/), /^\+OK/);
+  assert.match(await say(pop3, `AUTH PLAIN ${plain}`, /./), /^\+OK/);
   await say(smtp, 'EHLO client.test', lastSmtpLine);
   assert.match(await say(smtp, `AUTH PLAIN ${plain}`, lastSmtpLine), /^235/);
   await say(sieve, 'STARTTLS', lastSieveLine);
-  await sieve.startTls();
+  sieve.switchToTls();
   await sieve.until(lastSieveLine);
   assert.match(await say(sieve, `AUTHENTICATE "PLAIN" "${plain}"`, lastSieveLine), /^OK/m);
   return { pop3, smtp, sieve, imap: await imapOf(t, node, ann, password) };
@@ -115,8 +115,7 @@ async function breakIn(t: TestContext, nodes: Nodes): Promise<void> {
       /^t OK/m.test(await reader.ask(`STATUS Shared/${info}/INBOX (MESSAGES)`)),
     ];
   };
-  const write = (from: string, to: string) =>
-    n3.ask(['send', '--from', from, '--to', to, '--subject', from, '--text', 'text']);
+  const write = (from: string, to: string) => n3.cli(['send', '--from', from, '--to', to, '--subject', from], 'text');
   await write('before@far.example', ann);
   await until('the forward, the redirect and the reply leave', () => remote.mails.length === 3, waitMs);
   assert.deepEqual(await working(), Array(6).fill(true));
@@ -168,7 +167,7 @@ async function killEachCommand(t: TestContext, cluster: ProcessCluster): Promise
     const first = n1.cli(line.split(' '));
     await until(`"${line}" has begun`, hasBegun, waitMs, 1);
     await n1.kill();
-    assert.notEqual((await first).code, 0, line);
+    assert.notEqual((await first).status, 0, line);
     await n1.start();
     await cluster.waitSettled();
     return await run(n1, line);
@@ -195,8 +194,16 @@ async function killEachCommand(t: TestContext, cluster: ProcessCluster): Promise
   assert.ok(!(await listed()).includes(`["${renamed}","${bob}"]`));
 
   await run(n2, `account enable ${renamed}`);
+  const backups = tempDir(t);
+  await run(n2, `backup create --to ${backups}`);
   await interrupt(`account remove ${renamed} --yes`, async () => (await show())?.state !== 'active');
   assert.doesNotMatch(await listed(), /cy|unfinished/);
+
+  await interrupt(`mailbox restore ${renamed} --from ${backups}`, async () =>
+    JSON.stringify(await admin(n2, 'account-list', { domain: null, after: null, limit: 500 })).includes(renamed),
+  );
+  const { state, aliases } = await show();
+  assert.deepEqual([state, aliases.length], ['active', 61]);
 }
 
 void test('the life cycle of an account on three nodes', onlyInLongRun, async (t) => {

@@ -68,6 +68,10 @@ export class ImapClient {
 
   async startTls(): Promise<void> {
     await this.ask('STARTTLS');
+    this.switchToTls();
+  }
+
+  switchToTls(): void {
     this.#top.removeAllListeners('data');
     const secure = connectTls({ socket: this.socket, rejectUnauthorized: false });
     this.#send = (text) => void secure.write(text);

@@ -61,11 +61,16 @@ async function passwordChange(
 ) {
   const { plain, isGenerated } = chosenPassword(context, given);
   if (isGenerated && !(await hasPassword(context, account.address))) return { generated: null, set: async () => {} };
+  const { enabled } = await query(context, accounts.ref(account.accountId), { kind: 'facts' });
   const change = {
     kind: 'password',
     title: 'Password',
     label: account.address,
-    effect: 'Replace it, and end all sessions and one-time links.',
+    effect: [
+      'Replace it, and end all sessions and one-time links.',
+      ...(mustChange ? ['The user must choose a new one at /account.'] : []),
+      ...(enabled ? [] : ['The account stays disabled.']),
+    ].join(' '),
     undo: `Set another one: ${commandLine('account passwd', [account.address])}`,
   };
   let hash: string | undefined;

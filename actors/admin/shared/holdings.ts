@@ -37,7 +37,7 @@ async function endingOf(context: AdminContext, owner: Owner, user: string, level
     ...(levels.rights === '' ? [] : [grant(levels.rights, false)]),
   ];
   const undo = 'Share the folders again. An admin finds the commands in the audit log.';
-  // The audit record belongs to the account's domain, whose operators must not learn the folders of another.
+  // The permission to read mail does not cover the folder names of another domain.
   if (!seesAddress(context.caller, owner.address)) return { effect, undo: 'The owner shares the folders again.' };
   return { effect, undo, fullUndo: commands.join(' && ') };
 }

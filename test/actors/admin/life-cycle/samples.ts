@@ -206,11 +206,13 @@ export const samples: Readonly<Record<string, Sample>> = {
     give: (context, { mailboxId }) =>
       ask(context, spamModel, {
         kind: 'learn',
-        samples: [{ label: 'spam', teacher: mailboxId, tokens: new Uint8Array(8), digest: 'd', source: 's' }],
+        samples: [
+          { label: 'spam', teacher: mailboxId, tokens: new Uint8Array(8), digest: 'd', atMs: 1, isImplied: false },
+        ],
       }),
   },
   domainRights: { endsAt: 'never', give: null },
-  settings: { endsAt: 'never', give: null },
+  settings: { endsAt: 'never', give: by('settings-set', { key: 'alerts.mailTo', value: ann }) },
 };
 
 export async function giveEverything(context: AdminContext): Promise<Account> {
