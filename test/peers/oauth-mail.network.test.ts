@@ -185,6 +185,15 @@ void test('mail clients log in with OAuth', requiresTool('curl'), async (t) => {
     },
   );
 
+  await t.test('securing the account ends its session, and its token no longer logs in', async () => {
+    const client = imap(token);
+    await client.connect();
+    const closed = new Promise((resolve) => client.once('close', () => resolve(null)));
+    await node.admin('account-secure', { address: ann });
+    await closed;
+    assert.equal(await sieveLogin(ports.managesieve, token), 'NO');
+  });
+
   await t.test('disabling the account ends its session', async () => {
     const client = imap(await issue({ user: bob }), bob);
     await client.connect();

@@ -212,7 +212,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       }),
   },
   domainRights: { endsAt: 'never', give: null },
-  settings: { endsAt: 'never', give: by('settings-set', { key: 'alerts.mailTo', value: ann }) },
+  settings: { endsAt: 'never', give: by('settings-set', { key: 'alerts.email', value: ann }) },
 };
 
 export async function giveEverything(context: AdminContext): Promise<Account> {
