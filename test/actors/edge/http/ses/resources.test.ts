@@ -259,3 +259,19 @@ void test('the mailbox simulator reports outcomes, and neither queues mail nor s
   assert.equal((await outcomeOf(await send([simulator('Bounce+signup')]))).type, 'bounced');
   assert.doesNotMatch(JSON.stringify(await world.admin.json(['queue', 'list'])), /simulator/);
 });
+
+void test('the limits of templates and suppressed addresses name their settings', async () => {
+  const keys = ['ses.templateBytesPerAccountMax', 'suppression.addedPerAccountMax'];
+  for (const key of keys) await world.admin.json(['set', key, '1']);
+  const exceeded = { name: 'LimitExceededException', message: /PerAccountMax/ };
+  const TemplateContent = { Subject: 'Hello', Text: 'hi' };
+  const create = () => bob.send(new ses.CreateEmailTemplateCommand({ TemplateName: 'large', TemplateContent }));
+  await assert.rejects(create, exceeded);
+  await assert.rejects(async () => {
+    for (let at = 0; at < 100; at++) {
+      await bob.send(new ses.PutSuppressedDestinationCommand({ EmailAddress: `u${at}@net.test`, Reason: 'BOUNCE' }));
+    }
+  }, exceeded);
+  for (const key of keys) await world.admin.json(['set', key, '0']);
+  await create();
+});
