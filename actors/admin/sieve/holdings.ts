@@ -17,7 +17,7 @@ const activeScript: Holding = {
   kind: 'sieve',
   title: 'Sieve filter',
   group: 'out',
-  bound: `${scriptLimits.scriptsMax} scripts, of which one is active.`,
+  bound: `${scriptLimits.scriptsMax} scripts of 128 KiB, of which one is active. 20,000 records of replies, redirects and duplicates.`,
   list: listIfOn('sieve', async (context, account) => {
     const { script } = await filterOf(context, account);
     if (script === null) return [];

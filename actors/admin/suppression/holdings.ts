@@ -30,7 +30,7 @@ export const suppressionHolding: Holding = {
   title: 'Suppression list',
   group: 'data',
   bound:
-    'suppression.addedPerAccountMax entries of its own, plus the bounces, complaints and unsubscribes of its mail.',
+    'About suppression.addedPerAccountMax entries of its own, plus the bounces, complaints and unsubscribes of its mail.',
   list: listIfOn('sendingAtScale', async (context, { accountId }) => {
     const request = { kind: 'page', filter: { accountId }, after: null, limit: countedPerPartitionMax } as const;
     const pages = await Promise.all(allPartitions.map((ref) => query(context, ref, request)));
