@@ -104,7 +104,7 @@ void describe('the restore of a removed account', () => {
 
   void test('lists what it leaves out, and a dry run changes nothing', async () => {
     await remove();
-    const lists = /authenticator app[^]*Left out[^]*Tokens: shop[^]*bob@x[^]*info@x/;
+    const lists = /authenticator app[^]*Left out[^]*bob@x[^]*info@x[^]*Tokens: shop/;
     world.failAfterAsks(0);
     assert.match(await restore({ isDryRun: true }), lists);
     world.failAfterAsks(Infinity);
