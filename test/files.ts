@@ -20,7 +20,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
   // One-process tests that take several seconds each.
   heavy: find([
     'actors/admin/{accounts,account-changes,account-import,queue,sync/sync,mail-files/mail-source}.test.ts',
-    'actors/admin/{access/content,access/domain-isolation,operator/operators}.test.ts',
+    'actors/admin/{access/content,access/domain-isolation,life-cycle/*,operator/operators}.test.ts',
     'actors/delivery/{courier/{courier,dialogue,hostile,on-engine},routing/relay-{delivery,verification}}.test.ts',
     'actors/directory/account/authenticate.test.ts',
     'actors/edge/http/v1/{changes,send}.test.ts',

@@ -80,7 +80,7 @@ async function stateOf({ context, account, passwords }: Awaited<ReturnType<typeo
   return {
     held: (await listHoldings(context, account)).map(({ kind, items }) => [kind, items.map(({ label }) => label)]),
     addresses: await call(context, 'address-list', { domain: null, after: null, limit: 100 }),
-    passwords: await passwords(),
+    passwords: (await passwords()).map((each) => each === 'new'),
     undoNotes: [...new Set<string>(records.map(({ details }: any) => details.kind))].sort(),
   };
 }

@@ -117,6 +117,8 @@ export const samples: Readonly<Record<string, Sample>> = {
     },
   },
   lockOuts: {
+    // The failures are counted by account id, and have not expired yet.
+    isRestored: true,
     endsAt: 'secure',
     async give(context, { accountId }) {
       const { lockOutEpoch: epoch = 0 } = await query(context, accounts.ref(accountId), { kind: 'facts' });
