@@ -156,6 +156,9 @@ export class ActorBench<P extends Protocol> {
   restoredActor(): RestoredActor {
     const actor = {
       nowMs: this.nowMs,
+      lag: { elapsedMs: 0 },
+      queue: { held: 0, heldBefore: 0 },
+      get: (key: KeyPart[]) => this.#view(Number.POSITIVE_INFINITY).get(key),
       rows: (prefix: KeyPart[]) => this.rows(...prefix),
       put: (key: KeyPart[], value: unknown) => this.#turn((turn) => turn.put(key, value)),
       delete: (key: KeyPart[]) => this.#turn((turn) => turn.delete(key)),

@@ -195,7 +195,7 @@ const inDoubt: CliRow = {
 
 async function* allSummaries(
   cli: Cli,
-  selection: { readonly account?: string },
+  selection: ReturnType<typeof accountArgOf>,
 ): AsyncGenerator<DomainSummary, void, undefined> {
   let after: string | null = null;
   do {

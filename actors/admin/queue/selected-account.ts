@@ -15,7 +15,7 @@ export const accountOption: OptionSpec = {
 };
 
 /** Omits the argument unless it is given, because an older node refuses it. */
-export function accountArgOf(input: Input): { readonly account?: string } {
+export function accountArgOf(input: Input): { readonly account?: string | null | undefined } {
   const account = input.option('account');
   return account === null ? {} : { account };
 }
