@@ -8,7 +8,6 @@ import { authenticateToken } from '../../../../actors/directory/account/authenti
 import { authenticate } from '../../../../actors/directory/account/authenticate.ts';
 import { LoginThrottle } from '../../../../actors/directory/account/login-throttle.ts';
 import { accounts } from '../../../../actors/directory/account/protocol.ts';
-import { smtpPasswordOf } from '../../../../actors/directory/account/ses-key.ts';
 import { loginFailuresKind } from '../../../../actors/directory/login-failures/login-failures.ts';
 import { authenticateBearer } from '../../../../actors/edge/listener/bearer-login.ts';
 import { LoginLog } from '../../../../actors/edge/listener/login-log.ts';
@@ -214,14 +213,11 @@ void test('a known client is not locked out while the row that knows it is unava
 
 void test('the use of each kind of credential is recorded once an hour, and a failure to record fails no login', async () => {
   const { world, core, throttle, attempt, fail } = await cluster();
-  const create = (scope: string) => world.admin('token-create', { address: ann, scope, label: '', expiresInMs: null });
-  const [{ token }, ses] = [await create('api'), await create('ses')];
+  const { token } = await world.admin('token-create', { address: ann, scope: 'api', label: '', expiresInMs: null });
   const app = await world.admin('app-password-create', { address: ann, label: 'phone' });
-  const sesLogin = { login: ses.accessKeyId, password: smtpPasswordOf(ses.secretAccessKey, 'us-east-1') };
   async function agesAfter(minutes: number): Promise<number[]> {
     world.advance(minutes * minuteMs);
     await authenticateToken(core, { token, clientAddress: office }, throttle);
-    await authenticate(core, { ...sesLogin, scope: 'submit', clientAddress: office }, throttle);
     await attempt(ann, office, app.password);
     const result = await attempt(ann, office, password);
     assert.ok(result.kind === 'authenticated');
@@ -229,10 +225,10 @@ void test('the use of each kind of credential is recorded once an hour, and a fa
     const listed = core.bench(accounts.ref(result.facts.accountId)).query({ kind: 'credentialList' });
     return listed.map(({ lastUsedMs }: any) => (core.clock.nowMs() - lastUsedMs) / minuteMs);
   }
-  assert.deepEqual(await agesAfter(0), [0, 0, 0, 0]);
-  assert.deepEqual(await agesAfter(59), [59, 59, 59, 59]);
-  assert.deepEqual(await agesAfter(1), [0, 0, 0, 0]);
-  assert.equal(core.calls.filter((call) => call === 'recordUse').length, 8);
+  assert.deepEqual(await agesAfter(0), [0, 0, 0]);
+  assert.deepEqual(await agesAfter(59), [59, 59, 59]);
+  assert.deepEqual(await agesAfter(1), [0, 0, 0]);
+  assert.equal(core.calls.filter((call) => call === 'recordUse').length, 6);
   fail('ask', /^account/);
-  assert.deepEqual(await agesAfter(70), [70, 70, 70, 70]);
+  assert.deepEqual(await agesAfter(70), [70, 70, 70]);
 });

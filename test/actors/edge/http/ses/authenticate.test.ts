@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { GetAccountCommand } from '@aws-sdk/client-sesv2';
+import { until } from '../../../../support/smtp-until.ts';
 import { authenticate } from '../../../../../actors/directory/account/authenticate.ts';
 import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
 import { accounts, type Scope } from '../../../../../actors/directory/account/protocol.ts';
@@ -88,4 +89,20 @@ void test('SES: the SMTP password of any region logs in for submission, and for 
   assert.equal(await logIn('é'.repeat(smtpPassword.length)), 'refused');
   assert.equal(await logIn(smtpPassword, 'mail'), 'refused');
   assert.equal(await logIn(secretAccessKey, null, ann), 'refused');
+});
+
+void test('SES: the use of a key is recorded, over HTTP and over SMTP', async () => {
+  const { core, principal } = world.admin.context;
+  const create = () => world.admin.json(['token', 'create', ann, '--scope', 'ses']);
+  const [http, smtp] = [await create(), await create()];
+  await getAccount(http);
+  const login = { login: smtp.accessKeyId, password: smtp.smtpPassword, clientAddress: '127.0.0.1' };
+  await authenticate(core, { ...login, scope: 'submit' }, new LoginThrottle(systemClock));
+  const ref = accounts.ref((await world.accountOf(ann)).accountId);
+  await until(async () => {
+    const listed = await core.query(ref, { kind: 'credentialList' }, { principal });
+    return (
+      listed.filter(({ id, lastUsedMs }) => [http.id, smtp.id].includes(id) && lastUsedMs !== undefined).length === 2
+    );
+  });
 });
