@@ -55,9 +55,9 @@ export const queuedMailHolding: Holding = {
 
 async function listQueued(context: AdminContext, account: Account): Promise<Item[]> {
   const view = await DomainView.of(context);
-  const counts = { waiting: 0, held: 0, pages: 0 };
+  const counts = { waiting: 0, held: 0 };
   let after: QueueCursor | null = null;
-  do {
+  for (let pages = 0; pages < listedPagesMax; pages++) {
     const page: QueuePage<QueueItem> = await readPage(context, null, after, itemReader(context));
     for (const row of page.rows) {
       if (
@@ -69,7 +69,8 @@ async function listQueued(context: AdminContext, account: Account): Promise<Item
       counts[row.state === 'held' || row.isStopping === true ? 'held' : 'waiting']++;
     }
     after = page.next;
-  } while (after !== null && ++counts.pages < listedPagesMax);
+    if (after === null) break;
+  }
   const ending = {
     effect: 'Hold it.',
     undo: commandLine('queue release', [], { account: account.address, yes: true }),
