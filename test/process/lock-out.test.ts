@@ -51,10 +51,14 @@ const protocols: readonly ((node: ClusterNode, user: string, password: string) =
     String(
       (await browserAt(node).get('/v1/folders', { authorization: `Basic ${btoa(`${user}:${password}`)}` })).status,
     ),
-  async (node, name, password) => String((await browserAt(node).post('password', { name, password })).status),
+  (node, name, password) => browserAt(node).outcome('password', { name, password }),
 ];
 
-const [accepted, refused, locked] = [/^(a OK|\+OK|OK|235|200)/, /invalid|^535|^401/i, /Too many failed|^429/];
+const [accepted, refused, locked] = [
+  /^(a OK|\+OK|OK|235|200|ok)/,
+  /invalid|^535|^401|signInFailed/i,
+  /Too many failed|^429|tooManyFailures/,
+];
 
 void test('lock-outs are the same on all protocols and nodes', onlyInLongRun, async (t) => {
   const listeners = ['imaps', 'pop3s', 'submissions', 'managesieve'];

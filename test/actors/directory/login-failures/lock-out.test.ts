@@ -45,7 +45,7 @@ async function cluster(isOneThread = true) {
     );
   const logIn = async (login: string, client = office, given = password) => (await attempt(login, client, given)).kind;
   let guesses = 0;
-  async function guess(times: number, login: string, from = (_: number): string => office): Promise<void> {
+  async function guess(times: number, login: string, from: typeof anywhere = () => office): Promise<void> {
     for (let i = 0; i < times; i++) assert.equal(await logIn(login, from(i), wrong(guesses++)), 'refused');
   }
   /** Makes the matching commands or queries fail. */
