@@ -11,6 +11,7 @@ import { LoginLog } from '../../../../../actors/edge/listener/login-log.ts';
 import { localDomains } from '../../../../../actors/directory/local-domain/protocol.ts';
 import { clusterSettings } from '../../../../../actors/base/settings/protocol.ts';
 import type { ActorRef } from '../../../../../runtime/actor/actor.ts';
+import { randomText } from '../../../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../../../runtime/base/random.ts';
 import type { ActorBench } from '../../../../support/actor-bench.ts';
 import { AuthClient } from '../../../../support/auth-client.ts';
@@ -41,6 +42,10 @@ class TimedCore extends BenchCore {
     bench.principal = { kind: 'node', id: 'test' };
     this.used.add(bench);
     return bench;
+  }
+
+  override inspect(topic?: string): Promise<any> {
+    return Promise.resolve(topic === 'actors' ? [] : null);
   }
 
   override subscribe(_topic: string, listener: (value: unknown) => void): () => void {
@@ -121,7 +126,11 @@ export class AuthWorld {
   }
 
   async addAccount(address = ann): Promise<void> {
-    this.core.bench(localDomains.ref('example.org')).ask({ kind: 'create', policy: {} });
+    const domain = this.core.bench(localDomains.ref('example.org'));
+    domain.ask({ kind: 'create', policy: {} });
+    // A password change logs in by account id, and the ids of a bench are too short for that.
+    const ids = { accountId: randomText(systemRandom, 26), mailboxId: randomText(systemRandom, 26) };
+    domain.ask({ kind: 'reserve', address, type: 'account', ids });
     await this.admin('account-add', { address, password, displayName: '', quotaBytes: null });
   }
 

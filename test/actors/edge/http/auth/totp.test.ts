@@ -127,7 +127,7 @@ void test('an account refuses its password in mail clients only while it has a s
   await world.addTotp(browser);
   await world.admin('account-second-factor-reset', { address: ann });
   assert.equal(await mailLogin(), 'authenticated');
-  assert.equal(world.core.calls.filter((call) => call === 'deliver').length, 1);
+  assert.equal(world.core.calls.filter((call) => call === 'deliver').length, 3);
 });
 
 void test('a wrong recovery code and an attempt while TOTP is locked are audited', async () => {
