@@ -4,6 +4,7 @@
  * Concurrency is bounded. A failed submission is retried when the queue offers the report again. A report for a sender who does
  * not exist is dropped without a further report. `reports.ts` formats the DSN.
  */
+import { timeOfId } from '../../../runtime/base/ids.ts';
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
@@ -131,7 +132,10 @@ export class ReportClient {
     const domain = await reportDomainOf(core, principal, report);
     try {
       const contentHash = `report ${report.reportId}`;
-      const about = { reversePath, submitter: submittingAccountOf(report.envelope), acceptedMs: report.arrivedAtMs };
+      // Scheduled mail reaches its queue long after it was accepted.
+      const acceptedMs =
+        report.envelope.tracking?.notBeforeMs === undefined ? report.arrivedAtMs : timeOfId(report.mailId);
+      const about = { reversePath, submitter: submittingAccountOf(report.envelope), acceptedMs };
       await submit({ to: reversePath, about, ...formatReport(report, original, { hostname, domain }), contentHash });
       return report.kind;
     } catch (error) {

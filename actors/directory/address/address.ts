@@ -28,6 +28,7 @@ interface TargetRow {
   readonly relayed?: { readonly mailboxId: string; readonly address: string };
   /** The mailbox that last reported that its mail is filtered. */
   readonly filteredBy?: string;
+  readonly sinceMs?: number;
 }
 
 const rowKey = ['t'];
@@ -46,7 +47,8 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
     }
     const mailboxId = mailboxBehind(target);
     const mark = relayAs === undefined || mailboxId === null ? {} : { relayed: { mailboxId, address: relayAs } };
-    if (there === undefined) turn.put(rowKey, { target, full: false, ...mark } satisfies TargetRow);
+    if (there === undefined)
+      turn.put(rowKey, { target, full: false, sinceMs: turn.nowMs, ...mark } satisfies TargetRow);
     if (isFiltered === true && mailboxId !== null) setFiltered(turn, mailboxId, true);
     return { created: there === undefined };
   },
@@ -56,8 +58,8 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
     const there = turn.get<TargetRow>(rowKey);
     if (there === undefined) throw refused('noSuchAddress', `The address ${turn.key} does not exist.`);
     // Another mailbox speaks up itself, when it is told of this address (`addAddress`).
-    const full = there.full && mailboxBehind(there.target) === mailboxBehind(target);
-    turn.put(rowKey, { ...there, target, full } satisfies TargetRow);
+    const moved = mailboxBehind(there.target) === mailboxBehind(target) ? {} : { full: false, sinceMs: turn.nowMs };
+    turn.put(rowKey, { ...there, target, ...moved } satisfies TargetRow);
     return {};
   },
 
@@ -110,10 +112,10 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
 };
 
 const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
-  resolve(view): Resolution {
+  resolve(view, { withSince }): Resolution {
     const row = view.get<TargetRow>(rowKey);
     if (row === undefined) return { known: false };
-    const { target, full, relayed, filteredBy } = row;
+    const { target, full, relayed, filteredBy, sinceMs } = row;
     const mailboxId = mailboxBehind(target);
     return {
       known: true,
@@ -121,6 +123,7 @@ const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
       full,
       ...(relayed?.mailboxId === mailboxId && { relayAs: relayed.address }),
       ...(filteredBy === mailboxId && { isFiltered: true }),
+      ...(withSince && sinceMs !== undefined && { sinceMs }),
     };
   },
 };

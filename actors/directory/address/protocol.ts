@@ -41,6 +41,8 @@ export type Resolution =
       readonly relayAs?: string;
       /** Set while its mailbox has an active Sieve script or a vacation notice. */
       readonly isFiltered?: true;
+      /** When it began to lead to its mailbox. Needs `withSince`, and version 0.1.0 did not record it. */
+      readonly sinceMs?: number;
     }
   | { readonly known: false };
 
@@ -64,7 +66,7 @@ export type AddressCommand =
   | { readonly kind: 'markFiltered'; readonly mailboxId: string }
   | { readonly kind: 'release' };
 
-export type AddressQuery = { readonly kind: 'resolve' };
+export type AddressQuery = { readonly kind: 'resolve'; readonly withSince?: true };
 
 /** `mailboxId` tells who says so: a mailbox that the address does not lead to any more is not listened to. */
 export type AddressNotice =

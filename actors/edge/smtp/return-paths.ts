@@ -58,18 +58,26 @@ export async function takeReport(
   const intake = await intakeOf(edge);
   const { handled, senders, signed, isForwarded } = await intake.take(bytes, addresses);
   const options = { principal: { kind: 'node', id: 'return-path' }, timeoutMs: edge.limits.queryMsMax } as const;
-  const reassigned = new Set<string>();
-  for (const [given, path] of signed) {
-    const reversePath = senders.get(given);
-    if (reversePath == null) continue;
-    const message = { reversePath, ...(await intake.originOf(path)) };
-    if ((await reportRecipient(edge, message, options)) !== reversePath) reassigned.add(given);
+  const kept: TakenRecipient[] = [];
+  for (const recipient of recipients) {
+    const { given, order, notify, orcpt } = recipient;
+    if (handled.has(given) && !isForwarded) continue;
+    const [path, reversePath = null] = [signed.get(given), senders.get(given)];
+    const to =
+      path === undefined || reversePath === null
+        ? reversePath
+        : await reportRecipient(edge, { reversePath, ...(await intake.originOf(path)) }, options);
+    if (to === reversePath) {
+      if (recipient.mailboxIds.length + recipient.remote.length > 0) kept.push(addressedTo(to, recipient));
+    } else if (to !== null) {
+      const address = parseSender(to);
+      const route = await edge.router.route(address);
+      if (route.kind === 'refused' && route.why === 'full') return replies.overQuota;
+      if (route.kind === 'taken')
+        kept.push({ ...route, given: to, normalised: address.normalised, order, notify, orcpt });
+    }
   }
-  const kept = recipients.filter(
-    ({ given, mailboxIds, remote }) =>
-      mailboxIds.length + remote.length > 0 && !reassigned.has(given) && (isForwarded || !handled.has(given)),
-  );
-  if (kept.length > 0) return kept.map((each) => addressedTo(senders.get(each.given) ?? null, each));
+  if (kept.length > 0) return kept;
   return handled.size > 0 ? replies.reportRecorded : replies.unknownUser;
 }
 

@@ -161,6 +161,18 @@ void test('a bounce follows the account that sent the message, and never reaches
   assert.deepEqual(await recipients(), [null, bob.address, null]);
 });
 
+void test('the bounce of a removed sender reaches the account that it sent as, but no later holder', async (t) => {
+  const { run, context } = await setUp(t);
+  await run('account add support@');
+  const { accountId: submitter } = await run('account add ann@');
+  const { createdMs: acceptedMs } = await query(context, accounts.ref(submitter), { kind: 'facts' });
+  await run('account remove ann@');
+  await run('account rename support@ ann@');
+  const to = (reversePath: string) =>
+    reportRecipient(context, { reversePath, submitter, acceptedMs }, { principal: context.principal });
+  assert.deepEqual([await to('support+1@x.example'), await to('ann@x.example')], ['support+1@x.example', null]);
+});
+
 void test('the next admin of a domain sees no record of its previous owner', async (t) => {
   const world = await accessWorld();
   t.after(() => world.stop());

@@ -45,12 +45,15 @@ void test('a bounce is delivered under the original sender, which Sieve scripts 
     const { mailId } = await world.send(['bob@far.example'], { reversePath });
     world.deliverNotices();
     const given = signReturnPath(reversePath, { mailId, index: 0 }, 'secret', world.clock.nowMs())!;
-    const dialogue = { edge: { core: world, clock: world.clock, limits: {} } } as unknown as Dialogue;
+    const router = { route: async () => ({ kind: 'taken', mailboxIds: ['own'], remote: [] }) };
+    const dialogue = { edge: { core: world, router, clock: world.clock, limits: {} } } as unknown as Dialogue;
     const recipient = { given, normalised: given.toLowerCase(), mailboxIds: ['box'], remote: [] };
     const transaction = { recipients: [recipient] } as unknown as Transaction;
     const take = () => takeReport(dialogue, transaction, Buffer.from(dsnAbout('bob@far.example')));
     assert.deepEqual(await take(), [{ ...recipient, given: reversePath, normalised: reversePath.toLowerCase() }]);
     assert.deepEqual(world.outcomes(), ['bob@far.example bounced hard unknownUser']);
+    account.ask({ kind: 'changeSendAs', grant: [], revoke: ['@example.org'] });
+    assert.partialDeepStrictEqual(await take(), [{ given: 'app@example.org', mailboxIds: ['own'] }]);
     account.ask({ kind: 'remove' });
     assert.equal(await take(), replies.reportRecorded);
   }
