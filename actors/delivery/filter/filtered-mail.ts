@@ -3,7 +3,7 @@ import type { AskOptions, BodyAttachment } from '../../../runtime/actor/actor.ts
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Recipient } from '../../mail/message.ts';
-import type { CopiedMail } from '../routing/copies.ts';
+import type { CopiedMail, RoutedRecipient } from '../routing/copies.ts';
 import type { RecipientRouter } from '../routing/recipient-router.ts';
 import type { SendLimiter } from '../routing/send-limiter.ts';
 
@@ -36,8 +36,8 @@ export interface FilterRun {
   readonly router: RecipientRouter;
   /** The vacation replies, which must be attached to the commit. */
   readonly bodies: BodyAttachment[];
-  /** Whether each redirect is within the sending limits. Several plans of a mailbox can have the same one, which counts once. */
-  readonly charges: Map<string, Promise<boolean>>;
+  /** Each redirect as the sending limits allow it. Several plans of a mailbox can have the same one, which counts once. */
+  readonly charges: Map<string, Promise<RoutedRecipient>>;
   /** Keeps the commit within the size of one turn. */
   destinationsLeft: number;
 }

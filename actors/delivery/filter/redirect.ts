@@ -38,11 +38,12 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   // A report names the address that the sender used, and not the target of an earlier redirect.
   const orcpt = recipient.isRedirected ? wishes.orcpt : originalOf(recipient.address);
   const found = await routeOnward(run, address, { notify: wishes.notify, orcpt });
-  const routed = await withForwarder(run, recipient.mailboxId, found);
-  if (routed.mailboxIds.some((id) => id === recipient.mailboxId || through.includes(id))) {
+  const isOnPath = (id: string): boolean => id === recipient.mailboxId || through.includes(id);
+  if (found.mailboxIds.some(isOnPath)) {
     throw actionFailed('it leads back to a mailbox that has redirected the message');
   }
-  if (!(await charge(run, arrival, routed))) throw actionFailed('the account has reached a sending limit');
+  const routed = await charge(run, arrival, await withForwarder(run, recipient.mailboxId, found));
+  if (routed.mailboxIds.some(isOnPath)) throw actionFailed('the account has reached a sending limit');
   const trace = Buffer.from(recipient.prefix).toString().slice(returnPathLine(envelope.reversePath).length);
   const lines = `${fieldName}: ${stamp}\r\n${trace}`;
   const signature = routed.remote.length === 0 ? '' : ((await mail.signature?.()) ?? '');
@@ -56,13 +57,17 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   };
 }
 
-/** Returns false if a sending limit does not allow the redirect. */
-function charge({ charges }: FilterRun, { mail, recipient }: Arrival, routed: RoutedRecipient): Promise<boolean> {
-  if (mail.sendLimiter === undefined) return Promise.resolve(true);
+/** Replaces the outside targets of each account that is at a sending limit with its mailbox. */
+async function charge(
+  { charges }: FilterRun,
+  { mail, recipient }: Arrival,
+  routed: RoutedRecipient,
+): Promise<RoutedRecipient> {
+  if (mail.sendLimiter === undefined) return routed;
   const key = `${recipient.mailboxId} ${routed.given}`;
-  const charged = charges.get(key) ?? mail.sendLimiter.chargeForwards(mail, [routed]).then(([left]) => left === routed);
+  const charged = charges.get(key) ?? mail.sendLimiter.chargeForwards(mail, [routed]).then(([left]) => left!);
   charges.set(key, charged);
-  return charged;
+  return { ...(await charged), notify: routed.notify, orcpt: routed.orcpt };
 }
 
 /** Marks an outside target with the account that owns the script. The recipient's address can be an alias in another domain. */

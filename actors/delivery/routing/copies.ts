@@ -127,8 +127,11 @@ export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[
       const tracked = index !== undefined && via === undefined && normalised === recipient.normalised ? { index } : {};
       if (known !== undefined) {
         // An address that the sender named stays the sender's, even if a forward leads to it too.
-        const { via: _dropped, forwarder: _forwarder, ...direct } = known;
+        const { forwarder: first, ...shared } = known;
+        const { via: _dropped, ...direct } = shared;
         if (via === undefined && forwarder === undefined) share.set(address, { ...tracked, ...direct });
+        // No single account may hold or drop a copy that others depend on.
+        else if (forwarder !== first) share.set(address, shared);
         continue;
       }
       const orcpt = recipient.orcpt ?? (normalised === recipient.normalised ? null : originalOf(recipient.given));

@@ -86,6 +86,12 @@ interface Gathered {
   readonly namedBy: Map<string, string[]>;
   /** The keys of the addresses that lead to a mailbox or to another server. */
   readonly delivering: Set<string>;
+  /** The forwarder on the first path to each key. */
+  readonly forwarders: Map<string, string | undefined>;
+  /** The keys that a further path reaches with another forwarder, or with none. */
+  readonly shared: Set<string>;
+  /** For each key, the keys that inherit its forwarder. */
+  readonly passesTo: Map<string, string[]>;
   /** True if at least one of the mailboxes is within its quota. */
   hasRoom: boolean;
   /** True if the caller asks who owns the address, not where its mail goes. */
@@ -292,6 +298,9 @@ export class RecipientRouter {
       bypassed: new Map(),
       namedBy: new Map(),
       delivering: new Set(),
+      forwarders: new Map(),
+      shared: new Set(),
+      passesTo: new Map(),
       hasRoom: evenFull,
       isOwnership: evenFull,
     };
@@ -314,7 +323,7 @@ export class RecipientRouter {
           const one = remoteAddress(text, address);
           remote.set(one.address, { ...one, ...origin, via: await this.#viaOf(member, owners) });
         } else if (each.kind === 'relay') {
-          remote.set(each.recipient.address.normalised, { ...relayedAddress(each.recipient.address), ...origin });
+          addRelayed(gathered, key, each.recipient.address, origin);
         } else if (each.kind === 'target') {
           next.push(...members(key, each, gathered, origin));
         }
@@ -322,6 +331,7 @@ export class RecipientRouter {
       if (mailboxIds.size + remote.size > aliasMailboxesMax) return refuse('aliasTooWide');
     }
     keepUnforwarded(gathered);
+    clearSharedForwarders(gathered);
     if (mailboxIds.size + remote.size === 0) return refuse('unknownUser');
     if (!gathered.hasRoom && remote.size === 0) return refuse('full');
     const bypassedMailboxIds = [...gathered.bypassed.values()].map(({ mailboxId }) => mailboxId);
@@ -370,6 +380,33 @@ function addMailbox(gathered: Gathered, mailboxId: string, full: boolean): void 
   gathered.hasRoom ||= !full;
 }
 
+function addRelayed(gathered: Gathered, key: string, address: Address, origin: Member['origin']): void {
+  gathered.remote.set(address.normalised, { ...relayedAddress(address), ...origin });
+  notePath(gathered, key, address.normalised, origin);
+}
+
+/** @param from the key whose forwarder is inherited, or null for the forward of an account */
+function notePath(gathered: Gathered, from: string | null, to: string, { forwarder }: Member['origin']): void {
+  const { forwarders, shared, passesTo } = gathered;
+  if (!forwarders.has(to)) forwarders.set(to, forwarder);
+  else if (forwarders.get(to) !== forwarder) shared.add(to);
+  if (from === null) return;
+  const known = passesTo.get(from);
+  if (known === undefined) passesTo.set(from, [to]);
+  else known.push(to);
+}
+
+/** A target gets one copy for all its paths, so the limit or hold of one account must not stop it. */
+function clearSharedForwarders({ shared, passesTo, remote }: Gathered): void {
+  for (const key of shared) {
+    for (const next of passesTo.get(key) ?? []) shared.add(next);
+    const target = remote.get(key);
+    if (target === undefined) continue;
+    const { forwarder: _forwarder, ...unowned } = target;
+    remote.set(key, unowned);
+  }
+}
+
 /** An account whose forward reaches nobody gets the message itself, even if other members of an alias get it too. */
 function keepUnforwarded(gathered: Gathered): void {
   const { bypassed, namedBy, delivering } = gathered;
@@ -386,13 +423,12 @@ function members(
   gathered: Gathered,
   reachedBy: Member['origin'],
 ): Member[] {
-  const { seen, remote, namedBy, isOwnership } = gathered;
+  const { seen, namedBy, isOwnership } = gathered;
   const mailboxId = mailboxBehind(target);
   if (mailboxId !== null && isFiltered === true) gathered.filtered.add(mailboxId);
   // An account's forward does not let its targets send as the account. A relay host applies its own forward.
   const forward = target.type === 'mailbox' && !isOwnership && relayAs === undefined ? target.forward : undefined;
-  if (relayAs !== undefined && !isOwnership)
-    remote.set(relayAs.normalised, { ...relayedAddress(relayAs), ...reachedBy });
+  if (relayAs !== undefined && !isOwnership) addRelayed(gathered, key, relayAs, reachedBy);
   else if (mailboxId !== null && forward?.keepsCopy === false) gathered.bypassed.set(key, { mailboxId, full });
   else if (mailboxId !== null) addMailbox(gathered, mailboxId, full);
   if (mailboxId !== null && !gathered.bypassed.has(key)) gathered.delivering.add(key);
@@ -405,6 +441,7 @@ function members(
     const holders = namedBy.get(outgoing);
     if (holders === undefined) namedBy.set(outgoing, [key]);
     else holders.push(key);
+    notePath(gathered, target.type === 'mailbox' ? null : key, outgoing, origin);
     if (seen.has(outgoing)) continue;
     seen.add(outgoing);
     fresh.push({ key: outgoing, address, text, holder: key, accountId, origin });

@@ -6,9 +6,10 @@
  *
  * Each outside recipient counts for the account that chose it. A forward above a limit is replaced by a copy in the mailbox.
  */
+import { readRecent } from '../../../runtime/actor/read-recent.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { durationInSymbols } from '../../../runtime/base/durations.ts';
-import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
@@ -31,7 +32,7 @@ interface Log {
   warn(fields: Readonly<Record<string, unknown>>, text: string): void;
 }
 
-const options = { principal: { kind: 'node', id: 'send-limiter' }, timeoutMs: 20_000 } as const;
+const options = { principal: { kind: 'node', id: 'send-limiter' }, timeoutMs: 2_000 } as const;
 /** Forwards stop at this share of the bound of queued mail, so that other senders cannot use up all of it. */
 const forwardShare = 0.5;
 
@@ -71,7 +72,9 @@ export class SendLimiter {
   ): Promise<readonly RoutedRecipient[]> {
     const { envelope, receivedAtMs } = mail.message;
     const isScheduled = (envelope.tracking?.notBeforeMs ?? 0) > receivedAtMs;
-    const isOutbound = routed.some(({ remote }) => remote.some(({ forwarder }) => forwarder === undefined));
+    const isOutbound =
+      routed.some(({ remote }) => remote.some(({ forwarder }) => forwarder === undefined)) ||
+      (hasForwards(routed) && byForwarder(mail, routed).has(undefined));
     if (account !== undefined && (isScheduled || isOutbound) && (await this.#feature.isOn())) {
       await this.#settings.load();
       const refusal =
@@ -85,26 +88,44 @@ export class SendLimiter {
 
   /**
    * Charges the accounts that forward the message. Returns `routed` itself if all of them are within their limits.
-   * @throws {OperationError} transient, if a count is unavailable
+   * A forward whose count is unavailable is not charged, so that incoming mail does not depend on the shard of that count.
    */
   async chargeForwards<Routed extends RoutedRecipient>(
     mail: CopiedMail,
     routed: readonly Routed[],
   ): Promise<readonly Routed[]> {
-    if (!hasForwards(routed) || !(await this.#feature.isOn())) return routed;
-    await this.#settings.load();
+    if (!hasForwards(routed)) return routed;
     const isInbound = submittingAccountOf(mail.message.envelope) === null;
     const checks = [...byForwarder(mail, routed)].map(async ([accountId, recipients]): Promise<AccountFacts[]> => {
-      if (accountId === undefined) return [];
-      const account = await this.#core.query(accounts.ref(accountId), { kind: 'facts' }, options);
-      if (!account.exists) return [];
-      const refusal =
-        (await this.#checkBacklog(account, 'queued', forwardShare)) ??
-        (await this.#charge(account, () => recipients, isInbound));
-      return refusal === null ? [] : [account];
+      try {
+        return accountId === undefined ? [] : await this.#chargeForwarder(accountId, recipients, isInbound);
+      } catch (error) {
+        if (!(error instanceof OperationError && error.transient)) throw error;
+        this.#log.warn({ accountId, code: error.code }, 'forwarded without checking the sending limits');
+        return [];
+      }
     });
     const limited = (await Promise.all(checks)).flat();
     return limited.length === 0 ? routed : routed.map((each) => withoutForwardsOf(limited, each));
+  }
+
+  /** Returns the account if it has reached a limit. */
+  async #chargeForwarder(
+    accountId: string,
+    recipients: readonly RemoteRecipient[],
+    isInbound: boolean,
+  ): Promise<AccountFacts[]> {
+    if (!(await this.#feature.isOn())) return [];
+    await this.#settings.load();
+    const { value: account } = await readRecent(
+      (how) => this.#core.query(accounts.ref(accountId), { kind: 'facts' } as const, { ...options, ...how }),
+      ({ exists }) => exists,
+    );
+    if (!account.exists) return [];
+    const refusal =
+      (await this.#checkBacklog(account, 'queued', forwardShare)) ??
+      (await this.#charge(account, () => recipients, isInbound));
+    return refusal === null ? [] : [account];
   }
 
   async #checkBacklog(account: AccountFacts, place: BacklogPlace, share = 1): Promise<OperationError | null> {
@@ -161,8 +182,7 @@ function withoutForwardsOf<Routed extends RoutedRecipient>(limited: readonly Acc
   const concerned = limited.filter(({ accountId }) => routed.remote.some(({ forwarder }) => forwarder === accountId));
   if (concerned.length === 0) return routed;
   const remote = routed.remote.filter(({ forwarder }) => !concerned.some(({ accountId }) => accountId === forwarder));
-  // Another account that forwards without a copy may depend on the same target, which is listed only once.
-  const keepingMailboxIds = [...concerned.map(({ mailboxId }) => mailboxId), ...(routed.bypassedMailboxIds ?? [])];
+  const keepingMailboxIds = concerned.map(({ mailboxId }) => mailboxId);
   return {
     ...routed,
     remote,

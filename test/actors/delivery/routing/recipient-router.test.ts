@@ -134,3 +134,22 @@ void test('own addresses: the first foreign one is named, and a list of very man
   assert.equal(await named(...many), 'ann+20@example.org');
   assert.ok(core.calls.length <= 60);
 });
+
+void test('route: a target belongs to a forwarder only if all its paths do', async () => {
+  const { core, router } = world();
+  core.alias('inner@example.org', 'deep@far.test');
+  core.alias('outer@example.org', 'listed@far.test');
+  for (const [id, ...targets] of [
+    ['a', 'both@far.test', 'inner@example.org', 'listed@far.test', 'own@far.test'],
+    ['b', 'both@far.test', 'inner@example.org'],
+  ] as const) {
+    const forward = { targets, keepsCopy: false };
+    core.address(`${id}@example.org`, { type: 'mailbox', mailboxId: id, accountId: id, primary: true, forward });
+  }
+  core.alias('list@example.org', 'a@example.org', 'b@example.org', 'outer@example.org');
+  const route = await router.route(parseAddress('list@example.org'));
+  assert.deepEqual(
+    route.kind === 'taken' && route.remote.map(({ address, forwarder }) => `${address} ${forwarder ?? '-'}`),
+    ['both@far.test -', 'listed@far.test -', 'own@far.test a', 'deep@far.test -'],
+  );
+});
