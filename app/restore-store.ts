@@ -5,6 +5,7 @@ import { eventLogRestore } from '../actors/tracking/event-log/restore.ts';
 import type { MailboxOwner } from '../actors/user-data/mailbox/restore-rebuild.ts';
 import { mailboxRestore } from '../actors/user-data/mailbox/restore.ts';
 import { scheduledMailRestore } from '../actors/delivery/scheduled-mail/restore.ts';
+import { sendLimitRestore } from '../actors/directory/send-limit/send-limit.ts';
 import { signInRestore } from '../actors/directory/sign-in/restore.ts';
 import { spoolRestore } from '../actors/delivery/spool/restore.ts';
 import { restoredLogRows } from '../cluster/replication/recovery/restored-logs.ts';
@@ -24,6 +25,7 @@ export function restoreMailStore(restore: StoreRestore): Promise<RestoredStore> 
     ['mailbox', mailboxRestore((mailboxId) => owners.get(mailboxId))],
     ['delivery-domain', queueRestore],
     ['scheduled-mail', scheduledMailRestore],
+    ['send-limit', sendLimitRestore],
     ['spool', spoolRestore],
     ['sign-in', signInRestore],
     ['event-log', eventLogRestore],

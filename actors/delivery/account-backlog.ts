@@ -4,6 +4,7 @@
  * Reports are batched, so a campaign costs no notice per message. Each has the total and not a difference, so it corrects a lost one.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
+import type { RestoredActor } from '../../runtime/backup/restore/protocol.ts';
 import {
   type Amount,
   type BacklogPlace,
@@ -38,4 +39,27 @@ export function reportBacklog(turn: Turn, place: BacklogPlace): void {
     turn.delete(key);
   }
   if (rows.length === reportsPerTurnMax) turn.setTimer(backlogTimer, turn.nowMs + 1);
+}
+
+/** Counts the totals of a restored actor again, because it may have lost messages, and has all of them reported. */
+export class RestoredBacklog {
+  readonly #totals = new Map<string, Amount>();
+
+  add(accountId: string | null, sizeBytes: number): void {
+    if (accountId === null) return;
+    const { count, bytes } = this.#totals.get(accountId) ?? noAmount;
+    this.#totals.set(accountId, { count: count + 1, bytes: bytes + sizeBytes });
+  }
+
+  async save(actor: RestoredActor): Promise<void> {
+    const accountIds = new Set(this.#totals.keys());
+    for (const name of ['o', 'n']) for await (const { key } of actor.rows([name])) accountIds.add(String(key[1]));
+    for (const accountId of accountIds) {
+      const total = this.#totals.get(accountId);
+      if (total === undefined) actor.delete(totalKey(accountId));
+      else actor.put(totalKey(accountId), total);
+      actor.put(unreportedKey(accountId), true);
+    }
+    if (accountIds.size > 0) actor.setTimer(backlogTimer, actor.nowMs + reportDelayMs);
+  }
 }

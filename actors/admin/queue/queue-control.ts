@@ -9,8 +9,10 @@ import { formatPlural } from '../../../runtime/cli/units.ts';
 import { DomainView } from '../access/domain-view.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemFilter } from '../../delivery/delivery-domain/protocol.ts';
+import { sendLimits } from '../../directory/send-limit/protocol.ts';
 import { formatHostPort, parseHostPort } from '../../mail/host-port.ts';
 import { noSuchQueued } from '../codes.ts';
+import { ask } from '../directory.ts';
 import { ownItemsByQueue } from './own-entries.ts';
 import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
@@ -41,6 +43,8 @@ const queueControl = adminRow({
   }),
   async run(context, { action, route, preview, after, ...selection }) {
     const account = await selectAccount(context, selection.account);
+    if (account !== null && !preview && after === null && endsAccountHold(action, selection))
+      await ask(context, sendLimits.ref(account.accountId), { kind: 'releaseAccepted' });
     const targets = await targetsOf(context, selection, after, account);
     const counts = new Map<string, number>();
     for (const { domain, itemIds } of targets.domains) {
@@ -56,6 +60,10 @@ const queueControl = adminRow({
 });
 
 export const queueControlAdmin = [queueControl];
+
+/** Releasing all mail of an account also covers the mail that has not reached a queue yet. */
+const endsAccountHold = (action: QueueAction, { account, ...filters }: QueueSelection): boolean =>
+  action === 'release' && account != null && Object.values(filters).every((given) => given === null);
 
 interface Targets {
   readonly domains: readonly { readonly domain: string; readonly itemIds?: readonly string[] }[];
@@ -216,7 +224,10 @@ async function runControl(cli: Cli, input: Input, action: QueueAction): Promise<
   const route = routeOf(input, action);
   const control = (preview: boolean): Promise<Outcome> => controlAll(cli, { ...selection, action, route, preview });
   const planned = await control(true);
-  const isMeant = planned.count > 0 && (input.flag('yes') || (await isAgreed(cli, planned)));
+  const isMeant =
+    planned.count > 0
+      ? input.flag('yes') || (await isAgreed(cli, planned))
+      : input.flag('yes') && endsAccountHold(action, selection);
   const outcome = isMeant ? await control(false) : planned;
   await cli.print(outcome, formatOutcome);
 }

@@ -35,7 +35,7 @@ export class AccountHolds {
   }
 
   /** Returns the account that holds the job, or null. Never throws. */
-  async holderOf({ holdChecks = [] }: Job): Promise<string | null> {
+  async holderOf({ holdChecks = [] }: Pick<Job, 'holdChecks'>): Promise<string | null> {
     const times = await Promise.all(holdChecks.map(({ accountId }) => this.#holdsUpToMs(accountId)));
     return holdChecks.find(({ acceptedMs }, at) => acceptedMs <= times[at]!)?.accountId ?? null;
   }
@@ -44,10 +44,14 @@ export class AccountHolds {
     const { core, clock, principal } = this.#o;
     const known = this.#cache.get(accountId);
     if (known !== undefined && clock.monotonicMs() < known.untilMs) return known.upToMs;
+    const askedMs = clock.monotonicMs();
     const entry: Cached = {
-      untilMs: clock.monotonicMs() + cacheMs,
+      untilMs: Infinity,
       upToMs: core.query(sendLimits.ref(accountId), { kind: 'backlog' }, { principal, timeoutMs }).then(
-        ({ holdsUpToMs = -Infinity }) => holdsUpToMs,
+        ({ holdsUpToMs = -Infinity }) => {
+          entry.untilMs = askedMs + cacheMs;
+          return holdsUpToMs;
+        },
         () => {
           entry.untilMs = clock.monotonicMs() + cacheAfterFailureMs;
           return known?.upToMs ?? -Infinity;

@@ -36,7 +36,7 @@ export function holdChecksOf({ row, state }: Item): Pick<Job, 'holdChecks'> {
   return holdChecks.length === 0 ? {} : { holdChecks };
 }
 
-const chargedAccountOf = (row: ItemRow): string | null =>
+export const chargedAccountOf = (row: ItemRow): string | null =>
   row.message.checkedAtMs === undefined ? null : (forwarderOf(row) ?? submittingAccountOf(row.message.envelope));
 
 function count({ turn }: Queue, row: ItemRow, by: 1 | -1): void {

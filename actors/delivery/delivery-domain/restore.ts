@@ -5,6 +5,8 @@
  * The counters and the time indexes are built again from the items, which also repairs a queue that has lost rows.
  */
 import type { ActorRestore, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import { RestoredBacklog } from '../account-backlog.ts';
+import { chargedAccountOf } from './accounts.ts';
 import { domainOf } from './lanes.ts';
 import { type DeliveryDomainNotice, type ItemId, itemRecipientsMax } from './protocol.ts';
 import { newState } from './enqueue.ts';
@@ -50,7 +52,7 @@ export const queueRestore: ActorRestore = {
 };
 
 async function holdQueue(actor: RestoredActor): Promise<void> {
-  const { isPaused, policy, forgets, pauses, countedTo, hasUncounted } = {
+  const { isPaused, policy, forgets, pauses, countedTo } = {
     ...firstHead,
     ...actor.get<HeadRow>(headKey),
   };
@@ -58,28 +60,37 @@ async function holdQueue(actor: RestoredActor): Promise<void> {
     ...firstHead,
     ...(pauses && { pauses }),
     ...(countedTo !== undefined && { countedTo }),
-    ...(hasUncounted && { hasUncounted }),
     isPaused,
     policy,
     forgets: forgets && !actor.isDamaged,
   };
   for (const name of derivedRows) for await (const { key } of actor.rows([name])) actor.delete(key);
-  for await (const { key, value } of actor.rows<ItemRow>(['i'])) holdItem(actor, head, String(key[1]), value);
+  const backlog = new RestoredBacklog();
+  for await (const { key, value } of actor.rows<ItemRow>(['i'])) holdItem(actor, head, backlog, String(key[1]), value);
+  await backlog.save(actor);
   for await (const { value } of actor.rows<ReportRow>(['p'])) keepReport(actor, head, value);
   if (actor.isDamaged) await removeRemains(actor);
-  if (head.dropped + head.reports > 0 || hasUncounted === true) {
+  if (head.dropped + head.reports > 0 || head.hasUncounted === true) {
     head.wakeMs = actor.nowMs;
     actor.setTimer(wakeTimer, actor.nowMs);
   }
   actor.put(headKey, head);
 }
 
-function holdItem(actor: RestoredActor, head: Mutable<HeadRow>, id: ItemId, row: ItemRow): void {
+function holdItem(
+  actor: RestoredActor,
+  head: Mutable<HeadRow>,
+  backlog: RestoredBacklog,
+  id: ItemId,
+  row: ItemRow,
+): void {
   if (actor.isDamaged && !actor.keepBody(row.message.body, id)) {
     actor.delete(itemKey(id));
     actor.delete(stateKey(id));
     return actor.lost({ kind: 'queueEntry', text: `${describe(row)}: its body is lost.` });
   }
+  if (id <= (head.countedTo ?? '')) backlog.add(chargedAccountOf(row), row.message.body.sizeBytes);
+  else if (chargedAccountOf(row) !== null) head.hasUncounted = true;
   const {
     rank: _rank,
     isStopping: _isStopping,

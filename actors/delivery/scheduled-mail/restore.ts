@@ -3,20 +3,33 @@
  * the restored node starts, so they enter the queue as held. The others keep their time.
  */
 import type { ActorRestore, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
-import { bodiesOf, dueKey, type HeldRow, knownKey, releaseTimer, summaryOf, wakeKey } from './rows.ts';
+import { RestoredBacklog } from '../account-backlog.ts';
+import {
+  bodiesOf,
+  chargedAccountOf,
+  dueKey,
+  type HeldRow,
+  knownKey,
+  releaseTimer,
+  summaryOf,
+  wakeKey,
+} from './rows.ts';
 
 export const scheduledMailRestore: ActorRestore = {
   async actor(actor) {
     // The index is built again, in case it has lost rows or names messages that are lost. Checks of the suppression list begin again.
     for (const name of ['d', 'h', 'c', 'r']) for await (const { key } of actor.rows([name])) actor.delete(key);
+    const backlog = new RestoredBacklog();
     for await (const { key, value } of actor.rows<HeldRow>(['m'])) {
       if (!keepBodies(actor, value)) {
         actor.delete(key);
         continue;
       }
+      backlog.add(chargedAccountOf(value), value.accept.message.body.sizeBytes);
       actor.put(dueKey(value), summaryOf(value));
       actor.put(key, { ...value, isRestored: true } satisfies HeldRow);
     }
+    await backlog.save(actor);
     actor.put(wakeKey, actor.nowMs);
     actor.setTimer(releaseTimer, actor.nowMs);
   },

@@ -33,6 +33,8 @@ export const repeatKey = (atMs: number, mailId: string) => ['r', atMs, mailId];
 /** Its value is the mail id. It outlives the message by a day, to recognise a late resend. */
 export const knownKey = (spoolKey: string) => ['k', spoolKey];
 export const forgetKey = (atMs: number, spoolKey: string) => ['x', atMs, spoolKey];
+/** Its value is the time of the account's last hold, until a release. It stops messages that were still on their way here. */
+export const stoppedKey = (accountId: string) => ['s', accountId];
 /** When the timer fires. Absent while it is not set. */
 export const wakeKey = ['w'];
 
@@ -44,6 +46,9 @@ export function bodiesOf({ message, recipients }: SpoolCommand): { readonly body
   const distinct = new Map(all.map((body) => [body.hash, body]));
   return [...distinct.values()].map((body, at) => ({ body, tag: `${message.mailId} ${at}` }));
 }
+
+export const chargedAccountOf = ({ accept: { message } }: HeldRow): string | null =>
+  message.checkedAtMs === undefined ? null : submittingAccountOf(message.envelope);
 
 export function summaryOf({
   sendAtMs,

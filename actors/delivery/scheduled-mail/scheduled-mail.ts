@@ -23,6 +23,7 @@ import {
 import { addressesToCheck, withoutSuppressed } from './recheck.ts';
 import {
   bodiesOf,
+  chargedAccountOf,
   checkKey,
   type CheckRow,
   dueKey,
@@ -32,6 +33,7 @@ import {
   knownKey,
   releaseTimer,
   repeatKey,
+  stoppedKey,
   summaryOf,
   wakeKey,
 } from './rows.ts';
@@ -64,7 +66,7 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
       return { mailId: known, resend: true };
     }
     const { mailId, envelope, body, header } = accept.message;
-    const row: HeldRow = { sendAtMs, spoolKey, accept };
+    const row: HeldRow = { sendAtMs, spoolKey, accept, ...(precedesHold(turn, accept) && { isStopped: true }) };
     const summary = summaryOf(row);
     enter(turn, row);
     count(turn, row, 1);
@@ -92,6 +94,8 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
 
   control(turn, command) {
     const { action, accountId, preview, progress } = command;
+    if (!preview && action === 'hold') turn.put(stoppedKey(accountId), turn.nowMs);
+    if (!preview && action === 'release') turn.delete(stoppedKey(accountId));
     const from = progress === undefined ? {} : { from: heldKey(progress.after) };
     const rows = turn.range<HeldRow>({ prefix: ['m'], ...from, limit: controlledPerTurnMax });
     const reached = { after: '', count: progress?.count ?? 0 };
@@ -153,10 +157,16 @@ function enter(turn: Turn, row: HeldRow): void {
     wakeAt(turn, row.sendAtMs);
 }
 
-function count(turn: Turn, { accept: { message } }: HeldRow, by: 1 | -1): void {
+function precedesHold(turn: Turn, { message }: SpoolCommand): boolean {
   const accountId = submittingAccountOf(message.envelope);
-  if (accountId !== null && message.checkedAtMs !== undefined)
-    changeBacklog(turn, accountId, by, message.body.sizeBytes);
+  const heldMs = accountId === null ? undefined : turn.get<number>(stoppedKey(accountId));
+  // A hold in the future comes from a wrong clock, and must not stop new mail.
+  return heldMs !== undefined && message.receivedAtMs <= heldMs && heldMs <= turn.nowMs;
+}
+
+function count(turn: Turn, row: HeldRow, by: 1 | -1): void {
+  const accountId = chargedAccountOf(row);
+  if (accountId !== null) changeBacklog(turn, accountId, by, row.accept.message.body.sizeBytes);
 }
 
 function cancel(turn: Turn, row: HeldRow): void {

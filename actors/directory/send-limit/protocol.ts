@@ -56,7 +56,9 @@ export type SendLimitCommand =
     }
   /** Sets `Backlog.holdsUpToMs` to now. */
   | { readonly kind: 'holdAccepted' }
-  /** Forgets what was sent. */
+  /** Clears `Backlog.holdsUpToMs`. */
+  | { readonly kind: 'releaseAccepted' }
+  /** Forgets what was sent, and the backlog. Each source reports its total again when that changes. */
   | { readonly kind: 'reset' };
 
 export type SendLimitQuery = { readonly kind: 'usage' } | { readonly kind: 'backlog' };
@@ -66,6 +68,7 @@ export interface SendLimitAnswers {
   reset: Record<string, never>;
   usage: PerPeriod;
   holdAccepted: Record<string, never>;
+  releaseAccepted: Record<string, never>;
   backlog: Backlog;
 }
 

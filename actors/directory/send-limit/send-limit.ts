@@ -2,8 +2,9 @@
  * Counts recipients in five-minute slots, so that a limit holds over every hour or day and not only over those of the calendar.
  * A slot counts until all of it has left the period.
  */
-import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import type { ActorRestore } from '../../../runtime/backup/restore/protocol.ts';
 import {
   type Amount,
   type Backlog,
@@ -43,6 +44,8 @@ const slotMs = 5 * 60_000;
 const periodMs: Readonly<Record<Period, number>> = { hour: 3_600_000, day: 24 * 3_600_000 };
 const messagesMax = 16;
 const freeRetriesMax = 3;
+const resetPerTurnMax = 200;
+const noBacklog: Backlog = { queued: noAmount, scheduled: noAmount };
 
 const commands: CommandTable<Turn, SendLimitCommand, SendLimitAnswers> = {
   charge(turn, { recipients, fingerprint, limits }) {
@@ -77,7 +80,17 @@ const commands: CommandTable<Turn, SendLimitCommand, SendLimitAnswers> = {
     return {};
   },
 
-  reset(turn) {
+  releaseAccepted(turn) {
+    const { queued, scheduled } = backlogOf(turn);
+    saveBacklog(turn, { queued, scheduled });
+    return {};
+  },
+
+  reset(turn, command) {
+    const sources = turn.range({ prefix: ['s'], limit: resetPerTurnMax });
+    for (const { key } of sources) turn.delete(key);
+    if (sources.length === resetPerTurnMax) return new Continue(command);
+    saveBacklog(turn, { ...backlogOf(turn), ...noBacklog });
     turn.delete(rowKey);
     turn.clearTimer(expiryTimer);
     return {};
@@ -92,7 +105,7 @@ const queries: CommandTable<View, SendLimitQuery, SendLimitAnswers> = {
 export const sendLimit: ActorKind<SendLimitProtocol> = {
   kind: sendLimits.kind,
   rowVersion: 1,
-  runsOnFullDisk: (command) => command === 'holdAccepted',
+  runsOnFullDisk: (command) => command === 'holdAccepted' || command === 'releaseAccepted',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice: noteWaiting,
@@ -109,8 +122,17 @@ export const sendLimit: ActorKind<SendLimitProtocol> = {
   },
 };
 
+/** Forgets the backlog, because the backup may have lost a source. Every restored source reports its totals again. */
+export const sendLimitRestore: ActorRestore = {
+  async actor(actor) {
+    for await (const { key } of actor.rows(['s'])) actor.delete(key);
+    const backlog = actor.get<Backlog>(backlogKey);
+    if (backlog !== undefined) actor.put(backlogKey, { ...backlog, ...noBacklog } satisfies Backlog);
+  },
+};
+
 function backlogOf(view: View): Backlog {
-  return view.get<Backlog>(backlogKey) ?? { queued: noAmount, scheduled: noAmount };
+  return view.get<Backlog>(backlogKey) ?? noBacklog;
 }
 
 function noteWaiting(turn: Turn, { place, source, amount }: SendLimitProtocol['notice']): void {
@@ -120,7 +142,10 @@ function noteWaiting(turn: Turn, { place, source, amount }: SendLimitProtocol['n
   else turn.put(key, amount);
   const known = backlogOf(turn);
   const sum = (unit: keyof Amount): number => Math.max(0, known[place][unit] - before[unit] + amount[unit]);
-  const backlog: Backlog = { ...known, [place]: { count: sum('count'), bytes: sum('bytes') } };
+  saveBacklog(turn, { ...known, [place]: { count: sum('count'), bytes: sum('bytes') } });
+}
+
+function saveBacklog(turn: Turn, backlog: Backlog): void {
   if (backlog.queued.count + backlog.scheduled.count === 0 && backlog.holdsUpToMs === undefined)
     turn.delete(backlogKey);
   else turn.put(backlogKey, backlog);

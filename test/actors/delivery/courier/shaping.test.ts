@@ -9,6 +9,7 @@ import type { Answer, MxRecord } from '../../../../actors/base/dns/resolver.ts';
 import type { ActorRef } from '../../../../runtime/actor/actor.ts';
 import { openLogger } from '../../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { AccountHolds } from '../../../../actors/delivery/courier/account-holds.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { resultOf, sampleOutgoing, to } from '../../../support/queue-bench.ts';
 import { ShapedBench } from '../../../support/shaping-bench.ts';
@@ -179,4 +180,20 @@ void test('mail that reaches its queue after its account was secured is held unt
   assert.deepEqual([await begun(), bench.states()], [['new'], ['held', 'held', 'attempting']]);
   bench.ask({ kind: 'control', action: 'release', filter: { accountId: 'bob' }, preview: false });
   assert.deepEqual(await begun(), ['first', 'second']);
+});
+
+void test('a query for holds that times out is not repeated meanwhile, or right afterwards', async (t) => {
+  const [clock, answer] = [new FakeClock(), Promise.withResolvers<never>()];
+  const query = t.mock.fn(() => answer.promise);
+  const holds = new AccountHolds({
+    core: { query } as unknown as CoreApi,
+    clock,
+    principal: { kind: 'node', id: 'n1' },
+  });
+  const check = () => holds.holderOf({ holdChecks: [{ accountId: 'ann', acceptedMs: 1 }] });
+  const first = check();
+  clock.advance(1_500);
+  const second = check();
+  answer.reject(new Error('timed out'));
+  assert.deepEqual([await first, await second, await check(), query.mock.callCount()], [null, null, null, 1]);
 });

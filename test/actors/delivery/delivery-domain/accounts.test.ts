@@ -47,3 +47,14 @@ void test('only mail that waits is reported to its account, and the total surviv
   for (let i = 0; i < 3; i++) queue.tryAll('delivered');
   assert.deepEqual(reported(), [['ann', { count: 0, bytes: 0 }]]);
 });
+
+void test('an entry that a restore has lost leaves the total of its account', async () => {
+  const queue = new QueueBench();
+  for (let i = 0; i < 3; i++) queue.send(['a@x'], message);
+  queue.advance(minuteMs);
+  const actor = queue.restoredActor();
+  actor.delete(queue.rows('i')[0]!.key);
+  await queueRestore.actor(actor);
+  queue.advance(minuteMs);
+  assert.partialDeepStrictEqual(queue.takeTold().at(-1)?.notice, { amount: { count: 2 } });
+});

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';
+import { sendLimits } from '../../../../actors/directory/send-limit/protocol.ts';
 import { type SmtpEdge, startSmtpEdge } from '../../../../actors/edge/smtp/server.ts';
 import type { Hooks } from '../../../../actors/inbound/inspect/inspector.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
@@ -131,4 +132,29 @@ void test('outside senders cannot make a limited account lose mail, or use up it
     assert.deepEqual([hour.used, hour.forwarded], [0, 1]);
   }
   await soon(() => world.queued('limited.test'), ['f@limited.test', 'r@limited.test']);
+});
+
+void test('a limited member of a list keeps its own copy of a redirect, and the others get theirs', async () => {
+  const [ann, bob] = [await world.account('keep;'), await world.account('keep;')];
+  const list = `list-${ann}`;
+  await world.admin.json(['account', 'set', ann, '--forward', 'ann@list.test']);
+  await world.admin.json(['account', 'set', bob, '--forward', 'bob@list.test']);
+  await world.admin.json(['account', 'limit', ann, '--per-hour', '1']);
+  await world.admin.json(['address', 'add', list, '--to', ann, bob]);
+  const carl = await world.account(`redirect "${list}";`);
+  for (const address of [ann, carl]) assert.match(await send([address]), /^250/);
+  await soon(() => world.queued('list.test'), ['ann@list.test', 'bob@list.test']);
+  await soon(() => Promise.all([ann, bob, carl].map((each) => world.places(each))), [['INBOX'], [], []]);
+});
+
+void test('only a confirmed release of all mail of an account ends its hold, even with an empty queue', async () => {
+  const { address, accountId } = await world.admin.json(['account', 'add', `held-${await world.account('keep;')}`]);
+  const [{ core }, ref] = [world.admin.context, sendLimits.ref(accountId)];
+  await core.ask(ref, { kind: 'holdAccepted' }, options);
+  const holds: boolean[] = [];
+  for (const flags of [[], ['--yes', '--older', '1h'], ['--yes']]) {
+    await world.admin.json(['queue', 'release', '--account', address, ...flags]);
+    holds.push('holdsUpToMs' in (await core.query(ref, { kind: 'backlog' }, options)));
+  }
+  assert.deepEqual(holds, [true, true, false]);
 });

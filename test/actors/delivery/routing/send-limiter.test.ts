@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AccountFacts } from '../../../../actors/directory/account/protocol.ts';
+import { remoteShares } from '../../../../actors/delivery/routing/copies.ts';
+import { sendLimitRestore } from '../../../../actors/directory/send-limit/send-limit.ts';
 import { SendLimiter } from '../../../../actors/delivery/routing/send-limiter.ts';
 import { BenchCore, silentLog } from '../../../support/bench-core.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -26,7 +28,7 @@ function limiter(sendLimits: AccountFacts['sendLimits']) {
       routed,
     );
   };
-  return { core, send };
+  return { core, send, limited };
 }
 
 void test('a message above a limit is refused permanently, and one that would exceed it is deferred', async () => {
@@ -69,5 +71,40 @@ void test('the bound of queued mail covers all queues, and lifts as soon as one 
     await assert.rejects(send('b'), { code: 'sendLimitReached' });
     report('x.test', { count: 0, bytes: 0 });
     await send('b');
+  }
+});
+
+const inbound = { message: sampleMail(), contentHash: 'h', dsn: { ret: null, envelopeId: null } };
+
+function forwardOf(forwarder: string) {
+  const via = `${forwarder}@example.org`;
+  const remote = [{ address: 'x@far.test', normalised: 'x@far.test', domain: 'far.test', via, forwarder }];
+  return { given: via, normalised: via, notify: null, orcpt: null, mailboxIds: [], remote };
+}
+
+void test('the target of two forwarders belongs to neither', () => {
+  const owners = (...ids: string[]) =>
+    remoteShares(inbound, ids.map(forwardOf))[0]!.recipients.map(({ forwarder }) => forwarder);
+  assert.deepEqual([owners('a', 'a'), owners('a', 'b', 'a')], [['a'], [undefined]]);
+});
+
+void test('a forward is sent while its count is unavailable', async () => {
+  const { core, limited } = limiter({});
+  const routed = [forwardOf('a')];
+  core.isDown = true;
+  assert.equal(await limited.chargeForwards(inbound, routed), routed);
+});
+
+void test('a reset or restore forgets the totals of lost queues, and keeps the hold', async () => {
+  for (const isRestore of [false, true]) {
+    const bench = new BenchCore().bench(limitActors.ref('a'));
+    const amount = { count: 1, bytes: 1 };
+    const report = (source: string) => bench.notify({ kind: 'waiting', place: 'queued', source, amount });
+    for (let i = 0; i < 250; i++) report(`${i}.test`);
+    bench.ask({ kind: 'holdAccepted' });
+    if (isRestore) await sendLimitRestore.actor(bench.restoredActor());
+    else bench.ask({ kind: 'reset' });
+    report('99.test');
+    assert.partialDeepStrictEqual(bench.query({ kind: 'backlog' }), { queued: amount, holdsUpToMs: bench.nowMs });
   }
 });

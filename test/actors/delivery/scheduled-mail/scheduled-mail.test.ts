@@ -126,7 +126,7 @@ void test('held mail outlasts its time and a restore, and is sent once after its
   assert.deepEqual([control('hold', 'bob'), control('hold'), control('hold')], [0, 150, 0]);
   await scheduledMailRestore.actor(schedule.restoredActor());
   assert.deepEqual(schedule.releasedAfter(dayMs), []);
-  assert.equal(control('release'), 150);
+  assert.deepEqual([control('release', 'bob'), control('release')], [0, 150]);
   assert.equal(schedule.releasedAfter(2 * dayMs).length, 150);
   assert.deepEqual([schedule.rows().length, schedule.holds.size], [0, 0]);
 });
@@ -148,4 +148,38 @@ void test('the total of an account is reported in batches, and falls when mail i
       { count: 0, bytes: 0 },
     ],
   );
+});
+
+function submitAt(schedule: Schedule, mailId: string, receivedAtMs: number): void {
+  const sample = sampleMail();
+  const message = {
+    ...sample,
+    mailId,
+    receivedAtMs,
+    checkedAtMs: 1,
+    envelope: { ...sample.envelope, submitter: 'ann' },
+  };
+  const accept = { kind: 'accept', message, recipients: [sampleRecipient()] } as const;
+  schedule.ask({ kind: 'hold', sendAtMs: schedule.nowMs + hourMs, spoolKey: mailId, accept });
+}
+
+void test('a hold covers a message that was received before it and commits after it', () => {
+  const schedule = new Schedule();
+  schedule.ask({ kind: 'control', action: 'hold', accountId: 'ann', preview: false });
+  submitAt(schedule, 'late', schedule.nowMs);
+  submitAt(schedule, 'new', schedule.nowMs + 1);
+  schedule.advance(dayMs);
+  assert.deepEqual(
+    schedule.query({ kind: 'list', after: null, limit: 9 }).map(({ mailId }) => mailId),
+    ['late'],
+  );
+});
+
+void test('a message that a restore has lost leaves the total of its account', async () => {
+  const schedule = new Schedule();
+  submitAt(schedule, 'lost', 1);
+  schedule.advance(1_000);
+  await scheduledMailRestore.actor({ ...schedule.restoredActor(), isDamaged: true, keepBody: () => false, lost() {} });
+  schedule.advance(1_000);
+  assert.deepEqual(schedule.takeTold().at(-1)?.notice['amount'], { count: 0, bytes: 0 });
 });
