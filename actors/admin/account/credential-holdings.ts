@@ -22,7 +22,12 @@ function listOf(
       const { id, kind, label, scopes, createdMs, lastUsedMs } = credential;
       return {
         id,
-        label: kind === 'token' ? `${label || id} (scope ${scopes.join(', ')})` : label,
+        label:
+          kind === 'token'
+            ? `${label || id} (scope ${scopes.join(', ')})`
+            : kind === 'password'
+              ? `main password${credential.mustChange === true ? ', which must be changed' : ''}`
+              : label,
         createdMs,
         ...(lastUsedMs != null && { lastUsedMs }),
         ...(undoOf && { ending: { effect: 'Revoke it.', undo: undoOf(address, credential) } }),

@@ -46,7 +46,8 @@ export function Holdings({ account, reload }: Props): VNode<any> {
     useMay()('address-add') && h(Button, { isSmall: true, onClick: () => addAlias(address).then(reload) }, 'Add alias');
   return loaded(load, ({ holdings = [] }) =>
     Object.entries(groups).map(([name, group]) => {
-      const own = holdings.filter((holding) => holding.group === name);
+      // The card Storage shows the mailbox.
+      const own = holdings.filter((holding) => holding.group === name && holding.kind !== 'mailbox');
       if (own.length === 0 && group.empty === undefined) return null;
       const end = ({ holding, item }: Row): Promise<void> => endItem(address, holding, item, group.verb).then(reload);
       return h(

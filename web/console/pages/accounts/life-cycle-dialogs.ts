@@ -41,7 +41,9 @@ export async function endItem(
 }
 
 export async function secureAccount(address: string): Promise<void> {
-  const answer = await askForm({
+  // The result has the only copy of the password, so it is also shown if the dialog is closed during the request.
+  const requests: Promise<LifeCycleAnswer | null>[] = [];
+  await askForm({
     title: `Secure ${address}?`,
     text: 'This ends all that an intruder could have set up. It deletes no mail or script.',
     details: report(await call('account-secure', { address, dryRun: true })),
@@ -49,8 +51,13 @@ export async function secureAccount(address: string): Promise<void> {
     isDanger: true,
     isWide: true,
     fields: { mustChange: mustChangeField },
-    submit: ({ mustChange }) => call('account-secure', { address, mustChange: mustChange !== '' }),
+    submit({ mustChange }) {
+      const request = call('account-secure', { address, mustChange: mustChange !== '' });
+      requests.push(request.catch(() => null));
+      return request;
+    },
   });
+  const answer = (await requests.at(-1)) ?? null;
   if (answer !== null) await showResult('secured', answer);
 }
 
