@@ -19,11 +19,11 @@ export function RequiredPasswordChange(): VNode<any> {
       { class: 'muted wraps' },
       `An administrator set the password of ${state.name}. Replace it to use your mail.`,
     ),
-    h(PasswordForm, {}),
+    h(PasswordForm, { onClose: null }),
   );
 }
 
-export function PasswordForm({ onClose }: { readonly onClose?: () => void }): VNode<any> {
+export function PasswordForm({ onClose }: { readonly onClose: (() => void) | null }): VNode<any> {
   const { state, update } = useSession();
   const [current, setCurrent] = useState('');
   const [password, setPassword] = useState('');
