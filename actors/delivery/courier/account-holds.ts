@@ -6,7 +6,7 @@
 import type { Actors, Principal } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
-import { sendLimits } from '../../directory/send-limit/protocol.ts';
+import { sendLimits, type Backlog } from '../../directory/send-limit/protocol.ts';
 import type { Job } from '../delivery-domain/protocol.ts';
 
 const cacheMs = 1_000;
@@ -22,7 +22,7 @@ interface Options {
 }
 
 interface Cached {
-  readonly upToMs: Promise<number>;
+  readonly holds: Promise<Partial<Backlog>>;
   untilMs: number;
 }
 
@@ -36,29 +36,33 @@ export class AccountHolds {
 
   /** Returns the account that holds the job, or null. Never throws. */
   async holderOf({ holdChecks = [] }: Pick<Job, 'holdChecks'>): Promise<string | null> {
-    const times = await Promise.all(holdChecks.map(({ accountId }) => this.#holdsUpToMs(accountId)));
-    return holdChecks.find(({ acceptedMs }, at) => acceptedMs <= times[at]!)?.accountId ?? null;
+    const holds = await Promise.all(holdChecks.map(({ accountId }) => this.#holdsOf(accountId)));
+    const held = holdChecks.find(({ acceptedMs, isForward }, at) => {
+      const { holdsUpToMs = -Infinity, holdsForwardsUpToMs = -Infinity } = holds[at]!;
+      return acceptedMs <= holdsUpToMs || (isForward === true && acceptedMs <= holdsForwardsUpToMs);
+    });
+    return held?.accountId ?? null;
   }
 
-  #holdsUpToMs(accountId: string): Promise<number> {
+  #holdsOf(accountId: string): Promise<Partial<Backlog>> {
     const { core, clock, principal } = this.#o;
     const known = this.#cache.get(accountId);
-    if (known !== undefined && clock.monotonicMs() < known.untilMs) return known.upToMs;
+    if (known !== undefined && clock.monotonicMs() < known.untilMs) return known.holds;
     const askedMs = clock.monotonicMs();
     const entry: Cached = {
       untilMs: Infinity,
-      upToMs: core.query(sendLimits.ref(accountId), { kind: 'backlog' }, { principal, timeoutMs }).then(
-        ({ holdsUpToMs = -Infinity }) => {
+      holds: core.query(sendLimits.ref(accountId), { kind: 'backlog' }, { principal, timeoutMs }).then(
+        (backlog) => {
           entry.untilMs = askedMs + cacheMs;
-          return holdsUpToMs;
+          return backlog;
         },
         () => {
           entry.untilMs = clock.monotonicMs() + cacheAfterFailureMs;
-          return known?.upToMs ?? -Infinity;
+          return known?.holds ?? {};
         },
       ),
     };
     this.#cache.set(accountId, entry);
-    return entry.upToMs;
+    return entry.holds;
   }
 }

@@ -31,7 +31,7 @@ export function holdChecksOf({ row, state }: Item): Pick<Job, 'holdChecks'> {
   // Scheduled mail has a hold of its own for the submitter. Its forwards were resolved when it was submitted.
   const holdChecks = [
     ...(submitter === null ? [] : [{ accountId: submitter, acceptedMs: receivedAtMs }]),
-    ...(forwarder === null ? [] : [{ accountId: forwarder, acceptedMs: checkedAtMs }]),
+    ...(forwarder === null ? [] : [{ accountId: forwarder, acceptedMs: checkedAtMs, isForward: true }]),
   ];
   return holdChecks.length === 0 ? {} : { holdChecks };
 }

@@ -89,7 +89,11 @@ export interface Job {
   /** Earlier attempts in a row that were fenced. Absent when there were none. */
   readonly fences?: number;
   /** The message must be held if one of these accounts holds the mail that was accepted by that time. */
-  readonly holdChecks?: readonly { readonly accountId: string; readonly acceptedMs: number }[];
+  readonly holdChecks?: readonly {
+    readonly accountId: string;
+    readonly acceptedMs: number;
+    readonly isForward?: boolean;
+  }[];
 }
 
 export type AttemptRef = Pick<Job, 'itemId' | 'attemptId'>;

@@ -41,6 +41,8 @@ export const unreportedKey = (accountId: string) => ['n', accountId];
 export interface Backlog extends Readonly<Record<BacklogPlace, Amount>> {
   /** Mail that was accepted up to this time is held instead of being attempted. */
   readonly holdsUpToMs?: number;
+  /** Applies after a release, and only to forwards: scheduled mail of others may still name the target that an intruder set. */
+  readonly holdsForwardsUpToMs?: number;
 }
 
 export type SendLimitCommand =
@@ -56,7 +58,7 @@ export type SendLimitCommand =
     }
   /** Sets `Backlog.holdsUpToMs` to now. */
   | { readonly kind: 'holdAccepted' }
-  /** Clears `Backlog.holdsUpToMs`. */
+  /** Moves `Backlog.holdsUpToMs` to `holdsForwardsUpToMs`. */
   | { readonly kind: 'releaseAccepted' }
   /** Forgets what was sent, and the backlog. Each source reports its total again when that changes. */
   | { readonly kind: 'reset' };

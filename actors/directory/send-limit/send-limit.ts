@@ -81,8 +81,8 @@ const commands: CommandTable<Turn, SendLimitCommand, SendLimitAnswers> = {
   },
 
   releaseAccepted(turn) {
-    const { queued, scheduled } = backlogOf(turn);
-    saveBacklog(turn, { queued, scheduled });
+    const { holdsUpToMs, ...rest } = backlogOf(turn);
+    if (holdsUpToMs !== undefined) saveBacklog(turn, { ...rest, holdsForwardsUpToMs: holdsUpToMs });
     return {};
   },
 
@@ -111,7 +111,8 @@ export const sendLimit: ActorKind<SendLimitProtocol> = {
   notice: noteWaiting,
   timer: (turn) => turn.delete(rowKey),
   repairTimes(turn) {
-    if ((backlogOf(turn).holdsUpToMs ?? 0) > turn.nowMs) commands.holdAccepted(turn, { kind: 'holdAccepted' });
+    for (const name of ['holdsUpToMs', 'holdsForwardsUpToMs'] as const)
+      if ((backlogOf(turn)[name] ?? 0) > turn.nowMs) saveBacklog(turn, { ...backlogOf(turn), [name]: turn.nowMs });
     const endMs = (Math.floor(turn.nowMs / slotMs) + 1) * slotMs;
     const { ahead, past = [] } = Object.groupBy(slotsOf(turn, 'day'), ([atMs]) => (atMs > endMs ? 'ahead' : 'past'));
     if (ahead === undefined) return;
@@ -146,7 +147,10 @@ function noteWaiting(turn: Turn, { place, source, amount }: SendLimitProtocol['n
 }
 
 function saveBacklog(turn: Turn, backlog: Backlog): void {
-  if (backlog.queued.count + backlog.scheduled.count === 0 && backlog.holdsUpToMs === undefined)
+  if (
+    backlog.queued.count + backlog.scheduled.count === 0 &&
+    (backlog.holdsUpToMs ?? backlog.holdsForwardsUpToMs) === undefined
+  )
     turn.delete(backlogKey);
   else turn.put(backlogKey, backlog);
 }

@@ -9,6 +9,7 @@ import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { type Draft, FilterWorld, options, soon } from './filter-world.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { AccountHolds } from '../../../../actors/delivery/courier/account-holds.ts';
 
 let world: FilterWorld;
 let edge: SmtpEdge;
@@ -157,4 +158,11 @@ void test('only a confirmed release of all mail of an account ends its hold, eve
     holds.push('holdsUpToMs' in (await core.query(ref, { kind: 'backlog' }, options)));
   }
   assert.deepEqual(holds, [true, true, false]);
+  const holderOf = (isForward: boolean, acceptedMs: number) =>
+    new AccountHolds(world.admin.context).holderOf({ holdChecks: [{ accountId, acceptedMs, isForward }] });
+  assert.deepEqual(
+    await Promise.all([holderOf(false, 1), holderOf(true, 1), holderOf(true, Infinity)]),
+    [null, accountId, null],
+    'a forward from before the hold stays held',
+  );
 });
