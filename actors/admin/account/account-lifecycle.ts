@@ -34,7 +34,7 @@ import { ask, query, findEntry, targetOf } from '../directory.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type RelayMark, relayMarkOfNew } from '../domain/relayed-accounts.ts';
 import { runStep } from '../life-cycle/walk.ts';
-import { domainRoles, referencesTo, scanAddresses } from './address-scan.ts';
+import { domainRoles, referencesTo, scanAddresses, targetsAmong } from './address-scan.ts';
 
 export interface NewAccount {
   readonly address: Address;
@@ -185,6 +185,8 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const further = found.own.map((one) => one.address).filter((one) => one !== address.normalised);
   const releasedAddresses = [address.normalised, ...further];
   const account = { accountId, mailboxId, address: address.normalised, addresses: releasedAddresses };
+  const targets = found.naming.flatMap(({ target }) => onwardTargets(target));
+  const dangling = await targetsAmong(context, targets, releasedAddresses);
   const notes = await runStep(context, ({ remove }) => remove, account);
   for (const one of further) {
     await ask(context, addresses.ref(one), { kind: 'release' });
@@ -215,7 +217,7 @@ export async function removeAccount(context: AdminContext, text: string): Promis
     removedMessages: purge.removed,
     releasedAddresses,
     danglingAliases: found.naming
-      .filter(({ target }) => onwardTargets(target).some(isReleased))
+      .filter(({ target }) => onwardTargets(target).some((one) => dangling.includes(one)))
       .map((one) => one.address),
     danglingDomains: [...new Set(roles.map(({ domain }) => domain))],
     notes,

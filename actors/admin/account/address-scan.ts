@@ -9,9 +9,10 @@ import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import type { DomainAddress } from '../../directory/local-domain/protocol.ts';
-import { type Address, parseAddress } from '../../mail/address.ts';
+import { type Address, formatAddress, parseAddress, splitDetail } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { domainEntries, allDomains, domainPolicy, ifUnknown, query, targetOf } from '../directory.ts';
+import type { Account } from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
 
 export const addressesAtOnceMax = 32;
@@ -76,6 +77,47 @@ export async function searchAddresses(context: AdminContext, texts: readonly str
   return found.flat();
 }
 
+/** Leaves out the forwards that only keep a copy in the mailbox. */
+export async function ownTargets(context: AdminContext, account: Pick<Account, 'mailboxId' | 'addresses'>) {
+  const found = await mapBounded(account.addresses, addressesAtOnceMax, async (address) => {
+    const target = await targetOf(context, parseAddress(address));
+    return target?.type === 'mailbox' && target.mailboxId === account.mailboxId ? [{ address, ...target }] : [];
+  });
+  return found.flat();
+}
+
+const separatorOf = async (context: AdminContext, domain: string): Promise<string | null> =>
+  (await domainPolicy(context, domain))?.detailSeparator ?? null;
+
+/** Returns the targets that are one of `known`, with or without a detail. `ann+x@` does not count if it is an address of its own. */
+export async function targetsAmong(
+  context: AdminContext,
+  targets: readonly string[],
+  known: readonly string[],
+): Promise<string[]> {
+  const bases = known.map((one) => parseAddress(one));
+  const found = await mapBounded([...new Set(targets)], addressesAtOnceMax, async (target) => {
+    if (known.includes(target)) return [target];
+    if (!bases.some(({ local, domain }) => target.includes(local) && target.endsWith(`@${domain}`))) return [];
+    const address = parseAddress(target);
+    const { base } = splitDetail(address.local, await separatorOf(context, address.domain));
+    const isKnown = known.includes(formatAddress(base, address.domain));
+    return isKnown && (await targetOf(context, address)) === null ? [target] : [];
+  });
+  return found.flat();
+}
+
+/** Returns the texts to search for. Each row that has one of the addresses as a target contains one of them. */
+async function targetTexts(context: AdminContext, known: readonly string[]): Promise<string[]> {
+  if (known.length * 2 > namesPerSearchMax) return ['targets'];
+  const texts = await mapBounded(known, addressesAtOnceMax, async (address) => {
+    const { local, domain } = parseAddress(address);
+    const separator = await separatorOf(context, domain);
+    return separator === null ? [address] : [address, `${local}${separator}`];
+  });
+  return texts.flat();
+}
+
 export interface References {
   /** The addresses of the account itself. */
   readonly own: readonly Reference[];
@@ -91,18 +133,20 @@ export async function referencesTo(
   account: { readonly mailboxId: string; readonly addresses: readonly string[] },
 ): Promise<References> {
   const { mailboxId, addresses: known } = account;
-  const found = await searchAddresses(context, [
-    mailboxId,
-    ...(known.length > namesPerSearchMax ? ['targets'] : known),
-  ]);
+  const found = await searchAddresses(context, [mailboxId, ...(await targetTexts(context, known))]);
   const delivering = found.filter(({ target }) => mailboxBehind(target) === mailboxId);
   const own = delivering.filter(({ target }) => target.type === 'mailbox');
   const missed = own.map(({ address }) => address).filter((address) => !known.includes(address));
   if (missed.length > 0) return await referencesTo(context, { mailboxId, addresses: [...known, ...missed] });
+  const named = await targetsAmong(
+    context,
+    found.flatMap(({ target }) => onwardTargets(target)),
+    known,
+  );
   return {
     own,
     keeping: delivering.filter(({ target }) => target.type === 'forward'),
-    naming: found.filter((one) => !own.includes(one) && onwardTargets(one.target).some((to) => known.includes(to))),
+    naming: found.filter((one) => !own.includes(one) && onwardTargets(one.target).some((to) => named.includes(to))),
   };
 }
 

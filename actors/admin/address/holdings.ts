@@ -2,23 +2,15 @@
 import { accounts, sendAsMax } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, onwardTargets } from '../../directory/address/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { domainOfAddress, seesAddress } from '../access/scope.ts';
-import { addressesAtOnceMax, grantHolders, referencesTo } from '../account/address-scan.ts';
+import { addressesAtOnceMax, grantHolders, ownTargets, referencesTo, targetsAmong } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, targetOf } from '../directory.ts';
 import { type Account, commandLine, type Holding, type Item, keptById } from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { addressRemove, listedAddress } from './address-admin.ts';
 import { membershipSteps, sendAsSteps } from './owner-steps.ts';
-
-/** Leaves out the forwards that only keep a copy in the mailbox. */
-async function ownTargets(context: AdminContext, account: Account) {
-  const found = await mapBounded(account.addresses, addressesAtOnceMax, async (address) => {
-    const target = await targetOf(context, parseAddress(address));
-    return target?.type === 'mailbox' && target.mailboxId === account.mailboxId ? [{ address, ...target }] : [];
-  });
-  return found.flat();
-}
 
 const forward: Holding = {
   ...keptById,
@@ -126,13 +118,16 @@ const aliases: Holding = {
   restore: { unchanged: 'The command restores those that are free, and lists the others.' },
 };
 
-const otherMembers = (target: AddressTarget, account: Account): string[] =>
-  onwardTargets(target).filter((one) => !account.addresses.includes(one));
+async function otherMembers(context: AdminContext, target: AddressTarget, account: Account): Promise<string[]> {
+  const own = await targetsAmong(context, onwardTargets(target), account.addresses);
+  return onwardTargets(target).filter((one) => !own.includes(one));
+}
 
 async function membership(context: AdminContext, account: Account, id: string, target: AddressTarget): Promise<Item> {
   const item = { id, label: id };
   if (target.type === 'mailbox') return { ...item, keptBecause: 'It is the forward of another account.' };
-  if (otherMembers(target, account).length === 0) return { ...item, keptBecause: 'It has no other target.' };
+  if ((await otherMembers(context, target, account)).length === 0)
+    return { ...item, keptBecause: 'It has no other target.' };
   const { keptBy } = await listedAddress(context, id);
   const options = target.type === 'alias' ? { to: target.targets } : { forward: target.targets, keep: keptBy ?? false };
   const undo = `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`;
@@ -156,8 +151,10 @@ const memberships: Holding = {
     const target = await targetOf(context, parseAddress(id));
     if (target === null || target.type === 'mailbox') return;
     const keepsCopy = target.type === 'forward' && target.keepIn === account.mailboxId;
-    const changed = { ...target, targets: otherMembers(target, account), ...(keepsCopy && { keepIn: null }) };
+    const targets = await otherMembers(context, target, account);
+    const changed = { ...target, targets, ...(keepsCopy && { keepIn: null }) };
     await ask(context, addresses.ref(id), { kind: 'retarget', target: changed });
+    if (keepsCopy) await ask(context, mailboxes.ref(account.mailboxId), { kind: 'removeAddress', address: id });
   },
   endPermission: 'address.write',
   secure: { unchanged: 'The user cannot join a list.' },

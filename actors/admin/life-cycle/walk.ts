@@ -6,7 +6,7 @@ import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { holds } from '../access/roles.ts';
 import { isShared } from '../access/rules/accounts.ts';
-import { scanAddresses } from '../account/address-scan.ts';
+import { ownTargets, scanAddresses } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { accountOf, query } from '../directory.ts';
 import type { Account, Ending, Holding, Item, Step } from './holding.ts';
@@ -28,7 +28,8 @@ export async function withAddresses(context: AdminContext, account: Omit<Account
     (await scanAddresses(context, (entry) => entry.type !== 'account'))
       .filter(({ target }) => target?.type === 'mailbox' && target.mailboxId === mailboxId)
       .map(({ entry }) => entry.address);
-  return { accountId, mailboxId, address, addresses: [...new Set([address, ...all])] };
+  const own = (await ownTargets(context, { mailboxId, addresses: all })).map((one) => one.address);
+  return { accountId, mailboxId, address, addresses: [...new Set([address, ...own])] };
 }
 
 /**

@@ -73,6 +73,26 @@ for (const [cluster, inspections] of [
   });
 }
 
+void test('offboarding takes the account off lists that name it with a detail, and takes off nothing else', async (t) => {
+  const { run, context } = await setUp(t);
+  const { mailboxId } = await run('account add ann@');
+  await run('account add bob@');
+  await run('address add sales@ --forward crm@outside.test --keep ann@');
+  await run('address add ann+bob@ --to bob@');
+  await run('address add all@ --to ann@ ann+bob@ sales@');
+  await run('address add team@ --to ann+team@ bob@');
+  await run('address add solo@ --to ann+solo@');
+  await run('account offboard ann@ --yes');
+  const listed = await run('address list');
+  assert.deepEqual(
+    ['all@', 'team@'].map((list) => listed.find(({ address }: any) => address.startsWith(list)).targets),
+    [['ann+bob@x.example', 'sales@x.example'], ['bob@x.example']],
+  );
+  const summary = await query(context, mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true });
+  assert.deepEqual(summary.addresses, ['ann@x.example']);
+  assert.deepEqual((await run('account remove ann@')).danglingAliases, ['solo@x.example']);
+});
+
 void test('a removal queries no unrelated account or address', async (t) => {
   const { run } = await setUp(t);
   const bob = await run('account add bob@');
