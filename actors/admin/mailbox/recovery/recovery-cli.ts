@@ -100,7 +100,7 @@ const restore: CliRow = {
     ...fromOptions,
     secondOption,
     { flags: '--backup <id>', summary: 'backup from "ringpost backup list" (default: the newest)' },
-    { flags: '--same-owner', summary: 'confirm that a newer account with this address belongs to the same person' },
+    { flags: '--same-owner', summary: 'confirm that an account or domain that was added again has the same owner' },
     ...recoveryOptions,
   ],
   examples: [

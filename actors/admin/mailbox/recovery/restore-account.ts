@@ -23,8 +23,8 @@ export type AccountState = 'existing' | 'replaced' | 'recreated';
 /**
  * Pairs accounts with different primary addresses only if one was renamed to the other. Anything else would give one person's mail
  * to another.
- * @param isSameOwner the operator confirms that a newer account with the same address belongs to the same person
- * @throws {OperationError} `notInBackup`, `addressReassigned`, `addressExists`, `notAMailbox`
+ * @param isSameOwner the operator confirms that an account or a domain that was added again has the same owner
+ * @throws {OperationError} `notInBackup`, `addressReassigned`, `addressExists`, `notAMailbox`, `featureOff`
  */
 export async function findAccount(
   cli: Cli,
@@ -65,8 +65,16 @@ export async function findAccount(
     });
   }
   if (now.account?.mailboxId === account.mailboxId) return { account, state: 'existing', isSameMailbox: true };
-  const primary = await cli.node.call(mailboxOwner, { address: account.address, formerAccountId: account.accountId });
+  const primary = await cli.node
+    .call(mailboxOwner, { address: account.address, formerAccountId: account.accountId })
+    .catch(explainOlderNode);
   const isSameMailbox = primary.account?.mailboxId === account.mailboxId;
+  if (!primary.isTaken && !isSameOwner && primary.domainRemovedMs > reader.summary.startedMs) {
+    throw refused('addressReassigned', {
+      problem: `The domain ${domainOfAddress(account.address)} was removed after the backup, so it may have another owner.`,
+      fix: 'if its owner is the same, repeat the command with --same-owner.',
+    });
+  }
   if (!primary.isTaken) return { account, state: 'recreated', isSameMailbox };
   if (primary.account?.address !== account.address) throw addressTaken(account.address);
   if (primary.account.accountId === account.accountId) return { account, state: 'existing', isSameMailbox };
@@ -74,6 +82,15 @@ export async function findAccount(
   throw refused('addressReassigned', {
     problem: `The current account ${account.address} is not the one in the backup, so it may belong to another person.`,
     fix: 'if the same person owns both, repeat the command with --same-owner.',
+  });
+}
+
+/** A node of an earlier version rejects `formerAccountId`. */
+function explainOlderNode(error: unknown): never {
+  if (!(error instanceof OperationError) || error.code !== 'badArguments') throw error;
+  throw refused('featureOff', {
+    problem: 'This command cannot restore a removed account through a node of an earlier version.',
+    fix: 'run it against an upgraded node.',
   });
 }
 

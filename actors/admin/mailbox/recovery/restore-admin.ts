@@ -60,7 +60,8 @@ export const mailboxOwner = adminRow({
       facts?.exists === true
         ? { address: facts.address, mailboxId: facts.mailboxId, accountId: facts.accountId }
         : null;
-    return { address: address.normalised, isTaken: target !== null, account };
+    const domainRemovedMs = (await domainRemovals(context, [address.domain])).get(address.domain) ?? 0;
+    return { address: address.normalised, isTaken: target !== null, account, domainRemovedMs };
   },
 });
 

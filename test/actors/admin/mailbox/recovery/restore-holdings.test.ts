@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { accountRemove } from '../../../../../actors/admin/account/account-admin.ts';
 import { accountOf, ask, query } from '../../../../../actors/admin/directory.ts';
-import { mailboxRestoreHolding } from '../../../../../actors/admin/mailbox/recovery/restore-admin.ts';
+import { mailboxOwner, mailboxRestoreHolding } from '../../../../../actors/admin/mailbox/recovery/restore-admin.ts';
 import { ScriptStore } from '../../../../../actors/delivery/filter/script-store.ts';
 import { accounts } from '../../../../../actors/directory/account/protocol.ts';
 import { addresses } from '../../../../../actors/directory/address/protocol.ts';
@@ -13,6 +13,7 @@ import { findSuppressions } from '../../../../../actors/tracking/client/suppress
 import { senders } from '../../../../../actors/tracking/senders/protocol.ts';
 import { sesResources } from '../../../../../actors/tracking/ses-resources/protocol.ts';
 import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
+import { badArguments } from '../../../../../runtime/cli/codes.ts';
 import { type AdminWorld, adminWorld } from '../../admin-world.ts';
 import { backUp, type MemoryBackup, restoreFrom } from './memory-backup.ts';
 
@@ -164,5 +165,21 @@ void describe('the restore of a removed account', () => {
     await remove('anna@x.example');
     await assert.rejects(restore(), { code: 'addressReassigned' });
     assert.equal(await restore({ isSameOwner: true }), 'replaced');
+  });
+
+  void test('gives no mail to the next owner of the domain', async () => {
+    for (const address of [ann, 'bob@x.example', 'info@x.example']) await remove(address);
+    for (const line of ['domain remove x.example', 'domain add x.example']) await run(line);
+    await assert.rejects(restore(), { code: 'addressReassigned' });
+    assert.deepEqual(await run('account list'), []);
+    assert.match(await restore({ isSameOwner: true }), /^Recreated/);
+  });
+
+  void test('asks for an upgraded node', async (t) => {
+    t.mock.method(mailboxOwner, 'handle', async (_: unknown, args: object) => {
+      if ('formerAccountId' in args) throw badArguments('mailbox owner', 'Unrecognized key');
+      return { address: ann, isTaken: false, account: null };
+    });
+    await assert.rejects(restore(), /run it against an upgraded node/);
   });
 });
