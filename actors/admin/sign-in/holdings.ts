@@ -69,6 +69,8 @@ const identity: Holding = {
       (await query(context, ref, { kind: 'identity' }))?.issuer ?? (await settingOf(context, 'oidc.issuer'));
     // Only another issuer replaces a binding, and older nodes heed only that of the current issuer.
     for (const each of ['', issuer]) await ask(context, ref, { kind: 'bindIdentity', issuer: each, user: blockedUser });
+    // Listeners check open OAuth sessions when the account's row is written. This write changes nothing, and works on a full disk.
+    await ask(context, accounts.ref(account.accountId), { kind: 'changeSendAs', grant: [], revoke: [] });
   },
   restore: restoreIdentity,
 };
