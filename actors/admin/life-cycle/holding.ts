@@ -31,7 +31,7 @@ export interface Holding {
   readonly bound: string;
   /**
    * Returns what the account has now. A large amount of data or mail is one item with a count. Every role may read the result, so
-   * it has no message content. It is empty while the cluster lacks the feature flag of the holding.
+   * it has no message content. While the cluster lacks the holding's feature flag, it is empty or reports that it was not checked.
    */
   list(context: AdminContext, account: Account): Promise<readonly Item[]>;
   /** Ends or switches off one listed item, and deletes no mail or script. Afterwards `list` omits the item or its `ending`. */
@@ -46,7 +46,8 @@ export interface Holding {
   readonly rename: Step<Account & { readonly oldAddress: string }>;
   /** Runs while the account is disabled and still has its addresses. */
   readonly remove: Step<Account>;
-  readonly removeDomain: Step<string>;
+  /** `endsOwnRight` delays the step until the domain is gone if the caller is limited to domains, and so could not repeat the command. */
+  readonly removeDomain: Step<string> & { readonly endsOwnRight?: true };
   /** Runs when `mailbox restore` brings back a removed account. */
   readonly restore: Unchanged | RestoreStep;
   /** Describes what already names an address, and so passes to the account that `account add` creates for it. */
@@ -127,21 +128,25 @@ export const keptById = {
 /** Lists nothing until all nodes have the feature. */
 export const listIfOn = (flag: FeatureFlag, list: Holding['list']): Holding['list'] => runIfOn(flag, list);
 
-/** Does nothing until all nodes have the feature. Any other error is passed on, because it does not prove that there is nothing. */
+/** Runs only `whileOff` until all nodes have the feature. Any other error is passed on, because it does not prove that there is nothing. */
 export function runIfOn<Subject, Result = never>(
   flag: FeatureFlag,
   run: (context: AdminContext, subject: Subject) => Promise<readonly Result[] | void>,
+  whileOff: (subject: Subject) => readonly Result[] = () => [],
 ): (context: AdminContext, subject: Subject) => Promise<readonly Result[]> {
   return async (context, subject) => {
     try {
       await requireFeature(context, flag);
     } catch (error) {
-      if (errorData(error).code === 'featureOff') return [];
+      if (errorData(error).code === 'featureOff') return whileOff(subject);
       throw error;
     }
     return (await run(context, subject)) ?? [];
   };
 }
+
+/** Stands for mail that older nodes cannot find by account. */
+export const uncheckedItem = (advice: string): Item => ({ id: 'unchecked', label: 'not checked', keptBecause: advice });
 
 /** Writes a command for an operator to paste. An intruder may have chosen the values, so none can act as shell syntax or an option. */
 export function commandLine(

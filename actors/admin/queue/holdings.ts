@@ -8,7 +8,15 @@ import { DomainView } from '../access/domain-view.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
-import { type Account, commandLine, type Holding, type Item, listIfOn } from '../life-cycle/holding.ts';
+import {
+  type Account,
+  commandLine,
+  type Holding,
+  type Item,
+  listIfOn,
+  runIfOn,
+  uncheckedItem,
+} from '../life-cycle/holding.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 import { controlScheduled } from '../scheduled/scheduled.ts';
@@ -22,14 +30,15 @@ const domainsPerPage = 500;
 
 const entries = (count: number): string => formatPlural(count, 'queue entry', 'queue entries');
 
-const list = listIfOn('0.2.0', listQueued);
+const uncheckedAdvice = ({ address: sender }: Account): string =>
+  `Until all nodes are upgraded, use "${commandLine('queue list', [], { sender })}" and "${commandLine('queue hold', [], { sender })}".`;
 
 export const queuedMailHolding: Holding = {
   kind: 'queuedMail',
   title: 'Queued mail',
   group: 'out',
   bound: 'The settings sending.queuedEntriesMax and sending.queuedBytesMax.',
-  list,
+  list: runIfOn('0.2.0', listQueued, (account) => [uncheckedItem(uncheckedAdvice(account))]),
   end: holdQueued,
   async endUnlisted(context, account) {
     // First, so that no scheduled message starts towards a queue after the hold.
@@ -41,13 +50,17 @@ export const queuedMailHolding: Holding = {
   rename: { unchanged: 'Entries name the account by its id.' },
   remove: {
     effect: 'Queued mail is still delivered, and held mail stays held.',
-    async run(context, account) {
-      const found = (await list(context, account)).map(({ label }) => label);
-      if (found.length === 0) return [];
-      return [
-        `Its mail stays in the queue: ${found.join('; ')}. See "ringpost queue list --account ${account.accountId}".`,
-      ];
-    },
+    run: runIfOn(
+      '0.2.0',
+      async (context, account: Account) => {
+        const found = (await listQueued(context, account)).map(({ label }) => label);
+        if (found.length === 0) return [];
+        return [
+          `Its mail stays in the queue: ${found.join('; ')}. See "ringpost queue list --account ${account.accountId}".`,
+        ];
+      },
+      (account) => [`Its queued mail was not checked. ${uncheckedAdvice(account)}`],
+    ),
   },
   removeDomain: { unchanged: 'Accepted mail is still delivered.' },
   restore: { unchanged: 'It is not restored, because it has probably been sent.' },

@@ -3,7 +3,7 @@ import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
-import { type Account, commandLine, type Holding, type Item, listIfOn } from '../life-cycle/holding.ts';
+import { type Account, commandLine, type Holding, type Item, runIfOn, uncheckedItem } from '../life-cycle/holding.ts';
 import { controlScheduled } from './scheduled.ts';
 
 /** For each partition. There is no index by account, and showing an account must stay quick. */
@@ -11,30 +11,35 @@ const listedMax = 1_000;
 
 const messages = (count: number): string => formatPlural(count, 'scheduled message', 'scheduled messages');
 
-const list = listIfOn('0.2.0', listScheduled);
+const uncheckedAdvice =
+  'Until all nodes are upgraded, use "ringpost scheduled list" and "ringpost scheduled cancel ID".';
 
 export const scheduledMailHolding: Holding = {
   kind: 'scheduledMail',
   title: 'Scheduled mail',
   group: 'out',
   bound: 'The settings sending.scheduledMessagesMax and sending.scheduledBytesMax.',
-  list,
+  list: runIfOn('0.2.0', listScheduled, () => [uncheckedItem(uncheckedAdvice)]),
   end: async (context, { accountId }) => void (await controlScheduled(context, accountId, 'hold')),
   secure: 'end',
   offboard: 'end',
   rename: { unchanged: 'Messages name the account by its id, and keep their sender address.' },
   remove: {
     effect: 'It is held until an operator releases or cancels it.',
-    async run(context, account) {
-      if ((await list(context, account)).length === 0) return [];
-      const { accountId } = account;
-      await controlScheduled(context, accountId, 'hold');
-      const count = await controlScheduled(context, accountId, 'release', true);
-      if (count === 0) return [];
-      return [
-        `On hold: ${messages(count)}. Run "ringpost scheduled cancel --account ${accountId}", or "release" to send.`,
-      ];
-    },
+    run: runIfOn(
+      '0.2.0',
+      async (context, account: Account) => {
+        if ((await listScheduled(context, account)).length === 0) return [];
+        const { accountId } = account;
+        await controlScheduled(context, accountId, 'hold');
+        const count = await controlScheduled(context, accountId, 'release', true);
+        if (count === 0) return [];
+        return [
+          `On hold: ${messages(count)}. Run "ringpost scheduled cancel --account ${accountId}", or "release" to send.`,
+        ];
+      },
+      () => [`Its scheduled mail was not checked, and is still sent. ${uncheckedAdvice}`],
+    ),
   },
   removeDomain: { unchanged: 'It belongs to accounts.' },
   restore: { unchanged: 'It is not restored. What the removal held stays held.' },
