@@ -1,5 +1,6 @@
 /** `ringpost domain …`: the local domains, for which this server accepts mail. */
 import { z } from 'zod';
+import { errorData } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -57,6 +58,7 @@ export async function addDomain(context: AdminContext, text: string, given: z.ou
   const byDefault = { detailSeparator: separator === 'none' ? null : separator };
   const policy = { ...byDefault, ...checkedPolicy(given), ...(await relayPolicyOf(context, domain, null, given)) };
   await requireTargets(context, domain, policy);
+  const notes = (await isRemovalUnfinished(context, domain)) ? await finishRemoval(context, domain) : [];
   // An earlier release left them behind when it removed the domain.
   if ((await domainRemovals(context, [domain])).has(domain) && !(await allDomains(context)).includes(domain)) {
     await revokeDomainGrants(context, domain);
@@ -65,7 +67,7 @@ export async function addDomain(context: AdminContext, text: string, given: z.ou
   const { created } = await ask(context, localDomains.ref(domain), { kind: 'create', policy });
   await addFirstKeys(context, domain);
   await ask(context, clusterSettings, { kind: 'addDomain', domain });
-  return { domain, created };
+  return { domain, created, ...(notes.length > 0 && { notes }) };
 }
 
 /** They sign at once: a signature whose key is not in the DNS yet counts as none (RFC 6376 §6.1). */
@@ -120,6 +122,9 @@ export const domainRemove = adminRow({
   async run(context, args) {
     const domain = parseDomain(args.domain);
     const isListed = (await domainsOf(context, null)).includes(domain);
+    if (!isListed && (await isRemovalUnfinished(context, domain))) {
+      return { domain, removed: true, notes: await finishRemoval(context, domain) };
+    }
     if (!isListed) await requireDomain(context, domain);
     // The actor checks this too, but a removal that is refused must change nothing.
     const { addresses } = await query(context, localDomains.ref(domain), { kind: 'addresses', after: null, limit: 1 });
@@ -129,13 +134,36 @@ export const domainRemove = adminRow({
       // They may be too many for the turn that removes the domain.
       await clearRelayRecipients(context, domain);
     }
-    const notes = await runStep(context, ({ removeDomain }) => removeDomain, domain);
+    const isLimited = context.caller.domains !== null;
+    const notes = await runStep(
+      context,
+      ({ removeDomain: step }) => (isLimited && step.endsOwnRight ? skipped : step),
+      domain,
+    );
     await ask(context, localDomains.ref(domain), { kind: 'remove' });
     // The list comes last, so that an interrupted removal can be repeated.
-    await ask(context, clusterSettings, { kind: 'removeDomain', domain });
+    await ask(context, clusterSettings, { kind: 'removeDomain', domain, isUnfinished: isLimited });
+    if (isLimited) notes.push(...(await finishRemoval(context, domain)));
     return { domain, removed: true, notes };
   },
 });
+
+const skipped = { unchanged: 'It belongs to the other part of the removal.' };
+
+async function finishRemoval(context: AdminContext, domain: string): Promise<string[]> {
+  const notes = await runStep(context, ({ removeDomain: step }) => (step.endsOwnRight ? step : skipped), domain);
+  await ask(context, clusterSettings, { kind: 'finishRemoval', domain }).catch(falseIfOlder);
+  return notes;
+}
+
+/** After a finished removal, any right in the domain was granted to its next owner, and must stay. */
+const isRemovalUnfinished = (context: AdminContext, domain: string): Promise<boolean> =>
+  query(context, clusterSettings, { kind: 'isRemovalUnfinished', domain }).catch(falseIfOlder);
+
+function falseIfOlder(error: unknown): false {
+  if (errorData(error).code !== 'unknownCommand') throw error;
+  return false;
+}
 
 export const domainAdmin = [
   domainAdd,
@@ -253,7 +281,7 @@ export const domainCli: readonly CliRow[] = [
           : `Mail for addresses that do not exist here goes to ${policy.relayTo}.`;
       await cli.print(answer, ({ domain, created }) =>
         created
-          ? `Added the domain ${domain}. ${next}\nDNS records to publish: ringpost dns ${domain}`
+          ? withNotes(`Added the domain ${domain}. ${next}\nDNS records to publish: ringpost dns ${domain}`, answer)
           : `The domain ${domain} already exists; nothing changed. To change it: ringpost domain set ${domain}`,
       );
     },

@@ -1,7 +1,7 @@
 /** The rights of operators that are limited to domains. They end with a domain, so that they do not cover its next owner. */
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { formatRoleRules, parseRoleRules } from '../../directory/oidc/role-rules.ts';
-import { accessControlFeature, clusterOperators } from '../../directory/operators/protocol.ts';
+import { accessControlFeature, clusterOperators, type Operator } from '../../directory/operators/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, settingOf } from '../directory.ts';
 import { type Holding, runIfOn } from '../life-cycle/holding.ts';
@@ -20,7 +20,10 @@ async function revokeDomain(context: AdminContext, domain: string): Promise<stri
     await ask(context, clusterSettings, { kind: 'set', key: 'oidc.roles', value: formatRoleRules(kept) || null });
     notes.push(`Removed ${domain} from the setting oidc.roles.`);
   }
-  for (const operator of await query(context, clusterOperators, { kind: 'list' })) {
+  const operators = await query(context, clusterOperators, { kind: 'list' });
+  // The caller comes last, and so can repeat an interrupted run.
+  const rank = ({ name }: Operator): number => (name === context.caller.name ? 1 : 0);
+  for (const operator of operators.toSorted((a, b) => rank(a) - rank(b))) {
     if (operator.domains?.includes(domain) !== true) continue;
     const domains = without(operator.domains);
     await ask(context, clusterOperators, { kind: 'update', ...unchanged(operator), domains });
@@ -46,6 +49,7 @@ export const domainRightsHolding: Holding = {
   restore: notOfAccounts,
   removeDomain: {
     effect: 'Removes the domain from every operator and from oidc.roles.',
+    endsOwnRight: true,
     run: runIfOn(accessControlFeature, revokeDomain),
   },
 };

@@ -25,7 +25,9 @@ export type SettingsCommand =
   | { readonly kind: 'set'; readonly key: string; readonly value: string | null }
   /** What a node was started with (`--set`): sets those that nobody ever set. All are right, or none is set. */
   | { readonly kind: 'seed'; readonly settings: readonly SeededSetting[] }
-  | { readonly kind: 'addDomain' | 'removeDomain'; readonly domain: string };
+  /** `isUnfinished` records that steps remain, until `finishRemoval`. Older nodes ignore it. */
+  | { readonly kind: 'removeDomain'; readonly domain: string; readonly isUnfinished?: boolean }
+  | { readonly kind: 'addDomain' | 'finishRemoval'; readonly domain: string };
 
 export type SettingsQuery =
   /**
@@ -40,6 +42,7 @@ export type SettingsQuery =
   | { readonly kind: 'history'; readonly limit: number }
   /** When each of these domains was last removed, if it ever was. Older nodes refuse it with `unknownCommand`. */
   | { readonly kind: 'removals'; readonly domains: readonly string[] }
+  | { readonly kind: 'isRemovalUnfinished'; readonly domain: string }
   | { readonly kind: 'domains' };
 
 export interface SeededSetting {
@@ -61,6 +64,8 @@ export interface SettingsAnswers {
   };
   addDomain: Record<string, never>;
   removeDomain: Record<string, never>;
+  finishRemoval: Record<string, never>;
+  isRemovalUnfinished: boolean;
   all: Readonly<Record<string, { readonly value: string; readonly isDefault: boolean }>>;
   one: { readonly key: string; readonly value: string; readonly isDefault: boolean };
   patterns: readonly { readonly name: string; readonly does: string }[];

@@ -15,6 +15,7 @@ import type { KnownSetting, SettingCatalogue } from './lookup.ts';
 const settingKey = (key: string): readonly string[] => ['s', key];
 const domainKey = (domain: string): readonly string[] => ['d', domain];
 const removalKey = (domain: string): readonly string[] => ['r', domain];
+const unfinishedKey = (domain: string): readonly string[] => ['u', domain];
 const historyKey = (number: number): readonly (string | number)[] => ['h', number];
 
 const historyMax = 1000;
@@ -71,7 +72,13 @@ const commandsOf = (catalogue: SettingCatalogue): CommandTable<Turn, SettingsCom
     if (turn.get(domainKey(domain)) === undefined) return {};
     turn.delete(domainKey(domain));
     turn.put(removalKey(domain), turn.nowMs);
+    if (command.isUnfinished === true) turn.put(unfinishedKey(domain), true);
     remember(turn, domainsName, domain, null);
+    return {};
+  },
+
+  finishRemoval(turn, { domain }) {
+    turn.delete(unfinishedKey(parseDomain(domain)));
     return {};
   },
 });
@@ -96,6 +103,10 @@ const queriesOf = (catalogue: SettingCatalogue): CommandTable<View, SettingsQuer
       }),
     );
   },
+
+  // An older node adds a domain again without finishing its removal.
+  isRemovalUnfinished: (view, { domain }) =>
+    view.get(unfinishedKey(domain)) !== undefined && view.get(domainKey(domain)) === undefined,
 
   one(view, { key: given }) {
     const known = catalogue.settingOf(given);
@@ -143,7 +154,7 @@ export function settingsKind(catalogue: SettingCatalogue): ActorKind<SettingsPro
   return {
     kind: 'settings',
     rowVersion: 1,
-    runsOnFullDisk: (command) => ['seed', 'set', 'removeDomain'].includes(command),
+    runsOnFullDisk: (command) => ['seed', 'set', 'removeDomain', 'finishRemoval'].includes(command),
     needsOnlyMajority: isSeedOrCopies,
     command: (turn, command) => runCommand(commands, turn, command),
     query: (view, query) => runCommand(queries, view, query),

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import type { AdminContext } from '../../../../actors/admin/admin-context.ts';
-import { query } from '../../../../actors/admin/directory.ts';
+import { ask, query } from '../../../../actors/admin/directory.ts';
 import { settleMs } from '../../../../actors/admin/life-cycle/ending.ts';
 import { listHoldings } from '../../../../actors/admin/life-cycle/walk.ts';
 import { accounts } from '../../../../actors/directory/account/protocol.ts';
+import { clusterOperators } from '../../../../actors/directory/operators/protocol.ts';
 import { kinds } from '../../../../app/kinds.ts';
 import type { ActorRef } from '../../../../runtime/actor/actor.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
@@ -230,4 +231,64 @@ void test('a hand-over is checked first, and then gives the colleague the new an
     (await run('shared-show')).users.map(({ user, level, folders }: any) => [user, level, folders]),
     [[bob, 'read', []]],
   );
+});
+
+void test('blocking single sign-on then writes the account, so that listeners check its open sessions', async () => {
+  const { core, run } = await start();
+  const written: string[] = [];
+  core.before = ({ kind }) => written.push(kind);
+  await run('account-end', { kind: 'providerIdentity', id: 'provider' });
+  assert.ok(written.lastIndexOf('account') > written.lastIndexOf('sign-in'), written.join());
+});
+
+void test('while a node is older, show, secure and remove report that outgoing mail was not checked', async () => {
+  const { core, run } = await start();
+  core.isUpgrading = true;
+  for (const answer of [
+    await run('account-show', { withHoldings: true }),
+    await run('account-secure'),
+    await run('account-remove'),
+  ]) {
+    assert.match(JSON.stringify(answer), /not checked.*queue hold --sender ann@/);
+    assert.match(JSON.stringify(answer), /not checked.*scheduled cancel/);
+  }
+});
+
+void test('a domain admin can finish an interrupted domain removal, and only the next owner keeps a right', async () => {
+  const { core, context } = await start();
+  const domain = 'shop.example';
+  const add = () => call(context, 'domain-add', { domain, policy: {} });
+  const grant = (name: string) =>
+    ask(context, clusterOperators, {
+      kind: 'add',
+      name,
+      roles: ['domain-admin'],
+      domains: [domain],
+      passwordHash: null,
+    });
+  const holders = async () =>
+    (await query(context, clusterOperators, { kind: 'list' })).flatMap(({ name, domains }) =>
+      domains?.includes(domain) ? [name] : [],
+    );
+  const cuts = [
+    ['removeDomain', 0, 'repeat'],
+    ['update', 0, 'add'],
+    ['update', 1, 'repeat'],
+  ] as const;
+  for (const [round, [failing, passing, next]] of cuts.entries()) {
+    await add();
+    const { name } = await grant(`a${round}`);
+    await grant(`b${round}`);
+    const remove = () => call(context, 'domain-remove', { domain }, { ...operator('domain-admin', [domain]), name });
+    let left: number = passing;
+    core.before = (_, command) =>
+      command === failing && left-- === 0 && Promise.reject(tryLater('noLeader', 'No leader.'));
+    await assert.rejects(remove(), { code: 'noLeader' });
+    assert.ok((await holders()).includes(name));
+    await (next === 'add' ? add() : remove());
+    assert.deepEqual(await holders(), []);
+  }
+  await grant('next');
+  await add();
+  assert.deepEqual(await holders(), ['next']);
 });
