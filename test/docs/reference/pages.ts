@@ -61,7 +61,7 @@ function holdingSection(holding: Holding): string[] {
   };
   const rows = Object.entries(steps).map(([command, step]) => [
     code(command),
-    step === 'end' ? 'Stops each item, and prints how to undo that.' : 'run' in step ? step.effect : step.unchanged,
+    step === 'end' ? 'Stops each item, and prints how to undo that.' : 'effect' in step ? step.effect : step.unchanged,
   ]);
   return [
     `### ${holding.title}`,

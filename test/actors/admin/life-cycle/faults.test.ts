@@ -134,6 +134,10 @@ void test('secure also ends what requests that were under way add, including ano
   };
   const { password, failures } = await run('account-secure');
   assert.deepEqual([failures, await live(), await passwords()], [[], kindsAfter('secure'), [password]]);
+  // A changed password alone causes no further pass.
+  clock.meanwhile = () => run('account-passwd', { password: 'stolen' });
+  await run('account-secure', { password: 'new' });
+  assert.deepEqual(await passwords(), ['new']);
 });
 
 void test('secure fails if items keep appearing', async () => {
