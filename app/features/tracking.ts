@@ -11,7 +11,7 @@ export default {
   rowKeys: {
     'event-log': { text: 'client addresses of senders without an account', parameters: 'mailId sender' },
     senders: { text: 'client addresses of senders without an account', parameters: 'sender' },
-    'scheduled-mail': { hashes: 'delivery fingerprints', parameters: 'mailId spoolKey' },
+    'scheduled-mail': { hashes: 'delivery fingerprints', parameters: 'accountId mailId spoolKey' },
   },
   settings: async () => [
     (await import('../../actors/tracking/event-log/settings.ts')).eventSettings,
