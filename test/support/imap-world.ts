@@ -81,6 +81,13 @@ export class ImapWorld {
     return this.edge.addresses[0]?.port ?? 0;
   }
 
+  /** Keeps the sessions from hearing that accounts change. Returns a function that ends this. */
+  muteAccountChanges(): () => void {
+    const listeners = this.#listeners.get(accountChangedTopic)!;
+    this.#listeners.delete(accountChangedTopic);
+    return () => void this.#listeners.set(accountChangedTopic, listeners);
+  }
+
   /** Its password is `secret`. */
   async newAccount(
     address = `u${++this.#accounts}@example.org`,

@@ -5,6 +5,8 @@ import { accounts } from '../../../../actors/directory/account/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { inboxId } from '../../../../actors/user-data/mailbox/rows.ts';
 import type { AdminWorld } from '../admin-world.ts';
+import { until } from '../../../../drill/harness/wait.ts';
+import { dayMs } from '../../../../runtime/base/durations.ts';
 
 /** Returns the acts of each message in INBOX, joined with "; ". */
 export async function noticesOf({ context }: AdminWorld, address: string): Promise<string[]> {
@@ -27,6 +29,7 @@ export async function useUp(
   name: keyof typeof dailyChangesMax,
 ): Promise<void> {
   const account = accounts.ref((await accountOf(context, address)).accountId);
+  await until('the counts are not about to be reset at midnight', () => dayMs - (Date.now() % dayMs) > 30_000);
   const max = dailyChangesMax[name];
   for (let count = 0; count < max; count += 100) {
     await Promise.all(Array.from({ length: 100 }, () => ask(context, account, { kind: 'countChange', name, max })));
