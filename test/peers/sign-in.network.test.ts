@@ -71,8 +71,10 @@ void test('sign-in on three nodes', requiresTool('oathtool'), async (t) => {
     assert.match(await run(`session list --account ${ann}`), /password\+totp/);
     await run('session revoke --operator local');
     assert.equal(await operator.outcome('/admin/v1/whoami'), 'notSignedIn');
+    const notices = async () => (await run(`mailbox list ${ann}`)).split('Security notice').length - 1;
+    const before = await notices();
     await run(`second-factor reset --account ${ann}`);
     assert.equal(await owner.stage(), 'signedOut');
-    assert.match(await run(`mailbox list ${ann}`), /Security notice/);
+    assert.equal(await notices(), before + 1);
   });
 });
