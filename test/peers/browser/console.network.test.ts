@@ -279,7 +279,7 @@ async function survivesKilledNode(world: World): Promise<void> {
   await cluster.node('n1').kill();
   await nodeShows(page, 'n1', 'Down');
   await page.getByText('2 of 3', { exact: true }).waitFor();
-  await page.getByRole('table', { name: 'Recent failovers' }).getByText('n1').waitFor();
+  await page.getByRole('table', { name: 'Recent failovers' }).getByText('n1').first().waitFor();
   await checkPage(world, 'cluster-degraded');
   await page.goto(consoleOn('n2'));
   await page.getByRole('banner').getByText(operator).waitFor();
