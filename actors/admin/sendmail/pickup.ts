@@ -151,7 +151,13 @@ export class SpoolPickup implements Service {
     const byUser = new Map<number, SpoolEntry[]>();
     const deferrals = new Map<string, Deferral>();
     const counts = { waiting: 0, overdue: 0, rejected: 0 };
-    for await (const entry of spoolEntries(spool)) {
+    // Its age is unknown, and without a warning it would wait unseen.
+    const unreadable = (error: Error): void => {
+      counts.waiting++;
+      counts.overdue++;
+      this.#lastFailure = error.message;
+    };
+    for await (const entry of spoolEntries(spool, unreadable)) {
       if (this.#stopping.signal.aborted) break;
       const ageMs = Math.abs(clock.nowMs() - entry.writtenAtMs);
       // A writer that is still alive fails at its rename, and reports that. A failed removal is repeated in the next pass.

@@ -59,13 +59,19 @@ const envelopeBytesMax = 2 ** 20;
 const [setgidBit, stickyBit, writableByOthers] = [0o2000, 0o1000, 0o022];
 
 /** Yields the regular files that have the names above. Everything else is left alone. */
-export async function* spoolEntries(directory: string): AsyncGenerator<SpoolEntry> {
+export async function* spoolEntries(
+  directory: string,
+  unreadable?: (error: Error) => void,
+): AsyncGenerator<SpoolEntry> {
   for await (const found of await opendir(directory)) {
     const [, id, state = 'rejected'] = /^([0-9a-z]{26})\.(?:(tmp|mail)|(?:\d+\.)?rejected)$/.exec(found.name) ?? [];
     if (id === undefined || !found.isFile()) continue;
     const path = join(directory, found.name);
     // It may have been taken meanwhile. No single file may end the listing.
-    const facts = await lstat(path).catch(() => null);
+    const facts = await lstat(path).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') unreadable?.(error);
+      return null;
+    });
     if (facts === null) continue;
     const { uid, size: sizeBytes, mtimeMs: writtenAtMs } = facts;
     yield { path, id, state: state as SpoolEntry['state'], uid, sizeBytes, writtenAtMs };

@@ -359,3 +359,21 @@ void test('spool: an envelope is read back exactly or refused, and never holds a
   );
   fc.assert(fc.property(fc.oneof(fc.string(), fc.json()), (line) => parseEnvelope(line) === null));
 });
+
+void test('spool: a file with a disk error raises a warning, and does not stop the others', async (t) => {
+  const m = await machineFor(t);
+  const broken = await m.spooled(['ann']);
+  await m.spooled(['bob']);
+  const { lstat } = fs.promises;
+  const { mock } = t.mock.method(fs.promises, 'lstat', (path: string) =>
+    path === broken ? Promise.reject(Object.assign(new Error('i/o error'), { code: 'EIO' })) : lstat(path),
+  );
+  syncBuiltinESMExports();
+  try {
+    assert.deepEqual([await m.pickUp(), m.reached()], [['sendmailSpoolOverdue'], ['m-bob']]);
+  } finally {
+    mock.restore();
+    syncBuiltinESMExports();
+  }
+  assert.deepEqual([await m.pickUp(), m.reached()], [[], ['m-bob', 'm-ann']]);
+});
