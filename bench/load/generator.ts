@@ -7,6 +7,7 @@
 import { type Clock, systemClock } from '../../runtime/base/clock.ts';
 import { LatencyHistogram, type LatencySummary } from '../../drill/harness/histogram.ts';
 import { MessageTemplate } from '../../drill/harness/message.ts';
+import { RealisticMail } from './realistic-mail.ts';
 import { type Accepted, LoadSession, type Recipient, type SessionMode, type SessionPlan } from './session.ts';
 import { type LoadKey, signedMessage } from './signed-message.ts';
 
@@ -24,6 +25,8 @@ export interface LoadOptions {
   readonly endpoints?: readonly Endpoint[];
   readonly sessions: number;
   readonly sizeBytes: number;
+  /** `realistic` compresses like real mail, and is ignored with `dkim`. The default is one random body per session. */
+  readonly content?: 'random' | 'realistic';
   readonly mode: SessionMode;
   /** Length of the window that counts; ignored when `mails` is given. */
   readonly seconds: number;
@@ -130,13 +133,14 @@ class LoadRun implements SessionPlan {
 
   start(): void {
     const { host, port, ports = [port], sessions, sizeBytes, mode, mails, warmupSeconds } = this.#options;
-    const { sender = defaultSender, dkim } = this.#options;
+    const { sender = defaultSender, dkim, content } = this.#options;
     const { endpoints = ports.map((each) => ({ host, port: each })) } = this.#options;
     const addressBytesMax = this.#recipients.reduce((most, { path }) => Math.max(most, path.length - 2), 0);
     const dateText = dateTextOf(this.#clock);
+    const realistic = content === 'realistic' ? new RealisticMail(sizeBytes, sender, dateText) : null;
     for (let i = 0; i < sessions; i++) {
       const template = new MessageTemplate(sizeBytes, i, sender, addressBytesMax, dateText);
-      const message = dkim === undefined ? template : signedMessage(template, dkim);
+      const message = dkim === undefined ? (realistic?.message() ?? template) : signedMessage(template, dkim);
       const target = { ...this.#options, ...endpoints[i % endpoints.length] };
       this.#sessions.push(new LoadSession(target, mode, sender, message, this));
     }

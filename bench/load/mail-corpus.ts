@@ -1,14 +1,11 @@
-/**
- * Fills a node with mail that compresses like real mail, and saves the same mail as files.
- *
- * The SMTP load generator repeats one body per session, which a compressor would store once.
- */
+/** Fills a node with mail that compresses like real mail, and saves the same mail as files. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { encodeFrameHead } from '../../actors/admin/mailbox/message-frames.ts';
 import { type ImportHead, mailboxImport } from '../../actors/admin/mailbox/mailbox-transfer.ts';
 import { AdminClient } from '../../runtime/cli/admin-client.ts';
+import { textPool } from './realistic-mail.ts';
 import { benchAddress } from './recipients.ts';
 
 const batchBytes = 2 * 1024 * 1024;
@@ -20,7 +17,7 @@ const head: ImportHead = { folder: 'INBOX', flags: [], dateMs: null, occurrence:
 export class MailCorpus {
   readonly #directory: string;
   readonly #accounts: number;
-  readonly #text = textPool();
+  readonly #text = textPool(textPoolBytes, 10_000);
   #batches = 0;
   messages = 0;
   sizeBytes = 0;
@@ -84,17 +81,4 @@ export class MailCorpus {
     }
     return Buffer.from([...lines, '--=_part--', ''].join('\r\n'), 'latin1');
   }
-}
-
-/** Lines of made-up words, a few of them frequent and most of them rare. */
-function textPool(): string {
-  const word = (): string => String.fromCharCode(...randomBytes(randomInt(2, 10)).map((byte) => 97 + (byte % 26)));
-  const words = Array.from({ length: 10_000 }, word);
-  const lines: string[] = [];
-  for (let bytes = 0; bytes < textPoolBytes; ) {
-    const line = Array.from({ length: 10 }, () => words[Math.floor(words.length ** Math.random()) - 1]).join(' ');
-    lines.push(line);
-    bytes += line.length + 2;
-  }
-  return lines.join('\r\n');
 }
