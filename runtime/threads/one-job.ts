@@ -15,7 +15,7 @@ type Answer = { readonly done: unknown } | { readonly refused: ErrorData };
  */
 export async function askThread(entry: URL, order: unknown): Promise<unknown> {
   const answer = await new Promise<Answer>((resolve, reject) => {
-    const worker = new Worker(entry, { ...typeStrippingOptions, workerData: order });
+    const worker = new Worker(entry, { ...typeStrippingOptions, name: 'job', workerData: order });
     worker.once('message', resolve);
     worker.once('error', reject);
     worker.once('exit', () => reject(new Error('The job thread exited without a result.')));
