@@ -1,5 +1,6 @@
 /** How values become bytes: the only importer of msgpackr. */
-import { Packr, RESERVE_START_SPACE, Unpackr } from 'msgpackr';
+import { Packr, Unpackr } from 'msgpackr';
+import { PlainEncoder } from './plain-encoder.ts';
 
 /**
  * `useRecords: false`: every value stands alone, readable without what was packed before it.
@@ -7,12 +8,14 @@ import { Packr, RESERVE_START_SPACE, Unpackr } from 'msgpackr';
  */
 const packr = new Packr({ useRecords: false, copyBuffers: true, variableMapSize: true });
 const viewer = new Unpackr({ useRecords: false, copyBuffers: false });
+const encoder = new PlainEncoder((value) => packr.pack(value));
 
 /**
  * Small values share a buffer of this size, each its own stretch of it. The last 2 KiB are left over, and a new buffer costs some
  * 15 us; one value that is kept keeps all of it.
  */
 const sharedBytes = 16 * 1024;
+const leftOverBytes = 2 * 1024;
 /** What `packAgain` keeps for its next call. */
 const keptBytesMax = 8 * 1024 * 1024;
 
@@ -23,7 +26,8 @@ export class PackBuffer {
 
 const sharedBuffer = new PackBuffer();
 /** What small values are packed into now. */
-let shared: Buffer;
+let shared = Buffer.allocUnsafeSlow(sharedBytes);
+let sharedAt = 0;
 
 /** Packs a plain value (objects, arrays, strings, numbers, booleans, null, Uint8Array). */
 export function pack(value: unknown): Uint8Array {
@@ -32,24 +36,14 @@ export function pack(value: unknown): Uint8Array {
 
 /** As `pack`, with `room` bytes (up to 255) in front of the value for the caller to fill: so a header costs no copy. */
 export function packBehind(room: number, value: unknown): Uint8Array {
-  let packed: Buffer;
-  try {
-    packed = packr.pack(value, RESERVE_START_SPACE | room);
-  } catch (error) {
-    // Where msgpackr stopped is not known.
-    shareAnew();
-    throw error;
+  if (sharedAt > sharedBytes - leftOverBytes) {
+    shared = Buffer.allocUnsafeSlow(sharedBytes);
+    sharedAt = 0;
   }
-  const { buffer } = packed;
-  if (buffer === shared.buffer) return packed;
-  if (buffer.byteLength <= sharedBytes) {
-    // The one before was full, and msgpackr went on in a new one.
-    shared = Buffer.from(buffer as ArrayBuffer);
-    return packed;
-  }
-  // It would go on in what its buffer grew to, and a few bytes would keep all of it.
-  shareAnew();
-  return Buffer.from(packed);
+  const packed = encoder.encode(value, room, shared, sharedAt);
+  sharedAt += packed.length;
+  // A value that did not fit is in a buffer of twice its size or more, and would keep all of it.
+  return sharedAt <= sharedBytes ? packed : Buffer.from(packed);
 }
 
 /**
@@ -57,19 +51,10 @@ export function packBehind(room: number, value: unknown): Uint8Array {
  * one of its own each would fault its pages in anew, which costs more than filling them.
  */
 export function packAgain(room: number, value: unknown, into: PackBuffer = sharedBuffer): Uint8Array {
-  const { position } = packr;
-  packr.useBuffer(into.bytes);
-  try {
-    const packed = packr.pack(value, RESERVE_START_SPACE | room);
-    const { buffer } = packed;
-    const isOther = buffer !== into.bytes.buffer;
-    if (isOther && buffer.byteLength <= keptBytesMax) into.bytes = Buffer.from(buffer as ArrayBuffer);
-    return packed;
-  } finally {
-    // Small values go on where they were.
-    packr.useBuffer(shared);
-    packr.position = position;
-  }
+  const packed = encoder.encode(value, room, into.bytes, 0);
+  const hasGrown = packed.length > into.bytes.length;
+  if (hasGrown && packed.buffer.byteLength <= keptBytesMax) into.bytes = Buffer.from(packed.buffer as ArrayBuffer);
+  return packed;
 }
 
 /** @throws RangeError or Error on bytes that are no packed value */
@@ -84,10 +69,3 @@ export function unpack(bytes: Uint8Array): unknown {
 export function unpackShared(bytes: Uint8Array): unknown {
   return bytes.byteLength <= sharedBytes ? viewer.unpack(bytes) : unpack(bytes);
 }
-
-function shareAnew(): void {
-  shared = Buffer.allocUnsafeSlow(sharedBytes);
-  packr.useBuffer(shared);
-}
-
-shareAnew();

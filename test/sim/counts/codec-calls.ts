@@ -1,9 +1,6 @@
-/**
- * Counts all MessagePack encodes and decodes of this process, at the library, so that no function of the codec is missed.
- *
- * Import this file before any product code: `runtime/codec/codec.ts` creates its encoder when it is loaded.
- */
-import { Packr, Unpackr } from 'msgpackr';
+/** Counts all MessagePack encodes and decodes of this process, below the functions of the codec, so that none of them is missed. */
+import { Unpackr } from 'msgpackr';
+import { PlainEncoder } from '../../../runtime/codec/plain-encoder.ts';
 
 export const codecCalls = { encodes: 0, decodes: 0 };
 
@@ -16,11 +13,8 @@ function counted(name: keyof typeof codecCalls, method: Method): Method {
   };
 }
 
-// Each encoder assigns its own `pack` in its constructor.
-Object.defineProperty(Packr.prototype, 'pack', {
-  set(this: Packr, pack: Method) {
-    Object.defineProperty(this, 'pack', { value: counted('encodes', pack) });
-  },
+Object.defineProperty(PlainEncoder.prototype, 'encode', {
+  value: counted('encodes', Reflect.get(PlainEncoder.prototype, 'encode') as Method),
 });
 Object.defineProperty(Unpackr.prototype, 'unpack', {
   value: counted('decodes', Reflect.get(Unpackr.prototype, 'unpack') as Method),

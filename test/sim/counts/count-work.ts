@@ -63,7 +63,7 @@ export async function countWork(load: Load, progress: (step: string) => void): P
   await cluster.settle();
   const loaded = meter.take();
   if ((loaded.get('encodes') ?? 0) <= 0)
-    throw new Error('No encode was counted. Import test/sim/counts/codec-calls.ts before any product code.');
+    throw new Error('No encode was counted. Check test/sim/counts/codec-calls.ts.');
 
   const windowMs = world.nowMs - startMs;
   await cluster.run('idling', world.timeline.sleep(windowMs));

@@ -1,4 +1,3 @@
-import './codec-calls.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { onlyInLongRun } from '../../support/long-run.ts';

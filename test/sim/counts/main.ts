@@ -1,5 +1,4 @@
 /** `npm run sim:counts`: see `--help`. */
-import './codec-calls.ts';
 import { guardedLoads, writeBounds } from './bounds.ts';
 import { countWork, type Load, type Work } from './count-work.ts';
 import { type CountsOptions, parseOptions, usage } from './options.ts';
