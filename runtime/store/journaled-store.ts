@@ -68,6 +68,8 @@ const checkpointBytesDefault = 8 * 1024 * 1024;
  */
 const transactionRowsDefault = 4_000;
 const tightTransactionRows = 64;
+/** Value bytes per LMDB transaction. Compression, frames and dirty pages each hold a copy of them. */
+const transactionBytes = 3 * 1024 * 1024;
 /** Writes wait for a running checkpoint once this multiple of `checkpointBytes` has accumulated. */
 const overrunMax = 4;
 /** An idle store checkpoints after this time, and releases its buffers after the same time again. */
@@ -389,7 +391,7 @@ export class JournaledStore implements Store {
   async #writeSealed(mark: Mark): Promise<void> {
     const rowsMax = this.#o.transactionRows ?? (this.#o.isTight?.() ? tightTransactionRows : transactionRowsDefault);
     for (;;) {
-      const { ops, isLast } = this.#layers.nextSlice(rowsMax);
+      const { ops, isLast } = this.#layers.nextSlice(rowsMax, transactionBytes);
       await this.#o.tree.write(isLast ? [...ops, markRow(mark)] : ops);
       if (isLast) return this.#eraseIfDue(otherPart(this.#part));
     }

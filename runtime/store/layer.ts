@@ -28,13 +28,13 @@ export class Layer {
 
   /** undefined: this layer says nothing of the key. */
   get(key: RowKey): Uint8Array | null | undefined {
-    const number = this.#keys.find(key);
+    const number = this.#find(key);
     return number === absent ? undefined : this.#values.get(number);
   }
 
   /** undefined as above. */
   has(key: RowKey): boolean | undefined {
-    const number = this.#keys.find(key);
+    const number = this.#find(key);
     return number === absent ? undefined : !this.#values.isDeleted(number);
   }
 
@@ -69,6 +69,11 @@ export class Layer {
     this.#keys.clear();
     this.#values.clear();
     this.#keyspaces.clear();
+  }
+
+  /** Hashing a key costs more than the rest of a lookup, and the journal's layers have none of the keyspaces that actors read. */
+  #find(key: RowKey): number {
+    return this.#keyspaces.has(key.charCodeAt(0)) ? this.#keys.find(key) : absent;
   }
 
   #between(start: RowKey, end: RowKey | null, limit: number, reverse: boolean): number[] {

@@ -126,12 +126,19 @@ export class LayeredStore implements ReadableStore {
     this.#from = lowest;
   }
 
-  /** Returns the next rows of the checkpoint. Their bytes are valid until the checkpoint ends. */
-  nextSlice(rowsMax: number): { readonly ops: readonly StoreOp[]; readonly isLast: boolean } {
+  /**
+   * Returns the next rows of the checkpoint. Their bytes are valid until the checkpoint ends.
+   * @param bytesMax the slice ends with the row that takes its values to this size
+   */
+  nextSlice(rowsMax: number, bytesMax = Infinity): { readonly ops: readonly StoreOp[]; readonly isLast: boolean } {
     const ops = this.#sealed?.lend(this.#from, rowsMax) ?? [];
+    let count = 0;
+    for (let bytes = 0; count < ops.length && bytes < bytesMax; count++) bytes += ops[count]!.value?.length ?? 0;
+    const isLast = count === ops.length && count < rowsMax;
+    ops.length = count;
     const last = ops.at(-1);
     if (last !== undefined) this.#from = after(last.key);
-    return { ops, isLast: ops.length < rowsMax };
+    return { ops, isLast };
   }
 
   /** Called when the last slice is durable in the tree. */

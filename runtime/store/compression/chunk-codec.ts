@@ -4,12 +4,17 @@
  * `chunk-compression.ts` decides on which thread a chunk is compressed.
  */
 import { promisify } from 'node:util';
-import { constants, zstdCompress, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { constants, zstdCompress, zstdCompressSync, zstdDecompressSync, type ZstdOptions } from 'node:zlib';
 import { chunkBytesMax } from '../body-rows.ts';
 import { chunkDictionary as dictionary } from './chunk-dictionary.ts';
 
-/** docs/internals/storage.md has the disk space and CPU that other levels cost. */
-const level = 3;
+/**
+ * A chunk up to this size may shrink enough for a leaf page, where every byte counts. A larger one gets a faster level and no
+ * dictionary. docs/internals/storage.md has the disk space and CPU of both.
+ */
+const thoroughBytesMax = 6_000;
+const thorough = { [constants.ZSTD_c_compressionLevel]: 3 };
+const fast = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_hashLog]: 12, [constants.ZSTD_c_minMatch]: 6 };
 /** Shorter chunks save less than zstd's own header and setup cost. */
 const chunkBytesMin = 128;
 const pageBytes = 4096;
@@ -22,6 +27,7 @@ const sampleCount = 512;
 /** Random bytes show about 221 distinct values in the sample, base64 shows 66, and text up to about 150. */
 const distinctBytesMax = 200;
 const windowLogMax = Math.ceil(Math.log2(chunkBytesMax));
+const isSeen = new Uint8Array(256);
 
 /** Estimates the disk space of a value in the tree. */
 function diskBytesOf({ byteLength }: Uint8Array): number {
@@ -35,10 +41,10 @@ export function isWorthCompressing(chunk: Uint8Array): boolean {
   // A longer value could not be decompressed within the bound.
   if (byteLength < chunkBytesMin || byteLength > chunkBytesMax) return false;
   if (byteLength < sampleCount) return true;
-  const isSeen = new Uint8Array(256);
+  isSeen.fill(0);
   let distinct = 0;
   for (let sample = 0; sample < sampleCount; sample++) {
-    const byte = chunk[Math.floor((sample * byteLength) / sampleCount)]!;
+    const byte = chunk[((sample * byteLength) / sampleCount) | 0]!;
     distinct += 1 - isSeen[byte]!;
     isSeen[byte] = 1;
   }
@@ -50,11 +56,10 @@ export const savesSpace = (chunk: Uint8Array, compressed: Uint8Array): boolean =
   diskBytesOf(compressed) < diskBytesOf(chunk);
 
 /** Without the size, zstd prepares tables for megabytes of input, which doubles the CPU of a small message. */
-const optionsFor = ({ byteLength }: Uint8Array) => ({
-  dictionary,
-  pledgedSrcSize: byteLength,
-  params: { [constants.ZSTD_c_compressionLevel]: level },
-});
+function optionsFor({ byteLength: size }: Uint8Array): ZstdOptions {
+  const options = { pledgedSrcSize: size, chunkSize: Math.max(size, constants.Z_MIN_CHUNK), params: fast };
+  return size > thoroughBytesMax ? options : { ...options, dictionary, params: thorough };
+}
 
 /** Blocks its thread. */
 export const compressChunk = (chunk: Uint8Array): Uint8Array => zstdCompressSync(chunk, optionsFor(chunk));

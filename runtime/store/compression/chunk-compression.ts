@@ -18,7 +18,7 @@ import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts'
 export const waitMsMax = 3_000;
 const poolChunksMax = 16;
 /** Bounds the memory of the copies, and the work that is wasted after the deadline. */
-const callBytesMax = 2 * 1024 * 1024;
+const callBytesMax = 4 * 1024 * 1024;
 /** The name under which the store takes turns with logins. It cannot collide with a network address. */
 const storeClient = 'store';
 

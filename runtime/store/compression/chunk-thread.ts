@@ -6,11 +6,19 @@ import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts'
 
 /** Longer than the interval between the checkpoints of a busy node. */
 const idleMs = 30_000;
+/** Each call of zstd leaves objects and a buffer that only a full collection frees, and V8 would let them grow to over 80 MiB. */
+const garbageBytesMax = 4 * 1024 * 1024;
+let garbageBytes = 0;
 let cancelExit: (() => void) | undefined;
 
 serveCalls((packed: PackedChunks) => {
   cancelExit?.();
   const compressed = packChunks(unpackChunks(packed).map(compressChunk));
+  garbageBytes += packed.length;
+  if (garbageBytes > garbageBytesMax) {
+    garbageBytes = 0;
+    systemClock.soon(() => globalThis.gc?.());
+  }
   cancelExit = systemClock.after(idleMs, () => process.exit());
   return Promise.resolve(compressed);
 });

@@ -22,12 +22,11 @@ const endSymbol = 256;
 /** The symbol of a match is its length plus this. */
 const matchSymbolBase = endSymbol + 1 - matchMin;
 const codeBitsMax = 12;
-const hashBits = 12;
-/** Earlier occurrences that the search for a match compares. */
-const candidatesMax = 4;
+const hashBits = 13;
 
 const window = new Uint8Array(dictionary.length + keyBytesMax + compressedRowBytesMax + matchMin);
 window.set(dictionary);
+const words = new DataView(window.buffer);
 const output = new Uint8Array(2 * compressedRowBytesMax);
 
 /** The canonical prefix code for `codeLengths`, and its inverse for each value of the next `codeBitsMax` bits. */
@@ -43,20 +42,26 @@ for (let bits = 1, next = 0; bits <= codeBitsMax; bits++) {
   }
 }
 
-/** Hash chains over the window. An entry is a position plus 1, and 0 ends a chain. */
-const heads = new Uint16Array(1 << hashBits);
-const earlier = new Uint16Array(window.length);
-for (let at = 0; at + matchMin <= dictionary.length; at++) remember(at);
-const dictionaryHeads = heads.slice();
+const slotOf = (word: number): number => Math.imul(word, 0x9e3779b1) >>> (32 - hashBits);
 
-/** Adds a position to its hash chain, and returns the previous head of the chain. */
-function remember(at: number): number {
-  const word = window[at]! | (window[at + 1]! << 8) | (window[at + 2]! << 16) | (window[at + 3]! << 24);
-  const slot = Math.imul(word, 0x9e3779b1) >>> (32 - hashBits);
-  const previous = heads[slot]!;
-  earlier[at] = previous;
+/** Hash chains over the dictionary. An entry is a position plus 1, and 0 ends a chain. */
+const heads = new Uint16Array(1 << hashBits);
+const earlier = new Uint16Array(dictionary.length);
+for (let at = 0; at + matchMin <= dictionary.length; at++) {
+  const slot = slotOf(words.getInt32(at, true));
+  earlier[at] = heads[slot]!;
   heads[slot] = at + 1;
-  return previous;
+}
+/** The latest position of each hash in the key and the row, or 0. It is smaller than `heads`, because each row clears it. */
+const latest = new Uint16Array(1_024);
+const latestMask = latest.length - 1;
+
+/** Returns the length of a match whose first `matchMin` bytes are known to be equal. */
+function matchLength(from: number, at: number, end: number): number {
+  const lengthMax = Math.min(matchMax, end - at);
+  let length = matchMin;
+  while (length < lengthMax && window[from + length] === window[at + length]) length++;
+  return length;
 }
 
 /** Returns the position in the window at which the row starts. */
@@ -74,41 +79,40 @@ export function compressRow(key: RowKey, row: Uint8Array): Uint8Array | undefine
   const start = placeKey(key);
   const end = start + row.length;
   window.set(row, start);
-  heads.set(dictionaryHeads);
-  for (let at = dictionary.length; at < start; at++) remember(at);
+  latest.fill(0);
+  for (let at = dictionary.length; at + matchMin <= start; at++)
+    latest[slotOf(words.getInt32(at, true)) & latestMask] = at;
   let written = 0;
   let pending = 0;
   let pendingBits = 0;
-  const put = (value: number, bits: number): void => {
-    pending = (pending << bits) | value;
-    for (pendingBits += bits; pendingBits >= 8; pendingBits -= 8) output[written++] = pending >>> (pendingBits - 8);
-  };
-  for (let at = start; at < end; ) {
-    const lengthMax = Math.min(matchMax, end - at);
+  for (let at = start; at <= end; ) {
     let best = 0;
     let bestFrom = 0;
-    for (
-      let entry = remember(at), tries = candidatesMax;
-      entry > 0 && tries > 0;
-      entry = earlier[entry - 1]!, tries--
-    ) {
-      let length = 0;
-      while (length < lengthMax && window[entry - 1 + length] === window[at + length]) length++;
-      if (length <= best) continue;
-      best = length;
-      bestFrom = entry - 1;
+    if (at + matchMin <= end) {
+      const word = words.getInt32(at, true);
+      const slot = slotOf(word);
+      bestFrom = latest[slot & latestMask]!;
+      latest[slot & latestMask] = at;
+      if (words.getInt32(bestFrom, true) === word) best = matchLength(bestFrom, at, end);
+      for (let from = heads[slot]! - 1; from >= 0; from = earlier[from]! - 1) {
+        const length = words.getInt32(from, true) === word ? matchLength(from, at, end) : 0;
+        if (length <= best) continue;
+        best = length;
+        bestFrom = from;
+      }
     }
-    const symbol = best < matchMin ? window[at]! : matchSymbolBase + best;
-    put(codes[symbol]!, codeLengths[symbol]!);
-    if (best < matchMin) {
-      at++;
-      continue;
+    const symbol = best > 0 ? matchSymbolBase + best : at < end ? window[at]! : endSymbol;
+    const bits = codeLengths[symbol]!;
+    pending = (pending << bits) | codes[symbol]!;
+    for (pendingBits += bits; pendingBits >= 8; pendingBits -= 8) output[written++] = pending >>> (pendingBits - 8);
+    if (best > 0) {
+      pending = (pending << positionBits(at)) | bestFrom;
+      for (pendingBits += positionBits(at); pendingBits >= 8; pendingBits -= 8)
+        output[written++] = pending >>> (pendingBits - 8);
     }
-    put(bestFrom, positionBits(at));
-    for (const next = at + best; ++at < next; ) remember(at);
+    at += best || 1;
   }
-  put(codes[endSymbol]!, codeLengths[endSymbol]!);
-  put(0, 7);
+  if (pendingBits > 0) output[written++] = pending << (8 - pendingBits);
   return written < row.length ? copyOf(output, 0, written) : undefined;
 }
 
