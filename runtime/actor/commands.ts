@@ -206,7 +206,9 @@ export class Commands {
   ): void {
     state.gate.afterOrLost(index, (isCommitted) => {
       if (!isCommitted) return tell(ledElsewhere, settle, chain);
-      const known: Outcome = outcome.ok ? { ...outcome, copies: this.#o.log.copies(state.shard, index) } : outcome;
+      const known: Outcome = outcome.ok
+        ? { ok: true, answer: outcome.answer, copies: this.#o.log.copies(state.shard, index) }
+        : outcome;
       if (isOwn) tell(known, settle, chain);
       else state.confirm((isLeader) => tell(isLeader ? known : ledElsewhere, settle, chain));
     });

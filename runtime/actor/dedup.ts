@@ -98,10 +98,11 @@ export class DedupTable {
       settle(records, settledBelow);
       const key = (slot: number) => rowKey([keyspace.dedup, this.#shard, caller, slot]);
       const mayReuse = this.#mayReuse();
-      const gone = mayReuse ? [] : records.free.splice(0).map((slot) => ({ key: key(slot), value: null }));
+      const rows: StoreOp[] = mayReuse ? [] : records.free.splice(0).map((slot) => ({ key: key(slot), value: null }));
       const slot = mayReuse ? (records.free.pop() ?? records.next++) : seq;
       records.answers.set(seq, { answer, index, slot });
-      return [...gone, { key: key(slot), value }];
+      rows.push({ key: key(slot), value });
+      return rows;
     };
   }
 

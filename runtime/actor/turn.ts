@@ -78,6 +78,8 @@ export class ActorTurn implements Turn {
   readonly #store: ReadableStore;
   readonly #committed: LogIndex;
   #rowsLeft: number;
+  /** The key that the store lacked last. A handler often reads such a row again before it creates it. */
+  #missing: RowKey | undefined;
 
   constructor(options: TurnOptions) {
     this.#activation = options.activation;
@@ -112,8 +114,13 @@ export class ActorTurn implements Turn {
     const cached = this.#activation.rows.get(full);
     if (cached !== undefined) return cached.value as T | undefined;
     this.#spend(1);
-    const bytes = this.#store.get(full);
-    if (bytes === undefined) return undefined;
+    const bytes = full === this.#missing ? undefined : this.#store.get(full);
+    if (bytes === undefined) {
+      // A key of one part, such as that of an unused feature, is read by turn after turn. Longer keys would only fill the cache.
+      if (key.length === 1) this.#activation.remember(full, undefined, 0 as LogIndex);
+      else this.#missing = full;
+      return undefined;
+    }
     const value = decodeActorRow(this.#activation.kind, full, bytes);
     this.#activation.remember(full, value, 0 as LogIndex);
     return value as T;

@@ -73,25 +73,30 @@ export function isKeyNumber(value: number): boolean {
  * since a call of the library takes a pooled buffer, a view of it and a decoding: a mail has some thirty keys on each node.
  */
 export function rowKey(parts: readonly KeyPart[]): RowKey {
-  let key = '';
+  return encodeParts([], parts);
+}
+
+/** `join` makes a flat string. A concatenated one would be flattened at its first use, and stay slower to read and to compare. */
+function encodeParts(encoded: string[], parts: readonly KeyPart[]): RowKey {
   for (let at = 0; at < parts.length; at++) {
     const part = parts[at]!;
-    if (at > 0) key += '\0';
-    if (typeof part === 'number') key += numberInKey(part);
-    else if (isPrintable(part)) key += part;
-    else {
-      invariant(isKeyText(part), 'a text in a key is well-formed and without U+0000 to U+0004');
-      key += toBufferKey([part]).toString('latin1');
-    }
+    encoded.push(typeof part === 'number' ? (smallNumberInKey(part) ?? numberInKey(part)) : textInKey(part));
   }
-  return key as RowKey;
+  return encoded.join('\0') as RowKey;
+}
+
+function textInKey(text: string): string {
+  if (isPrintable(text)) return text;
+  invariant(isKeyText(text), 'a text in a key is well-formed and without U+0000 to U+0004');
+  return toBufferKey([text]).toString('latin1');
 }
 
 /** Such a text is its own bytes. An empty one is not. */
 function isPrintable(text: string): boolean {
   const { length } = text;
   for (let at = 0; at < length; at++) {
-    const code = text.charCodeAt(at);
+    // V8 has many kinds of string. After it has seen five here, `text.charCodeAt` would be a slow lookup.
+    const code = String.prototype.charCodeAt.call(text, at);
     if (code < 0x20 || code > 0x7e) return false;
   }
   return length > 0;
@@ -113,9 +118,16 @@ function numberInKey(value: number): string {
   );
 }
 
+/** Shards and folders have such numbers, and nearly every key has one of them. */
+const smallNumbers: readonly string[] = Array.from({ length: 257 }, (_, value) => numberInKey(value));
+
+/** Leaves out 0, which cannot be told from -0 as an index. */
+const smallNumberInKey = (value: number): string | undefined =>
+  value > 0 && value < smallNumbers.length && Number.isInteger(value) ? smallNumbers[value] : undefined;
+
 /** The key whose parts are those of `prefix` and then `parts`. */
 export function joinKey(prefix: RowKey, parts: readonly KeyPart[]): RowKey {
-  return `${prefix}\0${rowKey(parts)}` as RowKey;
+  return parts.length === 0 ? after(prefix) : encodeParts([prefix], parts);
 }
 
 export function keyParts(key: RowKey): KeyPart[] {

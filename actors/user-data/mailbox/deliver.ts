@@ -93,11 +93,13 @@ export function receiveNotice(turn: Turn, { message, recipient }: MailboxNotice 
 /** @param isAccepted true if this turn accepts the message, and false if a spool or a redirecting mailbox did */
 export function receive(
   box: OpenMailbox,
-  { acceptance, ...message }: IncomingMessage,
+  incoming: IncomingMessage,
   given: Recipient,
   isAccepted: boolean,
 ): MailboxAnswers['deliver'] {
   const { turn } = box;
+  const { acceptance } = incoming;
+  const message = acceptance === undefined ? incoming : withoutAcceptance(incoming);
   const all = recipientsOf(given);
   const delivery: Delivery = { box, message, copies: new Map(), filtering: { sent: [], repeated: [], notices: 0 } };
   const known = all.map((recipient) => resumeEarlier(delivery, recipient));
@@ -119,6 +121,8 @@ export function receive(
   const [folderId, uid] = place ?? notStored;
   return { folderId, uid, mailId: message.mailId, resend: false };
 }
+
+const withoutAcceptance = ({ acceptance: _, ...message }: IncomingMessage): IncomingMessage => message;
 
 /**
  * Takes over the copies and repeats the redirects of an earlier delivery to this recipient. Returns that delivery, or null if the
@@ -147,27 +151,23 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
   const { turn } = box;
   const { prefix, address } = recipient;
   // RFC 8474 §5.1: the copies that a script files have one email id.
-  let content: Omit<MessageRow, 'modSeq'> | undefined;
+  let content: MessageRow | undefined;
   const places: Place[] = [];
   const store = (folder: OpenFolder, flags: readonly string[], edited: Edited = {}): void => {
     let copy = copies.get(folder.id);
     if (copy === undefined) {
       const row =
         edited.prefix === undefined
-          ? (content ??= { ...contentOf(box, message), prefix, address })
-          : { ...contentOf(box, editedForm(message, edited.content)), prefix: edited.prefix, address };
-      copy = { uid: addMessage(box, folder, { ...row, flags }), isNew: true };
+          ? (content ??= contentOf(box, message, prefix, address))
+          : contentOf(box, editedForm(message, edited.content), edited.prefix, address);
+      copy = { uid: addMessage(box, folder, flags.length === 0 ? row : { ...row, flags }), isNew: true };
       copies.set(folder.id, copy);
     } else if (copy.isNew) mergeFlags(box, folder, copy.uid, flags);
     const { uid } = copy;
     places.push([folder.id, uid]);
     if (isCanaryMailbox(turn.key)) return;
-    record(turn, message, 'delivered', {
-      ...addressDetail(recipient),
-      mailboxId: turn.key,
-      folder: pathOf(box, folder),
-      uid,
-    });
+    const detail = { address, mailboxId: turn.key, folder: pathOf(box, folder), uid };
+    record(turn, message, 'delivered', recipient.isRedirected ? { ...addressDetail(recipient), ...detail } : detail);
   };
   const defaultFolder = (): OpenFolder => targetFolder(box, recipient);
   let isRejected = false;
@@ -222,7 +222,7 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
   const flags = normaliseFlags(command.flags);
   const folder = appendFolder(box, command);
   checkRoom(box.head, message.body.sizeBytes);
-  const content = contentOf(box, message);
+  const content = contentOf(box, message, new Uint8Array(0), '');
   const wanted = keptUid !== undefined && canKeepUid(folder.row, keptUid.source, keptUid.uid) ? keptUid.uid : undefined;
   const uid = addMessage(box, folder, { ...content, flags, internalDateMs: command.internalDateMs }, wanted);
   rememberDelivery(box, command.fingerprint, [folder.id, uid, message.mailId]);
@@ -232,7 +232,7 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
   return { folderId: folder.id, uid, uidValidity: folder.row.uidValidity, resend: false, isGone: false };
 }
 
-function contentOf(box: OpenMailbox, message: IncomingMessage): Omit<MessageRow, 'modSeq'> {
+function contentOf(box: OpenMailbox, message: IncomingMessage, prefix: Uint8Array, address: string): MessageRow {
   // RFC 8474 §5: different content needs different ids, and each delivery has its own prefix.
   const emailId = box.turn.newId();
   return {
@@ -242,12 +242,14 @@ function contentOf(box: OpenMailbox, message: IncomingMessage): Omit<MessageRow,
     mailId: message.mailId,
     flags: [],
     internalDateMs: message.receivedAtMs,
-    prefix: new Uint8Array(0),
+    prefix,
     body: message.body,
     header: message.header,
-    address: '',
+    address,
     reversePath: message.envelope.reversePath,
     structure: message.structure ?? null,
+    // `addMessage` sets it, which is faster if the field exists.
+    modSeq: 0,
   };
 }
 
@@ -283,6 +285,6 @@ function recordAccepted(
   turn.record({
     subject: mailId,
     kind: 'accepted',
-    detail: withTraceId({ ...detail, ...tlsRequestOf(envelope) }, envelope),
+    detail: withTraceId(Object.assign(detail, tlsRequestOf(envelope)), envelope),
   });
 }

@@ -74,9 +74,9 @@ export class OpenMailbox {
   save(): void {
     tellIfCrossed(this.turn, this.head);
     for (const folder of this.#changed) this.turn.put(folderKey(folder.id), folder.row);
-    const isChanged = (Object.keys(this.head) as (keyof HeadRow)[]).some(
-      (name) => this.head[name] !== this.#before[name],
-    );
+    const isChanged =
+      this.head.modSeq !== this.#before.modSeq ||
+      (Object.keys(this.head) as (keyof HeadRow)[]).some((name) => this.head[name] !== this.#before[name]);
     if (isChanged) this.turn.put(headKey, this.head);
   }
 }

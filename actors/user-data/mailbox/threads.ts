@@ -20,11 +20,9 @@ const earlierMessagesMax = 200;
 /** The thread of a related message in the mailbox; null if there is none. */
 export function findThread(box: OpenMailbox, header: HeaderFacts): string | null {
   const { turn, head } = box;
-  if (head.hasThreadIndex !== true) indexEarlierMessages(turn);
+  if (head.hasThreadIndex !== true && head.messages > 0) indexEarlierMessages(turn);
   head.hasThreadIndex = true;
-  const { referenceKeys = [] } = header;
-  const nearest = referenceKeys.slice(-ancestorsMax).reverse();
-  for (const idKey of new Set([...ownKey(header), ...nearest, ...referenceKeys.slice(0, 1)])) {
+  for (const idKey of relatedKeys(header)) {
     const row = turn.get<ThreadRow>(threadKey(idKey));
     if (row !== undefined) return row[0];
   }
@@ -56,9 +54,23 @@ export function unindexThread(turn: Turn, message: MessageRow): void {
   }
 }
 
-const ownKey = ({ messageId }: HeaderFacts): readonly string[] => (messageId === null ? [] : [messageIdKey(messageId)]);
+/** A delivery needs the key of its Message-ID twice, and each key costs a SHA-256. */
+let latest: { readonly messageId: string; readonly keys: readonly string[] } | undefined;
 
-function indexedKeys(header: HeaderFacts): ReadonlySet<string> {
+function ownKey({ messageId }: HeaderFacts): readonly string[] {
+  if (messageId === null) return [];
+  if (latest?.messageId !== messageId) latest = { messageId, keys: [messageIdKey(messageId)] };
+  return latest.keys;
+}
+
+function relatedKeys(header: HeaderFacts): Iterable<string> {
   const { referenceKeys = [] } = header;
-  return new Set([...ownKey(header), ...referenceKeys.slice(0, 1), ...referenceKeys.slice(-1)]);
+  if (referenceKeys.length === 0) return ownKey(header);
+  return new Set([...ownKey(header), ...referenceKeys.slice(-ancestorsMax).reverse(), referenceKeys[0]!]);
+}
+
+function indexedKeys(header: HeaderFacts): Iterable<string> {
+  const { referenceKeys = [] } = header;
+  if (referenceKeys.length === 0) return ownKey(header);
+  return new Set([...ownKey(header), referenceKeys[0]!, referenceKeys.at(-1)!]);
 }

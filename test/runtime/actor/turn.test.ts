@@ -1,0 +1,38 @@
+/** Which reads of a turn reach the store. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Activation } from '../../../runtime/actor/activation.ts';
+import { ActorTurn } from '../../../runtime/actor/turn.ts';
+import { logIndex, shardId } from '../../../runtime/base/ids.ts';
+import { exactTime } from '../../../runtime/base/time-range.ts';
+import { rowKey } from '../../../runtime/store/keys.ts';
+import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
+
+void test('turn: a missing row is looked up once, and is found as soon as it is written', () => {
+  const kind = { kind: 'box', rowVersion: 1, command: () => null, query: () => null };
+  const activation = new Activation(kind, 'ann', shardId(0), rowKey(['s']), 0);
+  let reads = 0;
+  const begin = (): ActorTurn =>
+    new ActorTurn({
+      activation,
+      store: { get: () => void reads++ } as unknown as ReadableStore,
+      committed: logIndex(0),
+      time: { ...exactTime(0), entryMs: 0 },
+      uptimeMs: 0,
+      principal: { kind: 'node', id: 'n1' },
+      trace: '',
+      commandId: null,
+      newId: () => '',
+      rowsReadMax: 10,
+    });
+  const turn = begin();
+  for (const key of [['filter'], ['thread', 'a'], ['thread', 'a']]) assert.equal(turn.get(key), undefined);
+  assert.equal(begin().get(['filter']), undefined);
+  assert.deepEqual([reads, activation.rows.size], [2, 1]);
+
+  turn.put(['thread', 'a'], 1);
+  turn.put(['filter'], 2);
+  assert.deepEqual([turn.get(['thread', 'a']), turn.get(['filter'])], [1, 2]);
+  for (const [key, value] of turn.puts) activation.wrote(key, value, logIndex(1));
+  assert.equal(begin().get(['filter']), 2);
+});
