@@ -46,7 +46,7 @@ export function reportJson(machine: Machine, settings: Settings, report: Report)
 /** The other settings do not apply to a running cluster, and their defaults would misdescribe it. */
 const targetSettings: ReadonlySet<string> = new Set<keyof Settings>([
   ...(['target', 'to', 'toFile', 'from', 'metrics', 'sessions', 'sizesKib', 'modes', 'pick'] as const),
-  ...(['rounds', 'seconds', 'warmupSeconds', 'warmupMessages'] as const),
+  ...(['content', 'rounds', 'seconds', 'warmupSeconds', 'warmupMessages'] as const),
 ]);
 
 function formatSettings(settings: Settings): string {

@@ -27,7 +27,17 @@ export interface Settings {
   readonly cpuShare: number | 'auto' | 'off';
   /** cluster-scaling, cluster-overload: messages per node before anything is measured. */
   readonly warmupMessages: number;
-  /** cluster-scaling: another checkout to measure beside this one; empty for none. */
+  /** cluster-scaling: the clocks of the nodes are slowed by the same factor as their CPU. */
+  readonly slowsClock: boolean;
+  /** cluster-scaling: also run the placed rounds. */
+  readonly measuresRoles: boolean;
+  readonly content: 'random' | 'realistic';
+  /** small-machine: the memory limit, and whether backups run within it. */
+  readonly memoryMib: number;
+  readonly runsBackups: boolean;
+  /** cost, small-machine: the idle time after the load, before memory is read. */
+  readonly restSeconds: number;
+  /** cost, failover, cluster-scaling: another checkout to measure beside this one; empty for none. */
   readonly compare: string;
   /** cluster-scaling: `host:port` of the nodes of a running cluster. Empty: the bench starts its own. */
   readonly target: readonly string[];
@@ -74,10 +84,16 @@ export const usage = `npm run bench -- <scenario> [flags]
   --peer postfix|bare       also load this server, in alternating rounds (repeatable); imap: dovecot
   --rounds 5                rounds per server; medians are printed (3 for cluster-scaling)
   --seconds 4               length of a round, after --warmup seconds (default 1)
-  --nodes 3                 smtp-in, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
+  --nodes 3                 smtp-in, cost, failover, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
   --cpu-share 0.25|off      cluster-scaling, cluster-overload: CPU quota of each node, in cores (default: fits this machine)
-  --warmup-messages 5000    cluster-scaling, cluster-overload: messages per node before the measurement
-  --compare DIR             cluster-scaling: also measure the Ringpost of this checkout, in alternating rounds
+  --warmup-messages 5000    cost, failover, cluster-scaling, cluster-overload: messages per node before the measurement
+  --compare DIR             cost, failover, cluster-scaling: also measure the Ringpost of this checkout
+  --slow-clock              cluster-scaling: emulate one core per node by slowing its clock to --cpu-share (needs faketime)
+  --without-roles           cluster-scaling: skip the placed rounds
+  --content random|realistic   cluster-scaling (random), cost, failover, small-machine, emulation-check: the text of messages
+  --memory 512              small-machine: the memory limit in MiB
+  --backup                  small-machine: run backups within the same limit
+  --rest 45                 cost, small-machine: idle seconds after the load, before memory is read
   --target HOST:PORT,…      cluster-scaling: load a running cluster over SMTP. This stores real mail and does not delete it
   --to ADDRESS,…            with --target: the recipients; or --to-file FILE, a list or CSV file of addresses
   --from ADDRESS            with --target: the sender (default: sender@load.example)
@@ -86,10 +102,12 @@ export const usage = `npm run bench -- <scenario> [flags]
   --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox;
                             campaign (10000): recipients of the long run
   --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts
-  --connections 10000       idle-connections, imap-idle (2000); cluster-overload (18000): most sessions of the offer
+  --connections 10000       idle-connections, imap-idle (2000); cluster-overload (18000): most sessions of the offer;
+                            small-machine (10): IMAP readers
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes
   --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes;
-                            campaign (1000): recipients in each round beside the peer; message-work (2000): messages per load
+                            campaign (1000): recipients in each round beside the peer; message-work (2000): messages per load;
+                            cost (3000): messages per round
   --domains 10              smtp-out, queue-scale, campaign: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
   --suppressed 10000        campaign: addresses on the suppression list
@@ -99,7 +117,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --gigabytes 0.5           backup, object-storage: size of the stored mail
   --corpus DIR              storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
-  --signed                  smtp-out: Ringpost signs with DKIM (the peer does not)
+  --signed                  smtp-out, cost: Ringpost signs with DKIM (the peer does not)
   --without-ringpost        load only the peers
   --set key=value           override a Ringpost configuration key (repeatable)
   --root DIR                where data directories are created (default: the system's temporary directory)
@@ -129,6 +147,12 @@ const flags = {
   'cpu-share': { type: 'string' },
   'warmup-messages': { type: 'string', default: '5000' },
   compare: { type: 'string' },
+  'slow-clock': { type: 'boolean' },
+  'without-roles': { type: 'boolean' },
+  content: { type: 'string' },
+  memory: { type: 'string' },
+  backup: { type: 'boolean' },
+  rest: { type: 'string' },
   target: { type: 'string', multiple: true },
   to: { type: 'string', multiple: true },
   'to-file': { type: 'string' },
@@ -157,6 +181,7 @@ export interface ScenarioDefaults {
   readonly sessions: readonly number[];
   readonly sizesKib: readonly number[];
   readonly modes: readonly SessionMode[];
+  readonly content?: Settings['content'];
   readonly rounds?: number;
   readonly recipients?: number;
   readonly mails?: number;
@@ -205,6 +230,12 @@ export function parseSettings(
     cpuShare: cpuShareOf(values['cpu-share'] ?? 'auto'),
     warmupMessages: Math.ceil(number('--warmup-messages', values['warmup-messages'], 0, 10_000_000)),
     compare: values.compare ?? '',
+    slowsClock: values['slow-clock'] === true,
+    measuresRoles: values['without-roles'] !== true,
+    content: oneOf('--content', values.content ?? defaults.content ?? 'random', ['random', 'realistic'] as const),
+    memoryMib: Math.round(number('--memory', values.memory ?? '512', 64, 1_048_576)),
+    runsBackups: values.backup === true,
+    restSeconds: number('--rest', values.rest ?? '45', 0, 3600),
     target: listOf(values.target),
     to: values.to ?? [],
     toFile: values['to-file'] ?? '',
@@ -237,16 +268,33 @@ function parse(args: readonly string[]) {
   }
 }
 
+const scenariosByFlag: Readonly<Record<string, readonly string[]>> = {
+  compare: ['cluster-scaling', 'cost', 'failover'],
+  target: ['cluster-scaling'],
+  'slow-clock': ['cluster-scaling'],
+  'without-roles': ['cluster-scaling'],
+  content: ['cluster-scaling', 'cost', 'failover', 'small-machine', 'emulation-check'],
+  memory: ['small-machine'],
+  backup: ['small-machine'],
+  rest: ['cost', 'small-machine'],
+};
+
 /** Rejects flags that would have no effect, so that a report never seems to describe a cluster that was not measured. */
 function checkScalingFlags(scenario: string, values: Readonly<Record<string, unknown>>): void {
   const reject = (names: readonly string[], problem: string): void => {
     const given = names.find((name) => values[name] !== undefined);
     if (given !== undefined) throw new BenchUsageError(`--${given} ${problem}.`);
   };
-  if (scenario !== 'cluster-scaling') reject(['compare', 'target'], 'applies only to the scenario cluster-scaling');
+  for (const [flag, names] of Object.entries(scenariosByFlag)) {
+    if (!names.includes(scenario)) reject([flag], `applies only to ${names.join(', ')}`);
+  }
   if (values['compare'] === '') reject(['compare'], 'needs a directory');
   if (values['target'] === undefined) reject(['to', 'to-file', 'from', 'metrics'], 'requires --target');
-  else reject(['compare', 'nodes', 'cpu-share', 'recipients', 'set'], 'does not apply to a running cluster (--target)');
+  else
+    reject(
+      ['compare', 'nodes', 'cpu-share', 'slow-clock', 'without-roles', 'recipients', 'set'],
+      'does not apply to a running cluster (--target)',
+    );
 }
 
 /** The items of a flag that can be repeated and can hold a comma-separated list. */

@@ -49,6 +49,8 @@ export interface LoadOptions {
    * either. Left out: it is not.
    */
   readonly makesUp?: boolean;
+  /** The run continues however many messages are rejected. */
+  readonly toleratesFailures?: boolean;
 }
 
 export interface LoadResult {
@@ -226,7 +228,8 @@ class LoadRun implements SessionPlan {
   #fail(text: string): void {
     this.#failures++;
     if (this.#failureTexts.length < failureTextsMax) this.#failureTexts.push(text);
-    if (this.#failures === failuresMax) this.#giveUp('aborted: too many failures');
+    if (this.#failures === failuresMax && this.#options.toleratesFailures !== true)
+      this.#giveUp('aborted: too many failures');
   }
 
   #watch(): void {

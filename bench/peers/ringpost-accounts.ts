@@ -9,9 +9,9 @@ export async function addDomain(socketPath: string): Promise<void> {
   await adminCall(socketPath, 'domain-add', { domain: benchDomain, policy: {} });
 }
 
-/** So that the first account can log in. */
-export async function setPassword(socketPath: string): Promise<void> {
-  await adminCall(socketPath, 'account-passwd', { address: benchAddress(0), password: benchPassword });
+/** So that the account can log in. */
+export async function setPassword(socketPath: string, address = benchAddress(0)): Promise<void> {
+  await adminCall(socketPath, 'account-passwd', { address, password: benchPassword });
 }
 
 /** Makes accounts number `from` to `count - 1`. @throws {Error} when one of them is not made */

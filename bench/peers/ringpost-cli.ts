@@ -13,6 +13,12 @@ export function programOf(checkout = repositoryRoot): string {
 
 export const ringpostProgram = programOf();
 
+/** Returns the program and arguments that run Node with `args` through `wrapper`. */
+export function nodeCommand(args: readonly string[], wrapper: readonly string[] = []): [string, string[]] {
+  const [program, ...words] = [...wrapper, nodeProgram(), ...args];
+  return [program as string, words];
+}
+
 /** @returns what it printed @throws {Error} with what it said on stderr, when it does not end with 0 */
 export async function ringpostCli(
   words: readonly string[],

@@ -14,19 +14,20 @@ import type { ClusterReport } from '../../cluster/admin/status/report.ts';
 import { ringpostVersion } from '../measure/machine.ts';
 import { pause, until } from '../../drill/harness/wait.ts';
 import { adminCall } from '../../drill/harness/admin-call.ts';
-import { Child, freePort, nodeProgram, settleByCpu } from '../../drill/harness/child.ts';
+import { Child, freePort, settleByCpu } from '../../drill/harness/child.ts';
 import type { MailboxPlace } from '../scaling/roles.ts';
 import { isSpread, leadsOf, missingOf, newestLeaders, type ShardLeader } from './cluster-shape.ts';
 import { nodeCounts } from './node-counts.ts';
 import { isReady } from './ringpost.ts';
 import { addDomain, importAccounts, listMailboxes } from './ringpost-accounts.ts';
-import { programOf, ringpostCli } from './ringpost-cli.ts';
+import { nodeCommand, programOf, ringpostCli } from './ringpost-cli.ts';
 import type { RunningServer, StartOptions } from './server.ts';
 
 const startMsMax = 60_000;
 /** 256 shards are copied twice, and may hold gigabytes. */
 const growMsMax = 3_600_000;
-const spreadMsMax = 120_000;
+/** Long enough for nodes with a slowed clock. */
+const spreadMsMax = 900_000;
 /**
  * Looking costs CPU, which the cluster needs to grow: each node makes a report of all shards, and mail waits for that. So where growing
  * takes long it is looked at seldom: after each tenth of the time that it took so far, and not later than after 20 s, since the load
@@ -50,7 +51,7 @@ export async function startRingpostCluster(options: StartOptions, nodeCount: num
       const [first] = nodes;
       if (first === node) await node.init();
       else await node.join(first as BenchClusterMember);
-      await node.start(options.sets);
+      await node.start(options.sets, options.wrapper);
     }
     const [first] = nodes as [BenchClusterMember];
     await untilWhole(first, nodes);
@@ -78,6 +79,7 @@ function runningServer(nodes: BenchClusterMember[], options: StartOptions, start
       name: node.name,
       smtpPort: node.smtpPort,
       counts: () => nodeCounts(node.name, node.httpPort),
+      kill: () => node.kill(),
     })),
     leaders: async () => newestLeaders(await Promise.all(nodes.map(leadersOf))),
     mailboxes: () => mailboxPlaces(first),
@@ -86,8 +88,15 @@ function runningServer(nodes: BenchClusterMember[], options: StartOptions, start
       await node.join(first);
       // From here on whoever ends the others ends it.
       nodes.push(node);
-      await node.start(options.sets);
+      await node.start(options.sets, options.wrapper);
       return { server: runningServer(nodes, options, startMs), whole: () => untilWhole(first, nodes) };
+    },
+    restart: async (wrapper) => {
+      await all(
+        nodes.filter(({ hasExited }) => hasExited).map((node) => node.start(options.sets, wrapper, spreadMsMax)),
+      );
+      for (const [at, { pid }] of nodes.entries()) pids[at] = pid;
+      await untilWhole(first, nodes);
     },
     settle: () => settleByCpu(pids, settleOptions),
     stop: () => all(nodes.map((node) => node.stop())),
@@ -176,6 +185,10 @@ class BenchClusterMember {
     return this.#child?.pid ?? 0;
   }
 
+  get hasExited(): boolean {
+    return this.#child?.ended !== undefined;
+  }
+
   async init(): Promise<void> {
     await this.#run(['init', ...this.#words()]);
   }
@@ -185,10 +198,10 @@ class BenchClusterMember {
     await this.#run(['join', `127.0.0.1:${member.#meshPort}`, '--token', token.trim(), ...this.#words()]);
   }
 
-  async start(sets: readonly string[]): Promise<void> {
+  async start(sets: readonly string[], wrapper?: readonly string[], readyMsMax = startMsMax): Promise<void> {
     const args = [this.#program, 'start', '--data', this.dataDir, ...sets.flatMap((set) => ['--set', set])];
-    this.#child = new Child(nodeProgram(), args, this.#logPath);
-    await this.#child.ready(`${this.name} is ready`, () => isReady(this.httpPort), startMsMax);
+    this.#child = new Child(...nodeCommand(args, wrapper), this.#logPath);
+    await this.#child.ready(`${this.name} is ready`, () => isReady(this.httpPort), readyMsMax);
   }
 
   /** The cluster as it sees it: not by the command line, whose processes would cost more than what is looked at. */

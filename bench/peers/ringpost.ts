@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { benchAddress } from '../load/recipients.ts';
 import { ringpostVersion } from '../measure/machine.ts';
-import { Child, freePort, nodeProgram, settleByCpu } from '../../drill/harness/child.ts';
+import { Child, freePort, settleByCpu } from '../../drill/harness/child.ts';
 import { httpGet } from './http-get.ts';
 import { nodeCounts } from './node-counts.ts';
 import { importAccounts, setPassword } from './ringpost-accounts.ts';
-import { programOf } from './ringpost-cli.ts';
+import { nodeCommand, programOf } from './ringpost-cli.ts';
 import { prepareOutbound, ringpostOutbound } from './ringpost-outbound.ts';
 import type { RunningServer, StartOptions } from './server.ts';
 
@@ -34,7 +34,7 @@ export async function startRingpost(options: StartOptions): Promise<RunningServe
     ...(hasImap ? clearSets('imap', imapPort) : ['--set', 'imap.listen=off']),
     ...options.sets.flatMap((set) => ['--set', set]),
   ];
-  const child = new Child(nodeProgram(), args, join(options.dataDir, 'ringpost.log'));
+  const child = new Child(...nodeCommand(args, options.wrapper), join(options.dataDir, 'ringpost.log'));
   const startMs = await child.ready('Ringpost is ready', () => isReady(httpPort), startMsMax);
   // The first account is made by `quickstart`.
   if (isNew) await importAccounts(socketPath, 1, options.accounts);

@@ -18,6 +18,8 @@ export interface StartOptions {
   readonly nodes?: number;
   /** The source tree whose Ringpost runs; left out: this one. */
   readonly checkout?: string;
+  /** A command that replaces itself with each Ringpost node, such as `env A=1`. */
+  readonly wrapper?: readonly string[];
   /** It shall also send mail out; `bare` cannot. */
   readonly outbound?: OutboundOptions;
   /** Its first account shall also be read over IMAP; Postfix and `bare` cannot. */
@@ -31,6 +33,8 @@ export interface ServerNode {
   readonly name: string;
   readonly smtpPort: number;
   counts(): Promise<NodeCounts>;
+  /** In a cluster: sends SIGKILL before it returns. */
+  kill?(): Promise<void>;
 }
 
 export interface RunningServer {
@@ -54,6 +58,8 @@ export interface RunningServer {
   mailboxes?(): Promise<readonly MailboxPlace[]>;
   /** There when it is a cluster: one more node joins. Settles when that runs; this server's end is the end of it, too. */
   grow?(): Promise<GrownServer>;
+  /** In a cluster: starts the killed nodes again, and waits until leaders are spread. Updates `rootPids` in place. */
+  restart?(wrapper?: readonly string[]): Promise<void>;
   /** Waits until what the accepted mails left to do is done, e.g. an outbound queue is empty. Returns how long. */
   settle(): Promise<number>;
   /** Mails in its mailboxes, where counting them is cheap: it must grow by what was accepted. */

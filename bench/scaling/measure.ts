@@ -5,7 +5,7 @@
  */
 import { processTreeCost, totalCost } from '../../drill/harness/processes.ts';
 import { pause } from '../../drill/harness/wait.ts';
-import { withCpuQuota } from '../measure/cpu-quota.ts';
+import { withCpuQuota } from '../measure/cgroups.ts';
 import type { RunningServer } from '../peers/server.ts';
 import { clusterLoad, warmUpByCount } from '../scenarios/cluster-load.ts';
 import { alternate, type Round, runRound } from '../scenarios/round.ts';

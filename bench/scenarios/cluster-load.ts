@@ -1,7 +1,7 @@
 /** The load that the scenarios about a cluster have in common, and what they wait for before it counts. */
 import { benchAddresses } from '../load/recipients.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
-import { checkCpuQuota } from '../measure/cpu-quota.ts';
+import { checkCpuQuota } from '../measure/cgroups.ts';
 import type { RunningServer } from '../peers/server.ts';
 import { cpuShareMin, type Settings } from '../settings.ts';
 import { runRound } from './round.ts';
@@ -11,6 +11,7 @@ export function clusterLoad(settings: Settings) {
     sessions: settings.sessions[0] ?? 50,
     sizeBytes: (settings.sizesKib[0] ?? 10) * 1024,
     mode: settings.modes[0] ?? 'open',
+    content: settings.content,
     seconds: settings.seconds,
     warmupSeconds: settings.warmupSeconds,
     recipients: benchAddresses(settings.recipients),

@@ -8,7 +8,7 @@ import { availableParallelism } from 'node:os';
 import { systemClock } from '../../runtime/base/clock.ts';
 import type { OpenLoopResult } from '../load/open-loop.ts';
 import { spawnOpenLoop } from '../load/spawn.ts';
-import { checkCpuQuota, withCpuQuota } from '../measure/cpu-quota.ts';
+import { checkCpuQuota, withCpuQuota } from '../measure/cgroups.ts';
 import { changedLeaders } from '../peers/cluster-shape.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Report, ReportTable, Verdict } from '../report.ts';

@@ -21,6 +21,7 @@ import { rebalance } from './rebalance.ts';
 import { restart } from './restart.ts';
 import { roundTrips } from './round-trips.ts';
 import type { Scenario } from './scenario.ts';
+import { smallMachine } from './small-machine.ts';
 import { smtpChecks } from './smtp-checks.ts';
 import { smtpIn } from './smtp-in.ts';
 import { smtpOut } from './smtp-out.ts';
@@ -52,6 +53,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['round-trips', roundTrips],
   ['standby', standby],
   ['rebalance', rebalance],
+  ['small-machine', smallMachine],
   ['backup', backup],
   ['object-storage', objectStorage],
   ['storage-disk', storageDisk],

@@ -10,7 +10,7 @@ import type { RunningServer, ServerName, StartOptions } from '../peers/server.ts
 import type { Settings } from '../settings.ts';
 import type { NodeCost } from './node-costs.ts';
 
-type Further = Pick<StartOptions, 'outbound' | 'hasImap' | 'postfixSettings' | 'checkout'>;
+type Further = Pick<StartOptions, 'outbound' | 'hasImap' | 'postfixSettings' | 'checkout' | 'wrapper'>;
 
 /** A new, empty directory for one server. */
 export function makeDataDir(settings: Settings, name: ServerName): string {

@@ -89,7 +89,7 @@ function cpuMsOf(pid: number): number {
   return (ticks * 1000) / ticksPerSecond;
 }
 
-function rssAnonBytesOf(pid: number): number {
+export function rssAnonBytesOf(pid: number): number {
   const match = /^RssAnon:\s+(\d+) kB$/m.exec(readProc(pid, 'status') ?? '');
   return match === null ? 0 : Number(match[1]) * 1024;
 }

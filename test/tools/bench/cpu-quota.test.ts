@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findCpuCgroup, quotaFiles } from '../../../bench/measure/cpu-quota.ts';
+import { findCgroup, quotaFiles } from '../../../bench/measure/cgroups.ts';
 import { cpuShareOf, usableCpuShare } from '../../../bench/scenarios/cluster-load.ts';
 import { parseSettings } from '../../../bench/settings.ts';
 
@@ -9,20 +9,23 @@ const cpuset = '31 24 0:27 / /sys/fs/cgroup/cpuset rw - cgroup cgroup rw,cpuset'
 const cpu = (root: string): string => `32 24 0:28 ${root} /sys/fs/cgroup/cpu,cpuacct rw - cgroup cgroup rw,cpu,cpuacct`;
 
 void test('cgroup: the v1 CPU controller is preferred to the unified hierarchy beside it', () => {
-  const found = findCpuCgroup('3:cpuset:/a\n2:cpu,cpuacct:/b\n0::/c\n', [unified, cpuset, cpu('/')].join('\n'));
+  const found = findCgroup('cpu', '3:cpuset:/a\n2:cpu,cpuacct:/b\n0::/c\n', [unified, cpuset, cpu('/')].join('\n'));
   assert.deepEqual(found, { version: 1, directory: '/sys/fs/cgroup/cpu,cpuacct/b' });
 });
 
 void test('cgroup: a container mounts its own cgroup as the root', () => {
-  assert.equal(findCpuCgroup('2:cpu,cpuacct:/docker/1\n', cpu('/docker/1'))?.directory, '/sys/fs/cgroup/cpu,cpuacct');
+  assert.equal(
+    findCgroup('cpu', '2:cpu,cpuacct:/docker/1\n', cpu('/docker/1'))?.directory,
+    '/sys/fs/cgroup/cpu,cpuacct',
+  );
 });
 
 void test('cgroup: v2 is used without a v1 CPU controller, and nothing without a mount', () => {
-  assert.deepEqual(findCpuCgroup('0::/a.scope\n', unified), {
+  assert.deepEqual(findCgroup('cpu', '0::/a.scope\n', unified), {
     version: 2,
     directory: '/sys/fs/cgroup/unified/a.scope',
   });
-  assert.equal(findCpuCgroup('0::/\n', cpuset), null);
+  assert.equal(findCgroup('cpu', '0::/\n', cpuset), null);
 });
 
 void test('quota: a quarter of a core is 5 ms of every 20 ms', () => {

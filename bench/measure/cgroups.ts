@@ -1,7 +1,7 @@
 /**
- * An equal CPU quota for each of some processes, so that nodes on one machine behave like small machines of their own.
+ * CPU quotas and memory limits, so that nodes on one machine behave like small machines of their own.
  *
- * Each process gets a child of this process's cgroup (v1 or v2). The children are removed at the end, also after an interrupt.
+ * Each limit is a child of this process's cgroup (v1 or v2). The children are removed at the end, also after an interrupt.
  */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -9,24 +9,26 @@ import { join, relative } from 'node:path';
 /** Short, so that a throttled node waits far less than any timeout of the cluster. */
 const periodUs = 20_000;
 
-/** The cgroup of this process in the hierarchy that has the CPU controller. */
-export interface CpuCgroup {
+type Controller = 'cpu' | 'memory';
+
+/** The cgroup of this process in the hierarchy that has a controller. */
+export interface Cgroup {
   readonly version: 1 | 2;
   readonly directory: string;
 }
 
 /** Parses /proc/self/cgroup and /proc/self/mountinfo. Returns null if no such hierarchy is mounted. */
-export function findCpuCgroup(cgroups: string, mountInfo: string): CpuCgroup | null {
-  const hasCpu = (list = ''): boolean => list.split(',').includes('cpu');
+export function findCgroup(controller: Controller, cgroups: string, mountInfo: string): Cgroup | null {
+  const isListed = (list = ''): boolean => list.split(',').includes(controller);
   const memberships = cgroups.split('\n').map((line) => /^\d+:([^:]*):(.*)$/.exec(line) ?? []);
-  const v1Path = memberships.find(([, controllers]) => hasCpu(controllers))?.[2];
+  const v1Path = memberships.find(([, controllers]) => isListed(controllers))?.[2];
   const path = v1Path ?? memberships.find(([, controllers]) => controllers === '')?.[2];
   if (path === undefined) return null;
   for (const line of mountInfo.split('\n')) {
     const [mount = '', fileSystem = ''] = line.split(' - ');
     const [, , , root = '', mountPoint = ''] = mount.split(' ');
     const [type, , options] = fileSystem.split(' ');
-    const isMatch = v1Path === undefined ? type === 'cgroup2' : type === 'cgroup' && hasCpu(options);
+    const isMatch = v1Path === undefined ? type === 'cgroup2' : type === 'cgroup' && isListed(options);
     // In a container, the root of the mount can be the container's own cgroup.
     if (isMatch) return { version: v1Path === undefined ? 2 : 1, directory: join(mountPoint, relative(root, path)) };
   }
@@ -55,6 +57,13 @@ export async function withCpuQuota<T>(
   use: () => Promise<T>,
 ): Promise<T> {
   if (cores === null) return use();
+  return withCleanup((undo) => {
+    limit(pids, cores, undo);
+    return use();
+  });
+}
+
+async function withCleanup<T>(use: (undo: (() => void)[]) => Promise<T>): Promise<T> {
   const undo: (() => void)[] = [];
   const release = (): void => {
     for (const step of undo.splice(0).reverse()) step();
@@ -62,8 +71,7 @@ export async function withCpuQuota<T>(
   // Runs before the handler that kills the nodes: a dying process can neither be moved nor let its cgroup be removed.
   process.prependOnceListener('exit', release);
   try {
-    limit(pids, cores, undo);
-    return await use();
+    return await use(undo);
   } finally {
     process.off('exit', release);
     release();
@@ -77,12 +85,9 @@ export function checkCpuQuota(cores: number | null): Promise<void> {
 
 function limit(pids: readonly number[], cores: number, undo: (() => void)[]): void {
   try {
-    const own = findCpuCgroup(readFileSync('/proc/self/cgroup', 'utf8'), readFileSync('/proc/self/mountinfo', 'utf8'));
-    if (own === null) throw new Error('no cgroup file system with the CPU controller is mounted');
+    const own = ownCgroup('cpu');
     for (const pid of pids) {
-      const directory = join(own.directory, `ringpost-bench-${process.pid}-${++created}`);
-      mkdirSync(directory);
-      undo.push(() => remove(directory, own.directory));
+      const directory = createChild(own, undo);
       if (own.version === 2) enableController(directory, own.directory, undo);
       for (const [name, text] of quotaFiles(own.version, cores)) writeFileSync(join(directory, name), text);
       writeFileSync(join(directory, 'cgroup.procs'), String(pid));
@@ -99,10 +104,78 @@ function limit(pids: readonly number[], cores: number, undo: (() => void)[]): vo
 /** In cgroup v2, a cgroup that has processes can pass the CPU controller only to threaded children. */
 function enableController(directory: string, parent: string, undo: (() => void)[]): void {
   writeFileSync(join(directory, 'cgroup.type'), 'threaded');
-  if (existsSync(join(directory, 'cpu.max'))) return;
+  if (!existsSync(join(directory, 'cpu.max'))) passController('cpu', parent, undo);
+}
+
+function passController(controller: Controller, parent: string, undo: (() => void)[]): void {
   const control = join(parent, 'cgroup.subtree_control');
-  writeFileSync(control, '+cpu');
-  undo.push(() => warnOnFailure(`restore ${control}`, () => writeFileSync(control, '-cpu')));
+  writeFileSync(control, `+${controller}`);
+  undo.push(() => warnOnFailure(`restore ${control}`, () => writeFileSync(control, `-${controller}`)));
+}
+
+export interface MemoryLimit {
+  /** The words before a command that start it inside the cgroup. */
+  readonly wrapper: readonly string[];
+  /** Returns the anonymous memory of all its processes, which the kernel cannot reclaim. */
+  anonBytes(): number;
+  /** Returns the number of processes that the kernel has killed for lack of memory. */
+  kills(): number;
+}
+
+/**
+ * Runs `use` with an empty cgroup that has `limitBytes` of memory, page cache included, and no swap.
+ * @throws {Error} if the cgroup cannot be created
+ */
+export function withMemoryLimit<T>(limitBytes: number, use: (limit: MemoryLimit) => Promise<T>): Promise<T> {
+  return withCleanup((undo) => {
+    const { version, directory } = createMemoryCgroup(limitBytes, undo);
+    const read = (file: string, key: string): number =>
+      Number(new RegExp(`^${key} (\\d+)$`, 'm').exec(readFileSync(join(directory, file), 'utf8'))?.[1]);
+    return use({
+      wrapper: ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(directory, 'cgroup.procs')],
+      anonBytes: () => read('memory.stat', version === 1 ? 'rss' : 'anon'),
+      kills: () => read(version === 1 ? 'memory.oom_control' : 'memory.events', 'oom_kill'),
+    });
+  });
+}
+
+function createMemoryCgroup(limitBytes: number, undo: (() => void)[]): Cgroup {
+  try {
+    const own = ownCgroup('memory');
+    const directory = createChild(own, undo);
+    if (own.version === 2 && !existsSync(join(directory, 'memory.max'))) {
+      // In cgroup v2, only a cgroup without processes can pass the memory controller to its children.
+      writeFileSync(join(createChild(own, undo), 'cgroup.procs'), String(process.pid));
+      passController('memory', own.directory, undo);
+    }
+    writeFileSync(join(directory, own.version === 1 ? 'memory.limit_in_bytes' : 'memory.max'), String(limitBytes));
+    const swap = join(directory, own.version === 1 ? 'memory.swappiness' : 'memory.swap.max');
+    if (existsSync(swap)) writeFileSync(swap, '0');
+    return { version: own.version, directory };
+  } catch (error) {
+    throw new Error(
+      `Cannot limit the memory of the node: ${(error as Error).message}. Fix: run as root with cgroup v1, or without npm as ` +
+        '"systemd-run --user --scope -p Delegate=yes node bench/main.ts small-machine".',
+      { cause: error },
+    );
+  }
+}
+
+function ownCgroup(controller: Controller): Cgroup {
+  const own = findCgroup(
+    controller,
+    readFileSync('/proc/self/cgroup', 'utf8'),
+    readFileSync('/proc/self/mountinfo', 'utf8'),
+  );
+  if (own === null) throw new Error(`no cgroup file system with the ${controller} controller is mounted`);
+  return own;
+}
+
+function createChild(own: Cgroup, undo: (() => void)[]): string {
+  const directory = join(own.directory, `ringpost-bench-${process.pid}-${++created}`);
+  mkdirSync(directory);
+  undo.push(() => remove(directory, own.directory));
+  return directory;
 }
 
 function remove(directory: string, parent: string): void {
