@@ -31,3 +31,19 @@ void test('layers: known keys are those of the tree and of both layers, deleted 
   assert.deepEqual(names(store.knownKeys({ start: key('c'), end, limit: 3 })), ['c', 'd', 'e']);
   assert.deepEqual(names(store.range({ start, end, limit: 100 }).map((row) => row.key)), ['a', 'b', 'f', 'g']);
 });
+
+void test('layers: slices that are cut short by their size still cover every row once', () => {
+  const rows = ['a', 'bbbbbbbbbb', 'cc', 'dd', 'e'].map(put);
+  const store = new LayeredStore(new MemoryStore());
+  store.apply(rows);
+  store.seal();
+  const slices = [1, 2, 3].map(() => store.nextSlice(100, 4));
+  assert.deepEqual(
+    slices.map(({ ops, isLast }) => [ops.map(({ value }) => Buffer.from(value!).toString()).join(), isLast]),
+    [
+      ['a,bbbbbbbbbb', false],
+      ['cc,dd', false],
+      ['e', true],
+    ],
+  );
+});
