@@ -82,15 +82,15 @@ export const usage = `npm run bench -- <scenario> [flags]
   --size 1,10,100           message size in KiB, headers included; rebalance: size of stored messages, then of other mail
   --mode open|one-per-connection   connection mode (repeatable; default: both in smtp-in, otherwise open)
   --peer postfix|bare       also load this server, in alternating rounds (repeatable); imap: dovecot
-  --rounds 5                rounds per server; medians are printed (3 for cluster-scaling)
+  --rounds 5                rounds per server; medians are printed (3 for cluster-scaling and failover)
   --seconds 4               length of a round, after --warmup seconds (default 1)
   --nodes 3                 smtp-in, cost, failover, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
   --cpu-share 0.25|off      cluster-scaling, cluster-overload: CPU quota of each node, in cores (default: fits this machine)
-  --warmup-messages 5000    cost, failover, cluster-scaling, cluster-overload: messages per node before the measurement
+  --warmup-messages 5000    cost, failover (1000), cluster-scaling, cluster-overload: messages per node before the measurement
   --compare DIR             cost, failover, cluster-scaling: also measure the Ringpost of this checkout
   --slow-clock              cluster-scaling: emulate one core per node by slowing its clock to --cpu-share (needs faketime)
   --without-roles           cluster-scaling: skip the placed rounds
-  --content random|realistic   cluster-scaling (random), cost, failover, small-machine, emulation-check: the text of messages
+  --content random|realistic   message text in cluster-scaling, emulation-check (random); cost, failover, small-machine (realistic)
   --memory 512              small-machine: the memory limit in MiB
   --backup                  small-machine: run backups within the same limit
   --rest 45                 cost, small-machine: idle seconds after the load, before memory is read
@@ -145,7 +145,7 @@ const flags = {
   groups: { type: 'string', default: '1024' },
   nodes: { type: 'string' },
   'cpu-share': { type: 'string' },
-  'warmup-messages': { type: 'string', default: '5000' },
+  'warmup-messages': { type: 'string' },
   compare: { type: 'string' },
   'slow-clock': { type: 'boolean' },
   'without-roles': { type: 'boolean' },
@@ -182,6 +182,7 @@ export interface ScenarioDefaults {
   readonly sizesKib: readonly number[];
   readonly modes: readonly SessionMode[];
   readonly content?: Settings['content'];
+  readonly warmupMessages?: number;
   readonly rounds?: number;
   readonly recipients?: number;
   readonly mails?: number;
@@ -228,7 +229,9 @@ export function parseSettings(
     groups: number('--groups', values.groups, 1, 16_384),
     nodes: nodesOf(scenario, values.nodes, defaults.nodes),
     cpuShare: cpuShareOf(values['cpu-share'] ?? 'auto'),
-    warmupMessages: Math.ceil(number('--warmup-messages', values['warmup-messages'], 0, 10_000_000)),
+    warmupMessages: Math.ceil(
+      number('--warmup-messages', values['warmup-messages'] ?? String(defaults.warmupMessages ?? 5000), 0, 10_000_000),
+    ),
     compare: values.compare ?? '',
     slowsClock: values['slow-clock'] === true,
     measuresRoles: values['without-roles'] !== true,

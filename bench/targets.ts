@@ -74,6 +74,8 @@ export const targets = {
     { from: 1, to: 3, cpuRatioMax: 2.5 },
     { from: 3, to: 9, cpuRatioMax: 1.25 },
   ],
+  /** emulation-check: the relative difference in throughput between an emulated and a real core. */
+  emulationErrorMax: 0.15,
   /** cluster-overload: the offer as a multiple of the peak, planned and achieved; the share of the peak that is still accepted. */
   overload: { offerTimes: 3, offerTimesMin: 2.85, keptShareMin: 0.8 },
   /**

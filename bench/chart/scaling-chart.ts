@@ -1,5 +1,5 @@
 /**
- * Draws a result of `cluster-scaling` as an SVG with two bar charts: CPU per message, and projected capacity.
+ * Draws a result of `cluster-scaling` as an SVG with two bar charts: CPU per message, and projected or emulated capacity.
  *
  * The SVG has no background, script or style sheet. Its colors have enough contrast on both white and dark pages.
  */
@@ -9,7 +9,12 @@ const clusterShape = z.object({
   nodes: z.int().positive(),
   version: z.string(),
   isBaseline: z.boolean(),
-  summary: z.object({ cpuUsPerMail: z.number().positive(), projectedPerSecondMax: z.number().positive() }),
+  clockSpeed: z.number().positive().default(1),
+  summary: z.object({
+    mailsPerSecond: z.number().positive().optional(),
+    cpuUsPerMail: z.number().positive(),
+    projectedPerSecondMax: z.number().positive(),
+  }),
 });
 const resultShape = z.object({ data: z.array(clusterShape).min(1) });
 
@@ -21,7 +26,7 @@ interface Panel {
   readonly valueOf: (cluster: Cluster) => number;
 }
 
-const panels: readonly Panel[] = [
+const projectedPanels: readonly Panel[] = [
   {
     title: 'CPU per message (measured)',
     subtitle: 'µs, all nodes together; lower is better',
@@ -34,6 +39,15 @@ const panels: readonly Panel[] = [
   },
 ];
 
+const emulatedPanels: readonly Panel[] = [
+  { ...(projectedPanels[0] as Panel), title: 'CPU per message (emulated)' },
+  {
+    title: 'Capacity (emulated on one machine)',
+    subtitle: 'messages per second, one core per node',
+    valueOf: ({ summary }) => summary.mailsPerSecond ?? 0,
+  },
+];
+
 const colors = { text: '#797f87', baseline: '#c9720f', current: '#2f7fe0' } as const;
 const layout = { panelWidth: 400, gap: 40, margin: 10, axisY: 270, barHeightMax: 195, height: 330 } as const;
 
@@ -42,12 +56,14 @@ export function scalingChart(result: unknown): string {
   const parsed = resultShape.safeParse(result);
   if (!parsed.success) throw new Error(`it has no valid "${parsed.error.issues[0]?.path.join('.') || 'data'}"`);
   const clusters = parsed.data.data;
+  const isEmulated = clusters.some(({ clockSpeed }) => clockSpeed < 1);
+  const panels = isEmulated ? emulatedPanels : projectedPanels;
   const series = [true, false].flatMap((is) => clusters.find(({ isBaseline }) => isBaseline === is) ?? []);
   const { panelWidth, gap, margin, height } = layout;
   const width = 2 * (panelWidth + margin) + gap;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" font-family="sans-serif" font-size="13" fill="${colors.text}">`,
-    '<title>CPU per message and projected capacity, by number of nodes</title>',
+    `<title>CPU per message and ${isEmulated ? 'emulated' : 'projected'} capacity, by number of nodes</title>`,
     ...panels.flatMap((panel, at) => drawPanel(panel, margin + at * (panelWidth + gap), clusters, series)),
     ...series.flatMap((cluster, at) => [
       bar(margin + at * 220, height - 8, 12, 12, cluster),

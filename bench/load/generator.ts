@@ -51,6 +51,10 @@ export interface LoadOptions {
   readonly makesUp?: boolean;
   /** The run continues however many messages are rejected. */
   readonly toleratesFailures?: boolean;
+  /** Only for `runLoad`: ends the load early. */
+  readonly signal?: AbortSignal;
+  /** Only for `runLoad`: called when the window that counts opens. */
+  readonly onWindow?: () => void;
 }
 
 export interface LoadResult {
@@ -156,7 +160,8 @@ class LoadRun implements SessionPlan {
   }
 
   nextRecipient(): Recipient | undefined {
-    const { mails, pick } = this.#options;
+    const { mails, pick, signal } = this.#options;
+    if (signal?.aborted === true) return undefined;
     if (this.#isStopping || (mails !== undefined && this.#started >= mails)) return undefined;
     const turn = pick === 'uniform' ? this.#chance() : this.#started;
     this.#started++;
@@ -207,6 +212,7 @@ class LoadRun implements SessionPlan {
   }
 
   #openWindow(): void {
+    this.#options.onWindow?.();
     this.#isCounting = true;
     this.#windowStartMs = this.#clock.monotonicMs();
     this.#cpuAtStart = process.cpuUsage();

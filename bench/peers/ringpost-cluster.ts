@@ -12,7 +12,7 @@ import { systemClock } from '../../runtime/base/clock.ts';
 import { type ClusterFacts, factsOf } from '../../cluster/admin/status/facts.ts';
 import type { ClusterReport } from '../../cluster/admin/status/report.ts';
 import { ringpostVersion } from '../measure/machine.ts';
-import { pause, until } from '../../drill/harness/wait.ts';
+import { allFinished, pause, until } from '../../drill/harness/wait.ts';
 import { adminCall } from '../../drill/harness/admin-call.ts';
 import { Child, freePort, settleByCpu } from '../../drill/harness/child.ts';
 import type { MailboxPlace } from '../scaling/roles.ts';
@@ -92,22 +92,16 @@ function runningServer(nodes: BenchClusterMember[], options: StartOptions, start
       return { server: runningServer(nodes, options, startMs), whole: () => untilWhole(first, nodes) };
     },
     restart: async (wrapper) => {
-      await all(
+      await allFinished(
         nodes.filter(({ hasExited }) => hasExited).map((node) => node.start(options.sets, wrapper, spreadMsMax)),
       );
       for (const [at, { pid }] of nodes.entries()) pids[at] = pid;
       await untilWhole(first, nodes);
     },
     settle: () => settleByCpu(pids, settleOptions),
-    stop: () => all(nodes.map((node) => node.stop())),
-    kill: () => all(nodes.map((node) => node.kill())),
+    stop: async () => void (await allFinished(nodes.map((node) => node.stop()))),
+    kill: async () => void (await allFinished(nodes.map((node) => node.kill()))),
   };
-}
-
-/** As `Promise.all`, but nobody is left under way when one fails. */
-async function all(work: readonly Promise<void>[]): Promise<void> {
-  await Promise.allSettled(work);
-  await Promise.all(work);
 }
 
 async function untilWhole(first: BenchClusterMember, nodes: readonly BenchClusterMember[]): Promise<void> {

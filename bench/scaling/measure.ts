@@ -8,10 +8,11 @@ import { pause } from '../../drill/harness/wait.ts';
 import { withCpuQuota } from '../measure/cgroups.ts';
 import type { RunningServer } from '../peers/server.ts';
 import { clusterLoad, warmUpByCount } from '../scenarios/cluster-load.ts';
-import { alternate, type Round, runRound } from '../scenarios/round.ts';
-import { serverLabel, withServer } from '../scenarios/servers.ts';
+import { alternate, type Round } from '../scenarios/round.ts';
+import { serverLabel } from '../scenarios/servers.ts';
 import type { Settings } from '../settings.ts';
 import { type MailboxPlace, placeRound, type RoleSample, rotations, sharesOf } from './roles.ts';
+import { runRoundAt, tailMs, withSlowedServer } from './slow-clock.ts';
 
 /** A source tree of Ringpost. */
 export interface Checkout {
@@ -29,6 +30,8 @@ export interface MeasuredCluster extends Omit<Checkout, 'directory'> {
   readonly startMs: number;
   /** The CPU quota of each node, in cores; null without one. */
   readonly cpuShare: number | null;
+  /** Below 1 in an emulation. Rates and times, except `startMs`, are then those of the slowed clock. */
+  readonly clockSpeed: number;
   /** Cores that each node uses without load. */
   readonly idleCores: number;
   /** Rounds with sessions on all nodes and recipients on all shards. */
@@ -44,8 +47,6 @@ interface Cluster {
 
 type Progress = (text: string) => void;
 
-/** The wait after each round. Work that a node defers, such as a checkpoint, must count for the round that caused it. */
-export const tailMs = 1_500;
 const idleMs = 3_000;
 
 /** @param settings `nodes` has the one size to measure, and `sessions` the sessions per node */
@@ -60,7 +61,7 @@ export function measureSize(
     if (checkout === undefined) return measure(settings, running, cpuShare, progress);
     progress(`starting ${checkout.version}`);
     const use = (server: RunningServer): Promise<MeasuredCluster[]> => start([...running, { checkout, server }]);
-    return withServer(settings, 'ringpost', settings.recipients, use, { checkout: checkout.directory });
+    return withSlowedServer(settings, checkout.directory, clockSpeedOf(settings, cpuShare), use);
   };
   return start([]);
 }
@@ -74,8 +75,10 @@ async function measure(
   const [nodes = 1] = settings.nodes;
   const load = clusterLoad(settings);
   const sessions = load.sessions * nodes;
-  const servers = clusters.map(({ server }) => withTail(server));
+  const servers = clusters.map(({ server }) => server);
+  const clockSpeed = clockSpeedOf(settings, cpuShare);
   await warmUpByCount(settings, servers, sessions, progress);
+  await pause(tailMs / clockSpeed);
   const inTurns = <T>(
     what: string,
     count: number,
@@ -92,24 +95,25 @@ async function measure(
       }),
     );
   const places = new Map<RunningServer, readonly MailboxPlace[]>();
-  for (const server of nodes < rotations ? [] : servers) places.set(server, (await server.mailboxes?.()) ?? []);
+  for (const server of nodes < rotations || !settings.measuresRoles ? [] : servers)
+    places.set(server, (await server.mailboxes?.()) ?? []);
   const pids = servers.flatMap(({ rootPids }) => rootPids);
   return withCpuQuota(pids, cpuShare, async () => {
-    const rounds = await inTurns('round', settings.rounds, (server) => runRound(server, { ...load, sessions }));
-    const samples = await inTurns('placed round', places.size === 0 ? 0 : rotations, (server, rotation) =>
-      placedRound(settings, server, places.get(server) ?? [], rotation),
+    const rounds = await inTurns('round', settings.rounds, (server) =>
+      runRoundAt(clockSpeed, server, { ...load, sessions }),
     );
-    const idleCores = await Promise.all(servers.map(idleCoresOf));
+    const samples = await inTurns('placed round', places.size === 0 ? 0 : rotations, (server, rotation) =>
+      placedRound(settings, server, places.get(server) ?? [], rotation, clockSpeed),
+    );
+    const idleCores = await Promise.all(servers.map((server) => idleCoresOf(server, clockSpeed)));
     return clusters.map(({ checkout: { version, isBaseline }, server }, at) => ({
-      ...{ version, isBaseline, nodes, label: serverLabel(server), startMs: server.startMs, cpuShare },
+      ...{ version, isBaseline, nodes, label: serverLabel(server), startMs: server.startMs, cpuShare, clockSpeed },
       ...{ idleCores: idleCores[at] as number, rounds: rounds[at] ?? [], roleSamples: samples[at]?.flat() ?? [] },
     }));
   });
 }
 
-function withTail(server: RunningServer): RunningServer {
-  return { ...server, settle: () => pause(tailMs).then(async () => tailMs + (await server.settle())) };
-}
+const clockSpeedOf = ({ slowsClock }: Settings, cpuShare: number | null): number => (slowsClock ? (cpuShare ?? 1) : 1);
 
 /** Returns no samples if the roles are not known, because no recipient fits or a leader changed. */
 async function placedRound(
@@ -117,13 +121,14 @@ async function placedRound(
   server: RunningServer,
   places: readonly MailboxPlace[],
   rotation: number,
+  clockSpeed: number,
 ): Promise<RoleSample[]> {
   const { nodes = [] } = server;
   const names = nodes.map(({ name }) => name);
   const { edges, recipients } = placeRound(names, places, rotation);
   if (recipients.length === 0) return [];
   const load = clusterLoad(settings);
-  const round = await runRound(server, {
+  const round = await runRoundAt(clockSpeed, server, {
     ...load,
     ...{ pick: 'round-robin', seconds: load.seconds / 2, sessions: load.sessions * edges.length },
     ports: nodes.filter(({ name }) => edges.includes(name)).map(({ smtpPort }) => smtpPort),
@@ -137,9 +142,9 @@ async function placedRound(
   }));
 }
 
-async function idleCoresOf({ rootPids }: RunningServer): Promise<number> {
+async function idleCoresOf({ rootPids }: RunningServer, clockSpeed: number): Promise<number> {
   const cpuMs = (): number => totalCost(rootPids.map(processTreeCost)).cpuMs;
   const before = cpuMs();
-  await pause(idleMs);
+  await pause(idleMs / clockSpeed);
   return (cpuMs() - before) / idleMs / rootPids.length;
 }

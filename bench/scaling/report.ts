@@ -27,11 +27,14 @@ export function scalingReport(measured: readonly MeasuredCluster[]): Report {
       return { title: baseline.length === 0 ? title : `${rows[0]?.version}: ${title}`, ...rest };
     });
   return {
-    servers: all.map(({ label, version }) => `${label} (${version})`),
+    servers: all.map(
+      ({ label, version, clockSpeed }) =>
+        `${label} (${version}${clockSpeed < 1 ? `, EMULATION: clock at ${clockSpeed}` : ''})`,
+    ),
     tables: [
       ...[loadTable, nodeTable, costTable].flatMap(tablesOf),
       ratioTable(current, baseline),
-      ...[roleTable, projectionTable].flatMap(tablesOf),
+      ...[roleTable, emulationTable, projectionTable].flatMap(tablesOf),
     ].filter(({ rows }) => rows.length > 0),
     verdicts: [
       ...all.flatMap(({ nodes, version, isBaseline, median }) => {
@@ -109,6 +112,22 @@ function roleTable(rows: readonly Row[]): ReportTable {
       .map(({ nodes, summary: { roleUs, roleCoreUs } }) => [
         nodes,
         ...[roleUs, roleCoreUs].flatMap((costs) => roleNames.map((role) => costs[role])),
+      ]),
+  };
+}
+
+function emulationTable(rows: readonly Row[]): ReportTable {
+  return {
+    title:
+      'EMULATION of one core per node: all rates and latencies are in slowed time; disk and network are not slowed, caches are shared',
+    heads: ['nodes', 'msg/s', 'times the first row', 'elections'],
+    rows: rows
+      .filter(({ clockSpeed }) => clockSpeed < 1)
+      .map(({ nodes, median: { mailsPerSecond, elections } }) => [
+        nodes,
+        mailsPerSecond,
+        mailsPerSecond / (rows[0] as Row).median.mailsPerSecond,
+        elections,
       ]),
   };
 }

@@ -5,6 +5,7 @@ import type { MeasuredCluster } from './measure.ts';
 import { fitRoles, type Roles } from './roles.ts';
 
 export interface ScalingSummary {
+  readonly mailsPerSecond: number;
   /** CPU per message of all nodes together. */
   readonly cpuUsPerMail: number;
   readonly cpuSpread: number;
@@ -30,6 +31,7 @@ export function summaryOf({ nodes, idleCores, rounds, roleSamples }: MeasuredClu
   const cpuUsPerMail = median(costs);
   const coreUsPerMail = sumOf((node) => node.coreUsPerMail);
   return {
+    mailsPerSecond: median(rounds.map((round) => round.mailsPerSecond)),
     cpuUsPerMail,
     cpuSpread: spread(costs),
     idleUsPerMail:

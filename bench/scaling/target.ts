@@ -13,7 +13,7 @@ import type { Report, ReportTable } from '../report.ts';
 import { clusterLoad } from '../scenarios/cluster-load.ts';
 import { formatCopies, sumCopies } from '../scenarios/node-costs.ts';
 import type { Settings } from '../settings.ts';
-import { tailMs } from './measure.ts';
+import { tailMs } from './slow-clock.ts';
 import { targetOf } from './target-flags.ts';
 
 interface Counters {

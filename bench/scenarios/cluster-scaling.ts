@@ -8,13 +8,14 @@ import { availableParallelism } from 'node:os';
 import { checkoutsOf } from '../scaling/checkouts.ts';
 import { type MeasuredCluster, measureSize } from '../scaling/measure.ts';
 import { scalingReport } from '../scaling/report.ts';
+import { usableClockSpeed } from '../scaling/slow-clock.ts';
 import { summaryOf } from '../scaling/summary.ts';
 import { loadTarget } from '../scaling/target.ts';
 import { usableCpuShare } from './cluster-load.ts';
 import type { Scenario } from './scenario.ts';
 
 /** The share of the machine for the loaded nodes. The rest is for the generator, the kernel and the idle cluster of `--compare`. */
-const machineShare = 0.75;
+export const machineShare = 0.75;
 
 export const clusterScaling: Scenario = {
   what: 'CPU per message and projected capacity of --nodes 1,3,6,9 with equal CPU shares, or of a running --target',
@@ -27,7 +28,9 @@ export const clusterScaling: Scenario = {
     if (settings.target.length > 0) return loadTarget(settings, progress);
     const checkouts = checkoutsOf(settings.compare);
     const fittingCores = (availableParallelism() * machineShare) / Math.max(...settings.nodes);
-    const cpuShare = await usableCpuShare(settings, fittingCores, progress);
+    const cpuShare = await (settings.slowsClock
+      ? usableClockSpeed(settings, fittingCores)
+      : usableCpuShare(settings, fittingCores, progress));
     const measured: MeasuredCluster[] = [];
     for (const nodes of settings.nodes) {
       const say = (text: string): void => progress(`${nodes} ${nodes === 1 ? 'node' : 'nodes'}: ${text}`);

@@ -7,6 +7,9 @@ import { clusterIdle } from './cluster-idle.ts';
 import { clusterLatency } from './cluster-latency.ts';
 import { clusterOverload } from './cluster-overload.ts';
 import { clusterScaling } from './cluster-scaling.ts';
+import { cost } from './cost.ts';
+import { emulationCheck } from './emulation-check.ts';
+import { failover } from './failover.ts';
 import { idleConnections, imapIdle } from './idle-connections.ts';
 import { idleGroups } from './idle-groups.ts';
 import { imap } from './imap.ts';
@@ -29,6 +32,7 @@ import { storageCpu, storageDisk } from './storage.ts';
 import { standby } from './standby.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
+  ['cost', cost],
   ['smtp-in', smtpIn],
   ['smtp-checks', smtpChecks],
   ['smtp-out', smtpOut],
@@ -47,6 +51,8 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['idle-groups', idleGroups],
   ['cluster-latency', clusterLatency],
   ['cluster-scaling', clusterScaling],
+  ['emulation-check', emulationCheck],
+  ['failover', failover],
   ['cluster-overload', clusterOverload],
   ['cluster-idle', clusterIdle],
   ['message-work', messageWork],

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ProcessCost, processTreeCost, totalCost } from '../../drill/harness/processes.ts';
-import { coreThreadCpuMs } from '../measure/core-thread.ts';
+import { allFinished } from '../../drill/harness/wait.ts';
+import { coreThreadCpuMs } from '../measure/thread-cpu.ts';
 import { servers } from '../peers/peers.ts';
 import type { RunningServer, ServerName, StartOptions } from '../peers/server.ts';
 import type { Settings } from '../settings.ts';
@@ -74,6 +75,32 @@ export async function withServers<T>(
   const useAll = (server: RunningServer): Promise<T> =>
     withServers(settings, others, accounts, (running) => use([server, ...running]), further);
   return withServer(settings, first, accounts, useAll, further);
+}
+
+/** Runs `use` with one Ringpost for each item of `each`. They start at the same time, so that none has been idle for longer. */
+export async function withSimultaneousServers<T>(
+  settings: Settings,
+  accounts: number,
+  each: readonly Further[],
+  use: (running: readonly RunningServer[]) => Promise<T>,
+): Promise<T> {
+  const finished = Promise.withResolvers<void>();
+  const runs = each.map((further) => {
+    const { promise: started, resolve, reject } = Promise.withResolvers<RunningServer>();
+    const hold = (server: RunningServer): Promise<void> => {
+      resolve(server);
+      return finished.promise;
+    };
+    const ended = withServer(settings, 'ringpost', accounts, hold, further);
+    ended.catch(reject);
+    return { started, ended };
+  });
+  try {
+    return await use(await Promise.all(runs.map(({ started }) => started)));
+  } finally {
+    finished.resolve();
+    await allFinished(runs.map(({ ended }) => ended));
+  }
 }
 
 /** Writes out what a round left in the page cache, so that the next server does not pay for it. */

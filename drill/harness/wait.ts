@@ -28,3 +28,9 @@ export async function until(
     await pause(everyMs ?? (tookMs < 1000 ? 5 : 50));
   }
 }
+
+/** Like `Promise.all`, but waits for all of `work` even if a part fails. */
+export async function allFinished<T>(work: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(work);
+  return Promise.all(work);
+}

@@ -9,6 +9,7 @@ import { describeMachine } from '../../../bench/measure/machine.ts';
 import { formatReport } from '../../../bench/report.ts';
 import { checkoutsOf } from '../../../bench/scaling/checkouts.ts';
 import { fitRoles, placeRound, type RoleSample, sharesOf } from '../../../bench/scaling/roles.ts';
+import { usableClockSpeed } from '../../../bench/scaling/slow-clock.ts';
 import { type TargetCluster, targetOf } from '../../../bench/scaling/target-flags.ts';
 import { scenarios } from '../../../bench/scenarios/scenarios.ts';
 import { parseSettings, type Settings } from '../../../bench/settings.ts';
@@ -125,4 +126,18 @@ void test('chart: bars are proportional to their values, and names are escaped',
   assert.deepEqual(heights.slice(0, 4), [195, 97.5, 97.5, 195]);
   assert.match(svg, />2,500<.*>5,000<.*>&#60;old&#62;</s);
   assert.throws(() => scalingChart({ data: [{ nodes: 3 }] }), /no valid "data.0.version"/);
+});
+
+void test('chart: an emulation shows its own rate, and says so', () => {
+  const summary = { cpuUsPerMail: 900, projectedPerSecondMax: 7_000, mailsPerSecond: 3_000 };
+  const svg = scalingChart({ data: [{ nodes: 9, version: 'new', isBaseline: false, clockSpeed: 0.16, summary }] });
+  assert.match(svg, /Capacity \(emulated.*>3,000</s);
+  assert.doesNotMatch(svg, /projected|7,000/);
+});
+
+void test('--slow-clock: needs local nodes and a quota below one core', async () => {
+  await assert.rejects(usableClockSpeed({ cpuShare: 'off' }, 0.2), /--cpu-share below 1, not "off"/);
+  await assert.rejects(usableClockSpeed({ cpuShare: 1 }, 0.2), /--cpu-share below 1, not "1"/);
+  assert.throws(() => target('--slow-clock'), /--slow-clock does not apply to a running cluster/);
+  assert.throws(() => settingsOf('cost', '--slow-clock'), /applies only to cluster-scaling/);
 });
