@@ -5,6 +5,7 @@
  * Leading dots are doubled for DATA. The input may be split anywhere.
  */
 import { isAscii } from 'node:buffer';
+import { plainLinesOf } from '../../mail/line-ends.ts';
 
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
@@ -64,13 +65,17 @@ export class WireBytes {
     let extra = 0;
     if (this.#isLineStart && bytes[0] === this.#doubled) extra++;
     if (this.#isAfterCr && bytes[0] !== lineFeed) extra += bytes[0] === this.#doubled ? 2 : 1;
-    for (let at = bytes.indexOf(lineFeed); at >= 0; at = bytes.indexOf(lineFeed, at + 1)) {
+    // The lines in this range need no change. In most messages, those are all but the first and the last.
+    const plainFrom = bytes.indexOf(lineFeed) + 1;
+    const plainTo = plainFrom === 0 ? 0 : plainLinesOf(bytes, 0)(plainFrom, bytes.length);
+    for (let at = plainFrom - 1; at >= 0; at = bytes.indexOf(lineFeed, Math.max(at + 1, plainTo - 1))) {
       const isAfterCr = at === 0 ? this.#isAfterCr : bytes[at - 1] === carriageReturn;
       if (!isAfterCr) extra++;
       if (bytes[at + 1] === this.#doubled) extra++;
     }
     for (let at = bytes.indexOf(carriageReturn); at >= 0; at = bytes.indexOf(carriageReturn, at + 1)) {
-      if (at + 1 < bytes.length && bytes[at + 1] !== lineFeed) extra += bytes[at + 1] === this.#doubled ? 2 : 1;
+      if (at >= plainFrom && at < plainTo) at = plainTo - 1;
+      else if (at + 1 < bytes.length && bytes[at + 1] !== lineFeed) extra += bytes[at + 1] === this.#doubled ? 2 : 1;
     }
     return extra;
   }

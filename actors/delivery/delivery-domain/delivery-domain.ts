@@ -35,11 +35,10 @@ import { countWaiting } from './accounts.ts';
 /** The head is written by every command, so it stays small. */
 const pausesMax = 16;
 
-const commands: CommandTable<Queue, DeliveryDomainCommand, DeliveryDomainAnswers> = {
+const commands: CommandTable<Queue, Exclude<DeliveryDomainCommand, { kind: 'recordDot' }>, DeliveryDomainAnswers> = {
   enqueue: (queue, { message, recipients }) => enqueue(queue, { message, recipients }, true),
   begin,
   finish,
-  recordDot,
   keepAlive,
   renew,
   settle,
@@ -71,6 +70,7 @@ export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
   activate: () => new Map(),
 
   command(turn, command, inHand) {
+    if (command.kind === 'recordDot') return recordDot(turn, command);
     const queue = new Queue(turn, inHand);
     const before = { ...queue.head };
     const answer = runCommand(commands, queue, command);
@@ -134,7 +134,7 @@ function isEmptyHanded(command: DeliveryDomainCommand, answer: unknown): boolean
 /** Whether somebody has to be told of work that is there: not while the courier that asks goes on with it. */
 function leavesWork(command: DeliveryDomainCommand, answer: unknown): boolean {
   if (command.kind === 'finish') return (answer as Work).dialogue === null;
-  if (command.kind === 'recordDot' || command.kind === 'keepAlive') return false;
+  if (command.kind === 'keepAlive') return false;
   return command.kind !== 'reported' && !(answer instanceof Continue);
 }
 

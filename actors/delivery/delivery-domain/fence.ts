@@ -7,18 +7,22 @@
  * An attempt is fenceable only if both its courier and the leader that began it know the record. Its courier never falls back to
  * `confirm`, so this still holds when leadership passes through an older node.
  */
+import type { Turn } from '../../../runtime/actor/actor.ts';
 import { expire, isTooOld, retryMs } from './expiry.ts';
 import type { AttemptRef, DeliveryDomainAnswers, DeliveryPolicy } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
+import { type StateRow, stateKey } from './rows.ts';
 
 /** Fences in a row after which a message waits for the first retry interval: it may be what crashes its couriers. */
 const promptFencesMax = 5;
 
-export function recordDot(queue: Queue, ref: AttemptRef): DeliveryDomainAnswers['recordDot'] {
-  const item = queue.running(ref);
-  if (item === null) return { go: false };
-  if (item.state.isStopping === true) return { go: false };
-  if (isFenceable(item)) queue.change(item, { attempt: { ...item.state.attempt!, dot: 'recorded' } });
+/** Runs for every message, so it touches only the state row. No counter, index or timer depends on the record. */
+export function recordDot(turn: Turn, { itemId, attemptId }: AttemptRef): DeliveryDomainAnswers['recordDot'] {
+  const key = stateKey(itemId);
+  const row = turn.get<StateRow>(key);
+  if (row?.state !== 'attempting' || row.attempt?.id !== attemptId || row.isStopping === true) return { go: false };
+  if (row.attempt.dot === 'unsent')
+    turn.put(key, { ...row, attempt: { ...row.attempt, dot: 'recorded' } } satisfies StateRow);
   return { go: true };
 }
 
