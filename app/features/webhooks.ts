@@ -24,7 +24,13 @@ export default {
     const { followedQuery } = await import('../topics.ts');
     const { webhookRegistry, webhooksTopic } = await import('../../actors/tracking/webhooks/protocol.ts');
     const { enabledCountOf } = await import('../../actors/tracking/webhooks/service.ts');
-    return { [webhooksTopic]: followedQuery(webhookRegistry, { kind: 'list' }, enabledCountOf) };
+    const { hasWebhooksTopic } = await import('../../actors/tracking/event-log/protocol.ts');
+    return {
+      [webhooksTopic]: followedQuery(webhookRegistry, { kind: 'list' }, enabledCountOf),
+      [hasWebhooksTopic]: followedQuery(webhookRegistry, { kind: 'list' }, (outcome) =>
+        outcome.ok ? (outcome.answer as readonly unknown[]).length > 0 : undefined,
+      ),
+    };
   },
   async service({ config, ...node }) {
     const { WebhookService } = await import('../../actors/tracking/webhooks/service.ts');

@@ -50,8 +50,8 @@ export class BenchCore implements CoreApi {
     return () => this.#listeners.delete(topic);
   }
 
-  publish(topic: string): void {
-    this.#listeners.get(topic)?.(true);
+  publish(topic: string, value: unknown = true): void {
+    this.#listeners.get(topic)?.(value);
   }
 
   async inspect(): Promise<null> {

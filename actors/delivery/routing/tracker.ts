@@ -8,7 +8,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { type Acceptance, logPolicyOf, type Outcome } from '../../tracking/event-log/protocol.ts';
+import { type Acceptance, hasWebhooksTopic, logPolicyOf, type Outcome } from '../../tracking/event-log/protocol.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { LiveSettings } from '../../base/live-settings.ts';
 import { conformantAddress } from '../../mail/address.ts';
@@ -50,6 +50,9 @@ export class Tracker {
   readonly #settings: LiveSettings;
   readonly #steps: readonly TrackedStep[];
   readonly #unsubscribeLinks: UnsubscribeLinks;
+  /** True while it is unknown. */
+  #hasWebhooks = true;
+  #unfollowWebhooks: (() => void) | null = null;
 
   /** @param ownOrigin as in `StepContext` */
   constructor(core: CoreApi, clock: Clock, random: Random, steps = trackedSteps, ownOrigin = '') {
@@ -100,6 +103,7 @@ export class Tracker {
 
   /** @throws {OperationError} if a step refuses the message */
   async screen(mail: TrackedMail, routed: readonly RoutedRecipient[]): Promise<Screened> {
+    this.#unfollowWebhooks ??= this.#core.subscribe(hasWebhooksTopic, (value) => (this.#hasWebhooks = value !== false));
     let kept = numbered(routed);
     const recipients = kept.map(({ given }) => given);
     const { envelope, header } = mail.message;
@@ -120,7 +124,8 @@ export class Tracker {
       }
     }
     const { tracking, suppressionReasons: reasons } = mail;
-    const eventHeader = isApplicationMail(envelope) ? eventHeaderOf(mail.bytes, tracking.origin === 'ses') : null;
+    const eventHeader =
+      this.#hasWebhooks && isApplicationMail(envelope) ? eventHeaderOf(mail.bytes, tracking.origin === 'ses') : null;
     const isRechecked = tracking.notBeforeMs !== undefined && isListApplied(envelope, this.#settings.read);
     const expiry = (await this.#bounceExpiry.isOn()) && {
       bounceExpiryMs: Number(this.#settings.read('suppression.bounceExpiry')),
@@ -154,6 +159,7 @@ export class Tracker {
 
   stop(): void {
     this.#settings.stop();
+    this.#unfollowWebhooks?.();
   }
 }
 

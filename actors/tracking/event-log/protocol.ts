@@ -142,3 +142,6 @@ export function logPolicyOf(setting: (key: string) => string): LogPolicy {
     },
   };
 }
+
+/** Publishes whether any webhook exists, enabled or not. Only webhooks read the header fields in the log. */
+export const hasWebhooksTopic = 'hasWebhooks';

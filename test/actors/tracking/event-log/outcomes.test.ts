@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';
-import { eventLogOf } from '../../../../actors/tracking/event-log/protocol.ts';
+import { eventLogOf, hasWebhooksTopic } from '../../../../actors/tracking/event-log/protocol.ts';
 import { streamOf } from '../../../../actors/mail/stream-header.ts';
 import { minuteMs } from '../../../support/queue-bench.ts';
 import { EventsWorld, ok, remote, type Reply, unknownUser } from './events-world.ts';
@@ -253,13 +253,17 @@ void test("the queue keeps each deferred recipient's own reply", async () => {
   assert.equal(queue.query({ kind: 'items', after: null, limit: 10 }).items[0]!.replies, undefined);
 });
 
-void test('the log returns header fields only on request, and stores none of personal mail', async () => {
+void test('the log returns header fields only on request, and stores none of personal mail or without a webhook', async () => {
   const world = new EventsWorld({ 'events.track': 'all' });
   const bytes = new TextEncoder().encode('From: app@example.org\r\nSubject: a\r\nX-Id: 1\r\n\r\nhi\r\n');
   const sent = [
     await world.send(['a@net.test'], { bytes }),
     await world.send(['b@net.test'], { bytes, tracking: undefined }),
   ];
+  for (const hasWebhooks of [false, true]) {
+    world.publish(hasWebhooksTopic, hasWebhooks);
+    sent.push(await world.send([`${hasWebhooks}@net.test`], { bytes }));
+  }
   world.attempt('net.test', () => unknownUser);
   world.deliverNotices();
   const fieldCounts = (withHeader: boolean) =>
@@ -268,6 +272,6 @@ void test('the log returns header fields only on request, and stores none of per
       const { events } = world.bench(eventLogOf(mailId)).query(read);
       return events.find(({ type, mail }) => type === 'bounced' && mail.mailId === mailId)!.header?.fields.length;
     });
-  assert.deepEqual(fieldCounts(true), [3, undefined]);
-  assert.deepEqual(fieldCounts(false), [undefined, undefined]);
+  assert.deepEqual(fieldCounts(true), [3, undefined, undefined, 3]);
+  assert.deepEqual(fieldCounts(false), [undefined, undefined, undefined, undefined]);
 });
