@@ -1,5 +1,6 @@
 /** The kinds of topics that features publish, so that worker threads learn about changes without polling the actors. */
 import { clusterSettings, type SettingsAnswers } from '../actors/base/settings/protocol.ts';
+import type { ChangeHints } from '../cluster/rpc/change-hints.ts';
 import type { ActorRef } from '../runtime/actor/actor.ts';
 import type { Engine } from '../runtime/actor/engine.ts';
 import type { Outcome } from '../runtime/actor/request.ts';
@@ -10,9 +11,9 @@ import { settingCatalogue } from './catalogues.ts';
 
 export interface TopicSources {
   /** Reports changes of the actors that this node leads. */
-  readonly engine: Pick<Engine, 'watch' | 'watchKind' | 'watchAnnounced'>;
+  readonly engine: Pick<Engine, 'watch' | 'watchKind' | 'watchAnnounced' | 'watchServed'>;
   /** Reports changes of the actors that other nodes lead. A null key means that any actor of the kind may have changed. */
-  readonly hints: { listen(kind: string, changed: (key: string | null) => void): () => void };
+  readonly hints: Pick<ChangeHints, 'listen' | 'wasLinked'>;
   /** Reaches an actor on any node. */
   readonly router: Pick<Engine, 'query'>;
   readonly clock: Clock;
@@ -52,6 +53,27 @@ export function changedKeys({ kind }: { readonly kind: string }): TopicMaker {
   return ({ engine, hints }) =>
     (publish) => {
       const subscriptions = [engine.watchKind(kind, publish), hints.listen(kind, publish)];
+      return () => {
+        for (const unsubscribe of subscriptions) unsubscribe();
+      };
+    };
+}
+
+/**
+ * Publishes true while `changedKeys` misses no change, which ends with the node's first link. It repeats true when a shard is served
+ * again, because the commits of an earlier term are not reported.
+ */
+export function seesAllChanges({ kind }: { readonly kind: string }): TopicMaker {
+  return ({ engine, hints }) =>
+    (publish) => {
+      let seesAll = true;
+      const update = (): void => {
+        if (!seesAll) return;
+        seesAll = !hints.wasLinked;
+        publish(seesAll);
+      };
+      const subscriptions = [engine.watchServed(update), hints.listen(kind, update)];
+      update();
       return () => {
         for (const unsubscribe of subscriptions) unsubscribe();
       };

@@ -24,12 +24,16 @@ export default {
     (await import('../../actors/inbound/inspect/scanners/metrics.ts')).scannerMetrics,
   ],
   async topics() {
-    const { changedKeys } = await import('../topics.ts');
+    const { changedKeys, seesAllChanges } = await import('../topics.ts');
+    const { addresses } = await import('../../actors/directory/address/protocol.ts');
     const { accountChangedTopic } = await import('../../actors/edge/smtp/known-accounts.ts');
-    const { addressChangedTopic, domainChangedTopic } = await import('../../actors/edge/smtp/known-addresses.ts');
+    const { addressChangedTopic, domainChangedTopic, singleNodeTopic } = await import(
+      '../../actors/edge/smtp/known-addresses.ts'
+    );
     return {
       [accountChangedTopic]: changedKeys((await import('../../actors/directory/account/protocol.ts')).accounts),
-      [addressChangedTopic]: changedKeys((await import('../../actors/directory/address/protocol.ts')).addresses),
+      [addressChangedTopic]: changedKeys(addresses),
+      [singleNodeTopic]: seesAllChanges(addresses),
       [domainChangedTopic]: changedKeys((await import('../../actors/directory/local-domain/protocol.ts')).localDomains),
     };
   },

@@ -36,6 +36,7 @@ export class ChangeHints {
   /** Of this turn; null: too many to name. */
   readonly #changed = new Map<string, Set<string> | null>();
   #isFlushAsked = false;
+  #wasLinked = false;
 
   constructor(options: ChangeHintsOptions) {
     this.#o = options;
@@ -43,6 +44,7 @@ export class ChangeHints {
     for (const of of kinds) this.#listeners.set(of, new Set());
     calls.onTold(kind.changed, (_from, fields) => this.#received(fields));
     calls.onLinked(() => {
+      this.#wasLinked = true;
       for (const of of kinds) this.#tell(of, null);
     });
     calls.beforeAnswer(() => this.flush());
@@ -50,6 +52,11 @@ export class ChangeHints {
 
   get kinds(): readonly string[] {
     return this.#o.kinds;
+  }
+
+  /** False until the first link. Until then, a shard that this node leads has no other voter, so no hint can be lost. */
+  get wasLinked(): boolean {
+    return this.#wasLinked;
   }
 
   /** Follows the engine: what it changes here is spread. @returns what ends that */

@@ -2,7 +2,7 @@
  * Briefly caches addresses that point directly to a mailbox, and domains that are not hosted here, so that a busy address does
  * not cost a query per message.
  *
- * The core invalidates an entry before it acknowledges a change. Without a notification, an entry lasts at most `keptMs`.
+ * The core invalidates an entry before it acknowledges a change. If a peer's notification is lost, it lasts `keptMs`.
  * Refusals are not cached. Entries in use are refreshed together before they expire, because a hundred queries in one batch
  * cost the same six frames between nodes as a single one.
  */
@@ -13,8 +13,12 @@ import { LruCache } from '../../../runtime/base/lru-cache.ts';
 export const addressChangedTopic = 'addressChanged';
 /** The same of a local-domain actor. */
 export const domainChangedTopic = 'domainChanged';
+/** Topic that the core publishes: true while no other node can change an address or a domain. */
+export const singleNodeTopic = 'singleNode';
 
 const keptMs = 1_000;
+/** A single node loses no notification, so its entries stay correct. */
+const singleNodeKeptMs = 300_000;
 const keptMax = 10_000;
 /** Before the end of an address's time. */
 const renewAheadMs = 200;
@@ -37,6 +41,7 @@ export class KnownAddresses {
   #usedSinceMs = 0;
   #renewedMs = Number.NEGATIVE_INFINITY;
   #changes = 0;
+  #keptMs = keptMs;
 
   /** @param renew asks the core; what that answers comes to `keep` */
   constructor(clock: Clock, renew: (address: string) => void) {
@@ -75,7 +80,7 @@ export class KnownAddresses {
   /** @param changes what `changes` was when the core was asked */
   keep(address: string, mailboxId: string, changes: number): void {
     if (changes !== this.#changes) return;
-    this.#known.set(address, { mailboxId, untilMs: this.#clock.monotonicMs() + keptMs });
+    this.#known.set(address, { mailboxId, untilMs: this.#clock.monotonicMs() + this.#keptMs });
   }
 
   isForeign(domain: string): boolean {
@@ -88,7 +93,13 @@ export class KnownAddresses {
 
   keepForeign(domain: string, changes: number): void {
     if (changes !== this.#changes) return;
-    this.#foreign.set(domain, this.#clock.monotonicMs() + keptMs);
+    this.#foreign.set(domain, this.#clock.monotonicMs() + this.#keptMs);
+  }
+
+  setSingleNode(isSingle: boolean): void {
+    this.#keptMs = isSingle ? singleNodeKeptMs : keptMs;
+    this.forget(null);
+    this.forgetDomain(null);
   }
 
   /** @param domain null: any of them may have changed */

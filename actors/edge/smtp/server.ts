@@ -31,7 +31,7 @@ import { followOidcSettings } from '../listener/sasl-bearer.ts';
 import { anonymousClient } from './commit.ts';
 import type { Edge, EdgeLog } from './dialogue.ts';
 import { accountChangedTopic, KnownAccounts } from './known-accounts.ts';
-import { addressChangedTopic, domainChangedTopic, KnownAddresses } from './known-addresses.ts';
+import { addressChangedTopic, domainChangedTopic, KnownAddresses, singleNodeTopic } from './known-addresses.ts';
 import { checkLimits, defaultLimits, defaultSettings, type SmtpLimits, type SmtpSettings } from './limits.ts';
 import { type SmtpListener, SmtpListenerServer } from './listener.ts';
 import { listenForLocalUsers } from './local/socket.ts';
@@ -128,6 +128,7 @@ export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge>
     options.core.subscribe(addressChangedTopic, (value) => known.forget(value as string | null)),
     options.core.subscribe(accountChangedTopic, (value) => edge.knownAccounts.forget(value as string | null)),
     options.core.subscribe(domainChangedTopic, (value) => known.forgetDomain(value as string | null)),
+    options.core.subscribe(singleNodeTopic, (value) => known.setSingleNode(value === true)),
   ];
   return {
     addresses: opened.flatMap((each) =>

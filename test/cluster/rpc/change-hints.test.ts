@@ -1,6 +1,7 @@
 /** What changed on one node is told to the others, before anybody there is answered. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seesAllChanges, type TopicSources } from '../../../app/topics.ts';
 import { ChangeHints } from '../../../cluster/rpc/change-hints.ts';
 import { kind } from '../../../cluster/rpc/wire.ts';
 import { codeOf, RoutingWorld } from './routing-world.ts';
@@ -121,4 +122,21 @@ void test('a hint that is none is refused, and one of a kind that is not known h
   assert.equal(world.node('n2').refusedFrames.length, garbage.length);
   world.mesh.deliver('n1', 'n2', [kind.changed, 'unheardOf', ['a']]);
   assert.deepEqual(of[1]!.heard, []);
+});
+
+void test('a node sees all changes only until its first link, even if that link is lost', () => {
+  const world = new RoutingWorld(['n1', 'n2']);
+  world.mesh.cut('n1', 'n2');
+  const served = new Set<() => void>();
+  const engine = { watchServed: (listener: () => void) => served.add(listener) };
+  const topic = seesAllChanges({ kind: 'address' })({ ...spread(world, 'n1'), engine } as unknown as TopicSources);
+  const published: unknown[] = [];
+  topic((value) => published.push(value));
+  for (const listener of served) listener();
+  world.mesh.link('n1', 'n2');
+  assert.deepEqual(published.splice(0), [true, true, false]);
+  world.mesh.cut('n1', 'n2');
+  for (const listener of served) listener();
+  topic((value) => published.push(value));
+  assert.deepEqual(published, [false]);
 });

@@ -5,6 +5,7 @@ import {
   addressChangedTopic,
   domainChangedTopic,
   KnownAddresses,
+  singleNodeTopic,
 } from '../../../../actors/edge/smtp/known-addresses.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
@@ -114,4 +115,18 @@ void test('known addresses: those in use are renewed together and once, others n
   assert.deepEqual(renewed, ['ann', 'bob']);
   clock.advance(100);
   assert.equal(known.mailboxOf('ann'), null);
+});
+
+void test('known addresses: a single node keeps one until it changes, and only until a peer links', async () => {
+  const queriesAfter = async (waitMs: number): Promise<number> => {
+    world.clock.advance(waitMs);
+    await rcpt('ann@example.org');
+    return questions('ann@example.org');
+  };
+  world.core.publish(singleNodeTopic, true);
+  assert.deepEqual([await queriesAfter(0), await queriesAfter(10_000)], [1, 1]);
+  world.core.publish(addressChangedTopic, 'ann@example.org');
+  assert.equal(await queriesAfter(0), 2);
+  world.core.publish(singleNodeTopic, false);
+  assert.deepEqual([await queriesAfter(0), await queriesAfter(1_000)], [3, 4]);
 });
