@@ -16,8 +16,27 @@ const blank = /[ \t\r\n]+/y;
 
 type Token = { readonly kind: 'word' | 'quoted' | 'mark'; readonly text: string; readonly from: number };
 
+const usualMailbox = /^ ?(?:(?:"([ !#-[\]-~]+)" |([\w.'-]+(?: [\w.'-]+)*) )?(<))?([\w.+=-]+)@([\w.-]+)(>)?(?:\r\n)?$/;
+const usualCharactersMax = 256;
+
+interface Mailbox {
+  readonly name: string | null;
+  readonly mailbox: string;
+  readonly host: string;
+}
+
+/** Reads one plain address with an optional ASCII name, as most fields have it. Returns null if the value needs a full parser. */
+export function usualMailboxOf(value: string): Mailbox | null {
+  const match = value.length > usualCharactersMax ? null : usualMailbox.exec(value);
+  if (match === null) return null;
+  const { 1: quotedName, 2: words, 3: open, 4: mailbox = '', 5: host = '', 6: close } = match;
+  return (open === undefined) === (close === undefined) ? { name: quotedName ?? words ?? null, mailbox, host } : null;
+}
+
 /** @returns the addresses as written, at least one; null when the value is malformed */
 export function addressList(value: string): readonly string[] | null {
+  const usual = usualMailboxOf(value);
+  if (usual !== null) return [`${usual.mailbox}@${usual.host}`];
   const tokens = value.length > valueCharactersMax ? null : tokensOf(unfolded(value));
   if (tokens === null) return null;
   const found: string[] = [];

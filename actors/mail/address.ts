@@ -42,6 +42,7 @@ const plainLocal = /^[a-z0-9#$&'*+/=?^_`{|}~-]+(?:\.[a-z0-9#$&'*+/=?^_`{|}~-]+)*
 const plainDomain = /^[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?(?:\.[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?)*$/;
 /** Nearly all: its own normal form, and within all limits when it is no longer than one label may be. */
 const usualAddress = /^[a-z0-9_+=-]+(?:\.[a-z0-9_+=-]+)*@(?:[a-z0-9]+(?:-[a-z0-9]+)*\.)+[a-z]+$/;
+const nonAscii = /[^\0-\x7f]/;
 /** Controls, lone surrogates, line separators, the mark of undecodable bytes, and what turns the direction of text. */
 const unprintable = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\uFFFD\u202A-\u202E\u2066-\u2069]/u;
 
@@ -79,7 +80,7 @@ export function conformantAddress(text: string, { domain }: Address = parseSende
 
 /** True if the address needs SMTPUTF8 (RFC 6531). Its domain never does, because it has A-labels. */
 export function hasNonAsciiLocalPart(text: string): boolean {
-  return /[^\0-\x7f]/.test(localPartOf(text));
+  return nonAscii.test(text) && nonAscii.test(localPartOf(text));
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The authors of a message (RFC 5322 §3.6.2). They decide whether an account may submit it, and which domain signs it. */
 import { addressList } from './address-list.ts';
-import { headerFields } from './header-fields.ts';
+import { type HeaderFields, headerFields } from './header-fields.ts';
 
 export interface Authors {
   /** Of the one From field; null when there is none, more than one, or one that is malformed. */
@@ -11,10 +11,9 @@ export interface Authors {
   readonly resent: readonly string[] | null;
 }
 
-export function authorsOf(bytes: Uint8Array): Authors {
+export function authorsOf(bytes: Uint8Array, { fields }: HeaderFields = headerFields(bytes)): Authors {
   const values = (wanted: string): (readonly string[] | null)[] =>
     fields.filter(({ name }) => name === wanted).map(({ valueFrom, to }) => addressesIn(bytes.subarray(valueFrom, to)));
-  const { fields } = headerFields(bytes);
   const [from = null, ...otherFrom] = values('from');
   const [sender = [], ...otherSender] = values('sender');
   const resent = [...values('resent-from'), ...values('resent-sender')];

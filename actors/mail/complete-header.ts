@@ -2,7 +2,7 @@
  * Completes the header of a submitted message (RFC 6409 §8): adds a missing Date and Message-ID, and removes Bcc (RFC 5322
  * §3.6.3). Nothing else changes.
  */
-import { headerFields } from './header-fields.ts';
+import { type HeaderFields, headerFields } from './header-fields.ts';
 import { formatDate } from './received.ts';
 
 export interface Completion {
@@ -15,8 +15,11 @@ export interface Completion {
 const secret: ReadonlySet<string> = new Set(['bcc', 'resent-bcc']);
 
 /** @returns `bytes` itself where nothing was amiss, else a copy over a buffer of its own */
-export function completeHeader(bytes: Uint8Array<ArrayBuffer>, completion: Completion): Uint8Array<ArrayBuffer> {
-  const { fields, end } = headerFields(bytes);
+export function completeHeader(
+  bytes: Uint8Array<ArrayBuffer>,
+  completion: Completion,
+  { fields, end }: HeaderFields = headerFields(bytes),
+): Uint8Array<ArrayBuffer> {
   const kept: Uint8Array[] = [];
   const names = new Set<string>();
   let at = 0;

@@ -38,5 +38,7 @@ const inOrder = (recipients: readonly string[]): string[] => [...new Set(recipie
 
 /** Each part with its length before it, so that no two lists of parts give the same text. */
 export function digest(parts: readonly string[]): string {
-  return hash('sha256', parts.map((part) => `${part.length}:${part}`).join(''), 'base64url');
+  let text = '';
+  for (const part of parts) text += `${part.length}:${part}`;
+  return hash('sha256', text, 'base64url');
 }

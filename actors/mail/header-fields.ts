@@ -40,12 +40,26 @@ export function headerFields(bytes: Uint8Array): HeaderFields {
     if (isEmptyLine(header, at, lineEnd)) break;
     const to = endOfField(header, lineEnd);
     const nameEnd = endOfName(header, at, lineEnd);
-    const valueFrom = nameEnd < 0 ? at : header.indexOf(colon, nameEnd) + 1;
+    const valueFrom = nameEnd < 0 ? at : (header[nameEnd] === colon ? nameEnd : header.indexOf(colon, nameEnd)) + 1;
     const name = nameEnd < 0 ? '' : header.toString('latin1', at, nameEnd).toLowerCase();
     fields.push({ name, from: at, to, valueFrom });
     at = to;
   }
   return { fields, end: at };
+}
+
+/** Returns the trimmed value of the first field with this lower-case name, in Latin-1. Other fields allocate nothing. */
+export function firstFieldValue(bytes: Uint8Array, name: string): string | null {
+  const header = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  for (let at = 0, to = 0; at < header.length; at = to) {
+    const lineEnd = endOfLine(header, at);
+    if (isEmptyLine(header, at, lineEnd)) break;
+    to = endOfField(header, lineEnd);
+    const nameEnd = at + name.length;
+    if (endOfName(header, at, lineEnd) === nameEnd && header.toString('latin1', at, nameEnd).toLowerCase() === name)
+      return header.toString('latin1', header.indexOf(colon, nameEnd) + 1, to).trim();
+  }
+  return null;
 }
 
 /**

@@ -20,6 +20,8 @@ const authorFields = ['from', 'sender', 'resent-from', 'resent-sender'];
 
 /** Removes what a file has in front of the message. */
 export function withoutFilePrefix(bytes: Bytes): Bytes {
+  // A byte order mark starts with 0xEF, and `From ` ends with a space.
+  if (bytes[0] !== 0xef && bytes[4] !== 0x20) return bytes;
   const prefixBytes = filePrefix.exec(headerOf(bytes).toString('latin1', 0, 1_000))?.[0].length ?? 0;
   return prefixBytes === 0 ? bytes : joined([bytes.subarray(prefixBytes)]);
 }

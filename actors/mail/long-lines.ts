@@ -25,9 +25,9 @@ function hasLongLine(bytes: Buffer): boolean {
   let at = 0;
   while (bytes.length - at > lineBytesMax) {
     // The last line end within reach: everything before it is short.
-    const end = bytes.subarray(at, at + lineBytesMax + 2).lastIndexOf(lineFeed);
-    if (end < 0) return true;
-    at += end + 1;
+    const end = bytes.lastIndexOf(lineFeed, at + lineBytesMax + 1);
+    if (end < at) return true;
+    at = end + 1;
   }
   return false;
 }

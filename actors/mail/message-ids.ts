@@ -16,6 +16,7 @@ export const messageIdKey = (id: string): string =>
 
 /** Keys of a message's ancestors, oldest first: those in References, or else the first one in In-Reply-To. */
 export function referenceKeysOf(references: string, inReplyTo: string): readonly string[] {
+  if (references === '' && inReplyTo === '') return [];
   const listed = idsIn(references);
   const ids = listed.length > 0 ? listed : idsIn(inReplyTo).slice(0, 1);
   if (ids.length > referencesMax) ids.splice(1, ids.length - referencesMax);

@@ -37,11 +37,11 @@ export function deliveredToLine(recipient: string): string {
 export function receivedLine(reception: Reception): string {
   const { tls, recipient } = reception;
   const host = reception.clientHost === null ? '' : `${word(reception.clientHost)} `;
-  const lines = [`Received: from ${word(reception.heloName)} (${host}${addressLiteralOf(reception.clientAddress)})`];
-  if (tls !== null) lines.push(`(using ${word(tls.protocol)} with cipher ${word(tls.cipher)})`);
-  lines.push(`by ${word(reception.hostname)} with ${word(reception.protocol)} id ${word(reception.mailId)}`);
-  if (recipient !== null) lines.push(`for <${inBrackets(recipient)}>`);
-  return `${lines.join('\r\n\t')};\r\n\t${formatDate(reception.nowMs)}\r\n`;
+  let lines = `Received: from ${word(reception.heloName)} (${host}${addressLiteralOf(reception.clientAddress)})`;
+  if (tls !== null) lines += `\r\n\t(using ${word(tls.protocol)} with cipher ${word(tls.cipher)})`;
+  lines += `\r\n\tby ${word(reception.hostname)} with ${word(reception.protocol)} id ${word(reception.mailId)}`;
+  if (recipient !== null) lines += `\r\n\tfor <${inBrackets(recipient)}>`;
+  return `${lines};\r\n\t${formatDate(reception.nowMs)}\r\n`;
 }
 
 export interface LocalReception extends Pick<Reception, 'mailId' | 'recipient' | 'hostname' | 'nowMs'> {
@@ -79,6 +79,7 @@ function addressLiteralOf(ip: string): string {
 
 /** One ASCII word that a comment or a clause can hold, at most 255 characters. */
 function word(text: string): string {
+  if (text.length <= 255 && /^[\w.-]+$/.test(text)) return text;
   const clean = text.replace(/(?:[^!-~]|[()<>\\";,])+/g, '_').slice(0, 255);
   return clean === '' ? 'unknown' : clean;
 }

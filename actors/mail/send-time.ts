@@ -1,7 +1,7 @@
 /** The time at which a scheduled message is to be sent, as a client gives it. */
 import { dayMs } from '../../runtime/base/durations.ts';
 import { refused } from '../../runtime/base/errors.ts';
-import { headerFields } from './header-fields.ts';
+import { firstFieldValue } from './header-fields.ts';
 
 const fieldName = 'x-ringpost-send-at';
 const aheadDaysMax = 30;
@@ -9,9 +9,8 @@ const rfc3339 = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\
 
 /** Returns the time in the first `X-Ringpost-Send-At` field, or null if there is none. @throws {OperationError} `badSendTime` */
 export function sendTimeOf(bytes: Uint8Array, nowMs: number): number | null {
-  const field = headerFields(bytes).fields.find(({ name }) => name === fieldName);
-  if (field === undefined) return null;
-  return parseSendTime(Buffer.from(bytes.subarray(field.valueFrom, field.to)).toString('latin1').trim(), nowMs);
+  const value = firstFieldValue(bytes, fieldName);
+  return value === null ? null : parseSendTime(value, nowMs);
 }
 
 /**

@@ -114,6 +114,7 @@ export function withoutSuccess(wishes: DsnWishes): DsnWishes {
 }
 
 export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[]): RemoteShare[] {
+  if (routed.every(({ remote }) => remote.length === 0)) return [];
   const byDomain = new Map<string, Map<string, RemoteRecipient>>();
   for (const recipient of routed) {
     for (const { address: routedAddress, normalised, domain, isRelayed, via, forwarder } of recipient.remote) {

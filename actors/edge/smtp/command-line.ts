@@ -8,6 +8,8 @@ export interface CommandLine {
   readonly argument: string;
 }
 
+/** Nearly every line has this form, which needs no cleaning. */
+const usualLine = /^[A-Z]{4}(?: [ -~]*)?$/;
 const controls = /[\0-\x1f\x7f]/;
 const beyondAscii = /[\x80-\xff]/;
 
@@ -16,6 +18,7 @@ const beyondAscii = /[\x80-\xff]/;
  * @returns the reply, when it is no command line at all
  */
 export function parseCommandLine(raw: string): CommandLine | Reply {
+  if (usualLine.test(raw)) return { name: raw.slice(0, 4), argument: raw.slice(5).trim() };
   const text = withoutPadding(raw);
   const name = verbOf(text);
   // A client's name only goes into Received, which replaces what it cannot hold.

@@ -117,7 +117,9 @@ async function store(
   const sealedFields = assessment.verdict === 'accept' ? assessment.findings.sealedFields : undefined;
   const added = assessment.headerLines.map((line) => `${line}\r\n`).join('');
   const asker = { core: edge.core, options: { principal: anonymousClient, timeoutMs: edge.limits.commitMsMax } };
-  const forwarded = await forwardedForm(asker, { added, unrenamed, sealedFields }, allowed.recipients);
+  const forwarded: ForwardedForm = allowed.recipients.some(({ remote }) => remote.length > 0)
+    ? await forwardedForm(asker, { added, unrenamed, sealedFields }, allowed.recipients)
+    : { added };
   const parcel = parcelOf(dialogue, allowed, copied, assessment, { smtpUtf8, added, forwarded });
   const facts = {
     random: edge.random,

@@ -19,6 +19,7 @@ export function envelopeAddress({ account, edge }: Dialogue, path: string): Enve
     ? path
     : `${path}@${account === null ? edge.hostname : parseSender(account.facts.address).domain}`;
   const address = parseSender(qualified);
+  if (address.normalised === qualified) return { text: qualified, address };
   const text = conformantAddress(qualified, address);
   // The case of the domain is kept: the reverse-path is part of the fingerprint that detects a resend.
   return { text: text.toLowerCase() === qualified.toLowerCase() ? qualified : text, address };
@@ -27,7 +28,7 @@ export function envelopeAddress({ account, edge }: Dialogue, path: string): Enve
 /** Returns the reverse-path, '' for the null path, or null if `path` is not an address. */
 export function reversePathOf(dialogue: Dialogue, path: string): string | null {
   // Some servers send bounces from this name instead of the null path.
-  if (path === '' || path.toUpperCase() === 'MAILER-DAEMON') return '';
+  if (path === '' || (!path.includes('@') && path.toUpperCase() === 'MAILER-DAEMON')) return '';
   try {
     return envelopeAddress(dialogue, path).text;
   } catch (error) {

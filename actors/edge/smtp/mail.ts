@@ -141,6 +141,9 @@ function parameterProblem({ parameters }: PathArgument, { edge, client, clientAd
  * and others omit it when it is needed. The header or a local part must contain non-ASCII text (RFC 6531 §3.6).
  */
 export function needsSmtpUtf8({ smtpUtf8, reversePath, recipients }: Transaction, header: ScannedHeader): boolean {
-  const addresses = [reversePath, ...recipients.map(({ given }) => given)];
-  return (smtpUtf8 && header.isInternational) || addresses.some(hasNonAsciiLocalPart);
+  return (
+    (smtpUtf8 && header.isInternational) ||
+    hasNonAsciiLocalPart(reversePath) ||
+    recipients.some(({ given }) => hasNonAsciiLocalPart(given))
+  );
 }

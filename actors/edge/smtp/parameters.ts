@@ -24,12 +24,19 @@ const text = String.raw`(?:[^"\\<>]|\\.|"(?:[^"\\]|\\.)*")*`;
 const bracketed = new RegExp(`^<(${text})(?:<(${text})> *)?>[;,]?`);
 /** Without brackets, the path ends at the first unquoted space. */
 const unbracketed = /^((?:[^"\\<> ]|\\.|"(?:[^"\\]|\\.)*")+)>?/;
+/** Nearly every path has this form, which needs no cleaning. */
+const usualPath = /^(?:FROM|TO):<[\w.+=@-]*>(?: |$)/;
 
 /**
  * @param keyword `FROM:` or `TO:`
  * @returns null when the syntax is broken
  */
 export function parsePathArgument(keyword: string, argument: string): PathArgument | null {
+  if (usualPath.test(argument) && argument.startsWith(keyword)) {
+    const end = argument.indexOf('>');
+    const parameters = parseParameters(argument.slice(end + 1));
+    return parameters && { path: argument.slice(keyword.length + 1, end), parameters };
+  }
   if (argument.slice(0, keyword.length).toUpperCase() !== keyword) return null;
   const rest = argument.slice(keyword.length).trimStart();
   const match = bracketed.exec(rest) ?? unbracketed.exec(rest);

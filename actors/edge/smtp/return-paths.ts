@@ -10,6 +10,12 @@ import { type Reply, replies } from './replies.ts';
 
 /** The header of a complaint names its report type, and ends well within this size. */
 const searchedBytesMax = 32 * 1024;
+/** The ending is searched first. That is several times faster, because hyphens are rare in text and absent from base64. */
+const reportWords = ['feedback-report', 'Feedback-Type:'].map((word) => ({
+  word,
+  ending: Buffer.from(word.slice(word.indexOf('-'))),
+}));
+const letterK = 0x6b;
 
 /** The parsers are loaded when the first report arrives. */
 const intakes = new WeakMap<Edge, Promise<BounceIntake>>();
@@ -42,7 +48,12 @@ export async function routeReturnPath(
 export function mayBeReport({ recipients }: Transaction, bytes: Uint8Array): boolean {
   if (recipients.some(({ given, normalised }) => looksSigned(given) || normalised.startsWith('abuse@'))) return true;
   const start = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, searchedBytesMax));
-  return start.includes('feedback-report') || start.includes('Feedback-Type:');
+  return reportWords.some(({ word, ending }) => {
+    for (let at = start.indexOf(ending); at >= 0; at = start.indexOf(ending, at + 1)) {
+      if (start[at - 1] === letterK) return start.includes(word);
+    }
+    return false;
+  });
 }
 
 /**

@@ -9,6 +9,7 @@ import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { authorsOf } from '../../mail/authors.ts';
 import { completeHeader } from '../../mail/complete-header.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
+import { headerFields } from '../../mail/header-fields.ts';
 import { withHeaderEnd, withoutFilePrefix, withRepairedAuthors } from '../../mail/header-repair.ts';
 import { streamOf } from '../../mail/stream-header.ts';
 import { checkSubmittedHeader } from '../../mail/submitted-header.ts';
@@ -66,7 +67,8 @@ export async function submitMail(
   if (routed.length === 0) return deliveredBefore(dialogue, header.facts.messageId);
   if (routed === 'loops' || isLooping(edge, repaired, header.receivedCount)) return replies.tooManyHops;
   const nowMs = edge.clock.nowMs();
-  const authors = authorsOf(repaired);
+  const fields = headerFields(repaired);
+  const authors = authorsOf(repaired, fields);
   const refusal = account === null ? null : await authorRefusal(edge, account, authors, repaired);
   if (refusal !== null) return refusal;
   const messageId = `${timeOrderedId(nowMs, edge.random)}@${ownAddress.slice(ownAddress.lastIndexOf('@') + 1)}`;
@@ -78,7 +80,7 @@ export async function submitMail(
         authors.from?.[0] ?? author,
       )
     : null;
-  const bytes = completeHeader(ses?.bytes ?? repaired, { nowMs, messageId });
+  const bytes = completeHeader(ses?.bytes ?? repaired, { nowMs, messageId }, ses === null ? fields : undefined);
   const sizeBytes = bytes.length;
   if (routed.length > 1) routed.sort((a, b) => a.order - b.order);
   const submitted = await submitResolved(

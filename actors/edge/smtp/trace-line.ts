@@ -20,6 +20,8 @@ export function traceLine(dialogue: Dialogue, { smtpUtf8 }: Transaction, trace: 
     protocol: smtpUtf8 ? protocol.replace(/^E?SMTP/, 'UTF8SMTP') : protocol,
     tls,
     hostname: edge.hostname,
-    ...trace,
+    mailId: trace.mailId,
+    recipient: trace.recipient,
+    nowMs: trace.nowMs,
   });
 }

@@ -4,6 +4,7 @@
  * Any text yields a list, in linear time. Names and mailboxes are unquoted. Permission checks use the strict
  * `../address-list.ts`.
  */
+import { usualMailboxOf } from '../address-list.ts';
 import { trimmed } from './entity-header.ts';
 import type { AddressEntry } from './structure.ts';
 
@@ -15,6 +16,8 @@ const groupEnd: AddressEntry = { name: null, mailbox: null, host: null };
 
 export function addressesOf(value: string | undefined): readonly AddressEntry[] {
   if (value === undefined || value === '') return [];
+  const usual = usualMailboxOf(value);
+  if (usual !== null) return [usual];
   const parser = new AddressParser(value);
   while (parser.step());
   return parser.entries;

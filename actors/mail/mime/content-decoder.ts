@@ -28,6 +28,8 @@ export function contentDecoder(encoding: string): ContentDecoder | null {
 
 /** The name in a Content-Transfer-Encoding field, without comments, quotes and common misspellings. */
 export function encodingName(field: string): string {
+  if (field === '') return '7bit';
+  if (/^(?:[78]bit|base64|quoted-printable)$/.test(field)) return field;
   const name = /[^\s"';,]+(?: bits?\b)?/.exec(field.replace(/\([^()]*\)/g, ' ').toLowerCase())?.[0] ?? '7bit';
   return name.replace(/^([78])[- ]?bits?$/, '$1bit');
 }

@@ -24,7 +24,8 @@ const nameLengthMax = 'content-transfer-encoding'.length;
  * So much of a header becomes text first, which costs less than looking at each of its bytes; a longer one is read again in
  * four times as much, and so on. What is more than the header is for the garbage collector.
  */
-const windowBytes = 2 * 1024;
+const windowBytes = 512;
+const emptyLine = Buffer.from('\n\r\n');
 /** Of one field: a list of some thousand addresses. */
 const valueLengthMax = 64 * 1024;
 
@@ -42,7 +43,13 @@ export function entityHeader(
   isEnd: ((at: number) => boolean) | null = null,
 ): EntityHeader {
   const bytesMax = Math.min(to - from, headerBytesMax);
-  for (let bytes = Math.min(windowBytes, bytesMax); ; bytes = Math.min(4 * bytes, bytesMax)) {
+  // The header of a message is often long. Finding its end first saves reading it several times.
+  const end = from === 0 ? raw.subarray(0, bytesMax).indexOf(emptyLine) : -1;
+  for (
+    let bytes = end < 0 ? Math.min(windowBytes, bytesMax) : end + emptyLine.length;
+    ;
+    bytes = Math.min(4 * bytes, bytesMax)
+  ) {
     const header = scan(raw.toString('latin1', from, from + bytes), from, isEnd);
     if (header.hasEnd || bytes === bytesMax) return header;
   }

@@ -37,8 +37,8 @@ export function packStructure({ envelope, root }: Structure): PackedStructure {
   const parts = formatPart(root, true);
   const fromEnd = before.length + from.length;
   const envelopeEnd = fromEnd + others.length + after.length;
-  const numbers = [copies, before.length, fromEnd, envelopeEnd, envelopeEnd + parts.length, revision];
-  const head = `${version} ${numbers.map((each) => each.toString(radix)).join(' ')}\n`;
+  const ends = `${format(fromEnd)} ${format(envelopeEnd)} ${format(envelopeEnd + parts.length)}`;
+  const head = `${version} ${copies} ${format(before.length)} ${ends} ${format(revision)}\n`;
   return `${head}${before}${from}${others}${after}${parts}${placesOf(root, 0)}`;
 }
 
@@ -103,6 +103,7 @@ interface Layout {
   readonly partsEnd: number;
 }
 
+const format = (number: number): string => number.toString(radix);
 const parse = (digits: string): number => Number.parseInt(digits, radix);
 
 function layoutOf(packed: PackedStructure): Layout | null {
@@ -122,8 +123,7 @@ function envelopeOf(packed: PackedStructure, { copies, from, fromEnd, envelopeEn
 /** Three numbers a part, each counted from the one before; a part comes before those in it. */
 function placesOf(part: Part, before: number): string {
   const { headerFrom, contentFrom, contentTo, parts, message } = part;
-  const own = [headerFrom - before, contentFrom - headerFrom, contentTo - contentFrom];
-  let places = own.map((each) => each.toString(radix)).join(' ');
+  let places = `${format(headerFrom - before)} ${format(contentFrom - headerFrom)} ${format(contentTo - contentFrom)}`;
   if (message !== null) places += ` ${placesOf(message.root, headerFrom)}`;
   for (const each of parts) places += ` ${placesOf(each, headerFrom)}`;
   return places;

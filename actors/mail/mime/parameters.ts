@@ -28,6 +28,7 @@ export function parameterized(text: string): ParameterizedValue {
 
 /** Without comments, which hardly anybody writes there. */
 function bare(text: string): string {
+  if (/^[a-z\d/.+-]*$/.test(text)) return text;
   const value = text.includes('(') ? text.replace(/\([^()]*\)/g, '') : text;
   return value
     .split('/')
@@ -44,7 +45,7 @@ function parametersFrom(text: string, from: number): Parameters {
     const match = parameter.exec(text);
     if (match !== null) {
       const [, name = '', quoted, word = ''] = match;
-      found.push([name.toLowerCase(), quoted === undefined ? unquotedValue(word) : quoted.replace(/\\(.)/gs, '$1')]);
+      found.push([name.toLowerCase(), quoted === undefined ? unquotedValue(word) : unescaped(quoted)]);
       at = parameter.lastIndex;
     } else at++;
     // What stands between a value and the next semicolon is nobody's.
@@ -55,8 +56,11 @@ function parametersFrom(text: string, from: number): Parameters {
   return found;
 }
 
+const unescaped = (quoted: string): string => (quoted.includes('\\') ? quoted.replace(/\\(.)/gs, '$1') : quoted);
+
 /** Drops a comment after the value. Parentheses within it stay: `name=scan (1).pdf` is common. */
-const unquotedValue = (word: string): string => trimmed(trimmed(word).replace(/[ \t]\([^()]*\)$/, ''));
+const unquotedValue = (word: string): string =>
+  trimmed(word.includes('(') ? trimmed(word).replace(/[ \t]\([^()]*\)$/, '') : word);
 
 function joinContinued(parameters: Parameters): Parameters {
   if (!parameters.some(([name]) => name.includes('*0'))) return parameters;

@@ -20,6 +20,9 @@ const hyphenLinesMax = 100_000;
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 const hyphen = 0x2d;
+const hyphenLine = Buffer.from('\n--');
+/** Some senders omit the semicolon before the first parameter. */
+const missingSemicolon = /^([\w.+-]+\/[\w.+-]+)[ \t]+(?=[\w-]+=)/;
 
 export function structureOf(raw: Uint8Array): Structure {
   return new StructureReader(raw).mail(0, 0);
@@ -133,11 +136,13 @@ class StructureReader {
     if (this.#open.size === 0) return null;
     const first = this.#delimiterAt(from);
     if (first !== null) return first;
-    let at = this.#raw.indexOf('\n--', from, 'latin1');
+    // Base64 has no hyphen, so this skips an attachment without stopping at each line.
+    const firstHyphen = this.#raw.indexOf(hyphen, from + 1);
+    let at = firstHyphen < 0 ? -1 : this.#raw.indexOf(hyphenLine, firstHyphen - 1);
     while (at >= 0 && this.#hyphenLines < hyphenLinesMax) {
       const found = this.#delimiterAt(at + 1);
       if (found !== null) return found;
-      at = this.#raw.indexOf('\n--', at + 1, 'latin1');
+      at = this.#raw.indexOf(hyphenLine, at + 1);
     }
     return null;
   }
@@ -173,8 +178,7 @@ function typeOfLeaf(type: string): string {
 /** RFC 2045 §5.2: what cannot be read is plain text. */
 function typeOf(text: string | undefined, usualType: string): ParameterizedValue {
   if (text === undefined) return { value: usualType, parameters: [] };
-  // Some senders omit the semicolon before the first parameter.
-  const type = parameterized(text.replace(/^([\w.+-]+\/[\w.+-]+)[ \t]+(?=[\w-]+=)/, '$1; '));
+  const type = parameterized(missingSemicolon.test(text) ? text.replace(missingSemicolon, '$1; ') : text);
   return /^[^\s/]+\/[^\s/]+$/.test(type.value) ? type : { value: 'text/plain', parameters: type.parameters };
 }
 

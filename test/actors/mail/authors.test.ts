@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { addressList } from '../../../actors/mail/address-list.ts';
 import { authorsOf } from '../../../actors/mail/authors.ts';
+import { addressesOf } from '../../../actors/mail/mime/addresses.ts';
 
 void test('addresses are found in all forms of RFC 5322', () => {
   for (const [value, found] of [
@@ -83,4 +84,17 @@ void test('who sent a mail on is told of each time that it was', () => {
   assert.deepEqual(resent('Resent-From: b@x, c@x\r\nResent-Sender: d@x\r\nRESENT-FROM : e@x'), found);
   assert.equal(resent('Resent-From: b@x\r\nResent-From: b@x: a@x;'), null);
   assert.equal(resent('Resent-Sender: nobody'), null);
+});
+
+void test('the short path for usual mailboxes agrees with both full parsers', () => {
+  const usual = fc.constantFrom('a@b.c', '<a+x@b>', ' A B. <a.c@b>\r\n', '"A, b" <a@b>');
+  const inserted = fc.constantFrom('', ...' <>@."\\(),:=?\'-'.split(''));
+  fc.assert(
+    fc.property(usual, fc.nat(16), fc.nat(1), inserted, (text, at, removed, char) => {
+      const value = text.slice(0, at) + char + text.slice(at + removed);
+      // A leading tab means nothing, but only the full parsers accept it.
+      for (const parse of [addressList, addressesOf]) assert.deepEqual(parse(value), parse(`\t${value}`));
+    }),
+    { numRuns: 1_000 },
+  );
 });
