@@ -23,7 +23,8 @@ void test('what needs no change is not copied', () => {
 });
 
 void test('lines end with CRLF, dots are doubled, nothing can be read as an end', () => {
-  const bits = fc.constantFrom('.', '\r', '\n', '\r\n', 'a', '..', '\r\n.\r\n', '\n.\n', '\r.\r');
+  const plainLines = [5, 14, 15, 40].map((length) => `${'a'.repeat(length)}\r\n`.repeat(3));
+  const bits = fc.constantFrom(...plainLines, '.', '\r', '\n', '\r\n', 'a', '..', '\r\n.\r\n', '\n.\n', '\r.\r');
   fc.assert(
     fc.property(fc.array(fc.array(bits).map((each) => each.join(''))), (pieces) => {
       const wire = wireOf(pieces);
