@@ -14,8 +14,8 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
 import { FrameFields } from './frame-fields.ts';
-import type { PeerCalls } from './peer-calls.ts';
-import { kind } from './wire.ts';
+import type { PeerCalls, ReceivedCall } from './peer-calls.ts';
+import { kind, type PeerAnswer } from './wire.ts';
 
 /** The facts about one local replica that its age depends on. */
 export interface ReplicaPosition {
@@ -75,13 +75,17 @@ export class ReplicaAges {
   #keysNeeded = 0;
   #busyUntilMs = Number.NEGATIVE_INFINITY;
   #cancelPoll: (() => void) | null = null;
+  /** The questions of peers that wait for the next poll. A report may be later than its question, but never earlier. */
+  readonly #unanswered: ReceivedCall['reply'][] = [];
   #isStopped = false;
 
   constructor(options: ReplicaAgesOptions) {
     this.#o = options;
     options.calls.serve(kind.logPositions, ({ reply }) => {
-      const { lastIndexes, isReadable } = this.#ownReport();
-      reply({ outcome: { ok: true, answer: [lastIndexes, isReadable] }, hint: null, doubt: 'none' });
+      // A report reads every group. Under load, the one of the next poll serves all peers, in the same message as the question.
+      const isBusy = this.#polling === 'onDemand' && options.clock.monotonicMs() < this.#busyUntilMs;
+      if (isBusy && this.#cancelPoll !== null) this.#unanswered.push(reply);
+      else reply(answerOf(this.#ownReport()));
     });
   }
 
@@ -175,9 +179,12 @@ export class ReplicaAges {
     this.#cancelPoll = null;
     const isWanted = askedMs < Math.max(this.#wantedUntilMs, this.#busyUntilMs);
     const isDue = this.#polling === 'always' || (this.#polling === 'onDemand' && isWanted);
+    if (!isDue && this.#unanswered.length === 0) return;
+    const own = this.#ownReport();
+    for (const reply of this.#unanswered.splice(0)) reply(answerOf(own));
     if (!isDue) return;
     this.#cancelPoll = clock.after(pollEveryMs, () => this.#poll());
-    this.#keep(self, { askedMs, ...this.#ownReport() });
+    this.#keep(self, { askedMs, ...own });
     for (const peer of peers()) {
       calls.call(peer, kind.logPositions, [], { timeoutMs: recentMsMax, isPatient: false }, (ending) => {
         if (ending.kind !== 'answered' || !ending.value.outcome.ok) return;
@@ -193,12 +200,19 @@ export class ReplicaAges {
 
   #ownReport(): Omit<Report, 'askedMs'> {
     const { shards, positionOf } = this.#o;
-    const positions = Array.from({ length: shards }, (_, shard) => positionOf(shardId(shard)));
-    return {
-      lastIndexes: positions.map(({ lastIndex }) => lastIndex ?? noLog),
-      isReadable: Uint8Array.from(positions, ({ appliedIndex }) => Number(appliedIndex !== null)),
-    };
+    const lastIndexes: number[] = [];
+    const isReadable = new Uint8Array(shards);
+    for (let shard = 0; shard < shards; shard++) {
+      const { lastIndex, appliedIndex } = positionOf(shardId(shard));
+      lastIndexes.push(lastIndex ?? noLog);
+      if (appliedIndex !== null) isReadable[shard] = 1;
+    }
+    return { lastIndexes, isReadable };
   }
+}
+
+function answerOf({ lastIndexes, isReadable }: Omit<Report, 'askedMs'>): PeerAnswer {
+  return { outcome: { ok: true, answer: [lastIndexes, isReadable] }, hint: null, doubt: 'none' };
 }
 
 /** Returns null for a malformed report, which proves nothing. */

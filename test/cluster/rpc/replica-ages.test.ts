@@ -140,6 +140,35 @@ void test('within one region, a replica answers recent queries only while many a
   assert.deepEqual(framesOf(world, kind.logPositions), []);
 });
 
+void test('a busy node answers all peers with the report of its next poll, also when its load ends', (t) => {
+  const world = regions('onDemand');
+  burst(world);
+  const { positions } = world.node('n2');
+  const answers: unknown[] = [];
+  const ask = (name: string): void =>
+    world
+      .node(name)
+      .calls.call(nodeId('n2'), kind.logPositions, [], { timeoutMs: recentMsMax, isPatient: false }, (ending) => {
+        answers.push(
+          ending.kind === 'answered' &&
+            ending.value.outcome.ok &&
+            (ending.value.outcome.answer as number[][])[0]![shard],
+        );
+      });
+  const reads = t.mock.method(positions, 'get');
+  for (const name of ['n1', 'n3', 'n4']) ask(name);
+  world.pass(oneWayMs + 5);
+  place(world, 'n2', 6);
+  world.pass(200);
+  assert.deepEqual(answers.splice(0), [6, 6, 6]);
+  assert.equal(reads.mock.calls.filter(({ arguments: [of] }) => of === shard).length, 1);
+  for (let passedMs = 0; passedMs < busyForMs; passedMs += 100) {
+    ask('n1');
+    world.pass(100);
+  }
+  assert.deepEqual(answers, Array(busyForMs / 100).fill(6));
+});
+
 void test('load does not let a replica answer that lags', () => {
   const world = regions('onDemand');
   place(world, 'n1', 6);
