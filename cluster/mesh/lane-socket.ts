@@ -71,8 +71,9 @@ export class LaneSocket {
     this.#events = events;
   }
 
-  send(bytes: Uint8Array): void {
-    if (!this.#isOver) this.#ws.send(bytes);
+  /** @param released called when the bytes may be overwritten; possibly never if the socket closes */
+  send(bytes: Uint8Array, released?: () => void): void {
+    if (!this.#isOver) this.#ws.send(bytes, released);
   }
 
   /** Bytes that the machine has not taken from us yet. */

@@ -1,10 +1,10 @@
 /**
  * One stream of an established link.
  *
- * Guarantees: frames sent in one callback leave as one message, in order. The send buffer is bounded.
+ * Guarantees: frames leave in order, and those sent before `defer` calls back as one message. The send buffer is bounded.
  */
 import { limits } from '../../runtime/base/limits.ts';
-import { FrameBatch, FramePacker } from './frame-batch.ts';
+import { FrameBatch, packFrame } from './frame-batch.ts';
 import { isRefusal, type LaneSocket } from './lane-socket.ts';
 import { decodeMessage, type MessageBounds } from './message-decoding.ts';
 import type { MeshSettings } from './settings.ts';
@@ -25,12 +25,17 @@ export const noCounts = (): LaneCounts => {
 };
 
 export interface LinkLaneEvents {
+  /** Schedules the sending of the collected frames. */
+  defer(lane: Lane, flush: () => void): void;
   frames(lane: Lane, frames: readonly unknown[]): void;
   /** What the peer says beside frames. */
   pinged(lane: Lane, words: string): void;
   /** It cannot go on. Told in the midst of `send`, too. @param isPeersFault it sent what cannot be, or does not read */
   broken(reason: string, isPeersFault: boolean): void;
 }
+
+/** A smaller message fits the shared pool of `Buffer`, so its copy is cheap. */
+const lentBytesMin = 4 * 1024;
 
 export class LinkLane {
   readonly name: Lane;
@@ -41,7 +46,6 @@ export class LinkLane {
   readonly #bounds: MessageBounds;
   /** Of a message of several frames. */
   readonly #togetherBytesMax: number;
-  readonly #packer = new FramePacker();
   readonly #batch = new FrameBatch();
   #isOpen = true;
   #isFlushing = false;
@@ -67,13 +71,13 @@ export class LinkLane {
   }
 
   send(frame: unknown): void {
-    const packed = this.#packer.pack(frame);
+    const packed = packFrame(frame);
     const { frameMessagesMax } = limits;
-    if (packed.bytes + 16 > this.#settings.messageBytesMax) {
-      return this.#events.broken(`a frame of ${packed.bytes} bytes exceeds the message size limit`, false);
+    if (packed.length + 16 > this.#settings.messageBytesMax) {
+      return this.#events.broken(`a frame of ${packed.length} bytes exceeds the message size limit`, false);
     }
     // A value is a byte at least, so several frames together never hold more values than a peer takes of one message.
-    if (this.#batch.count > 0 && this.#batch.bytes + packed.bytes > this.#togetherBytesMax) this.flush();
+    if (this.#batch.count > 0 && this.#batch.bytes + packed.length > this.#togetherBytesMax) this.flush();
     this.#batch.add(packed);
     this.#counts.framesOut++;
     if (this.#batch.count >= frameMessagesMax) this.flush();
@@ -85,9 +89,7 @@ export class LinkLane {
     }
     if (this.#isFlushing || this.#batch.count === 0) return;
     this.#isFlushing = true;
-    // After all that this callback of the loop still does. Waiting for the end of the turn would cost whoever sends at
-    // its end a whole turn more; those who have much to say gather it themselves.
-    queueMicrotask(() => {
+    this.#events.defer(this.name, () => {
       this.#isFlushing = false;
       this.flush();
     });
@@ -95,10 +97,13 @@ export class LinkLane {
 
   flush(): void {
     if (!this.#isOpen || this.#batch.count === 0) return;
-    const message = this.#batch.take();
+    const { message, release } = this.#batch.take();
     this.#counts.messagesOut++;
     this.#counts.bytesOut += message.length;
-    this.#socket.send(message);
+    // A message that waits for a slow peer must not hold a buffer that is much larger than itself.
+    if (message.length >= lentBytesMin && this.#socket.bytesWaiting === 0) return this.#socket.send(message, release);
+    this.#socket.send(Buffer.from(message));
+    release();
   }
 
   get bytesInFlight(): number {

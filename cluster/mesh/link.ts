@@ -60,6 +60,8 @@ export class Link {
     this.#events = events;
     this.#early = greeted.early;
     const laneEvents = {
+      // Calls, answers, appends and acknowledgements come from different callbacks of a turn, and can share one write.
+      defer: (lane: Lane, flush: () => void) => (lane === 'log' ? clock.soon(flush) : queueMicrotask(flush)),
       frames: (lane: Lane, frames: readonly Frame[]) => this.#received(lane, frames),
       pinged: (lane: Lane, words: string) => {
         if (lane === 'control') this.#readThere = parseRead(words) ?? this.#readThere;

@@ -39,12 +39,15 @@ void describe('links', () => {
     );
   });
 
-  void test('frames that are sent without a pause between leave as one message', async (t) => {
+  void test('log frames of one turn leave as one message', async (t) => {
     const world = new MeshWorld(t);
     const [a, b] = [await world.node(n1), await world.node(n2)];
     acquaint(a, b);
     await linked(a, b);
-    for (let i = 0; i < 50; i++) a.transport.send(n2, 'log', i);
+    for (let i = 0; i < 50; i++) {
+      a.transport.send(n2, 'log', i);
+      await Promise.resolve();
+    }
     await until(() => b.received.length === 50, 'all of them are here');
     const { log } = b.transport.stats().lanes;
     assert.deepEqual([log.framesIn, log.messagesIn, a.transport.stats().lanes.log.messagesOut], [50, 1, 1]);

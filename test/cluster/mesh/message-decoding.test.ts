@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { FrameBatch, FramePacker } from '../../../cluster/mesh/frame-batch.ts';
+import { FrameBatch, packFrame } from '../../../cluster/mesh/frame-batch.ts';
 import { decodeMessage, type MessageBounds } from '../../../cluster/mesh/message-decoding.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { pack } from '../../../runtime/codec/codec.ts';
@@ -24,12 +24,11 @@ void describe('messages', () => {
   for (const count of [1, 2, 15, 16, 255, 256, 1_000]) {
     void test(`a batch of ${count} frames comes out as it went in`, () => {
       const batch = new FrameBatch();
-      const packer = new FramePacker();
-      // Some are large, so that both ways of packing are taken, each behind the other.
+      // Some are large, so that the buffer has to grow.
       const frames = Array.from({ length: count }, (_, i) => [i, `frame ${i}`.repeat(i % 5 < 2 ? 1 : 1_000)]);
-      for (const frame of frames) batch.add(packer.pack(frame));
+      for (const frame of frames) batch.add(packFrame(frame));
       assert.equal(batch.count, count);
-      assert.deepEqual(decodeMessage(batch.take(), { ...bounds, bytesMax: 10_000_000 }), frames);
+      assert.deepEqual(decodeMessage(batch.take().message, { ...bounds, bytesMax: 10_000_000 }), frames);
       assert.deepEqual([batch.count, batch.bytes], [0, 0]);
     });
   }
