@@ -32,9 +32,12 @@ export default {
     ...(await import('../../actors/admin/operator/endpoints.ts')).operatorAdmin,
     (await import('../../actors/admin/audit/audit-admin.ts')).auditSearch,
   ],
-  async routes({ node, throttle, logins, bug }) {
-    const { adminApp } = await import('../../actors/edge/http/admin-v1/app.ts');
-    return adminApp({ commands: node, throttle, logins, bug });
+  async routes({ commands, throttle, logins, bug }) {
+    const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
+    return routesOnFirstUse(['/admin/v1/*'], async () => {
+      const { adminApp } = await import('../../actors/edge/http/admin-v1/app.ts');
+      return adminApp({ commands: await commands(), throttle, logins, bug });
+    });
   },
   lifeCycle: async () => [(await import('../../actors/admin/operator/domain-rights-holding.ts')).domainRightsHolding],
 } satisfies Feature;

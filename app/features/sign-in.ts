@@ -23,9 +23,13 @@ export default {
   commands: async () => (await import('../../actors/admin/sign-in/sign-in-cli.ts')).signInCli,
   endpoints: async () => (await import('../../actors/admin/sign-in/sign-in-admin.ts')).signInAdmin,
   async routes({ node, throttle, logins, log, bug }) {
-    const { authApp } = await import('../../actors/edge/http/auth/auth-app.ts');
+    const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
     const { selfServiceRoutes } = await import('../../actors/edge/http/self-service/routes.ts');
-    return [authApp({ ...node, throttle, logins, log, bug }), selfServiceRoutes({ node, throttle, logins, bug })];
+    const auth = routesOnFirstUse(['/auth/*'], async () => {
+      const { authApp } = await import('../../actors/edge/http/auth/auth-app.ts');
+      return authApp({ ...node, throttle, logins, log, bug });
+    });
+    return [auth, selfServiceRoutes({ node, throttle, logins, bug })];
   },
   lifeCycle: async () => [...(await import('../../actors/admin/sign-in/holdings.ts')).signInHoldings],
 } satisfies Feature;

@@ -1,9 +1,8 @@
 /** The kind of key that lists certificate files with their keys. */
-import type { z } from 'zod';
 import type { CertificatePaths } from '../lifecycle/certificate-files.ts';
-import { field, InvalidValueError } from './fields.ts';
+import { type Field, field, InvalidValueError } from './fields.ts';
 
-export function certificatePairs({ does }: { readonly does: string }): z.ZodType<readonly CertificatePaths[]> {
+export function certificatePairs({ does }: { readonly does: string }): Field<readonly CertificatePaths[]> {
   return field({
     does,
     default: '',

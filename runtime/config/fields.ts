@@ -2,7 +2,6 @@
  * The kinds of values that a key can have. Each takes what TOML gives (a string, a number, a list …) as well as the text
  * that the environment and `--set` give, and says in words what it allows.
  */
-import { z } from 'zod';
 import { durationQuantity, type Quantity, sizeQuantity, unitWarning } from '../base/quantities.ts';
 import { formatSize } from '../base/sizes.ts';
 
@@ -17,9 +16,9 @@ export interface FieldFacts {
   /** What is allowed, to complete "it must be …". */
   readonly form: string;
   readonly defaultText: string;
-  readonly unit?: FieldUnit;
+  readonly unit?: FieldUnit | undefined;
   /** True if an invalid value may hold a secret, so that its error must not repeat it. */
-  readonly isSecret?: boolean;
+  readonly isSecret?: boolean | undefined;
 }
 
 /** Describes a key whose value is a duration or a size. */
@@ -47,30 +46,31 @@ export interface FieldOptions<T> {
 /** Thrown by a reading to explain more than `form` does. */
 export class InvalidValueError extends Error {}
 
-export function field<T>(options: FieldOptions<T>): z.ZodType<T> {
-  const { does, form, read, unit, defaultText = String(options.default) } = options;
-  const facts: FieldFacts = { does, form, defaultText: defaultText === '' ? 'none' : defaultText };
-  return z
-    .unknown()
-    .transform((value, context): T => {
-      const misfit = misfitOf(value, read, form);
-      if (misfit.value !== undefined) return misfit.value;
-      context.addIssue({ code: 'custom', message: misfit.text });
-      return z.NEVER;
-    })
-    .prefault(options.default)
-    .meta({ ...facts, unit, isSecret: options.isSecret });
-}
+/** One configuration key, without its name. */
+export class Field<T = unknown> {
+  readonly facts: FieldFacts;
+  readonly #o: FieldOptions<T>;
 
-function misfitOf<T>(value: unknown, read: Reading<T>, form: string): { readonly value?: T; readonly text: string } {
-  try {
-    const found = read(value);
-    return found === undefined ? { text: `it must be ${form}` } : { value: found, text: '' };
-  } catch (error) {
-    if (!(error instanceof InvalidValueError)) throw error;
-    return { text: `${error.message}; it must be ${form}` };
+  constructor(options: FieldOptions<T>) {
+    const { does, form, unit, isSecret, defaultText = String(options.default) } = options;
+    this.#o = options;
+    this.facts = { does, form, defaultText: defaultText === '' ? 'none' : defaultText, unit, isSecret };
+  }
+
+  /** Returns either the value, or the reason why it is not allowed. */
+  read(given: unknown = this.#o.default): { readonly value?: T; readonly problem?: string } {
+    const { read, form } = this.#o;
+    try {
+      const value = read(given);
+      return value === undefined ? { problem: `it must be ${form}` } : { value };
+    } catch (error) {
+      if (!(error instanceof InvalidValueError)) throw error;
+      return { problem: `${error.message}; it must be ${form}` };
+    }
   }
 }
+
+export const field = <T>(options: FieldOptions<T>): Field<T> => new Field(options);
 
 type Common = Pick<FieldOptions<never>, 'does' | 'defaultText'>;
 
@@ -82,7 +82,7 @@ interface TextOptions extends Common {
   readonly tidy?: (value: unknown) => unknown;
 }
 
-export function text(o: TextOptions): z.ZodType<string> {
+export function text(o: TextOptions): Field<string> {
   const { pattern = /^[^\0]*$/s, tidy = (value) => value } = o;
   return field({
     ...o,
@@ -98,7 +98,7 @@ export const trimmed = (value: unknown): unknown => (typeof value === 'string' ?
 /** A keyword may be written in any letter case, and with blanks around it. */
 export const keywordOf = (value: unknown): unknown => (typeof value === 'string' ? value.trim().toLowerCase() : value);
 
-export function oneOf<const T extends string>(o: Common & { default: T; values: readonly T[] }): z.ZodType<T> {
+export function oneOf<const T extends string>(o: Common & { default: T; values: readonly T[] }): Field<T> {
   return field({
     ...o,
     form: `one of ${o.values.join(', ')}`,
@@ -111,7 +111,7 @@ const flagValues: ReadonlyMap<unknown, boolean> = new Map([
   ...[false, 'false', 'no', 'off'].map((spelling) => [spelling, false] as const),
 ]);
 
-export function flag(o: Common & { default: 'true' | 'false' }): z.ZodType<boolean> {
+export function flag(o: Common & { default: 'true' | 'false' }): Field<boolean> {
   return field({ ...o, form: 'true or false', read: (value) => flagValues.get(keywordOf(value)) });
 }
 
@@ -121,7 +121,7 @@ interface Range {
   readonly max: number;
 }
 
-export function count(o: Common & Range): z.ZodType<number> {
+export function count(o: Common & Range): Field<number> {
   const { min, max } = o;
   return field({
     ...o,
@@ -130,7 +130,7 @@ export function count(o: Common & Range): z.ZodType<number> {
   });
 }
 
-export function milliseconds(o: Common & Range): z.ZodType<number> {
+export function milliseconds(o: Common & Range): Field<number> {
   return field({
     ...o,
     form: `milliseconds from ${o.min} to ${o.max}, or with a unit: 500ms, 30s, 5min`,
@@ -138,7 +138,7 @@ export function milliseconds(o: Common & Range): z.ZodType<number> {
   });
 }
 
-export function sizeBytes(o: Common & Range): z.ZodType<number> {
+export function sizeBytes(o: Common & Range): Field<number> {
   return field({
     ...o,
     defaultText: `${o.default} (${formatSize(o.default)})`,

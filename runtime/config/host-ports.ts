@@ -4,8 +4,7 @@
  * `listeners.ts`.
  */
 import { isIPv4, isIPv6 } from 'node:net';
-import type { z } from 'zod';
-import { field, type FieldFacts, InvalidValueError } from './fields.ts';
+import { type Field, field, type FieldFacts, InvalidValueError } from './fields.ts';
 import { formatRegistryUrl, parseRegistryUrl, type RegistryUrl, registryUrlForm } from './registry-url.ts';
 
 export interface HostPort {
@@ -45,7 +44,7 @@ type Facts = Pick<FieldFacts, 'does'> & { readonly defaultText?: string };
 const hostPortForm = 'a host and a port such as n1.example.net:2580, 192.0.2.1:2580 or [2001:db8::1]:2580';
 
 /** Empty, or one of them in its usual form. */
-export function hostPort(o: Facts): z.ZodType<string> {
+export function hostPort(o: Facts): Field<string> {
   return field({
     ...o,
     default: '',
@@ -58,7 +57,7 @@ export function hostPort(o: Facts): z.ZodType<string> {
  * Places to look for other nodes: `host:port`, `_service._proto.name` (DNS SRV), the URL of a service registry, or `file:/path`
  * with such entries. The values are normalized texts, which `parseSeed` parses.
  */
-export function seedPlaces(o: Facts): z.ZodType<readonly string[]> {
+export function seedPlaces(o: Facts): Field<readonly string[]> {
   return field({
     ...o,
     default: '',
@@ -99,7 +98,7 @@ function usualSeed(text: string): string {
 }
 
 /** A node may be named several times: its addresses are tried in turn. */
-export function nodeAddresses(o: Facts): z.ZodType<readonly NodeAddress[]> {
+export function nodeAddresses(o: Facts): Field<readonly NodeAddress[]> {
   return field({
     ...o,
     default: '',

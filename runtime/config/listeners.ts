@@ -6,9 +6,8 @@
  *     listen = [{ address = ":25", tls = "starttls", proxyProtocol = true, trusted = ["10.0.0.7", "10.1.0.0/24"] }]
  */
 import { isIP } from 'node:net';
-import type { z } from 'zod';
 import { networkMatcher } from '../base/ip-networks.ts';
-import { field, keywordOf, InvalidValueError } from './fields.ts';
+import { type Field, field, keywordOf, InvalidValueError } from './fields.ts';
 import { usualNetwork } from './trusted-networks.ts';
 
 export type ListenerTls = 'none' | 'starttls' | 'implicit';
@@ -37,7 +36,7 @@ export interface ListenerRules {
 
 export function listeners(
   options: ListenerRules & { readonly does: string; readonly default: string },
-): z.ZodType<readonly Listener[]> {
+): Field<readonly Listener[]> {
   const { does, tls, noProxyReason } = options;
   const proxied = noProxyReason === undefined ? ', proxyProtocol, trusted' : '';
   const hasChoices = tls.length > 1 || noProxyReason === undefined;

@@ -134,7 +134,7 @@ function takeNodeFiles(
   beforeFile: ReadonlyMap<string, Given>,
   given: Map<string, Given>,
 ): void {
-  const data = given.get('data')?.value ?? names.keys.find(({ key }) => key === 'data')?.field.parse(undefined);
+  const data = given.get('data')?.value ?? names.keys.find(({ key }) => key === 'data')?.field.read().value;
   if (typeof data !== 'string') return;
   const inFile = new Map<string, Given>();
   const nodeFile = findNodeFile(data);
@@ -214,10 +214,10 @@ function parsed(keys: readonly ConfigKey[], given: ReadonlyMap<string, Given>): 
   const problems: string[] = [];
   for (const { key, field, isSecret } of keys) {
     const { value, source } = given.get(key) ?? { value: undefined, source: 'default' };
-    const result = field.safeParse(value);
+    const result = field.read(value);
     const shown = isSecret === true ? 'the given value' : JSON.stringify(value);
-    if (result.success) put(config, key.split('.'), result.data);
-    else problems.push(`${source}: ${key} cannot be ${shown}: ${result.error.issues[0]?.message}.`);
+    if (result.problem === undefined) put(config, key.split('.'), result.value);
+    else problems.push(`${source}: ${key} cannot be ${shown}: ${result.problem}.`);
   }
   if (problems.length > 0) throw badConfigValue(problems.join('\n'));
   return config;

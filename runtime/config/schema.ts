@@ -4,9 +4,8 @@
  * Each subsystem has a `config.ts`, and `app/config.ts` collects them. The file, the environment, `--set` and
  * `ringpost config describe` then know every key.
  */
-import { z } from 'zod';
 import { invariant } from '../base/invariant.ts';
-import type { FieldFacts } from './fields.ts';
+import { Field, type FieldFacts } from './fields.ts';
 
 /** The facts that defaults depend on. */
 export interface Machine {
@@ -18,11 +17,11 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Fields, nested like the tables of the TOML file. */
 export interface Fields {
-  readonly [name: string]: z.ZodType | Fields;
+  readonly [name: string]: Field | Fields;
 }
 
 type ValuesOf<Declared> = {
-  readonly [Name in keyof Declared]: Declared[Name] extends z.ZodType<infer Value> ? Value : ValuesOf<Declared[Name]>;
+  readonly [Name in keyof Declared]: Declared[Name] extends Field<infer Value> ? Value : ValuesOf<Declared[Name]>;
 };
 
 /** The keys of one subsystem. Several parts may add keys to the same section. */
@@ -54,7 +53,7 @@ export interface ConfigKey extends FieldFacts {
   readonly key: string;
   /** For example `RINGPOST_LOG_LEVEL`. */
   readonly variable: string;
-  readonly field: z.ZodType;
+  readonly field: Field;
 }
 
 export const variablePrefix = 'RINGPOST_';
@@ -69,8 +68,8 @@ export function keysOfParts(parts: readonly ConfigPart[], machine: Machine): Con
 function keysOfFields(fields: Fields, prefix: string): ConfigKey[] {
   return Object.entries(fields).flatMap(([name, field]): ConfigKey[] => {
     const key = `${prefix}${name}`;
-    if (!(field instanceof z.ZodType)) return keysOfFields(field, `${key}.`);
-    return [{ key, variable: variableOf(key), field, ...(field.meta() as unknown as FieldFacts) }];
+    if (!(field instanceof Field)) return keysOfFields(field, `${key}.`);
+    return [{ key, variable: variableOf(key), field, ...field.facts }];
   });
 }
 

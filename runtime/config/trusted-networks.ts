@@ -1,11 +1,10 @@
 /** Keys that grant a right to the clients in a list of IP networks. `../base/ip-networks.ts` matches the addresses. */
-import type { z } from 'zod';
 import { formatNetwork, networkBase, parseNetwork } from '../base/ip-networks.ts';
-import { field, InvalidValueError } from './fields.ts';
+import { type Field, field, InvalidValueError } from './fields.ts';
 import { entriesOf } from './host-ports.ts';
 
 /** The value is a list of networks in their usual spelling. It is empty by default. */
-export function trustedNetworks({ does }: { readonly does: string }): z.ZodType<readonly string[]> {
+export function trustedNetworks({ does }: { readonly does: string }): Field<readonly string[]> {
   return field({
     does,
     default: '',
@@ -19,7 +18,7 @@ export function trustedNetworks({ does }: { readonly does: string }): z.ZodType<
 const allNetworks = ['0.0.0.0/0', '::/0'];
 
 /** For a key that restricts something that is open by default. `all` stands for every address, and an empty list for none. */
-export function allowedNetworks({ does }: { readonly does: string }): z.ZodType<readonly string[]> {
+export function allowedNetworks({ does }: { readonly does: string }): Field<readonly string[]> {
   return field({
     does,
     default: 'all',

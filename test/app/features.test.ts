@@ -8,6 +8,7 @@ import { permissionCatalogue } from '../../app/catalogues.ts';
 import { commandsFor } from '../../app/commands.ts';
 import { featureList, merged } from '../../app/features.ts';
 import { httpTables } from '../../app/http.ts';
+import { allEndpoints } from '../support/endpoints.ts';
 import { hintedKinds, kinds } from '../../app/kinds.ts';
 import { repositoryRoot } from '../../drill/harness/child.ts';
 import { systemIo } from '../../runtime/cli/io.ts';
@@ -39,7 +40,7 @@ void test('every permission and every alert setting that the code names is decla
   const permissions = new Set(source.match(/(?<=(?:\{ permission: |holds\([\w.]+, )')\w+\.(?:read|write|run)(?=')/g));
   const thresholds = new Set(source.match(/(?<=')alerts\.(?!write'|json')\w+(?=')/g));
   assert.ok(permissions.has('reroute.write') && thresholds.has('alerts.queueAge'));
-  for (const { permission } of httpTables.rows) permissions.add(permission);
+  for (const { permission } of allEndpoints) permissions.add(permission);
   for (const name of permissions) assert.ok(permissionCatalogue.isKnown(name), name);
   for (const key of thresholds) assert.ok(key in settingsTable, key);
 });
@@ -63,6 +64,11 @@ void test('the first word of a command line loads all commands under it', async 
         `${name}: add ${word} to extendsWords`,
       );
   }
+});
+
+void test('every endpoint is found by its name', async () => {
+  for (const row of allEndpoints) assert.ok((await httpTables.endpoints(row.name)).includes(row), row.name);
+  assert.deepEqual(await httpTables.endpoints('account-unknown'), []);
 });
 
 void test('a mistyped command gets all commands, for the suggestion', async () => {

@@ -58,7 +58,6 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   ws: 'cluster/mesh/lane-socket.ts',
   // Vocabulary rather than a part that could be changed: a schema stands beside what it checks, at each way in.
   zod: [
-    'runtime/config/',
     'runtime/cli/',
     'actors/admin/',
     'actors/operations/alerts/',

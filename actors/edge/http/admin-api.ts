@@ -23,8 +23,8 @@ export interface AdminCommands extends NodeContext {
 }
 
 export interface AdminApiOptions extends Pick<AdminContext, 'clock' | 'random'> {
-  /** Asked at each request. */
-  readonly commands: () => Promise<AdminCommands>;
+  /** Called at each request. The result includes the endpoint of that name, if there is one. */
+  readonly commands: (endpoint: string) => Promise<AdminCommands>;
   /** `adminSocketPath(dataDirectory)`. */
   readonly socketPath: string;
   /** An error that is no refusal: a bug, for the node's log. */
@@ -39,7 +39,7 @@ export interface AdminApi {
 /** @throws {OperationError} `alreadyRunning`, `socketPathTooLong` */
 export async function startAdminApi(options: AdminApiOptions): Promise<AdminApi> {
   const app = new Hono();
-  app.post('/admin/:name', async (c) => answer(c, await options.commands(), options.bug));
+  app.post('/admin/:name', async (c) => answer(c, await options.commands(c.req.param('name')), options.bug));
   app.notFound((c) => errorResponse(c, unknownCommand(new URL(c.req.url).pathname)));
   app.onError((error, c) => {
     options.bug('admin API', error);

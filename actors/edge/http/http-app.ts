@@ -84,7 +84,7 @@ export function httpApp({ core, clock, api, bug }: HttpAppOptions): Hono<HttpEnv
   return app;
 }
 
-function notFound(c: Context<HttpEnv>): Response {
+export function notFound(c: Context<HttpEnv>): Response {
   const hint = c.env.isPublic ? '' : ' Available: /console, /healthz, /readyz, /metrics and /openapi.json.';
   return problem(404, 'not found', `No such endpoint.${hint}`);
 }

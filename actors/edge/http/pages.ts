@@ -8,11 +8,10 @@ import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
 import { trackedSteps } from '../../delivery/routing/tracked-steps.ts';
 import { Tracker } from '../../delivery/routing/tracker.ts';
 import { LoginLog } from '../listener/login-log.ts';
-import type { AdminCommands } from './admin-api.ts';
 import type { ReportBug } from './admin-call.ts';
 import { adminNetworkGuard } from './admin-networks.ts';
+import { routesOnFirstUse } from './on-first-use.ts';
 import type { ApiContext } from './v1/api-context.ts';
-import { apiApp } from './v1/api.ts';
 import { ByteBudget } from './v1/byte-budget.ts';
 import { webApp } from './web/web-app.ts';
 import type { HttpWorkerConfig } from './worker.ts';
@@ -21,20 +20,19 @@ import type { Services } from './services.ts';
 export type Routes = Hono<any>;
 
 /** What the routes of all features share, so that one limit on logins and on memory covers them. */
-export interface RouteContext extends ApiContext {
-  readonly node: AdminCommands;
+export interface RouteContext extends ApiContext, Pick<Services, 'node' | 'commands'> {
   readonly logins: LoginLog;
   readonly log: Logger;
 }
 
 export async function makePages(
-  { commands, routes }: Services,
+  { node, commands, routes }: Services,
   config: HttpWorkerConfig,
   bug: ReportBug,
   log: Logger,
 ): Promise<Routes> {
   const { limits, version } = config;
-  const { core, clock, random, hostname } = commands;
+  const { core, clock, random, hostname } = node;
   const common = { core, clock, random, hostname };
   const throttle = new LoginThrottle(clock);
   const logins = new LoginLog('http', log, clock);
@@ -52,10 +50,10 @@ export async function makePages(
   };
   const apps: readonly Routes[] = [
     adminNetworkGuard(config.adminNetworks),
-    ...(await routes({ ...apiContext, logins, node: commands, log })),
+    ...(await routes({ ...apiContext, logins, node, commands, log })),
     // Last, because they answer the paths that are left.
     webApp(core),
-    apiApp(apiContext, version),
+    routesOnFirstUse(['/v1/*', '/openapi.json'], async () => (await import('./v1/api.ts')).apiApp(apiContext, version)),
   ];
   return apps.reduce((all, app) => all.route('/', app), new Hono());
 }

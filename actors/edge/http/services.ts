@@ -1,8 +1,9 @@
 /**
  * The services that the HTTP thread runs even without a listener: the admin commands, the audit log and the alerts.
  *
- * They are separate from `worker.ts` so that a node can become ready before they are loaded (`loaded-later.ts`).
+ * They are separate from `worker.ts` so that a node can become ready before they are loaded.
  */
+import { flushCompileCache } from 'node:module';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
@@ -15,19 +16,23 @@ import { makeKeyPair } from '../../directory/dkim/key-pair.ts';
 import type { AdminCommands } from './admin-api.ts';
 import { webOriginOf } from '../../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './worker.ts';
+import type { NodeContext } from '../../admin/access/invoke.ts';
 import type { Catalogues } from '../../admin/admin-context.ts';
 import type { RuleTable } from '../../operations/alerts/rules.ts';
 import type { RouteContext, Routes } from './pages.ts';
 
 /** The parts of all features that run in this thread. */
 export interface HttpTables extends Catalogues {
-  readonly rows: readonly AdminRow[];
+  /** Loads the endpoints of the feature that has the one of this name. Without a name, it loads all. */
+  readonly endpoints: (name?: string) => Promise<readonly AdminRow[]>;
   readonly alertRules: RuleTable;
   readonly routes: (context: RouteContext) => Promise<readonly Routes[]>;
 }
 
 export interface Services extends Pick<HttpTables, 'routes'> {
-  readonly commands: AdminCommands;
+  readonly node: NodeContext;
+  /** See `HttpTables.endpoints`. */
+  readonly commands: (endpoint?: string) => Promise<AdminCommands>;
   readonly alerts: AlertService;
   /** Writes the audit records that still wait. */
   stopAudit(): Promise<void>;
@@ -36,11 +41,11 @@ export interface Services extends Pick<HttpTables, 'routes'> {
 export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log: Logger): Promise<Services> {
   const { hostname, clientServices, isOpenToMail, dnsServers } = config;
   const { httpTables } = (await import(config.tablesUrl)) as { httpTables: HttpTables };
-  const { alertRules: rules, routes, ...tables } = httpTables;
+  const { alertRules: rules, routes, endpoints, ...tables } = httpTables;
   const common = { ...tables, core, clock: systemClock, random: systemRandom, hostname };
   const alerts = new AlertService({ ...common, ...config.alerts, rules, dnsServers, log });
   await alerts.start();
-  const commands: AdminCommands = {
+  const node: NodeContext = {
     ...common,
     hashPassword,
     checkPasswordHash: requirePasswordHash,
@@ -53,5 +58,10 @@ export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log:
     isConsoleRestricted: !config.adminNetworks.includes('0.0.0.0/0'),
     alerts,
   };
-  return { alerts, commands, routes, stopAudit: startAudit(common, log) };
+  const commands: Services['commands'] = async (endpoint) => {
+    const rows = await endpoints(endpoint);
+    flushCompileCache();
+    return { ...node, rows };
+  };
+  return { alerts, node, commands, routes, stopAudit: startAudit(common, log) };
 }

@@ -9,7 +9,7 @@ import type { CertificateSet } from '../../../runtime/threads/control-channel.ts
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import { startAdminApi } from './admin-api.ts';
 import { startHttpEdge } from './http-edge.ts';
-import { loadedLater } from './loaded-later.ts';
+import { onFirstUse } from './on-first-use.ts';
 import type { ProxyRules } from './request-client.ts';
 import type { Services } from './services.ts';
 
@@ -42,21 +42,20 @@ export interface HttpWorkerConfig {
   readonly logLevel: string;
 }
 
+/** A restarting node serves the mail that waited for it before it compiles the alerts. */
+const servicesDelayMs = 3_000;
+
 runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
   const log = threadLogger(name, config.logLevel);
   const bug = (what: string, error: unknown): void => log.error({ err: error }, what);
   let loaded: Services | undefined;
-  const services = loadedLater(systemClock, async () => {
+  const services = onFirstUse(async () => {
     const { makeServices } = await import('./services.ts');
     return (loaded = await makeServices(core, config, log));
   });
+  systemClock.after(servicesDelayMs, () => void services().catch((error: unknown) => bug('cannot start the alerts', error)));
   const loadPages = async () => {
-    // The edge imports the third one itself, at a scrape, which may be much later.
-    const [running, { makePages }] = await Promise.all([
-      services(),
-      import('./pages.ts'),
-      import('../../../runtime/observe/metrics-text.ts'),
-    ]);
+    const [running, { makePages }] = await Promise.all([services(), import('./pages.ts')]);
     return await makePages(running, config, bug, log);
   };
   const { metricsTokenFile } = config;
@@ -72,15 +71,14 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
     clock: systemClock,
     bug,
     log,
-    // A witness has no listener, and no memory to spare.
-    api: config.listeners.length === 0 ? null : loadedLater(systemClock, loadPages),
+    api: onFirstUse(loadPages),
   });
   const admin = await startAdminApi({
     socketPath: config.adminSocketPath,
     clock: systemClock,
     random: systemRandom,
     bug,
-    commands: async () => (await services()).commands,
+    commands: async (endpoint) => await (await services()).commands(endpoint),
   });
   for (const address of http.addresses) log.info({ ...address }, 'HTTP listener started');
   return {

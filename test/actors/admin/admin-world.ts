@@ -33,7 +33,7 @@ import { configSchema } from '../../../app/config.ts';
 import { requirePasswordHash } from '../../../actors/directory/account/password.ts';
 import type { AdminContext } from '../../../actors/admin/admin-context.ts';
 import type { KeyPair } from '../../../actors/directory/dkim/key-pair.ts';
-import { httpTables } from '../../../app/http.ts';
+import { allEndpoints } from '../../support/endpoints.ts';
 import { commandsWith, commandTable } from '../../support/command-table.ts';
 import { catalogues } from '../../support/tables.ts';
 
@@ -125,7 +125,7 @@ export async function adminWorld(
     clock: context.clock,
     random: context.random,
     socketPath: adminSocketPath(directory),
-    commands: () => Promise.resolve({ ...context, rows: httpTables.rows }),
+    commands: () => Promise.resolve({ ...context, rows: allEndpoints }),
     bug: (what, error) => void bugs.push({ what, error }),
   });
   const cli = (words: readonly string[], input: string | Uint8Array = ''): Promise<CliSaid> =>

@@ -9,7 +9,7 @@ import { type AuditRecord, auditLog } from '../../../actors/operations/audit-log
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { adminWorld } from './admin-world.ts';
 import { settingsTable } from '../../support/tables.ts';
-import { httpTables } from '../../../app/http.ts';
+import { allEndpoints } from '../../support/endpoints.ts';
 
 const ann = 'ann@a.example';
 
@@ -26,7 +26,7 @@ async function auditWorld(t: TestContext) {
   const world = await adminWorld();
   t.after(() => world.stop());
   const call = (caller: Caller, name: string, args: unknown) =>
-    invoke(httpTables.rows.find((row) => row.name === name)!, caller, world.context, args);
+    invoke(allEndpoints.find((row) => row.name === name)!, caller, world.context, args);
   const search = (args: object = {}, caller = localCaller) =>
     call(caller, 'audit', { limit: 1_000, ...args }) as Promise<AuditPage>;
   for (const domain of ['a.example', 'b.example']) await world.json(['domain', 'add', domain]);
@@ -132,13 +132,13 @@ void test('no endpoint has a field for a secret or for content whose text is rec
   const sensitive =
     /CANARY[\w.]*(?:password|secret|token|hash|credential|value|source|message|subject|text|body|grep)[\w.]*/gi;
   const sent: unknown[] = [];
-  for (const { name, schema } of httpTables.rows) {
+  for (const { name, schema } of allEndpoints) {
     const args = canaries(z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }) as JsonSchema, '');
     sent.push(args);
     await assert.rejects(call(operator(name, { kind: 'account' }), name, args), { code: 'notAllowed' });
   }
   const { records } = await search({ outcome: 'denied' });
-  assert.equal(records.length, httpTables.rows.length);
+  assert.equal(records.length, allEndpoints.length);
   assert.ok(JSON.stringify(sent).match(sensitive)!.length > 15);
   assert.match(JSON.stringify(records), /CANARY\.address/);
   assert.equal(JSON.stringify(records).match(sensitive), null);

@@ -10,7 +10,7 @@ import { submit } from '../../../actors/delivery/routing/submit.ts';
 import { Tracker } from '../../../actors/delivery/routing/tracker.ts';
 import { accounts } from '../../../actors/directory/account/protocol.ts';
 import { sendLimits } from '../../../actors/directory/send-limit/protocol.ts';
-import { httpTables } from '../../../app/http.ts';
+import { allEndpoints } from '../../support/endpoints.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
@@ -26,7 +26,7 @@ after(() => world.admin.stop());
 const run = (line: string): Promise<any> => world.admin.json(line.split(' '));
 const changed = async (line: string): Promise<number> => (await run(`${line} --yes`)).count;
 const call = (name: string, args: object, caller = localCaller, context = world.admin.context): Promise<any> =>
-  invoke(httpTables.rows.find((row) => row.name === name)!, caller, context, args, Buffer.alloc(0));
+  invoke(allEndpoints.find((row) => row.name === name)!, caller, context, args, Buffer.alloc(0));
 
 /** Submits tracked mail, whose choice of the accepting actor is the most involved. */
 async function send(login: string, to: string, { reversePath = login, isScheduled = false } = {}): Promise<void> {

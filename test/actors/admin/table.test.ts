@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { say } from './admin-world.ts';
-import { httpTables } from '../../../app/http.ts';
+import { allEndpoints } from '../../support/endpoints.ts';
 import { commandTable } from '../../support/command-table.ts';
 
 const { rows, nouns } = commandTable;
@@ -20,14 +20,14 @@ void test('every subcommand has a permission, a summary, examples and a noun tha
 });
 
 void test('names are given once, on the command line and in the admin API', () => {
-  for (const table of [rows, httpTables.rows]) {
+  for (const table of [rows, allEndpoints]) {
     const names = table.map((row) => row.name);
     assert.deepEqual(names, [...new Set(names)]);
   }
 });
 
 void test('every row of the admin API has a permission and a summary, and refuses arguments that it does not know', async () => {
-  for (const row of httpTables.rows) {
+  for (const row of allEndpoints) {
     assert.match(row.permission, permission, row.name);
     assert.match(row.summary, /^[A-Z].*[^.]$/, row.name);
     await assert.rejects(

@@ -13,13 +13,13 @@ import { productFiles, readRepository } from '../../tidy/repository.ts';
 import { type Node, nodesOf } from '../../tidy/syntax.ts';
 import { commandRows } from './command-line.ts';
 import { settingNames } from '../../support/tables.ts';
-import { httpTables } from '../../../app/http.ts';
+import { allEndpoints } from '../../support/endpoints.ts';
 
 export function declaredNames(): string[] {
   return [
     ...commandRows.flatMap(namesOfCommand),
     ...settingNames.map((name) => `setting ${name.replace(/<[^>]*>/g, '*')}`),
-    ...httpTables.rows.map(({ name }) => `route POST /admin/${name}`),
+    ...allEndpoints.map(({ name }) => `route POST /admin/${name}`),
     ...browserRoutes(),
     ...describeMetrics(metrics).flatMap(({ name, labels }) => labels.map((label) => `metric ${name}{${label}}`)),
     ...mailEventNames.map((name) => `log event ${name}`),

@@ -15,7 +15,7 @@ import { searchLogs } from '../../../../runtime/observe/logs/search.ts';
 import { Segments } from '../../../../runtime/observe/logs/segments.ts';
 import { dmarcSample } from '../../../support/report-samples.ts';
 import { type AdminWorld, adminWorld } from '../admin-world.ts';
-import { httpTables } from '../../../../app/http.ts';
+import { allEndpoints } from '../../../support/endpoints.ts';
 import { permissionCatalogue } from '../../../../app/catalogues.ts';
 
 export function operator(role: string, domains: readonly string[] | null = null): Caller {
@@ -64,7 +64,7 @@ export async function accessWorld(): Promise<AccessWorld> {
     },
   );
   const call: AccessWorld['call'] = (caller, name, args, upload = '') => {
-    const row = httpTables.rows.find((each) => each.name === name);
+    const row = allEndpoints.find((each) => each.name === name);
     assert.ok(row, name);
     return invoke(row, caller, admin.context, args, Buffer.from(upload));
   };

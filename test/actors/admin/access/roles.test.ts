@@ -12,10 +12,10 @@ import { adminRow } from '../../../../actors/admin/admin-context.ts';
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { type AccessWorld, accessWorld, anyEntry, newAccount, operator } from './access-world.ts';
 import { expectedRoles } from './expected-access.ts';
-import { httpTables } from '../../../../app/http.ts';
+import { allEndpoints } from '../../../support/endpoints.ts';
 import { permissionCatalogue } from '../../../../app/catalogues.ts';
 
-const rows = httpTables.rows;
+const rows = allEndpoints;
 const callers = [
   ...['admin', 'support', 'observer', 'none'].map((role) => operator(role)),
   operator('domain-admin', ['a.example']),

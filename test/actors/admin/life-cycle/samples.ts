@@ -16,7 +16,7 @@ import { signInOf } from '../../../../actors/directory/sign-in/protocol.ts';
 import { spamModel } from '../../../../actors/inbound/spam-model/protocol.ts';
 import { sesResources } from '../../../../actors/tracking/ses-resources/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
-import { httpTables } from '../../../../app/http.ts';
+import { allEndpoints } from '../../../support/endpoints.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { silentLog } from '../../../support/bench-core.ts';
 import { newAccount, newAlias } from '../access/access-world.ts';
@@ -25,7 +25,7 @@ export const [ann, bob, info] = ['ann@a.example', 'bob@a.example', 'info@a.examp
 const address = ann;
 
 export function call(context: AdminContext, name: string, args: object, caller = localCaller): Promise<any> {
-  return invoke(httpTables.rows.find((row) => row.name === name)!, caller, context, args, Buffer.from('text'));
+  return invoke(allEndpoints.find((row) => row.name === name)!, caller, context, args, Buffer.from('text'));
 }
 
 type Give = (context: AdminContext, account: Account) => Promise<unknown>;

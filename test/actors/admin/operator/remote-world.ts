@@ -9,7 +9,7 @@ import type { Logger } from '../../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { issue } from '../../../support/certificate-authority.ts';
 import { type AdminWorld, adminWorld, type CliSaid, say } from '../admin-world.ts';
-import { httpTables } from '../../../../app/http.ts';
+import { allEndpoints } from '../../../support/endpoints.ts';
 
 export interface Answer {
   readonly status: number;
@@ -48,7 +48,7 @@ export async function remoteWorld(t: TestContext): Promise<RemoteWorld> {
   const bug = (_what: string, error: unknown): void => void bugs.push(error);
   const log = { info: (fields: object) => void failedLogins.push(fields) } as Pick<Logger, 'info'>;
   const app = adminApp({
-    commands: { ...world.context, core, rows: httpTables.rows },
+    commands: { ...world.context, core, rows: allEndpoints },
     throttle: new LoginThrottle(clock, { ...throttleLimits, clientFailuresMax, failureMsMin: 0 }),
     logins: new LoginLog('http', log, clock),
     bug,

@@ -11,7 +11,7 @@ const key = allowedNetworks({ does: 'Test.' });
 const adminPaths = ['/admin/v1/whoami', '/%61dmin/v1/whoami', '/console', '/console/queue', '/auth/operator/password'];
 
 async function request(value: unknown, address: string, path: string, cookie = ''): Promise<Response> {
-  const app = new Hono<HttpEnv>().route('/', adminNetworkGuard(key.parse(value))).all('*', (c) => {
+  const app = new Hono<HttpEnv>().route('/', adminNetworkGuard(key.read(value).value!)).all('*', (c) => {
     writeCookie(c, 'oidc', `${c.req.query('realm')} secret https://mx.example.org`);
     return c.text('served');
   });
@@ -49,5 +49,5 @@ void test('users keep their pages and their return from the identity provider', 
 
 void test('a malformed network is refused', () => {
   for (const value of ['office', '192.0.2.7/24', '192.0.2.7/0', '192.0.2.0/33'])
-    assert.equal(key.safeParse(value).success, false, value);
+    assert.equal(key.read(value).value, undefined, value);
 });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { test } from 'node:test';
 import { clientFailuresMax, remoteWorld } from '../../../admin/operator/remote-world.ts';
-import { httpTables } from '../../../../../app/http.ts';
+import { allEndpoints } from '../../../../support/endpoints.ts';
 
 const from = (address: string, scheme: string) => ({ 'x-forwarded-for': address, 'x-forwarded-proto': scheme });
 const wrongSecret = (token: string): string => `${token.slice(0, -32)}${'0'.repeat(32)}`;
@@ -85,7 +85,7 @@ void test('the OpenAPI document has every endpoint, and all its references resol
   const document = JSON.parse(text);
   deepEqual(
     Object.keys(document.paths),
-    httpTables.rows.map(({ name }) => `/admin/v1/${name}`),
+    allEndpoints.map(({ name }) => `/admin/v1/${name}`),
   );
   const { post } = document.paths['/admin/v1/operator-add'];
   equal(post['x-permission'], 'operator.write');

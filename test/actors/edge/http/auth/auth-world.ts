@@ -19,6 +19,7 @@ import { BenchCore } from '../../../../support/bench-core.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { totpCode } from '../../../../../actors/directory/sign-in/totp.ts';
 import { httpTables } from '../../../../../app/http.ts';
+import { allEndpoints } from '../../../../support/endpoints.ts';
 import type { HttpEnv } from '../../../../../actors/edge/http/http-app.ts';
 import { selfServiceHandler } from '../../../../../actors/edge/http/self-service/app.ts';
 
@@ -93,7 +94,7 @@ export class AuthWorld {
 
   /** Calls an endpoint as the local socket does. */
   admin(name: string, args: object = {}, node: object = {}): Promise<any> {
-    return invoke(httpTables.rows.find((row) => row.name === name)!, localCaller, { ...this.#node, ...node }, args);
+    return invoke(allEndpoints.find((row) => row.name === name)!, localCaller, { ...this.#node, ...node }, args);
   }
 
   set(settings: Readonly<Record<string, string>>): void {
