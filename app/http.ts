@@ -11,7 +11,8 @@ const loaded = new Map<string, readonly AdminRow[]>();
 /** Most endpoints begin with a command word of their feature, so those features are searched first. */
 async function endpointsWith(name: string): Promise<readonly AdminRow[]> {
   const beginsWith = (word: string): boolean => `${name}-`.startsWith(`${word}-`);
-  const hasWord = ({ words = {}, extendsWords = [] }: Feature): boolean => [...Object.keys(words), ...extendsWords].some(beginsWith);
+  const hasWord = ({ words = {}, extendsWords = [] }: Feature): boolean =>
+    [...Object.keys(words), ...extendsWords].some(beginsWith);
   for (const feature of [...featureList.filter(hasWord), ...featureList]) {
     if (loaded.has(name)) break;
     const rows = (await feature.endpoints?.()) ?? [];

@@ -2,10 +2,12 @@
 import { flushCompileCache } from 'node:module';
 import { BroadcastChannel, type MessagePort, parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import type { Outcome } from '../actor/request.ts';
+import { systemClock } from '../base/clock.ts';
 import { errorData, OperationError, refused } from '../base/errors.ts';
 import type { CoreApi } from './core-api.ts';
 import { type FeedBatch, type FeedItem, feedChannelName, feedSlot, sharedFeedState } from './log-feed.ts';
 import { closeTopic, type LogThreadCall, type LogThreadMessage, type LogThreadSeed } from './log-thread.ts';
+import { RestingHeap } from './resting-heap.ts';
 
 export interface LogService {
   take(thread: string, items: readonly FeedItem[]): void;
@@ -66,4 +68,6 @@ export async function runLogThread<Config>(
     void outcomeOf(call).then((outcome) => send({ id: call.id, outcome }));
   });
   flushCompileCache();
+  // Ends with the thread.
+  void new RestingHeap(systemClock);
 }

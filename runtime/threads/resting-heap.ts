@@ -10,6 +10,7 @@
  * A heap is collected again only after it has grown by half, and never when it is so large that other nodes would notice the pause
  * (about 0.7 ms per megabyte in use). Collection needs `--expose-gc`, which the launcher sets. Without it, V8 decides alone.
  */
+import { flushCompileCache } from 'node:module';
 import { getHeapStatistics } from 'node:v8';
 import type { Clock } from '../base/clock.ts';
 import { trimMalloc } from './malloc-trim.ts';
@@ -76,6 +77,8 @@ export class RestingHeap {
 
   #check(): void {
     this.#cancel = this.#clock.after(checkMs, () => this.#check());
+    // Code that was loaded on demand stays buffered until this call. Without it, each start loads the type stripper for that code.
+    flushCompileCache();
     const used = this.#heap.used();
     this.#idleChecks = this.#heap.busy() < idleShareMax ? this.#idleChecks + 1 : 0;
     const isDue = this.#idleChecks >= idleChecksMin || used > this.#workingBytesMax;

@@ -4,9 +4,13 @@
  * Transactions are ours (`transaction.ts`), because nodemailer's put one ORCPT on all recipients, cannot pause before the final
  * dot, and do not pipeline.
  */
+import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
 import addressparser from 'nodemailer/lib/addressparser';
-import SMTPConnection from 'nodemailer/lib/smtp-connection';
+import type Connection from 'nodemailer/lib/smtp-connection';
+
+// The ES build imports node:http, for which Node also loads its fetch and HTTP/2 code: 3 MiB.
+const SMTPConnection = createRequire(import.meta.url)('nodemailer/lib/smtp-connection') as typeof Connection;
 
 /** What of it is not in its types and is needed here. Held by the tests of hostile servers. */
 interface Insides {

@@ -53,7 +53,10 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
     const { makeServices } = await import('./services.ts');
     return (loaded = await makeServices(core, config, log));
   });
-  systemClock.after(servicesDelayMs, () => void services().catch((error: unknown) => bug('cannot start the alerts', error)));
+  systemClock.after(
+    servicesDelayMs,
+    () => void services().catch((error: unknown) => bug('cannot start the alerts', error)),
+  );
   const loadPages = async () => {
     const [running, { makePages }] = await Promise.all([services(), import('./pages.ts')]);
     return await makePages(running, config, bug, log);

@@ -1,0 +1,85 @@
+/** The threads of a default node and the modules that they load. Unlike memory and start time, these do not depend on the machine. */
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { RingpostNode } from '../../drill/harness/process-node.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
+import { ann, ownedBy, tempDir } from '../support/process-place.ts';
+
+/** Modules by thread, after the node has created an account and received a message. */
+const expectedCounts = { core: 0, 'smtp-1': 0, http: 0, courier: 0, logs: 0 };
+
+const toleranceOf = (count: number): number => 5 + 0.03 * count;
+
+/** Code of features that are off or unused, which no thread may load. */
+const unused = [
+  'actors/admin/backup/backup-admin.ts',
+  'actors/admin/sendmail/pickup.ts',
+  'actors/admin/webhook/webhook-admin.ts',
+  'actors/delivery/filter/filter-copies.ts',
+  'actors/delivery/reports/send/service.ts',
+  'actors/edge/http/pages.ts',
+  'actors/edge/http/public-apps.ts',
+  'actors/edge/imap/commands/',
+  'actors/inbound/inspect/clamav/clamav-inspector.ts',
+  'actors/inbound/inspect/greylist/greylisting.ts',
+  'actors/inbound/inspect/milter/milter-inspector.ts',
+  'actors/inbound/inspect/rspamd/rspamd-inspector.ts',
+  'actors/operations/certificates/acme/client.ts',
+  'actors/tracking/webhooks/runner.ts',
+  'cluster/discovery/registrar.ts',
+  'runtime/objects/tier/threaded-transfers.ts',
+  'runtime/observe/shipping/shipper.ts',
+  'runtime/observe/tracing/node-tracing.ts',
+  ...['@hono/zod-openapi', '@opentelemetry', '@simplewebauthn', 'imapflow', 'jose', 'prom-client', 'saxes'].map(
+    (name) => `node_modules/${name}/`,
+  ),
+];
+
+/** Large libraries, with the only thread that may load each. */
+const threadOfLibrary = { zod: 'http', hono: 'http', lmdb: 'core', '@peculiar': 'core' };
+
+const fix = 'Fix: load new code with import() where it is first used, or behind OnDemand.';
+
+void test('what a default node loads', async (t) => {
+  const lists = tempDir(t);
+  const preload = `--import=${new URL('./loaded-modules.child.ts', import.meta.url).href}`;
+  const environment = { MODULE_LISTS: lists, NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${preload}` };
+  // The default number of SMTP threads depends on the machine.
+  const spec = { dataDir: join(tempDir(t), 'node'), sets: ['smtp.threads=1'], environment };
+  const node = ownedBy(t, await RingpostNode.start(spec));
+  await node.admin('domain-add', { domain: 'example.org', policy: {} });
+  await node.admin('account-import', { accounts: [{ address: ann }] });
+  const client = new SmtpClient({ port: node.smtpPort });
+  await client.hello();
+  const { outcome } = await deliver(client, { from: '', to: [ann] }, Buffer.from('Subject: in\r\n\r\nhello\r\n'));
+  assert.equal(outcome, 'accepted');
+  await client.quit();
+  // A clean stop waits for the log thread, which may still be loading.
+  await node.stop();
+
+  const threads = readdirSync(lists).sort();
+  const listOf = (thread: string): string => readFileSync(join(lists, thread), 'utf8');
+  const threadsWith = (path: string): string[] => threads.filter((thread) => listOf(thread).includes(`/${path}`));
+
+  await t.test('the threads and their numbers of modules are the expected ones', () => {
+    const counts = Object.fromEntries(
+      threads.map((thread) => [thread, new Set(listOf(thread).trim().split('\n')).size]),
+    );
+    const advice = `Found ${JSON.stringify(counts)}. ${fix} If every node needs it, or a number fell, update expectedCounts.`;
+    assert.deepEqual(threads, Object.keys(expectedCounts).sort(), `The threads have changed. ${advice}`);
+    for (const [thread, count] of Object.entries(expectedCounts))
+      assert.ok(Math.abs(counts[thread]! - count) <= toleranceOf(count), `${thread} had ${count} modules. ${advice}`);
+  });
+
+  await t.test('the code of features that are off is not loaded', () => {
+    for (const path of unused) {
+      assert.ok(existsSync(new URL(`../../${path}`, import.meta.url)), `${path} has moved. Fix: update the list.`);
+      assert.deepEqual(threadsWith(path), [], `${path} is loaded by ${threadsWith(path).join(', ')}. ${fix}`);
+    }
+    for (const [name, thread] of Object.entries(threadOfLibrary))
+      assert.deepEqual(threadsWith(`node_modules/${name}/`), [thread], `Only ${thread} may load ${name}. ${fix}`);
+  });
+});
