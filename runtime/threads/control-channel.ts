@@ -3,7 +3,6 @@
  *
  * comlink loses an error's class and code, and a call to a thread that died never settles. Both are closed here: errors
  * cross as `ErrorData`, and every call has a deadline and fails with `workerLost` when the worker's end is told.
- * (comlink's `node-adapter` is not needed: a MessagePort of Node is an `EventTarget` too.)
  */
 import { type Endpoint, expose, transferHandlers, wrap } from 'comlink';
 import type { MessagePort } from 'node:worker_threads';
@@ -70,8 +69,15 @@ function dataOf(error: unknown): ErrorData {
   return error instanceof OperationError ? error.data : { ...errorData(error), text: String(error) };
 }
 
-/** The type check of web/ reaches this file, and with the DOM types comlink expects the MessagePort of a browser. */
-const endpointOf = (port: unknown): Endpoint => port as Endpoint;
+/** Avoids the port's own `addEventListener`, because for a MessageEvent Node loads its fetch code: 4 MiB in each thread. */
+function endpointOf(port: MessagePort): Endpoint {
+  return {
+    postMessage: (message: unknown) => port.postMessage(message),
+    addEventListener: (_type: string, listener: unknown) =>
+      void port.on('message', (data: unknown) => (listener as (event: { data: unknown }) => void)({ data })),
+    removeEventListener: () => void port.removeAllListeners('message'),
+  };
+}
 
 /** The worker's end. */
 export function serveControl(port: MessagePort, control: WorkerControl): void {

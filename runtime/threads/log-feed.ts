@@ -40,13 +40,12 @@ export class LogFeed {
   readonly #channel: BroadcastChannel;
   #items: FeedItem[] = [];
   #lines = 0;
+  #isWaiting = false;
   #cancelTimer: (() => void) | undefined;
 
   constructor(thread: string, state: Int32Array) {
     this.#state = state;
     this.#channel = new BroadcastChannel(feedChannelName(thread));
-    // The log thread announces its start.
-    this.#channel.onmessage = () => this.flush();
     this.#channel.unref();
   }
 
@@ -55,15 +54,16 @@ export class LogFeed {
     if (this.#lines >= heldLinesMax) return void Atomics.add(this.#state, feedSlot.dropped, lines);
     this.#items.push(item);
     this.#lines += lines;
-    if (this.#lines >= batchLinesMax) this.flush();
-    else if (this.#isOpen) this.#cancelTimer ??= systemClock.after(batchMs, () => this.flush());
+    if (this.#lines >= batchLinesMax || !this.#isOpen) this.flush();
+    else this.#cancelTimer ??= systemClock.after(batchMs, () => this.flush());
   }
 
   /** Keeps the items while the log thread is not running. */
   flush(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    if (this.#items.length === 0 || !this.#isOpen) return;
+    if (this.#items.length === 0) return;
+    if (!this.#isOpen) return void this.#flushOnceOpen();
     const batch: FeedBatch = { items: this.#items, lines: this.#lines };
     this.#items = [];
     this.#lines = 0;
@@ -81,6 +81,15 @@ export class LogFeed {
       if (backlog <= 0) return;
       Atomics.wait(this.#state, feedSlot.backlog, backlog, leftMs);
     }
+  }
+
+  /** The log thread does not announce itself on the channel, because to receive there, Node loads its fetch code: 4 MiB in each thread. */
+  async #flushOnceOpen(): Promise<void> {
+    if (this.#isWaiting) return;
+    this.#isWaiting = true;
+    await Atomics.waitAsync(this.#state, feedSlot.isOpen, 0).value;
+    this.#isWaiting = false;
+    this.flush();
   }
 
   get #isOpen(): boolean {

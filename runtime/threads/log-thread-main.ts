@@ -38,9 +38,9 @@ export async function runLogThread<Config>(
   // A backlog at this point was lost with the previous run of the thread.
   Atomics.add(state, feedSlot.dropped, Math.max(0, Atomics.exchange(state, feedSlot.backlog, 0)));
   Atomics.store(state, feedSlot.isOpen, 1);
+  Atomics.notify(state, feedSlot.isOpen);
   for (const { thread, channel } of channels) {
     channel.onmessage = (event) => take(thread, (event as MessageEvent).data as FeedBatch);
-    channel.postMessage(null);
   }
 
   const close = async (): Promise<void> => {
@@ -69,5 +69,5 @@ export async function runLogThread<Config>(
   });
   flushCompileCache();
   // Ends with the thread.
-  void new RestingHeap(systemClock);
+  void new RestingHeap(systemClock, { collectsEarly: true });
 }

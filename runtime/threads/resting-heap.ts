@@ -34,6 +34,8 @@ export interface RestingHeapOptions {
   readonly workingBytesMax?: number;
   /** True for the one thread that trims the C heap, which belongs to the entire process. */
   readonly isCore?: boolean;
+  /** Runs the first collection at the first idle check. It frees the garbage of loading, which is about 10 MiB. */
+  readonly collectsEarly?: boolean;
   readonly heap?: Heap;
 }
 
@@ -59,12 +61,14 @@ export class RestingHeap {
   readonly #isCore: boolean;
   #cancel: () => void;
   #idleChecks = 0;
+  #idleChecksMin: number;
   /** The committed size after the last collection. */
   #needed = 0;
 
   constructor(clock: Clock, options: RestingHeapOptions = {}) {
     const { heap = ownHeap, workingBytesMax = Number.POSITIVE_INFINITY, isCore = false } = options;
     this.#clock = clock;
+    this.#idleChecksMin = options.collectsEarly === true ? 1 : idleChecksMin;
     this.#heap = heap;
     this.#workingBytesMax = workingBytesMax;
     this.#isCore = isCore;
@@ -81,13 +85,14 @@ export class RestingHeap {
     flushCompileCache();
     const used = this.#heap.used();
     this.#idleChecks = this.#heap.busy() < idleShareMax ? this.#idleChecks + 1 : 0;
-    const isDue = this.#idleChecks >= idleChecksMin || used > this.#workingBytesMax;
+    const isDue = this.#idleChecks >= this.#idleChecksMin || used > this.#workingBytesMax;
     if (!isDue || used > usedBytesMax) return;
     if (this.#isCore && this.#idleChecks % trimChecks === idleChecksMin + 1) this.#heap.trim();
     const committed = this.#heap.committed();
     if (committed < Math.max(1.5 * this.#needed, this.#needed + gainBytesMin)) return;
     this.#heap.collect();
     this.#needed = this.#heap.committed();
+    this.#idleChecksMin = idleChecksMin;
     // Discard the time of the collection itself, which would end the idle period before the trim.
     this.#heap.busy();
   }

@@ -41,7 +41,7 @@ export function runEdgeWorker<Config>(
   const { name, core: port, control: controlPort, permits, heap: givenHeap } = workerData as WorkerSeed;
   borrowPermits(permits);
   // Ends with the thread.
-  void new RestingHeap(systemClock, givenHeap ?? heap);
+  void new RestingHeap(systemClock, { ...(givenHeap ?? heap), collectsEarly: true });
   let core: CoreClient | undefined;
   let edge: EdgeControl | undefined;
   const serving = (): EdgeControl => {

@@ -12,3 +12,10 @@ registerHooks({
     return next(url, context);
   },
 });
+
+// Hooks do not see Node load its own fetch code, but that code registers a global dispatcher.
+const watch = setInterval(() => {
+  if (!Object.getOwnPropertySymbols(globalThis).some((symbol) => String(symbol).includes('undici'))) return;
+  appendFileSync(path, '/built-in-fetch\n');
+  clearInterval(watch);
+}, 20).unref();

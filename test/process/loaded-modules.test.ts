@@ -9,7 +9,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { ann, ownedBy, tempDir } from '../support/process-place.ts';
 
 /** Modules by thread, after the node has created an account and received a message. */
-const expectedCounts = { core: 0, 'smtp-1': 0, http: 0, courier: 0, logs: 0 };
+const expectedCounts = { core: 1189, 'smtp-1': 303, http: 464, courier: 242, logs: 79 };
 
 const toleranceOf = (count: number): number => 5 + 0.03 * count;
 
@@ -72,6 +72,15 @@ void test('what a default node loads', async (t) => {
     assert.deepEqual(threads, Object.keys(expectedCounts).sort(), `The threads have changed. ${advice}`);
     for (const [thread, count] of Object.entries(expectedCounts))
       assert.ok(Math.abs(counts[thread]! - count) <= toleranceOf(count), `${thread} had ${count} modules. ${advice}`);
+  });
+
+  await t.test('the threads that handle mail do not load the fetch code of Node', () => {
+    const found = threadsWith('built-in-fetch').filter((thread) => thread !== 'logs');
+    assert.deepEqual(
+      found,
+      ['http'],
+      `It is loaded by ${found.join(', ')}. Fix: see "Memory at rest" in runtime/threads/README.md.`,
+    );
   });
 
   await t.test('the code of features that are off is not loaded', () => {

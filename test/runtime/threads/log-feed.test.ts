@@ -1,7 +1,8 @@
 /** The bounds of a log feed while the log thread is absent or stalled. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { feedSlot, LogFeed } from '../../../runtime/threads/log-feed.ts';
+import { BroadcastChannel } from 'node:worker_threads';
+import { feedChannelName, feedSlot, LogFeed } from '../../../runtime/threads/log-feed.ts';
 
 void test('log feed: it holds early lines, bounds the backlog of a stalled log thread, and counts the rest', () => {
   const state = new Int32Array(new SharedArrayBuffer(12));
@@ -17,6 +18,21 @@ void test('log feed: it holds early lines, bounds the backlog of a stalled log t
   assert.deepEqual(add(100_000), [50_000, 62_000]);
   state[feedSlot.backlog] = 0;
   assert.deepEqual(add(1), [1, 62_000]);
+});
+
+void test('log feed: held lines are sent at each start of the log thread', async (t) => {
+  const state = new Int32Array(new SharedArrayBuffer(12));
+  const feed = new LogFeed('held', state);
+  const channel = new BroadcastChannel(feedChannelName('held'));
+  t.after(() => channel.close());
+  for (const line of ['first', 'second']) {
+    state[feedSlot.isOpen] = 0;
+    feed.add(line);
+    state[feedSlot.isOpen] = 1;
+    assert.equal(Atomics.notify(state, feedSlot.isOpen), 1);
+    const event = await new Promise((resolve) => (channel.onmessage = resolve));
+    assert.deepEqual((event as MessageEvent).data, { items: [line], lines: 1 });
+  }
 });
 
 void test('log feed: the bounds count lines, because one turn of "queue hold" can have 10,000', () => {

@@ -10,13 +10,14 @@ import { FakeClock } from '../../support/fake-clock.ts';
 const mebibyte = 1024 * 1024;
 const lookMs = 5_000;
 
-function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore = false } = {}) {
+function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore = false, collectsEarly = false } = {}) {
   const clock = new FakeClock();
   const is = { used: 90 * mebibyte, committed: 120 * mebibyte, collections: 0, trims: 0, busy: 0 };
   let collecting = 0;
   const heap = new RestingHeap(clock, {
     workingBytesMax: workingMibMax * mebibyte,
     isCore,
+    collectsEarly,
     heap: {
       used: () => is.used,
       committed: () => is.committed,
@@ -51,6 +52,17 @@ void test('a heap is collected once its thread has rested for half a minute', ()
   pass(5, 0.5);
   assert.equal(is.collections, 0);
   pass(1, 0.5);
+  assert.equal(is.collections, 1);
+});
+
+void test('a worker frees the garbage of its start at its first rest, and later waits half a minute', () => {
+  const { is, pass } = world({ collectsEarly: true });
+  pass(1, 6);
+  assert.equal(is.collections, 0);
+  pass(1, 0);
+  assert.equal(is.collections, 1);
+  pass(2, 30);
+  pass(5, 0);
   assert.equal(is.collections, 1);
 });
 
