@@ -25,11 +25,14 @@ export class LogHeads {
   #first: number;
   /** The one in force at the base, then those of the kept entries. The newest is in force [R §4.1]. */
   #changes: Change[];
+  /** The last of `#changes`. Every step reads it, and with hundreds of groups each indirection is a cache miss. */
+  #newest: Change;
 
   constructor(base: Position, configuration: Configuration, entries: readonly EntryHead[]) {
     this.#base = base;
     this.#first = base.index + 1;
-    this.#changes = [{ index: base.index, configuration }];
+    this.#newest = { index: base.index, configuration };
+    this.#changes = [this.#newest];
     for (const entry of entries) this.append(entry);
   }
 
@@ -52,12 +55,12 @@ export class LogHeads {
   }
 
   get configuration(): Configuration {
-    return this.#changes.at(-1)!.configuration;
+    return this.#newest.configuration;
   }
 
   /** Of the entry that brought it. */
   get configurationIndex(): number {
-    return this.#changes.at(-1)!.index;
+    return this.#newest.index;
   }
 
   configurationAt(index: number): Configuration {
@@ -96,7 +99,8 @@ export class LogHeads {
     this.#heads.push({ index, term, kind, bytes, configuration, payload: null });
     if (kind !== 'configuration') return;
     invariant(configuration !== null, 'a configuration entry carries its configuration');
-    this.#changes.push({ index, configuration });
+    this.#newest = { index, configuration };
+    this.#changes.push(this.#newest);
   }
 
   /** [R §4.1] A configuration entry that is truncated is no longer in force: the one before it is. */
@@ -104,7 +108,10 @@ export class LogHeads {
     invariant(index > this.#base.index, 'only entries above the log base are truncated');
     this.#heads.length = index - this.#first;
     this.#bytesUpTo.length = this.#heads.length;
-    while (this.configurationIndex >= index) this.#changes.pop();
+    while (this.configurationIndex >= index) {
+      this.#changes.pop();
+      this.#newest = this.#changes.at(-1)!;
+    }
   }
 
   compact(upTo: number): void {
@@ -123,7 +130,8 @@ export class LogHeads {
     this.#bytesUpTo = [];
     this.#base = base;
     this.#first = base.index + 1;
-    this.#changes = [{ index: base.index, configuration }];
+    this.#newest = { index: base.index, configuration };
+    this.#changes = [this.#newest];
   }
 
   /**
@@ -158,6 +166,7 @@ export class LogHeads {
     this.#first = base.index + 1;
     this.#changes = this.#changes.filter((change) => change.index > base.index);
     this.#changes.unshift({ index: base.index, configuration });
+    this.#newest = this.#changes.at(-1)!;
   }
 
   #bytesAt(index: number): number {

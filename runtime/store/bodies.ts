@@ -53,8 +53,8 @@ export class BodyTracker {
   readonly #entries = new Map<string, number>();
   /** Bodies with changes in the pending batch or in a batch that is not durable yet. */
   readonly #touched = new Map<string, Touch>();
-  /** The hashes that each unwritten batch affects. The last set belongs to the pending batch. */
-  readonly #batches: Set<string>[] = [new Set()];
+  /** The hashes that each unwritten batch affects. The last list belongs to the pending batch. */
+  readonly #batches: string[][] = [[]];
   #written = 0;
   #lastNumber: number;
   /** Bodies that the pending batch stores and that have no reference row yet. */
@@ -231,7 +231,7 @@ export class BodyTracker {
       if (this.#touched.has(hash)) this.#candidates.add(hash);
       else ops.push(...this.#decide(hash));
     }
-    this.#batches.push(new Set());
+    this.#batches.push([]);
     return ops;
   }
 
@@ -239,7 +239,7 @@ export class BodyTracker {
   written(): void {
     invariant(this.#batches.length >= 2, 'a batch is swept before it is written');
     const batch = this.#written++;
-    for (const hash of this.#batches.shift() as Set<string>) {
+    for (const hash of this.#batches.shift() as string[]) {
       if (this.#touched.get(hash)?.batch === batch) this.#touched.delete(hash);
     }
   }
@@ -297,12 +297,12 @@ export class BodyTracker {
 
   #touch(hash: string, isPresent?: boolean): void {
     const touch = this.#touched.get(hash);
+    if (touch?.batch !== this.#batchNumber) this.#batches.at(-1)?.push(hash);
     if (touch === undefined) this.#touched.set(hash, { batch: this.#batchNumber, isPresent });
     else {
       touch.batch = this.#batchNumber;
       touch.isPresent = isPresent ?? touch.isPresent;
     }
-    this.#batches.at(-1)?.add(hash);
   }
 
   /** The number of the pending batch. */
