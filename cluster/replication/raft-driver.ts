@@ -228,7 +228,7 @@ export class RaftDriver {
       if (found === null) return;
       packed = found;
     }
-    const wire = encodeRaft(group.shard, message, packed.entries);
+    const wire = encodeRaft(group.shard, message, packed);
     const lane: Lane = controlKinds.has(message.kind) ? 'control' : 'log';
     const trails = isNotice && mayTrail?.(group.shard) === true;
     if (waits || group.waitingMessages > 0) {
@@ -292,4 +292,4 @@ export class RaftDriver {
   }
 }
 
-const noEntries: PackedEntries = { entries: [], bytes: 0 };
+const noEntries: PackedEntries = { entries: [], checksums: [], bytes: 0 };

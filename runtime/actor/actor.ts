@@ -201,6 +201,8 @@ export interface BodyAttachment {
   readonly bytes: Uint8Array;
   /** True if the engine owns the buffer and may detach it after writing it. */
   readonly isOwn?: boolean;
+  /** The result of `verifyBody`, if this node has called it. */
+  readonly checksum?: number | null;
 }
 
 export interface AskOptions {

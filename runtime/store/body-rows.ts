@@ -54,6 +54,18 @@ export function bodyHash(bytes: Uint8Array): string {
   return hash('sha256', bytes, 'base64url');
 }
 
+/** A CRC-32 that covers a body and its hash. It shows that neither has changed since `verifyBody`, at a fraction of the cost. */
+export function bodyChecksum(hash: string, bytes: Uint8Array): number {
+  return (crc32(bytes) ^ crc32(Buffer.from(hash))) >>> 0;
+}
+
+/** Returns the `bodyChecksum` of bytes that match their hash, and null for others. */
+export function verifyBody(hash: string, bytes: Uint8Array): number | null {
+  // Computed first, so that corruption between the two steps fails the hash.
+  const checksum = bodyChecksum(hash, bytes);
+  return bodyHash(bytes) === hash ? checksum : null;
+}
+
 /** Bodies lie in the order in which they came, so that new ones are written in one piece. @param number from 1 */
 export function bodyKey(number: number, chunk: number): RowKey {
   return rowKey([keyspace.body, number, chunk]);

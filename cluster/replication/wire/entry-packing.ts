@@ -7,17 +7,16 @@
  * shards, and saves a round trip for every message.
  */
 import { type LogIndex, logIndex, term } from '../../../runtime/base/ids.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyChecksum, bodyHash, verifyBody } from '../../../runtime/store/body-rows.ts';
 import type { Entry, Position } from '../../raft/protocol.ts';
 import { kindNumber, kindOf } from '../log/batch.ts';
 import { frameRefused } from '../codes.ts';
 import type { EntryCache } from '../log/entry-cache.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import { headOnly, type Payload, readPayload } from '../log/payload.ts';
-import type { WireEntry } from './wire.ts';
+import type { WireEntries, WireEntry } from './wire.ts';
 
-export interface PackedEntries {
-  readonly entries: readonly WireEntry[];
+export interface PackedEntries extends WireEntries {
   readonly bytes: number;
 }
 
@@ -39,6 +38,7 @@ export function encodeEntries(
   },
 ): PackedEntries | null {
   const entries: WireEntry[] = [];
+  const checksums: (number | null)[] = [];
   let bytes = 0;
   let bodyBytes = 0;
   for (const head of heads) {
@@ -55,9 +55,10 @@ export function encodeEntries(
       const payload = kept.payload ?? of.cache.readBack(group, kept);
       if (payload === null || !payload.isWhole) return null;
       ({ packed, sum } = payload);
-      for (const { hash, bytes: body } of payload.bodies) {
+      for (const { hash, bytes: body, checksum } of payload.bodies) {
         if (body.byteLength > of.bodyInlineBytesMax || bodyBytes + body.byteLength > appendBodyBytesMax) continue;
         bodies.push([hash, body]);
+        checksums.push(checksum ?? verifyBody(hash, body));
         bodyBytes += body.byteLength;
       }
       bytes += packed.byteLength;
@@ -65,7 +66,7 @@ export function encodeEntries(
     const hashes = isWitness ? [] : kept.hashes;
     entries.push([kept.term, kindNumber(kind), kept.bytes, timeMs, sum, hashes, packed, configuration, bodies]);
   }
-  return { entries, bytes: bytes + bodyBytes };
+  return { entries, checksums, bytes: bytes + bodyBytes };
 }
 
 /**
@@ -84,9 +85,8 @@ export function decodeEntries(
   return wire.map(([at, kindOfWire, bytes, timeMs, sum, hashes, packed, configuration, bodies], i): Entry => {
     const kind = kindOf(kindOfWire) ?? 'data';
     if (configuration !== null) isWitness = keepsPositions || configuration.witness === self;
-    const head = { index: logIndex(previous.index + 1 + i), term: term(at), kind, bytes, configuration };
-    if (kind !== 'data') return { ...head, payload: null };
-    return { ...head, payload: payloadOf({ timeMs, sum, hashes, packed, bodies, isWitness }) };
+    const payload = kind === 'data' ? payloadOf({ timeMs, sum, hashes, packed, bodies, isWitness }) : null;
+    return { index: logIndex(previous.index + 1 + i), term: term(at), kind, bytes, configuration, payload };
   });
 }
 
@@ -101,8 +101,9 @@ function payloadOf(of: {
   const { timeMs, sum, hashes, packed, bodies, isWitness } = of;
   if (isWitness) return headOnly(timeMs, sum);
   if (packed === null) throw frameRefused('an entry has no payload, and this node is not a witness');
-  for (const [hash, bytes] of bodies) {
+  for (const [hash, bytes, checksum] of bodies) {
     if (!hashes.includes(hash)) throw frameRefused('a body is not referenced by its entry');
+    if (checksum === bodyChecksum(hash, bytes)) continue;
     if (bodyHash(bytes) !== hash) throw frameRefused('a body does not match its hash');
   }
   return readPayload(

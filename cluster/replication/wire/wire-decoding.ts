@@ -50,7 +50,9 @@ function decodeRaft(kind: RaftMessage['kind'], shard: number, fields: MessageFie
     case 'append': {
       const previous = fields.position();
       const committed = logIndex(fields.count('committed'));
-      const entries = array(fields.next(), 'entries', 100_000).map((entry) => decodeEntry(array(entry, 'entry', 9)));
+      const sent = array(fields.next(), 'entries', 100_000);
+      const checksums = new MessageFields(array(fields.next() ?? [], 'checksums', 1_000_000));
+      const entries = sent.map((entry) => decodeEntry(array(entry, 'entry', 9), checksums));
       return raft({ kind, term: at, previous, entries: [], committed }, entries);
     }
     case 'appendAnswer': {
@@ -131,7 +133,7 @@ function decodeEnd(value: unknown): StateEnd | null {
   return { index: count(index, 'index'), hash: count(hash, 'hash'), timeMs: time(timeMs) };
 }
 
-function decodeEntry(fields: readonly unknown[]): WireEntry {
+function decodeEntry(fields: readonly unknown[], checksums: MessageFields): WireEntry {
   const [at, kind, size, timeMs, sum, hashes, packed, configuration, bodies] = fields;
   if (kindOf(kind) === undefined) throw frameRefused('unknown entry kind');
   if (kindOf(kind) === 'configuration' && configuration === null) throw frameRefused('a configuration is missing');
@@ -146,7 +148,8 @@ function decodeEntry(fields: readonly unknown[]): WireEntry {
     configuration === null ? null : decodeConfiguration(configuration),
     array(bodies, 'bodies', 100_000).map((body) => {
       const [hash, of] = array(body, 'body', 2);
-      return [hashText(hash), bytes(of)] as const;
+      const checksum = checksums.next() ?? null;
+      return [hashText(hash), bytes(of), checksum === null ? null : count(checksum, 'checksum')] as const;
     }),
   ];
 }

@@ -17,8 +17,16 @@ export type WireEntry = readonly [
   hashes: readonly string[],
   packed: Uint8Array | null,
   configuration: Configuration | null,
-  bodies: readonly (readonly [hash: string, bytes: Uint8Array])[],
+  /** The decoder adds `checksum`, which travels in `WireEntries`. */
+  bodies: readonly (readonly [hash: string, bytes: Uint8Array, checksum?: number | null])[],
 ];
+
+/** The entries of an append. */
+export interface WireEntries {
+  readonly entries: readonly WireEntry[];
+  /** The leader's `verifyBody` result for each body, in order. It is the last field, which older releases omit and ignore. */
+  readonly checksums: readonly (number | null)[];
+}
 
 export type WireMessage = readonly unknown[];
 
@@ -101,12 +109,13 @@ export const hostKinds = [
 ] as const satisfies readonly HostMessage['kind'][];
 export const firstHostKind = 32;
 
-export function encodeRaft(shard: number, message: RaftMessage, entries: readonly WireEntry[]): WireMessage {
+export function encodeRaft(shard: number, message: RaftMessage, { entries, checksums }: WireEntries): WireMessage {
   const at = raftKinds.indexOf(message.kind);
   switch (message.kind) {
     case 'append': {
       const { term, previous, committed } = message;
-      return [at, shard, term, previous.index, previous.term, committed, entries];
+      if (checksums.length === 0) return [at, shard, term, previous.index, previous.term, committed, entries];
+      return [at, shard, term, previous.index, previous.term, committed, entries, checksums];
     }
     case 'appendAnswer': {
       const { term, isTaken, at: place, refused, isInstalling } = message;

@@ -56,7 +56,7 @@ void test('a follower that acknowledges entries which its leader lacks is stoppe
   const answer = encodeRaft(
     0,
     { kind: 'appendAnswer', term, isTaken: true, at, refused: null, isInstalling: false },
-    [],
+    { entries: [], checksums: [] },
   );
   const diverged = firstHostKind + hostKinds.indexOf('diverged');
   const frameLengths: number[] = [];

@@ -428,6 +428,28 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
     seenAs: /forces a full resync/,
     edits: [{ file: 'actors/user-data/mailbox/messages.ts', find: 'forgottenModSeq: modSeq, ', put: '' }],
   },
+  {
+    name: 'body checksum: sent without verifying the hash',
+    testFile: 'test/cluster/replication/body-checksums.test.ts',
+    seenAs: /stored a corrupt body/,
+    edits: [
+      { file: 'runtime/store/body-rows.ts', find: 'bodyHash(bytes) === hash ? checksum : null', put: 'checksum' },
+    ],
+  },
+  {
+    name: 'body checksum: not compared by the follower',
+    testFile: 'test/cluster/replication/body-checksums.test.ts',
+    seenAs: /stored a corrupt body/,
+    edits: [
+      { file: 'cluster/replication/wire/entry-packing.ts', find: '=== bodyChecksum(hash, bytes)', put: '!== null' },
+    ],
+  },
+  {
+    name: 'body checksum: does not cover the hash',
+    testFile: 'test/cluster/replication/body-checksums.test.ts',
+    seenAs: /stored a corrupt body/,
+    edits: [{ file: 'runtime/store/body-rows.ts', find: ' ^ crc32(Buffer.from(hash))', put: '' }],
+  },
   ...membershipMutants,
   ...promotionMutants,
   ...outboundMutants,
