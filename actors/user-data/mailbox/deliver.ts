@@ -285,6 +285,6 @@ function recordAccepted(
   turn.record({
     subject: mailId,
     kind: 'accepted',
-    detail: withTraceId(Object.assign(detail, tlsRequestOf(envelope)), envelope),
+    detail: withTraceId({ ...detail, ...tlsRequestOf(envelope) }, envelope),
   });
 }
