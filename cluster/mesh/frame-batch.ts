@@ -8,8 +8,11 @@ import { packAgain, PackBuffer } from '../../runtime/codec/codec.ts';
 
 /** The header of an array 16 (the MessagePack specification, "Array format family"). */
 const headBytes = 3;
-const bufferBytes = 512 * 1024;
-const spareMax = 4;
+/** A buffer grows with its messages, and is reused up to the second size. */
+const bufferBytesMin = 16 * 1024;
+const spareBytesMax = 512 * 1024;
+/** A turn needs one buffer for each stream that it sends on. */
+const spareMax = 32;
 /** Shared by all streams. */
 const spare: Buffer[] = [];
 let scratch: PackBuffer | undefined;
@@ -32,12 +35,11 @@ export class FrameBatch {
 
   add(packed: Uint8Array): void {
     const end = this.#end + packed.length;
-    let buffer = this.#buffer ?? spare.pop() ?? Buffer.allocUnsafeSlow(bufferBytes);
+    let buffer = this.#buffer ?? spare.pop() ?? Buffer.allocUnsafeSlow(bufferBytesMin);
     if (end > buffer.length) {
       const full = buffer;
-      buffer = Buffer.allocUnsafeSlow(Math.max(end, 2 * full.length));
+      buffer = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(end)));
       full.copy(buffer, 0, 0, this.#end);
-      recycle(full);
     }
     buffer.set(packed, this.#end);
     this.#buffer = buffer;
@@ -59,5 +61,5 @@ export class FrameBatch {
 }
 
 function recycle(buffer: Buffer): void {
-  if (buffer.length === bufferBytes && spare.length < spareMax) spare.push(buffer);
+  if (buffer.length <= spareBytesMax && spare.length < spareMax) spare.push(buffer);
 }

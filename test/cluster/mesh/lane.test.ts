@@ -51,7 +51,7 @@ void test('a buffer is reused only after its write, and a slow peer holds one at
   for (const { bytes } of writes) lane.take(bytes);
   assert.deepEqual(received, frames);
   assert.deepEqual(
-    writes.map(({ bytes }) => bytes.buffer.byteLength > 2 * bytes.length),
+    writes.map(({ bytes }) => bytes.buffer.byteLength > bytes.length),
     [true, false, false],
   );
   writes[0]!.released!();
