@@ -8,7 +8,7 @@
  */
 import { spawn } from 'node:child_process';
 import module, { createRequire } from 'node:module';
-import { availableParallelism, constants } from 'node:os';
+import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cLibraryProblem } from './c-library.mjs';
@@ -80,6 +80,9 @@ const flags = nodeCommands.includes(command) ? v8Flags : command === 'backup' ? 
 const problem = storageCommands.includes(command) ? await cLibraryProblem() : null;
 if (problem !== null) fail(problem);
 
+// A backup leaves the CPU to the node. Linux keeps a priority for each thread, so it is set before the process replaces itself.
+if (command === 'backup' && words.includes('create')) lowerPriority();
+
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major > nodeMajorMin || (major === nodeMajorMin && minor >= nodeMinorMin)) await runHere();
 else runOn(bundledNode());
@@ -98,6 +101,14 @@ async function runHere() {
   if (here.includes('/node_modules/')) await import('./strip-types.mjs');
   await import('../runtime/threads/quick-loading.ts');
   await import('../app/main.ts');
+}
+
+function lowerPriority() {
+  try {
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+  } catch {
+    // A system call filter may forbid it.
+  }
 }
 
 /** Keeps compiled code for the next run: compiling takes most of the time of a short command. */

@@ -5,16 +5,16 @@
  * one body that is next.
  */
 import { OperationError } from '../base/errors.ts';
-import { bodyReadBytesMax } from '../store/body-rows.ts';
+import { chunkBytesMax } from '../store/body-rows.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import type { SourceBody } from './source.ts';
 
 type BodyReader = Pick<CoreApi, 'readBody'>;
 
 const readAheadMax = 16;
-const firstPiece = { offset: 0, length: bodyReadBytesMax };
+const firstPiece = { offset: 0, length: 4 * chunkBytesMax };
 /** No body is longer than this. */
-const remainder = { offset: bodyReadBytesMax, length: 2 ** 30 };
+const remainder = { offset: firstPiece.length, length: 2 ** 30 };
 /**
  * The backup lists such a body as omitted. The object errors are transient for readers, because an operator can put the object
  * back, but they are definite answers of the store, and one lost object must not prevent all further backups.
@@ -43,7 +43,7 @@ export async function* readBodies(core: BodyReader, hashes: readonly string[]): 
 
 /** Nodes are asked one after another, so a body that moves between them can be missed once. */
 async function readPiece(core: BodyReader, hash: string, range: typeof firstPiece): Promise<Uint8Array | null> {
-  const read = (): Promise<Uint8Array | null> => core.readBody(hash, range).catch(nullIfLost);
+  const read = (): Promise<Uint8Array | null> => core.readBody(hash, range, 'background').catch(nullIfLost);
   return (await read()) ?? (await read());
 }
 

@@ -8,10 +8,14 @@ import type { Actors } from '../actor/actor.ts';
 
 export interface CoreApi extends Actors {
   /**
-   * The bytes of a stored body, or of a part of it.
+   * The bytes of a stored body, or of a part of it. A background read yields to other calls.
    * @throws {OperationError} `bodyMissing` (not transient), `bodyDamaged`
    */
-  readBody(hash: string, range?: { readonly offset: number; readonly length: number }): Promise<Uint8Array>;
+  readBody(
+    hash: string,
+    range?: { readonly offset: number; readonly length: number },
+    priority?: 'background',
+  ): Promise<Uint8Array>;
   /** Number of shards, for `shardOf`. */
   readonly shardCount: number;
   /** Cluster settings as they are now and whenever they change; returns a function that ends it. */

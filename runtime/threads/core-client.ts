@@ -105,9 +105,16 @@ export class CoreClient implements CoreApi {
     });
   }
 
-  readBody(hash: string, range?: BodyRange): Promise<Uint8Array> {
+  readBody(hash: string, range?: BodyRange, priority?: 'background'): Promise<Uint8Array> {
     return promised((settle) => {
-      const item: Item = [0, op.readBody, hash, range?.offset ?? null, range?.length ?? null];
+      const item: Item = [
+        0,
+        op.readBody,
+        hash,
+        range?.offset ?? null,
+        range?.length ?? null,
+        priority === 'background',
+      ];
       this.#port.call(item, limits.askTimeoutMs, settle);
     });
   }

@@ -5,11 +5,13 @@
  * The engine executes the calls, and `edge-worker.ts` manages the worker thread.
  */
 import type { BodyAttachment, Principal } from '../actor/actor.ts';
+import { cutActors } from '../actor/cut/protocol.ts';
 import type { Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import { InvariantError, invariant } from '../base/invariant.ts';
 import { limits } from '../base/limits.ts';
+import { BackgroundCalls } from './background-calls.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
 import type { BodyRange, CoreTarget } from './core-target.ts';
 import { op } from './core-wire.ts';
@@ -25,7 +27,13 @@ export interface CoreServerOptions {
   readonly onBug: (error: unknown) => void;
 }
 
+/** All workers of a core share one, because a backup through one of them yields to the clients of the others. */
+const backgroundByTarget = new WeakMap<CoreTarget, BackgroundCalls>();
+const smallCallMs = 0.1;
+const pageOfRowsMs = 0.5;
+
 export class CoreServer {
+  readonly #background: BackgroundCalls;
   readonly #target: CoreTarget;
   readonly #onBug: (error: unknown) => void;
   readonly #port: BatchPort;
@@ -36,11 +44,13 @@ export class CoreServer {
   constructor({ port, target, clock, peer, onBug }: CoreServerOptions) {
     this.#target = target;
     this.#onBug = onBug;
+    this.#background = backgroundByTarget.get(target) ?? new BackgroundCalls(clock);
+    backgroundByTarget.set(target, this.#background);
     this.#port = new BatchPort({
       port,
       clock,
       peer,
-      serve: (item, settle) => this.#serve(item, settle),
+      serve: (item, settle) => this.#admit(item, settle),
       receive: (item) => this.#receive(item),
     });
     port.on('close', () => this.close());
@@ -53,6 +63,22 @@ export class CoreServer {
     for (const end of this.#subscriptions.values()) end();
     this.#subscriptions.clear();
     this.#port.close();
+  }
+
+  #admit(item: Item, settle: Settle): void {
+    const costMs = backgroundCostMs(item);
+    if (costMs === null) {
+      if (item[1] === op.ask || item[1] === op.readBody) this.#background.noteForeground();
+      return this.#serve(item, settle);
+    }
+    this.#background.add(costMs, () => {
+      try {
+        if (!this.#isClosed) this.#serve(item, settle);
+      } catch (error) {
+        if (!(error instanceof OperationError)) throw error;
+        settle({ ok: false, error: error.data });
+      }
+    });
   }
 
   #serve(item: Item, settle: Settle): void {
@@ -156,6 +182,16 @@ export class CoreServer {
       },
     );
   }
+}
+
+/** Returns the estimated cost of a call of a backup, or null for a call that must not wait. */
+function backgroundCostMs(item: Item): number | null {
+  if (item[1] === op.readBody) return item[5] === true ? smallCallMs : null;
+  if (item[2] !== cutActors.kind || item[1] === op.inspect) return null;
+  const { kind } = item[4] as Kinded;
+  // The marks of all shards must be close together in time.
+  if (kind === 'mark') return null;
+  return kind === 'read' ? pageOfRowsMs : smallCallMs;
 }
 
 interface Kinded {

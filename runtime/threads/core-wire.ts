@@ -4,7 +4,7 @@
  * worker -> core, calls:
  *   [id, ask, kind, key, command, seq, settledBelow, principal, trace, timeoutMs, bodies]   bodies: [hash, bytes][] or null
  *   [id, query, kind, key, query, principal]
- *   [id, readBody, hash, offset, length]                                    offset null: all of it
+ *   [id, readBody, hash, offset, length, isBackground]                      offset null: all of it
  *   [id, inspect, topic, argument]
  * worker -> core, told:
  *   [0, hello, caller]                                                      first of all, once

@@ -12,8 +12,8 @@ export const allReferences = below(rowKey([keyspace.bodyReference]));
 /** 36 bits of a hash. Bodies that share them are read together. */
 const prefixLength = 6;
 const shardLength = rowKey([0]).length;
-/** Takes a few milliseconds. */
-const stepRows = 1_000;
+/** Takes about a millisecond. */
+const stepRows = 400;
 
 /** Returns the part of a reference's key that starts with its shard. It is empty for the head row of a body. */
 export function ownerText(key: RowKey): string {

@@ -1,0 +1,52 @@
+/** The share of the core thread that a backup gets. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BackgroundCalls } from '../../../runtime/threads/background-calls.ts';
+
+/** Runs calls of 0.25 ms each on an event loop that does `otherMs` of other work in each turn. */
+function run(count: number, hasClients: boolean, otherMs: number) {
+  let nowMs = 0;
+  const due: { atMs: number; wake: () => void }[] = [];
+  const after = (delayMs: number, wake: () => void) => {
+    due.push({ atMs: nowMs + delayMs, wake });
+    return () => undefined;
+  };
+  const calls = new BackgroundCalls({
+    nowMs: () => nowMs,
+    monotonicMs: () => nowMs,
+    after,
+    soon: (wake) => void after(0, wake),
+  });
+  let started = 0;
+  for (let i = 0; i < count; i++) {
+    calls.add(0.1, () => {
+      assert.equal(started++, i);
+      nowMs += 0.25;
+    });
+  }
+  let longestMs = 0;
+  for (const { atMs, wake } of due) {
+    if (hasClients) calls.noteForeground();
+    const fromMs = (nowMs = Math.max(atMs, nowMs + otherMs));
+    wake();
+    longestMs = Math.max(longestMs, nowMs - fromMs);
+  }
+  assert.equal(started, count);
+  return { share: (count * 0.25) / nowMs, longestMs, totalMs: nowMs };
+}
+
+void test('without clients, short slices follow each other at once', () => {
+  assert.deepEqual(run(400, false, 0), { share: 1, longestMs: 0.5, totalMs: 100 });
+});
+
+void test('beside clients, a backup gets about a quarter of the time, however busy the thread is', () => {
+  for (const otherMs of [0, 1, 5, 30]) {
+    const { share, longestMs } = run(400, true, otherMs);
+    assert.ok(share >= 0.19 && share <= 0.3, `${share} beside turns of ${otherMs} ms`);
+    assert.ok(longestMs <= 0.75 + otherMs / 3);
+  }
+});
+
+void test('calls stop yielding before a step of a cut times out', () => {
+  assert.ok(run(4_096, true, 0).totalMs < 2_100);
+});
