@@ -8,6 +8,7 @@ import { withoutClientListeners } from '../actors/base/config/config.ts';
 import { edgeSpecs } from '../actors/edge/edge-specs.ts';
 import { readMembership } from '../cluster/identity/identity-files.ts';
 import { systemClock } from '../runtime/base/clock.ts';
+import { setMemoryLimit } from '../runtime/base/memory.ts';
 import { systemRandom } from '../runtime/base/random.ts';
 import type { LoadedConfig } from '../runtime/config/load.ts';
 import { useProxy } from '../runtime/http/proxy.ts';
@@ -55,6 +56,7 @@ export async function runNode(
   if (listen.length > 0 && metricsTokenFile !== '') {
     await (await import('../actors/edge/http/metrics-tokens.ts')).readMetricsTokens(metricsTokenFile);
   }
+  setMemoryLimit(config.limits.memoryBytes);
   shareFilesKey(config.data);
   useProxy(config);
   if (config.sendmail.spool !== 'off')

@@ -1,5 +1,6 @@
 /** Builds the parts of a host. They call each other cyclically, so each receives functions that look up the others. */
 import { logIndex, type NodeId, type ShardId } from '../../runtime/base/ids.ts';
+import { scaledToMemory } from '../../runtime/base/memory.ts';
 import { keyParts } from '../../runtime/store/keys.ts';
 import { AppendIntake } from './wire/append-intake.ts';
 import { EntryApplier } from './log/entry-applier.ts';
@@ -82,7 +83,7 @@ export class HostParts {
     this.#o = options;
     this.#calls = calls;
     this.checkpoints = new Checkpoints({ store, clock, rows: options.checkpointRows, wake: calls.wake });
-    this.cache = new EntryCache(tree, cacheBytesMax);
+    this.cache = new EntryCache(tree, scaledToMemory(cacheBytesMax));
     this.#pace = new SnapshotThrottle(clock, options.copyBytesPerSecond ?? (() => 0), options.isRoomLow);
     const recovered = this.#recover();
     const settings = settingsOf(options);

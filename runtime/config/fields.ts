@@ -141,7 +141,7 @@ export function milliseconds(o: Common & Range): Field<number> {
 export function sizeBytes(o: Common & Range): Field<number> {
   return field({
     ...o,
-    defaultText: `${o.default} (${formatSize(o.default)})`,
+    defaultText: o.defaultText ?? `${o.default} (${formatSize(o.default)})`,
     form: `bytes from ${formatSize(o.min)} to ${formatSize(o.max)}, or with a unit: 512KB, 25MB, 2GB (1 KB is 1,024 bytes)`,
     ...withUnit(sizeQuantity, o),
   });

@@ -14,6 +14,7 @@ import { nearest } from '../base/suggest.ts';
 import { badConfigSet, badConfigValue, dataInNodeFile, settingInConfigFile, unknownConfigKey } from './codes.ts';
 import { findInstalledFile, type InstalledNode, installedNode } from './installation.ts';
 import { joinVariables } from './join-variables.ts';
+import { machineMemoryBytes } from './machine-memory.ts';
 import { findNodeFile } from './node-file.ts';
 import { type ConfigKey, type ConfigOf, type ConfigPart, keysOfParts, type Machine, variablePrefix } from './schema.ts';
 import { readTomlFile } from './toml-file.ts';
@@ -83,6 +84,10 @@ function loadConfig(parts: readonly ConfigPart[], from: ConfigSources): LoadedCo
   if (from.file === undefined && from.withNodeFile === true)
     takeNodeFiles(names, from.installed ?? installedNode(), beforeFile, given);
   const config = parsed(keys, given);
+  for (const part of parts) {
+    for (const [key, value] of Object.entries(part.derivedDefaults?.(config) ?? {}))
+      if (!given.has(key)) put(config as Record<string, unknown>, key.split('.'), value);
+  }
   for (const part of parts) part.check?.(config);
   warnings.push(
     ...parts.flatMap((part) => part.warnings?.(config, from.env ?? {}) ?? []),
@@ -109,7 +114,7 @@ export function thisMachine(): Machine {
     .toLowerCase()
     .replace(/[^a-z0-9.-]/g, '-')
     .replace(/^[-.]+|[-.]+$/g, '');
-  return { hostname: own === '' ? 'localhost' : own, cores: availableParallelism() };
+  return { hostname: own === '' ? 'localhost' : own, cores: availableParallelism(), memoryBytes: machineMemoryBytes() };
 }
 
 /** Returns `key`. @throws {OperationError} `unknownConfigKey` */

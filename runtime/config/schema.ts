@@ -11,6 +11,8 @@ import { Field, type FieldFacts } from './fields.ts';
 export interface Machine {
   readonly hostname: string;
   readonly cores: number;
+  /** Default: enough for the full size of everything. */
+  readonly memoryBytes?: number;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -27,6 +29,8 @@ type ValuesOf<Declared> = {
 /** The keys of one subsystem. Several parts may add keys to the same section. */
 export interface ConfigPart<Values = unknown> {
   keys(machine: Machine): Fields;
+  /** Returns defaults that depend on other keys, by key. It sees those of the parts before it. */
+  derivedDefaults?(config: Values): Readonly<Record<string, number>>;
   /** Rejects values that contradict each other. @throws {OperationError} `badConfigValue` */
   check?(config: Values): void;
   /** Returns warnings about values that are allowed but probably unintended. */

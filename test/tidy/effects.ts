@@ -281,6 +281,8 @@ export const allowances: readonly Allowance[] = [
   { place: 'runtime/cli/admin-transport.ts', effects: ['http'], because: "it connects to a node's admin API" },
   { place: 'runtime/http/agent.ts', effects: ['network', 'http'], because: 'it connects for the HTTP client' },
   { place: 'runtime/node/rehearsal.ts', effects: ['threads'], because: 'it shares its state with all threads' },
+  { place: 'runtime/base/memory.ts', effects: ['threads'], because: 'it shares the memory limit with all threads' },
+  { place: 'runtime/config/machine-memory.ts', effects: ['files'], because: 'it reads the limits of cgroups' },
   { place: 'runtime/http/proxy.ts', effects: ['threads'], because: 'it shares the proxy with all threads' },
   { place: 'runtime/observe/tracing/otlp-exporter.ts', effects: ['files'], because: 'it reads certificates' },
   { place: 'runtime/threads/', effects: ['threads'], because: 'it creates the threads and the ports between them' },

@@ -12,9 +12,22 @@ import type { manageSieveConfig } from './managesieve.ts';
 import type { pop3Config } from './pop3.ts';
 import type { smtpConfig, submissionConfig } from './smtp.ts';
 
+const memoryRange = { min: 128 * mebibyte, max: 1024 * gibibyte };
+const dataBufferBytesMin = 16 * mebibyte;
+/** A message is copied several times on its way to the disk, and IMAP and HTTP have buffers of their own. */
+const dataBufferShare = 1 / 12;
+
 export const limitsConfig = configPart({
-  keys: () => ({
+  keys: ({ memoryBytes = memoryRange.max }) => ({
     limits: {
+      memoryBytes: sizeBytes({
+        default: Math.min(memoryRange.max, Math.max(memoryRange.min, memoryBytes)),
+        defaultText: 'that of the machine or container',
+        ...memoryRange,
+        does:
+          'Memory from which the node sizes its caches, buffers and SMTP threads. Lower it if the node shares its ' +
+          'machine with other programs. It is not a hard limit.',
+      }),
       messageBytesMax: sizeBytes({
         default: 35 * mebibyte,
         min: 64 * kibibyte,
@@ -25,15 +38,23 @@ export const limitsConfig = configPart({
       }),
       dataBufferBytesMax: sizeBytes({
         default: 256 * mebibyte,
-        min: 16 * mebibyte,
+        defaultText: 'depends on the memory',
+        min: dataBufferBytesMin,
         max: 64 * gibibyte,
         does:
           'Memory per SMTP thread for messages that are being received or committed. When it is used up, DATA is ' +
           'answered with 452 and clients retry later. Size it as the number of concurrent messages times their ' +
-          'size.',
+          'size. By default the threads share a twelfth of limits.memoryBytes. Each gets up to 256 MiB, and at least limits.messageBytesMax.',
       }),
     },
   }),
+  derivedDefaults(config) {
+    // `smtpConfig` declares the threads.
+    const { limits, smtp } = config as typeof config & ConfigOf<typeof smtpConfig>;
+    const share = Math.floor((limits.memoryBytes * dataBufferShare) / smtp.threads / mebibyte) * mebibyte;
+    const bytes = Math.max(dataBufferBytesMin, limits.messageBytesMax, Math.min(limits.dataBufferBytesMax, share));
+    return { 'limits.dataBufferBytesMax': bytes };
+  },
   check({ limits }) {
     if (limits.messageBytesMax <= limits.dataBufferBytesMax) return;
     throw badConfigValue({

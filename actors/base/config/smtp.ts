@@ -5,6 +5,8 @@ import { listeners } from '../../../runtime/config/listeners.ts';
 import { configPart } from '../../../runtime/config/schema.ts';
 import { trustedNetworks } from '../../../runtime/config/trusted-networks.ts';
 
+const bytesPerThread = 512 * 2 ** 20;
+
 export const smtpConfig = configPart({
   keys: (machine) => ({
     smtp: {
@@ -27,7 +29,7 @@ export const smtpConfig = configPart({
         does:
           'Number of SMTP worker threads, which share the SMTP ports. More threads spread TLS and parsing over more ' +
           'cores, but they compete with the core thread, so use fewer threads than cores. The SMTP limits apply per ' +
-          'thread.',
+          'thread. By default there is at most one for each 512 MiB of limits.memoryBytes.',
       }),
       greetingDelayMs: milliseconds({
         default: 0,
@@ -82,6 +84,11 @@ export const smtpConfig = configPart({
       }),
     },
   }),
+  derivedDefaults(config) {
+    // `limitsConfig` declares this key.
+    const { limits, smtp } = config as typeof config & { readonly limits: { readonly memoryBytes: number } };
+    return { 'smtp.threads': Math.min(smtp.threads, Math.max(1, Math.round(limits.memoryBytes / bytesPerThread))) };
+  },
   check({ smtp }) {
     if (smtp.connectionsPerClientMax <= smtp.connectionsMax) return;
     throw badConfigValue({

@@ -5,6 +5,7 @@
  * failure occurs in the middle of its response. The connection is then closed.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import { bodyStructureText, envelopeText, type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { type Dialogue, Refusal, type Selection } from './dialogue.ts';
 import { type ContentItem, isContent, needsStructure, type Piece, PieceReader, withoutNul } from './message-pieces.ts';
@@ -65,7 +66,7 @@ class WaitingAnswers {
     pieces.catch(() => undefined);
     this.#answers.push({ number, pieces, bytes });
     this.#bytes += bytes;
-    while (this.#answers.length > aheadMax || (this.#bytes > aheadBytesMax && this.#answers.length > 1))
+    while (this.#answers.length > aheadMax || (this.#bytes > scaledToMemory(aheadBytesMax) && this.#answers.length > 1))
       await this.#tellFirst();
   }
 

@@ -1,5 +1,6 @@
 /** The IMAP edge. It opens the listeners, holds the state that sessions share, and shuts down gracefully. */
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -132,7 +133,7 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
     throttle: new LoginThrottle(clock),
     logins: new LoginLog('imap', options.log, clock),
     structures: new StructureCache(core),
-    searches: new SearchCache(searchBytesMax),
+    searches: new SearchCache(scaledToMemory(searchBytesMax)),
     stats: newStats(),
     uploads: new MailMemory(limits.uploadBytesMax, limits.messageBytesMax),
     tlsContext: () => certificate.context,

@@ -1,5 +1,6 @@
 /** Caches the MIME structure of messages whose row has no usable one. Memory is bounded, and results equal those from a row. */
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { isUsable, packStructure, type PackedStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
@@ -11,7 +12,7 @@ const keptMax = 10_000;
 export class StructureCache {
   readonly #core: Pick<CoreApi, 'readBody'>;
   /** By the hash of the body: its recipients share it. */
-  readonly #kept = new LruCache<string, PackedStructure>(keptMax);
+  readonly #kept = new LruCache<string, PackedStructure>(scaledToMemory(keptMax));
 
   constructor(core: Pick<CoreApi, 'readBody'>) {
     this.#core = core;

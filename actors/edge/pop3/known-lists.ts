@@ -7,6 +7,7 @@
  */
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { Principal } from '../../../runtime/actor/actor.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type Folder, mailboxes, type ModSeq, type Uid } from '../../user-data/mailbox/protocol.ts';
 
@@ -35,7 +36,7 @@ export class KnownLists {
   readonly #core: CoreApi;
   readonly #known: LruCache<string, Known>;
 
-  constructor(core: CoreApi, messagesMax = messagesMaxDefault) {
+  constructor(core: CoreApi, messagesMax = scaledToMemory(messagesMaxDefault)) {
     this.#core = core;
     this.#known = new LruCache(messagesMax, { weigh: ({ uids }) => uids.length + listCost });
   }

@@ -26,6 +26,7 @@ import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
 import { Ownership } from './ownership.ts';
 import { originOf } from '../../../runtime/store/directory-lock.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
+import { cacheBytesOf } from './settings.ts';
 
 export interface NodeTierOptions extends ObjectServiceOptions {
   readonly core: Pick<Core, 'engine' | 'store' | 'directory'>;
@@ -100,7 +101,7 @@ export class NodeTier {
     });
 
   settingsChanged(): void {
-    this.#reader.setCapacity(Number(this.#o.setting('cacheBytes')));
+    this.#reader.setCapacity(cacheBytesOf(this.#o.setting('cacheBytes')));
     // Any setting may have changed, and only one of object storage should interrupt the mover.
     const policy = JSON.stringify(this.#policy());
     const hasNewPolicy = policy !== this.#appliedPolicy;
@@ -131,7 +132,7 @@ export class NodeTier {
     const { cachedBytes, lookups } = this.#reader;
     return {
       bytes: cachedBytes,
-      bytesMax: Number(this.#o.setting('cacheBytes')),
+      bytesMax: cacheBytesOf(this.#o.setting('cacheBytes')),
       hits: lookups.hit,
       misses: lookups.miss,
     };

@@ -16,6 +16,7 @@ import type { NodeTier } from './node-tier.ts';
 import type { Service } from '../../../runtime/node/service.ts';
 import { withDeadline } from '../../../runtime/base/waiting.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { cacheBytesOf } from './settings.ts';
 
 export interface ObjectServiceOptions {
   readonly isWitness: boolean;
@@ -134,7 +135,7 @@ export class ObjectService implements Service<SettingsAnswers['all']> {
       minBytes: Number(setting('minBytes')),
       afterMs: Number(setting('after')),
       graceMs: Number(setting('grace')),
-      cache: this.#tier?.cache ?? { bytes: 0, bytesMax: Number(setting('cacheBytes')), hits: 0, misses: 0 },
+      cache: this.#tier?.cache ?? { bytes: 0, bytesMax: cacheBytesOf(setting('cacheBytes')), hits: 0, misses: 0 },
       problems: this.problems(),
     };
   }

@@ -1,6 +1,7 @@
 /** Cluster-wide settings of object storage. */
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import { parseEndpoint, parseTarget } from '../../../runtime/objects/target.ts';
 import {
   choice,
@@ -12,6 +13,12 @@ import {
   size,
   word,
 } from '../../base/setting-kinds.ts';
+
+const cacheBytesDefault = 64 * 2 ** 20;
+
+/** Returns this node's cache size for a value of `objects.cacheBytes`. */
+export const cacheBytesOf = (value: string): number =>
+  Number(value) === cacheBytesDefault ? scaledToMemory(cacheBytesDefault) : Number(value);
 
 const bucketUrl = orNone('a URL of the form s3://bucket/prefix', (text) => {
   try {
@@ -95,8 +102,8 @@ export const objectSettings: SettingTable = {
   },
   'objects.cacheBytes': {
     is: size('a size of up to 64G, such as 256M, or none', 0, 2 ** 36),
-    byDefault: String(64 * 2 ** 20),
-    does: 'Memory that each node uses for recently read parts of objects. With none, every read is a request.',
+    byDefault: String(cacheBytesDefault),
+    does: 'Memory that each node uses for recently read parts of objects. With none, every read is a request. A node with less than 2 GiB of memory uses a part of the default.',
     permission,
   },
 };

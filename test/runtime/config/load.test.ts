@@ -120,7 +120,7 @@ void test('sources are addresses by name, several of one name are a pool', () =>
 void test('values that contradict each other are refused', () => {
   const refusedFor = (sets: string[], words: RegExp): void =>
     assert.throws(() => load({ sets }), { code: 'badConfigValue', message: words });
-  refusedFor(['limits.messageBytesMax=512MB'], /above limits\.dataBufferBytesMax/);
+  refusedFor(['limits.messageBytesMax=512MB', 'limits.dataBufferBytesMax=256MB'], /above limits\.dataBufferBytesMax/);
   refusedFor(['smtp.connectionsMax=10'], /connectionsPerClientMax \(1000\) is above/);
   refusedFor(['tls.certificate=/x.pem'], /Only one of tls\.certificate and tls\.key/);
 });

@@ -11,6 +11,7 @@
 import { type Context, Hono } from 'hono';
 import type { ContentfulStatusCode } from 'hono/utils/http-status';
 import { errorData, OperationError } from '../../../../runtime/base/errors.ts';
+import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import type { Caller } from '../../../admin/access/caller.ts';
 import { mayCall } from '../../../admin/access/authorise.ts';
 import { invoke } from '../../../admin/access/invoke.ts';
@@ -56,7 +57,7 @@ const statusByCode: ReadonlyMap<string, ContentfulStatusCode> = new Map([
 export function adminApp(options: AdminAppOptions): Hono<HttpEnv> {
   const { commands: node, bug } = options;
   const { rows } = node;
-  const receiving = { budget: new ByteBudget(receivingBytesMax), clock: node.clock };
+  const receiving = { budget: new ByteBudget(scaledToMemory(receivingBytesMax)), clock: node.clock };
   let described: object | undefined;
   const app = new Hono<HttpEnv>();
   app.onError((error, c) => {

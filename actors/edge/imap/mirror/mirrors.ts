@@ -7,6 +7,7 @@
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
+import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { decodeOutline, type Outline } from '../../../mail/mime/outline.ts';
 import {
@@ -46,7 +47,7 @@ export class Mirrors {
   /** Those that rest are at the front, the longest first. */
   readonly #open = new Map<string, OpenMirror>();
 
-  readonly #memory = new MessageCache(memoryBytesMax);
+  readonly #memory = new MessageCache(scaledToMemory(memoryBytesMax));
 
   constructor(options: MirrorsOptions) {
     this.#o = options;
