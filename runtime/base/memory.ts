@@ -32,3 +32,17 @@ export function scaledToMemory(fullSize: number): number {
 export function freeBytes({ buffer, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && byteLength > 0 && buffer.byteLength === byteLength) buffer.transfer(0);
 }
+
+const passedBytesMax = 8 * 2 ** 20;
+let passedBytes = 0;
+
+/**
+ * Counts buffers that this thread uses only briefly, and frees them with a minor collection, which takes about a millisecond. Large
+ * buffers add little to the heap, so V8 would wait, and the C heap keeps the size that it has once reached.
+ */
+export function countPassingBytes(bytes: number): void {
+  passedBytes += bytes;
+  if (passedBytes < passedBytesMax) return;
+  passedBytes = 0;
+  globalThis.gc?.({ type: 'minor', execution: 'sync' });
+}

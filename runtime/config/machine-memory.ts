@@ -9,6 +9,10 @@ const root = '/sys/fs/cgroup';
 
 export const machineMemoryBytes = (): number => Math.min(totalmem(), cgroupLimitBytes(readOrEmpty));
 
+/** Returns the resident memory without the mapped store, whose pages the kernel can drop. It is 0 outside Linux. */
+export const processMemoryBytes = (): number =>
+  1024 * Number(/^RssAnon:\s*(\d+)/m.exec(readOrEmpty('/proc/self/status'))?.[1] ?? 0);
+
 /** Returns Infinity if there is no limit. See cgroups(7). */
 export function cgroupLimitBytes(read: (path: string) => string): number {
   const files: string[] = [];

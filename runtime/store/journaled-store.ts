@@ -13,6 +13,7 @@
  * checkpoint. The record format is in `journal-record.ts`, and recovery in `journal-recovery.ts`.
  */
 import type { Clock } from '../base/clock.ts';
+import { scaledToMemory } from '../base/memory.ts';
 import type { Random } from '../base/random.ts';
 import { decodeRow, encodeRow } from '../codec/row.ts';
 import {
@@ -307,7 +308,8 @@ export class JournaledStore implements Store {
   /** Combines the waiting writes into one record, unless a record is in flight or the checkpoint is too far behind. */
   #commit(): void {
     if (this.#committing.length > 0 || this.#waiting.length === 0 || this.#state === 'failed') return;
-    if (this.#checkpoint !== undefined && this.#waitingBytes >= overrunMax * this.#checkpointBytes) return;
+    if (this.#checkpoint !== undefined && this.#waitingBytes >= scaledToMemory(overrunMax) * this.#checkpointBytes)
+      return;
     const writes = this.#waiting;
     this.#waiting = [];
     this.#committing = writes;

@@ -1,7 +1,7 @@
 /** A pool of large reusable buffers. The page faults of a new buffer for each write would cost more than filling it. */
-const slabBytes = 4 * 1024 * 1024;
+const slabBytes = 2 * 1024 * 1024;
 /** Free ones that are kept. */
-const keptMax = 6;
+const keptMax = 8;
 
 export class Slabs {
   #free: Buffer[] = [];

@@ -9,6 +9,7 @@ import type { Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import type { ErrorData } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
+import { countPassingBytes } from '../base/memory.ts';
 import type { Random } from '../base/random.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
 import { CommandIds } from './command-ids.ts';
@@ -115,7 +116,10 @@ export class CoreClient implements CoreApi {
         range?.length ?? null,
         priority === 'background',
       ];
-      this.#port.call(item, limits.askTimeoutMs, settle);
+      this.#port.call(item, limits.askTimeoutMs, (outcome) => {
+        if (outcome.ok) countPassingBytes((outcome.answer as Uint8Array).byteLength);
+        settle(outcome);
+      });
     });
   }
 

@@ -11,6 +11,7 @@ import type { Clock } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import { InvariantError, invariant } from '../base/invariant.ts';
 import { limits } from '../base/limits.ts';
+import { countPassingBytes } from '../base/memory.ts';
 import { BackgroundCalls } from './background-calls.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
 import type { BodyRange, CoreTarget } from './core-target.ts';
@@ -97,7 +98,11 @@ export class CoreServer {
       case op.readBody: {
         const [, , hash, offset, length] = item as [number, number, string, number | null, number | null];
         const range: BodyRange | undefined = offset === null || length === null ? undefined : { offset, length };
-        this.#settleLater(this.#target.readBody(hash, range), settle, (bytes) => this.#port.giveAway(bytes));
+        this.#settleLater(this.#target.readBody(hash, range), settle, (bytes) => {
+          // The rows that it was assembled from.
+          countPassingBytes(bytes.byteLength);
+          return this.#port.giveAway(bytes);
+        });
         break;
       }
       case op.inspect:

@@ -7,19 +7,21 @@
  *
  * V8 collects only when the program allocates, so a thread that becomes idle would keep the garbage of its last load indefinitely.
  *
- * A heap is collected again only after it has grown by half, and never when it is so large that other nodes would notice the pause
+ * A heap is collected again only after it has grown by a quarter, and never when it is so large that other nodes would notice the pause
  * (about 0.7 ms per megabyte in use). Collection needs `--expose-gc`, which the launcher sets. Without it, V8 decides alone.
  */
 import { flushCompileCache } from 'node:module';
 import { getHeapStatistics } from 'node:v8';
 import type { Clock } from '../base/clock.ts';
+import { memoryLimitBytes } from '../base/memory.ts';
 import { trimMalloc } from './malloc-trim.ts';
+import { watchMemoryPressure } from './memory-pressure.ts';
 
 /** The heap of the current thread. Sizes are in bytes. */
 export interface Heap {
   /** Returns the size of all objects, including garbage. */
   used(): number;
-  /** Returns the memory that the heap has taken from the system. */
+  /** Returns the memory that the heap has taken from the system, including buffers. */
   committed(): number;
   /** Runs a full collection and releases free pages. */
   collect(): void;
@@ -59,6 +61,7 @@ export class RestingHeap {
   readonly #clock: Clock;
   readonly #workingBytesMax: number;
   readonly #isCore: boolean;
+  readonly #stopWatching: () => void;
   #cancel: () => void;
   #idleChecks = 0;
   #idleChecksMin: number;
@@ -72,11 +75,13 @@ export class RestingHeap {
     this.#heap = heap;
     this.#workingBytesMax = workingBytesMax;
     this.#isCore = isCore;
+    this.#stopWatching = watchMemoryPressure(clock, memoryLimitBytes(), isCore ? () => heap.trim() : null);
     this.#cancel = clock.after(checkMs, () => this.#check());
   }
 
   stop(): void {
     this.#cancel();
+    this.#stopWatching();
   }
 
   #check(): void {
@@ -89,7 +94,7 @@ export class RestingHeap {
     if (!isDue || used > usedBytesMax) return;
     if (this.#isCore && this.#idleChecks % trimChecks === idleChecksMin + 1) this.#heap.trim();
     const committed = this.#heap.committed();
-    if (committed < Math.max(1.5 * this.#needed, this.#needed + gainBytesMin)) return;
+    if (committed < Math.max(1.25 * this.#needed, this.#needed + gainBytesMin)) return;
     this.#heap.collect();
     this.#needed = this.#heap.committed();
     this.#idleChecksMin = idleChecksMin;
@@ -102,7 +107,10 @@ let lastUtilization = performance.eventLoopUtilization();
 
 export const ownHeap: Heap = {
   used: () => getHeapStatistics().used_heap_size,
-  committed: () => getHeapStatistics().total_heap_size,
+  committed() {
+    const heap = getHeapStatistics();
+    return heap.total_heap_size + heap.external_memory;
+  },
   collect() {
     // A "last-resort" collection also releases pages, as when memory runs out.
     globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });

@@ -7,6 +7,7 @@
  * - The bytes are freed as soon as the message is certain to be rejected.
  */
 import { createHash, hash, type Hash } from 'node:crypto';
+import { countPassingBytes, freeBytes } from '../../../runtime/base/memory.ts';
 import type { MailMemory } from '../listener/mail-memory.ts';
 import type { DataSink } from './data-scan.ts';
 
@@ -50,6 +51,7 @@ export class BodyCollector implements DataSink {
   take(bytes: Buffer, from: number, to: number): void {
     const count = to - from;
     this.sizeBytes += count;
+    if (this.sizeBytes > hashedAtOnceBytesMax) countPassingBytes(count);
     if (this.dropped !== null) return;
     if (this.sizeBytes > this.#bytesMax) return this.drop('tooBig');
     if (!this.#memory.take(this.#client, count)) return this.drop('memoryFull');
@@ -85,6 +87,7 @@ export class BodyCollector implements DataSink {
   /** Discards the bytes and stores no more. Later input is still counted, so that the session can stop a flood. */
   drop(why: 'tooBig' | 'memoryFull' | 'unwanted'): void {
     this.dropped ??= why;
+    for (const piece of this.#pieces) freeBytes(piece);
     this.#pieces = [];
     this.#block = null;
     this.release();
@@ -110,6 +113,7 @@ export class BodyCollector implements DataSink {
     const bytes = Buffer.allocUnsafeSlow(this.sizeBytes);
     let at = 0;
     for (const piece of this.#pieces) at += piece.copy(bytes, at);
+    if (this.sizeBytes > hashedAtOnceBytesMax) for (const piece of this.#pieces) freeBytes(piece);
     return bytes;
   }
 
