@@ -12,6 +12,7 @@
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import { appliedRows } from './applied-rows.ts';
@@ -29,6 +30,8 @@ export interface CheckpointRows {
  * delivery.
  */
 const usualRows: CheckpointRows = { layer: 40_000, slice: 500 };
+/** For a node with little memory. */
+const layerRowsMin = 16_000;
 /** Batches wait for the running checkpoint once the next layer has reached this multiple of its normal size. */
 const overrunBy = 2;
 /** Rows checkpointed for each new row. Above 1, so that the checkpoint ends before the next layer is full. */
@@ -85,7 +88,7 @@ export class Checkpoints {
 
   constructor(options: CheckpointsOptions) {
     this.#o = options;
-    this.#rows = options.rows ?? usualRows;
+    this.#rows = options.rows ?? { ...usualRows, layer: Math.max(layerRowsMin, scaledToMemory(usualRows.layer)) };
   }
 
   changed(shard: ShardId): void {
