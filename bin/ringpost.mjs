@@ -37,6 +37,8 @@ const v8Flags = [
 ];
 /** The backup commands stream buffers, and a large young generation would only keep dead ones longer. */
 const backupFlags = ['--max-semi-space-size=2'];
+/** On a saturated machine, a backup still gets a third of the CPU time of a thread of the node. */
+const backupNiceness = 5;
 /** glibc allocator settings (mallopt(3)). A value that is already in the environment takes precedence. */
 const mallocSettings = {
   // Each arena keeps the memory that it once used, and by default almost every thread gets its own.
@@ -105,7 +107,7 @@ async function runHere() {
 
 function lowerPriority() {
   try {
-    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+    setPriority(Math.max(getPriority(), backupNiceness));
   } catch {
     // A system call filter may forbid it.
   }
