@@ -32,7 +32,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'cluster/{admin/repair/scrub,mesh/{hostile,killed,links,refusals},rpc/scatter-gather}.test.ts',
     'actors/{admin/{access/forwarded-mail,audit,mailboxes,queue-paging},directory/account/request-keys}.test.ts',
     'actors/edge/{http/v1/guard,pop3/session,wire/imap}.test.ts',
-    'cluster/{placement/{random,ring},replication/returning,rpc/large-bodies}.test.ts',
+    'cluster/{placement/{random,ring,set-layout},replication/returning,rpc/large-bodies}.test.ts',
     'runtime/{store/data-directory,threads/supervisor}.test.ts',
     'runtime/{backup/repository/locks,store/{conversion/store-converter,journaled-store-faults}}.test.ts',
     'actors/admin/{access/roles,backup/restore-cli,dns,imports,mail-by-account,mailbox-recovery}.test.ts',

@@ -4,6 +4,7 @@ import { nodeId, shardId } from '../../runtime/base/ids.ts';
 import { type AdminRow, adminRow } from '../../runtime/cli/admin-row.ts';
 import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import { nodesMax } from '../membership/metadata/cluster-rules.ts';
+import { layouts } from '../membership/metadata/protocol.ts';
 import { clusterApi } from './api.ts';
 import { listenersApi } from './balancer/cluster-listeners.ts';
 import { replicaRebuild } from './rebuild/api.ts';
@@ -66,7 +67,8 @@ export const memberOrder = adminRow({
   args: z.strictObject({
     isPlan: z.boolean(),
     order: z.discriminatedUnion('kind', [
-      z.strictObject({ kind: z.enum(['leave', 'stay', 'drain', 'undrain', 'rebalance']) }),
+      z.strictObject({ kind: z.enum(['leave', 'stay', 'drain', 'undrain']) }),
+      z.strictObject({ kind: z.literal('rebalance'), layout: z.enum(layouts).optional() }),
       z.strictObject({ kind: z.literal('remove'), node, isForced }),
       z.strictObject({ kind: z.literal('replace'), node, by: node, isForced }),
       z.strictObject({ kind: z.literal('standby'), node, isStandby: z.boolean() }),

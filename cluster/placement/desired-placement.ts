@@ -8,7 +8,8 @@
  *     5 and more               3, or 5 by the map     5
  *     2, and a witness         2, and the witness     3
  *
- * With nodes in several regions, `region-layout.ts` decides these numbers and the order of the nodes.
+ * With nodes in several regions, `region-layout.ts` decides these numbers and the order of the nodes. Otherwise the order
+ * is that of the ring, or of the replica sets (`set-layout.ts`).
  *
  * A node holds shards once it is a `member` and has started. All other nodes are learners of the metadata shard, including a
  * leaving one, which needs the map to know when it may stop. An `absent` node ranks last: its replicas, even manually placed
@@ -19,6 +20,7 @@
  */
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { type NodeId, nodeId, type ShardId } from '../../runtime/base/ids.ts';
+import { votersOf } from '../membership/metadata/layout.ts';
 import {
   type ClusterMap,
   isDiskFull,
@@ -31,6 +33,7 @@ import type { Configuration } from '../raft/protocol.ts';
 import { assignLeaders } from './leaders.ts';
 import { fitsQuota, type Quota, RegionLayout } from './region-layout.ts';
 import { preferenceLists } from './ring.ts';
+import { preferringSets } from './set-layout.ts';
 import { standbyGoalsOf } from './standbys.ts';
 import { takesWitness, witnessOf } from './witness.ts';
 
@@ -59,6 +62,8 @@ export class DesiredPlacement {
   readonly #nodes: ReadonlyMap<NodeId, NodeRecord>;
   /** Of all shards, the metadata's last. */
   readonly #preferences: readonly (readonly NodeId[])[];
+  /** The same lists before replica sets are applied. */
+  readonly #ring: readonly (readonly NodeId[])[];
   /** All that the ring was made of. */
   readonly #ringOf: string;
   readonly #goals: readonly Goal[];
@@ -87,10 +92,11 @@ export class DesiredPlacement {
         absentSinceMs !== undefined,
       ]),
     ]);
-    this.#preferences =
+    this.#ring =
       before !== null && before.#ringOf === this.#ringOf
-        ? before.#preferences
+        ? before.#ring
         : (layout?.preferences(shardCount + 1, (shard) => quotaOf(shard)!) ?? preferencesOf(holders, shardCount + 1));
+    this.#preferences = layout === null ? preferringSets(map, holders, this.#ring) : this.#ring;
     const takesMoves = (id: NodeId): boolean => this.#isPresent(id) && holders.some((holder) => holder.id === id);
     const copies = this.#preferences.map((list, shard) => {
       const quota = quotaOf(shard);
@@ -229,11 +235,6 @@ export function desiredOf(map: ClusterMap, before: DesiredPlacement | null): Des
 /** All of them, where none is so. */
 const preferring = (nodes: readonly NodeId[], is: (node: NodeId) => boolean): readonly NodeId[] =>
   nodes.some(is) ? nodes.filter(is) : nodes;
-
-function votersOf(nodes: number, wanted: number): number {
-  const count = Math.min(nodes, wanted);
-  return count > 2 && count % 2 === 0 ? count - 1 : count;
-}
 
 /** Who is absent comes last, in the order of the ring too. */
 function preferencesOf(holders: readonly NodeRecord[], shardCount: number): readonly (readonly NodeId[])[] {

@@ -7,7 +7,7 @@ import { upgrade } from './earlier-program.ts';
 import { join } from './forming.ts';
 import { dieForGood, leave } from './leaving.ts';
 import { changeMembers } from './membership.ts';
-import { moveCopies } from './moving.ts';
+import { changeLayout, moveCopies } from './moving.ts';
 import { putBackOldDisk } from './old-disk.ts';
 import { fillSuddenly } from './sudden-full.ts';
 import type { Flip } from './world/disk.ts';
@@ -249,6 +249,10 @@ const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
   leave: (world, machine) => goes(world, machine, leave(world, machine)),
 
   removal: (world, machine, fault) => goes(world, machine, dieForGood(world, machine, fault)),
+
+  layout(world) {
+    changeLayout(world).catch((error: unknown) => world.oracle.fail(`changing the layout: ${String(error)}`));
+  },
 
   move(world, _machine, fault) {
     moveCopies(world, fault).catch((error: unknown) => world.oracle.fail(`moving copies: ${String(error)}`));

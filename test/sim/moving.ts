@@ -1,5 +1,7 @@
 /** An operator moves copies against the ring; half of the time he takes it back by `rebalance`, often while they are on their way. */
-import { holdsShards } from '../../cluster/membership/metadata/member-rules.ts';
+import { holdsShards } from '../../cluster/membership/metadata/duties.ts';
+import { isOn } from '../../cluster/membership/metadata/features.ts';
+import { layoutOf } from '../../cluster/membership/metadata/layout.ts';
 import type { MovedCopy } from '../../cluster/membership/metadata/protocol.ts';
 import { shardId } from '../../runtime/base/ids.ts';
 import { until } from './forming.ts';
@@ -23,6 +25,19 @@ export async function moveCopies(world: SimWorld, { number, forMs }: Fault): Pro
     world.note('all copies go back to where the ring wants them');
     if (await order(world, { kind: 'rebalance' })) world.count('rebalances');
   }
+  world.joining--;
+}
+
+/** Changes to the other layout. New sets ignore where the shards are, so that some shards change all their replicas. */
+export async function changeLayout(world: SimWorld): Promise<void> {
+  const map = world.machines
+    .map(({ node }) => node?.cluster.membership.map ?? null)
+    .find((each) => isOn(each, '0.2.0'));
+  if (map == null || world.isClosing) return;
+  const layout = layoutOf(map) === 'ring' ? 'sets' : 'ring';
+  world.joining++;
+  world.tell('layout', `the layout changes to ${layout}`);
+  if (await order(world, { kind: 'rebalance', layout })) world.count(`changes to ${layout}`);
   world.joining--;
 }
 

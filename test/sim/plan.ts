@@ -43,6 +43,7 @@ export const faultKinds = {
   packetLoss: 2,
   starvation: 1,
   suddenFull: 1,
+  layout: 4,
 } as const satisfies Record<string, number>;
 
 export type FaultKind = keyof typeof faultKinds;
@@ -367,7 +368,7 @@ function machineOf(kind: FaultKind, time: number, badDisk: number, drawn: number
 }
 
 /** Where there is no map a fourth node changes groups by hand, and nobody refuses an old disk. */
-const neededByHand = { membership: 4, oldDisk: 99, leave: 99, removal: 99, drain: 99, move: 99 };
+const neededByHand = { membership: 4, oldDisk: 99, leave: 99, removal: 99, drain: 99, move: 99, layout: 99 };
 const byHand: Partial<Record<FaultKind, number>> = { membership: 0.9 };
 const chances: Partial<Record<FaultKind, number>> = {
   membership: 0.5,
@@ -377,6 +378,7 @@ const chances: Partial<Record<FaultKind, number>> = {
   removal: 1,
   upgrade: 1,
   move: 0.7,
+  layout: 0.7,
   slowLinks: 0.15,
   packetLoss: 0.2,
   starvation: 0.15,
@@ -431,6 +433,7 @@ const durations: Readonly<Record<FaultKind, readonly [number, number]>> = {
   drain: [300, 5_000],
   upgrade: [50, 2_000],
   move: [20, 3_000],
+  layout: [1, 1],
   slowLinks: [1_000, 20_000],
   packetLoss: [1_000, 20_000],
   starvation: [1_000, 20_000],

@@ -10,6 +10,7 @@ import { type Input, wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
 import type { MemberPlan } from '../../membership/member-plan.ts';
+import { layouts } from '../../membership/metadata/protocol.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { waitForClients, waitForOutbound } from './drain-wait.ts';
 import { awayCodes } from './watch.ts';
@@ -239,12 +240,25 @@ export const memberRows: readonly CliRow[] = [
     name: 'rebalance',
     permission,
     summary: 'Undo manual moves and return all replicas to their default nodes',
-    details: `The cluster balances itself automatically. This command undoes "ringpost move" and waits until all replicas are in place. ${resumable}`,
-    options: [dryRun, detach],
-    examples: ['ringpost rebalance --dry-run', 'ringpost rebalance'],
+    details: `The cluster balances itself automatically. This command undoes "ringpost move" and waits until all replicas are in place. A change of the layout can move most replicas, so run it with --dry-run first. ${resumable}`,
+    options: [
+      {
+        flags: '--layout <layout>',
+        summary: 'change the layout: sets (each node replicates with few peers) or ring (with all)',
+      },
+      dryRun,
+      detach,
+    ],
+    examples: ['ringpost rebalance --dry-run', 'ringpost rebalance', 'ringpost rebalance --layout sets --dry-run'],
     needs: 'node',
-    run: (cli, input) =>
-      give(cli, input, { kind: 'rebalance' }, { begun: 'Rebalancing', done: () => 'All replicas are in place.' }),
+    run(cli, input) {
+      const given = input.option('layout');
+      const done = (): string => 'All replicas are in place.';
+      if (given === null) return give(cli, input, { kind: 'rebalance' }, { begun: 'Rebalancing', done });
+      const layout = layouts.find((each) => each === given);
+      if (layout === undefined) throw wrongUsage(`--layout must be sets or ring, not "${safeText(given)}".`);
+      return give(cli, input, { kind: 'rebalance', layout }, { begun: `Changing the layout to ${layout}`, done });
+    },
   },
 ];
 

@@ -51,7 +51,7 @@ export class MemberOperations {
   async take({ order, isPlan, report }: AskedOrder): Promise<MemberAnswer> {
     const { self: node, commands, stepAside } = this.#o;
     if (report.map === null) throw mapUnknown();
-    const command = this.#commandOf(order);
+    const command = this.#commandOf(order, report);
     const plan = this.#plan(order, command, report, report.map);
     if (isPlan) return { node, plan, isOrdered: false, mapVersion: null };
     if (command !== null) {
@@ -79,7 +79,7 @@ export class MemberOperations {
   }
 
   /** Null: it is this node's own affair. */
-  #commandOf(order: MemberOrder): MemberCommand | null {
+  #commandOf(order: MemberOrder, report: ClusterReport): MemberCommand | null {
     const { self } = this.#o;
     switch (order.kind) {
       case 'leave':
@@ -96,8 +96,11 @@ export class MemberOperations {
         return { kind: 'move', shard: order.shard, from: order.from, to: order.to };
       case 'standby':
         return { kind: 'standby', node: order.node, isStandby: order.isStandby };
-      case 'rebalance':
-        return { kind: 'rebalance' };
+      case 'rebalance': {
+        if (order.layout === undefined) return { kind: 'rebalance' };
+        const voters = factsOf(report).shards.map((shard) => shard.voters ?? []);
+        return { kind: 'rebalance', layout: order.layout, voters };
+      }
     }
   }
 }

@@ -5,6 +5,7 @@
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { MemberPlan } from '../../membership/member-plan.ts';
+import type { Layout } from '../../membership/metadata/protocol.ts';
 
 export type MemberOrder =
   /** Of the node that is asked: it hands over its shards, then leaves permanently. */
@@ -19,7 +20,7 @@ export type MemberOrder =
   | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId; readonly isForced: boolean }
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
   | { readonly kind: 'standby'; readonly node: NodeId; readonly isStandby: boolean }
-  | { readonly kind: 'rebalance' };
+  | { readonly kind: 'rebalance'; readonly layout?: Layout | undefined };
 
 export interface MemberAnswer {
   readonly node: NodeId;

@@ -23,6 +23,9 @@ export function judgeRegions(order: MemberOrder, map: ClusterMap, next: ClusterM
     if (isIgnored) throw moveAcrossRegions(shard, after.regionOf(from), after.regionOf(to));
   }
   const warnings: string[] = [];
+  if (order.kind === 'rebalance' && order.layout !== undefined && placesByRegion(map)) {
+    warnings.push('This cluster places replicas by region, so the layout has no effect.');
+  }
   if (map.durability === 'regions' && regions.length > 1 && regionsAfter.length < 2) {
     // A node that is removed is usually lost already, and the operator must be able to remove it.
     const isVoluntary = order.kind === 'leave' || order.kind === 'standby';

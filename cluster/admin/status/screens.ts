@@ -5,6 +5,7 @@
  */
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { ClusterHealth } from '../../../runtime/node/cluster-port.ts';
+import { layoutOf } from '../../membership/metadata/layout.ts';
 import { standbyLines, standbyStatusOf } from '../standby/standby-status.ts';
 import type { ClusterReport } from './report.ts';
 import { type ClusterFacts, factsOf, isInCluster, type MemberFact, type ShardFact, type ShardState } from './facts.ts';
@@ -53,6 +54,7 @@ export function statusJson(report: ClusterReport) {
     generation: ordinalOf(report.generation),
     self: report.self.id,
     version: report.map?.version ?? null,
+    layout: report.map === null ? null : layoutOf(report.map),
     nodes: membersJson(facts),
     ...healthOf(facts, problems),
     metadata: shardJson(facts.metadata),

@@ -38,6 +38,7 @@ import {
   unknownCommand,
 } from './codes.ts';
 import { feature, featuresOf, judgeFeatures, requireFeature } from './features.ts';
+import { withReplicaSets } from './layout.ts';
 import { changedMembers, present, requireStandbyFit, withStandby } from './member-rules.ts';
 import {
   type ClusterAnswers,
@@ -310,7 +311,7 @@ function change(turn: Turn, record: NodeRecord | null, fields: Partial<MapRow> =
 /** With its next version, and all that follows from it; nodes are written already. */
 function writeMap(turn: Turn, before: ClusterMap, map: ClusterMap): ClusterMap {
   const changed = stepAuthority({ ...map, version: before.version + 1 });
-  const next = withRegionPlacement({ ...changed, features: featuresOf(changed) });
+  const next = withReplicaSets(withRegionPlacement({ ...changed, features: featuresOf(changed) }));
   if (next.caCertificate !== before.caCertificate) forgetKey(turn, before.caCertificate);
   const { nodes: _, ...row } = next;
   turn.put(mapKey, row satisfies MapRow);

@@ -19,14 +19,16 @@ export interface Duties {
 
 export const keepsMail = ({ duties }: Pick<NodeRecord, 'duties'>): boolean => duties?.keepsMail !== false;
 
+/** True for nodes that hold voting replicas of mail. */
+export const holdsShards = (node: NodeRecord): boolean =>
+  node.state === 'member' && node.started !== null && !isWitness(node) && node.isStandby !== true;
+
 /**
  * The map as placement sees it: who keeps no mail is like one that leaves. It gets nothing, gives away what it has, and learns
  * the map. Where nobody keeps any, all do: mail that is there has to be somewhere.
  */
 export function asPlaced(map: ClusterMap): ClusterMap {
-  const isMember = (node: NodeRecord): boolean =>
-    node.state === 'member' && node.started !== null && !isWitness(node) && node.isStandby !== true;
-  if (map.nodes.every(keepsMail) || !map.nodes.some((node) => isMember(node) && keepsMail(node))) return map;
+  if (map.nodes.every(keepsMail) || !map.nodes.some((node) => holdsShards(node) && keepsMail(node))) return map;
   const placed = (node: NodeRecord): NodeRecord =>
     node.state === 'member' && !keepsMail(node) ? { ...node, state: 'leaving' } : node;
   return { ...map, nodes: map.nodes.map(placed) };

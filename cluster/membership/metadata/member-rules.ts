@@ -20,8 +20,9 @@ import {
   standbyHasNoVote,
   tooManyMoves,
 } from './codes.ts';
-import { asPlaced, keepsMail } from './duties.ts';
+import { asPlaced, holdsShards, keepsMail } from './duties.ts';
 import { feature, requireFeature } from './features.ts';
+import { layoutOf, withLayout } from './layout.ts';
 import { type ClusterMap, isWitness, type MemberCommand, type MovedCopy, type NodeRecord } from './protocol.ts';
 
 /** Each node reads the map at each of its changes; a cluster that needs more of them wants other weights. */
@@ -50,8 +51,10 @@ export function changedMembers(map: ClusterMap, command: MemberCommand, nowMs: n
       return moved(map, command);
     case 'standby':
       return changedStandby(map, knownHere(map, command.node), command.isStandby);
-    case 'rebalance':
-      return map.moves === undefined ? null : withMoves(map, []);
+    case 'rebalance': {
+      const next = withLayout(withMoves(map, []), command.layout ?? layoutOf(map), command.voters);
+      return next === map ? null : next;
+    }
   }
 }
 
@@ -143,10 +146,6 @@ function moved(map: ClusterMap, { shard, from, to }: MovedCopy): ClusterMap | nu
   if (moves.length > movesMax) throw tooManyMoves(movesMax);
   return withMoves(map, moves);
 }
-
-/** True for nodes that hold voting replicas of mail. */
-export const holdsShards = (node: NodeRecord): boolean =>
-  node.state === 'member' && node.started !== null && !isWitness(node) && node.isStandby !== true;
 
 function requireHolder(map: ClusterMap, node: NodeRecord): void {
   if (node.isStandby === true) throw standbyHasNoVote(node.id);

@@ -98,6 +98,25 @@ export interface RegionPolicy {
   readonly durability: Durability;
 }
 
+/** `ring`: each shard has its own nodes on a hash ring. `sets`: shards share one replica set for each node. */
+export const layouts = ['ring', 'sets'] as const;
+export type Layout = (typeof layouts)[number];
+
+export interface SetTable {
+  /** The places (`NodeRecord.place`, or the name) of the nodes of each set. The first should lead. */
+  readonly sets: readonly (readonly string[])[];
+  /** For each shard except the metadata shard, an index into `sets`. */
+  readonly setOfShard: readonly number[];
+}
+
+export interface ReplicaSets {
+  /** A hash of the nodes and labels that `table` was computed for. */
+  readonly basis: string;
+  readonly table: SetTable;
+  /** The table before the last node was added or taken out. It is used again if that change is undone. */
+  readonly previous?: SetTable;
+}
+
 /** What every node knows. Nothing of it is secret. */
 export interface ClusterMap {
   readonly clusterId: string;
@@ -127,6 +146,8 @@ export interface ClusterMap {
   readonly isPlacedByRegion?: boolean;
   /** `copies.durability`. Absent: `majority`. */
   readonly durability?: Durability;
+  /** Present with the layout `sets`, and updated on each change (`layout.ts`). */
+  readonly replicaSets?: ReplicaSets;
 }
 
 /**
@@ -152,8 +173,11 @@ export type MemberCommand =
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
   /** Makes a member a standby, or a voter again. @throws `featureOff`, `nodeUnknown`, `nodeRemoved`, `badStandby`, `lastMember` */
   | { readonly kind: 'standby'; readonly node: NodeId; readonly isStandby: boolean }
-  /** All copies go back to where the ring wants them. */
-  | { readonly kind: 'rebalance' };
+  /**
+   * Undoes all manual moves, and changes the layout if one is given. `voters` tells where each shard is, so that new sets move less.
+   * @throws `featureOff`
+   */
+  | { readonly kind: 'rebalance'; readonly layout?: Layout; readonly voters?: readonly (readonly NodeId[])[] };
 
 export type ClusterCommand =
   | MemberCommand

@@ -7,9 +7,8 @@
  * Guarantees: pure. A setting is accepted only if the nodes in the map can satisfy it. Returning to a default is always accepted.
  * Leaves to others: placement (`cluster/placement/`), enforcing durability (`cluster/raft/`).
  */
-import { asPlaced } from './duties.ts';
+import { asPlaced, holdsShards } from './duties.ts';
 import { feature, isOn, requireFeature } from './features.ts';
-import { holdsShards } from './member-rules.ts';
 import type { ClusterMap, NodeRecord, RegionPolicy } from './protocol.ts';
 import { badRecord, noSuchRegion, tooFewRegions, unlabelledNodes } from './codes.ts';
 

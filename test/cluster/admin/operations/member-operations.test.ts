@@ -1,10 +1,14 @@
 /** Orders carried out, the way out of a node that leaves, and who is not waited for any more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { factsOf } from '../../../../cluster/admin/status/facts.ts';
+import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
+import { layoutOf } from '../../../../cluster/membership/metadata/layout.ts';
 import { changedMembers } from '../../../../cluster/membership/metadata/member-rules.ts';
 import type { ClusterMap, MemberCommand } from '../../../../cluster/membership/metadata/protocol.ts';
 import { AbsenceWatch } from '../../../../cluster/placement/absence.ts';
 import { Departure } from '../../../../cluster/placement/departure.ts';
+import { DesiredPlacement } from '../../../../cluster/placement/desired-placement.ts';
 import { MemberOperations } from '../../../../cluster/admin/operations/member-operations.ts';
 import { FreeSpaceWatch } from '../../../../cluster/placement/free-space-watch.ts';
 import { SpareReplicaMonitor } from '../../../../cluster/admin/status/spare-replica-monitor.ts';
@@ -66,6 +70,31 @@ void test('a plan changes nothing; an order answers which map to wait for, and a
   assert.ok(drained.plan.leaders > 0 && drained.mapVersion === null);
   await take({ kind: 'undrain' });
   assert.deepEqual(asides, ['run "ringpost undrain".', null]);
+});
+
+void test('a change of the layout waits for the last upgrade, and its plan counts the replicas that will move', async () => {
+  const old = sample({ nodes: 'n1 n2 n3 n4 n5 n6', shards: 6 });
+  const report = { ...old, map: { ...old.map!, features: ownFeatures } };
+  const { state, commands } = actor(report.map);
+  const operating = new MemberOperations({
+    self: n1,
+    clock: new FakeClock(),
+    commands,
+    stepAside: () => undefined,
+    measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 100 }),
+  });
+  const order = { kind: 'rebalance', layout: 'sets' } as const;
+  await assert.rejects(operating.take({ order, isPlan: false, report: old }), { code: 'featureOff' });
+  const { plan } = await operating.take({ order, isPlan: true, report });
+  assert.deepEqual(state.asked, []);
+  await operating.take({ order, isPlan: false, report });
+  assert.equal(layoutOf(state.map), 'sets');
+  const { goals } = new DesiredPlacement(state.map);
+  const created = factsOf(report).shards.flatMap(({ shard, voters }) =>
+    goals[shard]!.voters.filter((node) => !voters!.includes(node)),
+  );
+  assert.ok(created.length > 0);
+  assert.equal(plan.copies, created.length);
 });
 
 void test('a plan tells copies, their bytes and the time at the throttle', async () => {
