@@ -38,7 +38,7 @@ import {
   unknownCommand,
 } from './codes.ts';
 import { feature, featuresOf, judgeFeatures, requireFeature } from './features.ts';
-import { withReplicaSets } from './layout.ts';
+import { withFirstLayout, withReplicaSets } from './layout.ts';
 import { changedMembers, present, requireStandbyFit, withStandby } from './member-rules.ts';
 import {
   type ClusterAnswers,
@@ -303,15 +303,16 @@ function judged(view: View, secretHash: string, joiner: { readonly node: string;
 
 /** Writes a node, if one has changed, and the map. */
 function change(turn: Turn, record: NodeRecord | null, fields: Partial<MapRow> = {}): ClusterMap {
+  const before = requireMap(turn);
   if (record !== null) turn.put(nodeKey(record.id), record);
-  const map = requireMap(turn);
-  return writeMap(turn, map, { ...map, ...fields });
+  return writeMap(turn, before, { ...requireMap(turn), ...fields });
 }
 
 /** With its next version, and all that follows from it; nodes are written already. */
 function writeMap(turn: Turn, before: ClusterMap, map: ClusterMap): ClusterMap {
   const changed = stepAuthority({ ...map, version: before.version + 1 });
-  const next = withReplicaSets(withRegionPlacement({ ...changed, features: featuresOf(changed) }));
+  const placed = withRegionPlacement({ ...changed, features: featuresOf(changed) });
+  const next = withReplicaSets(withFirstLayout(before, placed));
   if (next.caCertificate !== before.caCertificate) forgetKey(turn, before.caCertificate);
   const { nodes: _, ...row } = next;
   turn.put(mapKey, row satisfies MapRow);

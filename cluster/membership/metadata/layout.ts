@@ -10,7 +10,7 @@ import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { FeatureFlag } from '../../../runtime/node/feature-flags.ts';
 import { badRecord } from './codes.ts';
 import { asPlaced, holdsShards } from './duties.ts';
-import { requireFeature } from './features.ts';
+import { isOn, requireFeature } from './features.ts';
 import { type ClusterMap, type Layout, layouts, type SetTable } from './protocol.ts';
 import { nextTable } from './replica-sets.ts';
 
@@ -39,6 +39,12 @@ export function withLayout(map: ClusterMap, layout: Layout, voters: readonly (re
   const placeOf = (node: NodeId): string => map.nodes.find(({ id }) => id === node)?.place ?? node;
   const held = Array.from({ length: map.shardCount }, (_shard, shard) => voters[shard]?.map(placeOf) ?? []);
   return { ...others, replicaSets: { basis, table: nextTable(nodes, size, held) } };
+}
+
+/** Gives a new cluster the layout `sets` when its first node starts. That start also turns on the level that keeps older nodes out. */
+export function withFirstLayout(before: ClusterMap, map: ClusterMap): ClusterMap {
+  const isFirstStart = before.nodes.every(({ started }) => started === null) && map.nodes.some(holdsShards);
+  return isFirstStart && isOn(map, since) ? withLayout(map, 'sets') : map;
 }
 
 /** Returns the map with `replicaSets` up to date. */
