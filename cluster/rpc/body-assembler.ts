@@ -11,7 +11,6 @@ import type { BodyAttachment } from '../../runtime/actor/actor.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { type ErrorData } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { scaledToMemory } from '../../runtime/base/memory.ts';
 import { bodiesBusy, bodyBroken, frameRefused } from './codes.ts';
 import type { Piece, StagedBody } from './wire-bodies.ts';
 
@@ -67,7 +66,7 @@ export class BodyAssembler {
     if (transfer.failure !== null) return;
     let part = transfer.parts.get(hash);
     if (part === undefined) {
-      if (peer.bytes > 0 && peer.bytes + sizeBytes > scaledToMemory(bytesPerPeerMax))
+      if (peer.bytes > 0 && peer.bytes + sizeBytes > bytesPerPeerMax)
         return this.#fail(peer, id, transfer, bodiesBusy().data);
       if (transfer.parts.size >= bodiesPerTransferMax) throw frameRefused('a call has too many bodies');
       part = { bytes: new Uint8Array(sizeBytes), hasher: createHash('sha256'), received: 0, isWhole: false };

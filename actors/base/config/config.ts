@@ -44,7 +44,8 @@ export const limitsConfig = configPart({
         does:
           'Memory per SMTP thread for messages that are being received or committed. When it is used up, DATA is ' +
           'answered with 452 and clients retry later. Size it as the number of concurrent messages times their ' +
-          'size. By default the threads share a twelfth of limits.memoryBytes. Each gets up to 256 MiB, and at least limits.messageBytesMax.',
+          'size. By default the threads share a twelfth of limits.memoryBytes. Each gets room for at least two of ' +
+          'the largest messages, but more than 256 MiB only if one message needs it.',
       }),
     },
   }),
@@ -52,7 +53,9 @@ export const limitsConfig = configPart({
     // `smtpConfig` declares the threads.
     const { limits, smtp } = config as typeof config & ConfigOf<typeof smtpConfig>;
     const share = Math.floor((limits.memoryBytes * dataBufferShare) / smtp.threads / mebibyte) * mebibyte;
-    const bytes = Math.max(dataBufferBytesMin, limits.messageBytesMax, Math.min(limits.dataBufferBytesMax, share));
+    // One client may hold a message of the largest size, and must leave room for the others.
+    const wanted = Math.max(dataBufferBytesMin, 2 * limits.messageBytesMax, share);
+    const bytes = Math.max(limits.messageBytesMax, Math.min(limits.dataBufferBytesMax, wanted));
     return { 'limits.dataBufferBytesMax': bytes };
   },
   check({ limits }) {

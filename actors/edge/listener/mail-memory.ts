@@ -5,7 +5,7 @@
 export class MailMemory {
   usedBytes = 0;
   readonly bytesMax: number;
-  readonly #bytesPerHolderMax: number;
+  readonly bytesPerHolderMax: number;
   readonly #byHolder = new Map<string, number>();
   /** Told how many bytes are missing when all is taken: may cut off who holds much and brings little. */
   makeRoom: (bytes: number) => void = () => {};
@@ -13,12 +13,12 @@ export class MailMemory {
   /** @param mailBytesMax of one mail, which always fits into the share of one holder: half of all, if that is more */
   constructor(bytesMax: number, mailBytesMax: number) {
     this.bytesMax = bytesMax;
-    this.#bytesPerHolderMax = Math.max(mailBytesMax, Math.floor(bytesMax / 2));
+    this.bytesPerHolderMax = Math.max(mailBytesMax, Math.floor(bytesMax / 2));
   }
 
   /** Whether so many bytes more would be taken now. */
   findRoom(holder: string, bytes: number): boolean {
-    if ((this.#byHolder.get(holder) ?? 0) + bytes > this.#bytesPerHolderMax) return false;
+    if ((this.#byHolder.get(holder) ?? 0) + bytes > this.bytesPerHolderMax) return false;
     const missingBytes = this.usedBytes + bytes - this.bytesMax;
     if (missingBytes > 0) this.makeRoom(missingBytes);
     return this.usedBytes + bytes <= this.bytesMax;

@@ -31,11 +31,13 @@ function threadsAndBufferMib(memoryMib: number, ...sets: string[]): number[] {
 }
 
 void test('SMTP threads and buffers follow the memory, and the largest message always fits', () => {
-  assert.deepEqual(threadsAndBufferMib(64), [1, 35]);
-  assert.deepEqual(threadsAndBufferMib(512), [1, 42]);
+  assert.deepEqual(threadsAndBufferMib(64), [1, 70]);
+  assert.deepEqual(threadsAndBufferMib(512), [1, 70]);
   assert.deepEqual(threadsAndBufferMib(2 ** 22), [8, 256]);
-  assert.deepEqual(threadsAndBufferMib(65_536, 'limits.memoryBytes=1G'), [2, 42]);
-  assert.deepEqual(threadsAndBufferMib(512, 'limits.messageBytesMax=100MB'), [1, 100]);
+  assert.deepEqual(threadsAndBufferMib(65_536, 'limits.memoryBytes=1G'), [2, 70]);
+  assert.deepEqual(threadsAndBufferMib(512, 'limits.messageBytesMax=100MB'), [1, 200]);
+  assert.deepEqual(threadsAndBufferMib(512, 'limits.messageBytesMax=300MB'), [1, 300]);
+  assert.deepEqual(threadsAndBufferMib(12_288), [8, 128]);
 });
 
 void test('keys that are set override the sizing', () => {

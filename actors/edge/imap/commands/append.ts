@@ -140,8 +140,10 @@ class AppendReceiver {
     this.#requireSize(sizeBytes);
     // RFC 3502 §6.3.11: this is how a client cancels the command.
     if (sizeBytes === 0) throw new Refusal(null, 'Cannot append an empty message');
-    if (!isFirst && (this.messages.length >= messagesMax || this.#totalBytes + sizeBytes > totalBytesMax))
-      throw tooLargeBatch();
+    // A batch above the account's share of the memory would fail on every retry.
+    const bytesMax = Math.min(totalBytesMax, dialogue.edge.uploads.bytesPerHolderMax);
+    if (!isFirst && (this.messages.length >= messagesMax || this.#totalBytes + sizeBytes > bytesMax))
+      throw tooLargeBatch(bytesMax);
     if (!dialogue.edge.uploads.findRoom(accountId, sizeBytes)) throw tooMany();
     await requireRoom(dialogue, this.folder, sizeBytes, isWaiting);
     return options;
@@ -201,10 +203,10 @@ const roomAskedBytesMin = 256 * 1024;
 
 const tooMany = (): Refusal => new Refusal('INUSE', 'Too many uploads in progress; try again later');
 const noFolder = (): Refusal => new Refusal('TRYCREATE', 'Folder does not exist; create it first');
-const tooLargeBatch = (): Refusal =>
+const tooLargeBatch = (bytesMax: number = totalBytesMax): Refusal =>
   new Refusal(
     'LIMIT',
-    `One APPEND is limited to ${messagesMax} messages and ${totalBytesMax} bytes, fewer with large headers. ` +
+    `One APPEND is limited to ${messagesMax} messages and ${bytesMax} bytes, fewer with large headers. ` +
       'Nothing was stored; send them in smaller batches',
   );
 
