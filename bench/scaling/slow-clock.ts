@@ -48,7 +48,13 @@ export function withSlowedServer<T>(
     withServer(settings, 'ringpost', settings.recipients, run, { checkout, wrapper });
   if (speed === 1) return start(use);
   // A graceful stop would wait for slowed timers.
-  const useAndKill: typeof use = (server) => use(server).finally(() => server.kill());
+  const useAndKill: typeof use = async (server) => {
+    try {
+      return await use(server);
+    } finally {
+      await server.kill();
+    }
+  };
   if (settings.nodes[0] === 1) return withClock(speed, (wrapper) => start(useAndKill, wrapper));
   return start(async (server) => {
     await server.kill();

@@ -157,11 +157,15 @@ async function measureSending(run: Run): Promise<void> {
       signs: settings.signs,
     },
   }));
-  await withSimultaneousServers(settings, 1, each, async (servers) => {
-    const loads = servers.map((server, at) => sendingLoad(settings, server, sinks[at] as RunningSink));
-    await warmUp(run, what, loads, Math.ceil(settings.warmupMessages / 2));
-    record(what, await measureRounds(run, what, servers, loads, Math.ceil(settings.mails / 2)));
-  }).finally(() => Promise.all(sinks.map((sink) => sink.stop())));
+  try {
+    await withSimultaneousServers(settings, 1, each, async (servers) => {
+      const loads = servers.map((server, at) => sendingLoad(settings, server, sinks[at] as RunningSink));
+      await warmUp(run, what, loads, Math.ceil(settings.warmupMessages / 2));
+      record(what, await measureRounds(run, what, servers, loads, Math.ceil(settings.mails / 2)));
+    });
+  } finally {
+    await Promise.all(sinks.map((sink) => sink.stop()));
+  }
 }
 
 function sendingLoad(settings: Settings, server: RunningServer, sink: RunningSink): Load {

@@ -122,7 +122,10 @@ export function receive(
   return { folderId, uid, mailId: message.mailId, resend: false };
 }
 
-const withoutAcceptance = ({ acceptance: _, ...message }: IncomingMessage): IncomingMessage => message;
+function withoutAcceptance(incoming: IncomingMessage): IncomingMessage {
+  const { acceptance: _acceptance, ...message } = incoming;
+  return message;
+}
 
 /**
  * Takes over the copies and repeats the redirects of an earlier delivery to this recipient. Returns that delivery, or null if the
