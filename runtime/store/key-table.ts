@@ -147,11 +147,14 @@ export class KeyTable {
 const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 const inWords = (bytes: number): number => (bytes + wordBytes - 1) & -wordBytes;
 
+/** V8 has many kinds of strings, so `key.charCodeAt` would be a slow property lookup for each character. */
+const byteAt = (key: RowKey, at: number): number => String.prototype.charCodeAt.call(key, at);
+
 const wordAt = (key: RowKey, at: number): number =>
-  (key.charCodeAt(at) << 24) | (key.charCodeAt(at + 1) << 16) | (key.charCodeAt(at + 2) << 8) | key.charCodeAt(at + 3);
+  (byteAt(key, at) << 24) | (byteAt(key, at + 1) << 16) | (byteAt(key, at + 2) << 8) | byteAt(key, at + 3);
 
 function lastWord(key: RowKey, at: number): number {
   let word = 0;
-  for (let i = at; i < key.length; i++) word |= key.charCodeAt(i) << (24 - 8 * (i - at));
+  for (let i = at; i < key.length; i++) word |= byteAt(key, i) << (24 - 8 * (i - at));
   return word;
 }

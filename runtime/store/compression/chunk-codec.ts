@@ -57,7 +57,7 @@ export const savesSpace = (chunk: Uint8Array, compressed: Uint8Array): boolean =
 
 /** Without the size, zstd prepares tables for megabytes of input, which doubles the CPU of a small message. */
 function optionsFor({ byteLength: size }: Uint8Array): ZstdOptions {
-  const options = { pledgedSrcSize: size, chunkSize: Math.max(size, constants.Z_MIN_CHUNK), params: fast };
+  const options = { pledgedSrcSize: size, chunkSize: Math.max(size >> 1, constants.Z_MIN_CHUNK), params: fast };
   return size > thoroughBytesMax ? options : { ...options, dictionary, params: thorough };
 }
 

@@ -12,8 +12,8 @@ import { compressRow, decompressRow } from './row-codec.ts';
 /** Codec IDs are stored in frames, and never change their meaning. */
 const chunkCodec = 1;
 const rowCodec = 4;
-/** Shorter rows consist of their checksum and a few numbers. */
-const rowBytesMin = 24;
+/** Shorter rows consist mostly of a checksum, IDs and numbers, and would shrink by a few bytes. */
+const rowBytesMin = 80;
 /** About 2 ms of work. */
 const turnBytesMax = 128 * 1024;
 
