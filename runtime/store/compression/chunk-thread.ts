@@ -8,7 +8,7 @@ import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts'
 /** Longer than the interval between the checkpoints of a busy node. */
 const idleMs = 30_000;
 /** Each call of zstd leaves objects and a buffer that only a full collection frees, and V8 would let them grow to over 80 MiB. */
-const garbageBytesMax = 20 * 1024 * 1024;
+const garbageBytesMax = 14 * 1024 * 1024;
 const objectBytesPerChunk = 2_048;
 let garbageBytes = 0;
 let cancelExit: (() => void) | undefined;

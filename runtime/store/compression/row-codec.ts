@@ -28,6 +28,7 @@ const window = new Uint8Array(dictionary.length + keyBytesMax + compressedRowByt
 window.set(dictionary);
 const words = new DataView(window.buffer);
 const output = new Uint8Array(2 * compressedRowBytesMax);
+const outputWords = new DataView(output.buffer);
 
 /** The canonical prefix code for `codeLengths`, and its inverse for each value of the next `codeBitsMax` bits. */
 const codes = new Uint16Array(codeLengths.length);
@@ -60,6 +61,10 @@ const latestMask = latest.length - 1;
 function matchLength(from: number, at: number, end: number): number {
   const lengthMax = Math.min(matchMax, end - at);
   let length = matchMin;
+  for (; length + 4 <= lengthMax; length += 4) {
+    const difference = words.getInt32(from + length) ^ words.getInt32(at + length);
+    if (difference !== 0) return length + (Math.clz32(difference) >> 3);
+  }
   while (length < lengthMax && window[from + length] === window[at + length]) length++;
   return length;
 }
@@ -82,9 +87,8 @@ export function compressRow(key: RowKey, row: Uint8Array): Uint8Array | undefine
   latest.fill(0);
   for (let at = dictionary.length; at + matchMin <= start; at++)
     latest[slotOf(words.getInt32(at, true)) & latestMask] = at;
-  let written = 0;
-  let pending = 0;
-  let pendingBits = 0;
+  let bit = 0;
+  output[0] = 0;
   for (let at = start; at <= end; ) {
     let best = 0;
     let bestFrom = 0;
@@ -102,17 +106,11 @@ export function compressRow(key: RowKey, row: Uint8Array): Uint8Array | undefine
       }
     }
     const symbol = best > 0 ? matchSymbolBase + best : at < end ? window[at]! : endSymbol;
-    const bits = codeLengths[symbol]!;
-    pending = (pending << bits) | codes[symbol]!;
-    for (pendingBits += bits; pendingBits >= 8; pendingBits -= 8) output[written++] = pending >>> (pendingBits - 8);
-    if (best > 0) {
-      pending = (pending << positionBits(at)) | bestFrom;
-      for (pendingBits += positionBits(at); pendingBits >= 8; pendingBits -= 8)
-        output[written++] = pending >>> (pendingBits - 8);
-    }
+    bit = putBits(bit, codes[symbol]!, codeLengths[symbol]!);
+    if (best > 0) bit = putBits(bit, bestFrom, positionBits(at));
     at += best || 1;
   }
-  if (pendingBits > 0) output[written++] = pending << (8 - pendingBits);
+  const written = (bit + 7) >> 3;
   return written < row.length ? copyOf(output, 0, written) : undefined;
 }
 
@@ -142,6 +140,13 @@ export function decompressRow(key: RowKey, packed: Uint8Array): Uint8Array | und
     while (at < next) window[at++] = window[from++]!;
   }
   return undefined;
+}
+
+/** Appends up to 17 bits, and clears the bits after them. Returns the next position. */
+function putBits(bit: number, value: number, count: number): number {
+  const at = bit >> 3;
+  outputWords.setInt32(at, (output[at]! << 24) | (value << (32 - (bit & 7) - count)));
+  return bit + count;
 }
 
 /** Reads up to 17 bits. Bits past the end are 0. */
