@@ -1,5 +1,5 @@
 /**
- * The values of a layer, indexed by key number. Small values are stored as bytes in one buffer, for the reason given in
+ * The values of a layer, indexed by key number. Small values are stored as bytes in shared blocks, for the reason given in
  * `key-table.ts`. A value that is overwritten repeatedly takes at most a few times the space of its longest version.
  */
 import { invariant } from '../base/invariant.ts';
@@ -10,9 +10,13 @@ const copiedBytesMax = 4096;
 const deleted = -1;
 const large = -2;
 const valuesFirst = 32;
+/** One growing buffer would be copied at each step, and would be up to half empty. No value crosses the end of a block. */
+const blockBits = 17;
+const blockBytes = 1 << blockBits;
+const noBytes = new Uint8Array(0);
 
 export class ValueTable {
-  #bytes = new Uint8Array(valuesFirst * 128);
+  readonly #blocks: Uint8Array[] = [];
   #usedBytes = 0;
   /** Of each value: where it begins, its length, and how long it may become there. */
   #places = new Int32Array(3 * valuesFirst);
@@ -43,7 +47,8 @@ export class ValueTable {
       places[at] = this.#take(places[at + 2]!);
     }
     places[at + 1] = length;
-    this.#bytes.set(value, places[at]);
+    const start = places[at]!;
+    if (length > 0) this.#blocks[start >> blockBits]!.set(value, start % blockBytes);
   }
 
   isDeleted(number: number): boolean {
@@ -61,7 +66,9 @@ export class ValueTable {
     const at = this.#places[3 * number]!;
     const length = this.#places[3 * number + 1]!;
     if (length === deleted) return null;
-    return length === large ? this.#large.get(number)! : this.#bytes.subarray(at, at + length);
+    if (length === large) return this.#large.get(number)!;
+    const start = at % blockBytes;
+    return length === 0 ? noBytes : this.#blocks[at >> blockBits]!.subarray(start, start + length);
   }
 
   /** Forgets all values, and keeps their memory for the next. */
@@ -83,14 +90,11 @@ export class ValueTable {
   }
 
   #take(bytes: number): number {
-    const at = this.#usedBytes;
-    this.#usedBytes += bytes;
-    if (this.#usedBytes > this.#bytes.length) {
-      invariant(this.#usedBytes < 2 ** 31, 'the values of a layer are bounded');
-      const before = this.#bytes;
-      this.#bytes = new Uint8Array(2 * this.#usedBytes);
-      this.#bytes.set(before.subarray(0, at));
-    }
+    const leftBytes = blockBytes - (this.#usedBytes % blockBytes);
+    const at = this.#usedBytes + (bytes > leftBytes ? leftBytes : 0);
+    this.#usedBytes = at + bytes;
+    invariant(this.#usedBytes < 2 ** 31, 'the values of a layer are bounded');
+    if (at >> blockBits === this.#blocks.length) this.#blocks.push(new Uint8Array(blockBytes));
     return at;
   }
 }

@@ -17,8 +17,10 @@ import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts'
 /** The journal accepts 32 MiB during a checkpoint before it holds back new mail. */
 export const waitMsMax = 3_000;
 const poolChunksMax = 16;
+/** With its last chunk, a call stays below the 256 KiB from which the C library maps new pages for every buffer. */
+const callBytesMax = 188 * 1024;
 /** Bounds the memory of the copies, and the work that is wasted after the deadline. */
-const callBytesMax = 4 * 1024 * 1024;
+const callsAtOnce = 20;
 /** The name under which the store takes turns with logins. It cannot collide with a network address. */
 const storeClient = 'store';
 
@@ -59,12 +61,15 @@ async function inThread(job: Job): Promise<void> {
   const { chunks, results } = job;
   let mayRetry = true;
   while (!job.isOver && results.length < chunks.length) {
-    let end = results.length;
-    for (let bytes = 0; end < chunks.length && bytes < callBytesMax; end++) bytes += chunks[end]!.byteLength;
-    const packed = packChunks(chunks.slice(results.length, end));
+    const calls: PackedChunks[] = [];
+    for (let end = results.length; end < chunks.length && calls.length < callsAtOnce; ) {
+      const start = end;
+      for (let bytes = 0; end < chunks.length && bytes < callBytesMax; end++) bytes += chunks[end]!.byteLength;
+      calls.push(packChunks(chunks.slice(start, end)));
+    }
     try {
-      const reply = (await thread.call(packed, [packed.buffer])) as PackedChunks;
-      for (const compressed of unpackChunks(reply)) results.push(compressed);
+      const replies = await Promise.all(calls.map((packed) => thread.call(packed, [packed.buffer])));
+      for (const reply of replies) results.push(...unpackChunks(reply as PackedChunks));
     } catch (error) {
       // The idle thread may have exited just as the call was sent. The next call starts a new one.
       if (!(mayRetry && error instanceof OperationError)) throw error;

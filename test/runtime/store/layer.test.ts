@@ -79,6 +79,18 @@ void test('a layer: any keys and values read as they were set last, also in memo
 
 void test('a layer: a value that grows byte by byte does not take the room of all that it was', () => {
   const values = new ValueTable();
+  values.set(0, new Uint8Array(1));
+  const firstBlock = values.lend(0)!.buffer;
   for (let length = 1; length <= 4_096; length++) values.set(0, new Uint8Array(length));
-  ok(values.lend(0)!.buffer.byteLength <= 32 * 1024);
+  ok(values.lend(0)!.buffer === firstBlock && values.lend(0)!.byteOffset <= 16 * 1024);
+});
+
+void test('a layer: values that fill many blocks stay apart, also when the blocks are used again', () => {
+  const values = new ValueTable();
+  for (const length of [4_096, 3_001]) {
+    const all = Array.from({ length: 200 }, (_, number) => Buffer.alloc(length, number));
+    for (const [number, value] of all.entries()) values.set(number, value);
+    ok(all.every((value, number) => value.equals(values.get(number)!)));
+    values.clear();
+  }
 });
