@@ -20,7 +20,11 @@ export const outboundMutants: readonly Mutant[] = [
     given,
     seenAs: /outbound: .* (was not in doubt|after the result)/,
     edits: [
-      { file: fence, find: 'if (item === null) return { go: false };', put: 'if (item === null) return { go: true };' },
+      {
+        file: fence,
+        find: 'attemptId || row.isStopping === true) return { go: false };',
+        put: 'attemptId) return { go: true };\nif (row.isStopping === true) return { go: false };',
+      },
     ],
   },
   {
