@@ -6,7 +6,7 @@
  * Leaves to others: the sets (`../membership/metadata/replica-sets.ts`), leaders and manual moves (`desired-placement.ts`).
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { withReplicaSets } from '../membership/metadata/layout.ts';
+import { holdingsOf, withReplicaSets } from '../membership/metadata/layout.ts';
 import type { ClusterMap, NodeRecord } from '../membership/metadata/protocol.ts';
 import { crowding } from '../membership/metadata/replica-sets.ts';
 
@@ -17,16 +17,18 @@ const isPresent = ({ absentSinceMs }: NodeRecord): boolean => absentSinceMs === 
 /** Returns lists that begin with the set of each shard. The metadata shard keeps its list. */
 export function preferringSets(map: ClusterMap, holders: readonly NodeRecord[], ring: Lists): Lists {
   // The map of a forecast has other nodes than its table.
-  const table = withReplicaSets(map).replicaSets?.table;
+  const { replicaSets } = withReplicaSets(map);
   // While every node holds every shard, both layouts are the same.
-  if (table === undefined || holders.length <= table.sets[0]!.length) return ring;
+  if (replicaSets === undefined || holders.length <= replicaSets.table.sets[0]!.length) return ring;
+  const { table } = replicaSets;
+  const holdings = holdingsOf(replicaSets);
   const byId = new Map(holders.map((node) => [node.id, node]));
   const byPlace = new Map(holders.map((node) => [node.place ?? node.id, node]));
   const turns = table.sets.map(() => 0);
   return ring.map((list, shard) => {
     const index = table.setOfShard[shard];
     if (index === undefined) return list;
-    const [leader, ...followers] = table.sets[index]!.map((place) => byPlace.get(place)!);
+    const [leader, ...followers] = holdings[shard]!.map((place) => byPlace.get(place)!);
     // The followers take turns as the second choice, so that they share the shards of a failed leader.
     const turn = turns[index]!++ % Math.max(1, followers.length);
     const set = [leader!, ...followers.slice(turn), ...followers.slice(0, turn)];

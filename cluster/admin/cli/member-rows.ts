@@ -203,7 +203,10 @@ export const memberRows: readonly CliRow[] = [
       const order = { kind: 'replace', node: nodeId(node), by: nodeId(by), isForced: input.flag('force') } as const;
       return give(cli, input, order, {
         begun: `Replacing ${node} with ${by}`,
-        done: (_, left) => (left > 0 ? stoppedWords(node, left) : `${node} was removed. ${by} now holds its replicas.`),
+        done: (_, left) =>
+          left > 0
+            ? stoppedWords(node, left)
+            : `${node} was removed. ${by} took its place, and all shards have their replicas.`,
       });
     },
   },

@@ -19,7 +19,7 @@ import { mapUnknown } from './codes.ts';
 import { forecast, forecastJoin, type Measures } from './forecast.ts';
 import type { Newcomer, MemberPlan } from '../../membership/member-plan.ts';
 import { judgeNewcomerRegion, judgeRegions } from './region-checks.ts';
-import { judgeOrder, refuseWhileStarting } from './safety-checks.ts';
+import { judgeOrder, judgeReceivers, refuseWhileStarting } from './safety-checks.ts';
 import type { MemberAnswer, MemberOrder } from './orders.ts';
 
 export interface MemberOperationsOptions {
@@ -73,6 +73,7 @@ export class MemberOperations {
     // Before it is judged: whether there is such a node or shard at all.
     const next = command === null ? map : (changedMembers(map, command, this.#o.clock.nowMs()) ?? map);
     const warnings = [...judgeOrder(order, facts), ...judgeRegions(order, map, next)];
+    if (order.kind === 'rebalance') warnings.push(...judgeReceivers(facts, asPlaced(next)));
     if (command !== null) return { ...forecast(facts.shards, asPlaced(next), this.#o.measures()), warnings };
     const led = facts.members.find(({ isSelf }) => isSelf)?.leads ?? 0;
     return { copies: 0, bytes: 0, tookMs: 0, leaders: order.kind === 'drain' ? led : 0, warnings };

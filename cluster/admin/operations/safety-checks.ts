@@ -10,6 +10,8 @@ import type { ClusterFacts, MemberFact, ShardFact } from '../status/facts.ts';
 import { isInCluster } from '../status/facts.ts';
 import { rangesOf } from '../status/format.ts';
 import { nodeUnknown } from '../../membership/metadata/codes.ts';
+import type { ClusterMap } from '../../membership/metadata/protocol.ts';
+import { DesiredPlacement } from '../../placement/desired-placement.ts';
 import {
   belowQuorum,
   copyThere,
@@ -66,6 +68,20 @@ export function refuseWhileStarting(order: MemberOrder, facts: ClusterFacts): vo
   const isUnnoted = report.map?.nodes.find(({ id }) => id === taker)?.started === null;
   if (!isUnnoted || !members.some(({ id, alive }) => id === taker && alive)) return;
   throw isStopped(metadata, facts) ? metadataStopped(listOf(metadata.voters ?? [])) : nodeStarting(taker);
+}
+
+/** Returns a warning for each node that cannot receive the replicas that the map `next` assigns to it. */
+export function judgeReceivers({ members, shards }: ClusterFacts, next: ClusterMap): readonly string[] {
+  const desired = new DesiredPlacement(next);
+  return members.flatMap(({ id, alive }) => {
+    if (alive && desired.shortage(id) === 0) return [];
+    const waiting = shards.filter(
+      ({ shard, voters }) => voters?.includes(id) === false && desired.goals[shard]!.voters.includes(id),
+    );
+    if (waiting.length === 0) return [];
+    const [state, fix] = alive ? ['low on disk space', 'Free up space on it'] : ['down', 'Start or remove it'];
+    return [`${id} is ${state}, so ${formatPlural(waiting.length, 'shard')} that must move to it will wait. ${fix}.`];
+  });
 }
 
 function ofDrain({ members, report }: ClusterFacts): string[] {

@@ -34,7 +34,7 @@ export interface ClusterReport {
   readonly claims: readonly ClaimReport[];
   /** As gossip has them (`cluster/membership/gossip/load.ts`). Older nodes do not say it. */
   readonly loads?: readonly { readonly node: NodeId; readonly load: number }[];
-  /** What the ring of `map` wants; null as long as `map` is. */
+  /** The desired placement for `map`; null as long as `map` is. */
   readonly placement: PlacementReport | null;
   /** Newest first, at most some dozens. */
   readonly takeovers: readonly TakeoverReport[];

@@ -11,8 +11,8 @@ import type { FeatureFlag } from '../../../runtime/node/feature-flags.ts';
 import { badRecord } from './codes.ts';
 import { asPlaced, holdsShards } from './duties.ts';
 import { isOn, requireFeature } from './features.ts';
-import { type ClusterMap, type Layout, layouts, type SetTable } from './protocol.ts';
-import { nextTable } from './replica-sets.ts';
+import { type ClusterMap, type Layout, layouts, type ReplicaSets, type SetTable } from './protocol.ts';
+import { deferredShards, type Holdings, nextTable, type SetNode, setOf } from './replica-sets.ts';
 
 const since: FeatureFlag = '0.2.0';
 
@@ -51,12 +51,49 @@ export function withFirstLayout(before: ClusterMap, map: ClusterMap): ClusterMap
 export function withReplicaSets(map: ClusterMap): ClusterMap {
   if (map.replicaSets === undefined) return map;
   const { nodes, size, basis } = inputOf(map);
-  if (basis === map.replicaSets.basis || nodes.length === 0) return map;
-  const { table, previous = table } = map.replicaSets;
+  if (nodes.length === 0) return map;
+  const low = new Set(
+    map.nodes.filter((node) => holdsShards(node) && node.isRoomLow === true).map(({ id, place = id }) => place),
+  );
+  const { table, previous = table, deferred = [] } = map.replicaSets;
+  if (basis === map.replicaSets.basis) {
+    const left = deferred.filter(({ shard, places }) =>
+      setOf(table, shard).some((place) => low.has(place) && !places.includes(place)),
+    );
+    return left.length === deferred.length ? map : { ...map, replicaSets: { ...map.replicaSets, deferred: left } };
+  }
   const hasSameNodes = ({ sets }: SetTable): boolean =>
     sets.length === nodes.length && nodes.every(({ place }) => sets.some(([first]) => first === place));
-  const next = nextTable(nodes, size, [table, previous].find(hasSameNodes) ?? table);
-  return { ...map, replicaSets: { basis, table: next, previous: hasSameNodes(table) ? previous : table } };
+  const renamed = renaming(table, nodes);
+  const next = nextTable(
+    nodes,
+    size,
+    [table, previous].find(hasSameNodes) ?? { ...table, sets: table.sets.map(renamed) },
+  );
+  return {
+    ...map,
+    replicaSets: {
+      basis,
+      table: next,
+      previous: hasSameNodes(table) ? previous : table,
+      deferred: deferredShards(nodes, low, holdingsOf(map.replicaSets).map(renamed), next),
+    },
+  };
+}
+
+/** Returns the places that should hold each shard now. */
+export function holdingsOf({ table, deferred = [] }: ReplicaSets): Holdings {
+  const holdings = table.setOfShard.map((index) => table.sets[index]!);
+  for (const { shard, places } of deferred) holdings[shard] = places;
+  return holdings;
+}
+
+/** A node that replaces one that was removed earlier changes only the name of its place, and keeps its replicas. */
+function renaming({ sets }: SetTable, nodes: readonly SetNode[]): (places: readonly string[]) => readonly string[] {
+  const now = new Set(nodes.map(({ place }) => place));
+  const added = [...now].filter((place) => !sets.some(([first]) => first === place));
+  const isRenamed = sets.length === now.size && added.length === 1;
+  return (places) => places.map((place) => (isRenamed && !now.has(place) ? added[0]! : place));
 }
 
 function inputOf(map: ClusterMap) {

@@ -60,7 +60,7 @@ export interface NodeRecord {
   readonly isRoomLow?: boolean;
   /** Read it with `isDiskFull`, because an older version clears only `isRoomLow`. */
   readonly isDiskFull?: boolean;
-  /** Whose place in the ring it took when it replaced that node. Left out: it has its own. */
+  /** Whose place in the layout it took when it replaced that node. Left out: it has its own. */
   readonly place?: string;
   /** Absent: as a version that did not say; it does all. */
   readonly duties?: Duties;
@@ -77,7 +77,7 @@ export interface Authorities {
 /** Node -> the key of an authority, sealed for it (`cluster/identity/sealing.ts`). */
 export type SealedKeys = Readonly<Record<string, string>>;
 
-/** An operator's word against the ring: the copy of the shard that `from` should have is to be at `to`. */
+/** A manual move: `to` holds the replica of the shard that the layout assigns to `from`. */
 export interface MovedCopy {
   readonly shard: ShardId;
   readonly from: NodeId;
@@ -109,12 +109,19 @@ export interface SetTable {
   readonly setOfShard: readonly number[];
 }
 
+export interface DeferredShard {
+  readonly shard: number;
+  readonly places: readonly string[];
+}
+
 export interface ReplicaSets {
   /** A hash of the nodes and labels that `table` was computed for. */
   readonly basis: string;
   readonly table: SetTable;
   /** The table before the last node was added or taken out. It is used again if that change is undone. */
   readonly previous?: SetTable;
+  /** Shards that stay on `places` until the new nodes of their set have disk space. */
+  readonly deferred?: readonly DeferredShard[];
 }
 
 /** What every node knows. Nothing of it is secret. */
@@ -151,7 +158,7 @@ export interface ClusterMap {
 }
 
 /**
- * Who goes, who is waited for, and where copies are against the ring. By nodes only, which have looked before whether it can be
+ * Who goes, who is waited for, and which replicas are moved by hand. By nodes only, which have looked before whether it can be
  * done; repeated they change nothing.
  */
 export type MemberCommand =
@@ -161,7 +168,7 @@ export type MemberCommand =
   | { readonly kind: 'stay'; readonly node: NodeId }
   /** It has gone for ever. @throws `nodeUnknown`, `lastMember` */
   | { readonly kind: 'remove'; readonly node: NodeId }
-  /** `node` has gone for ever, and `by` takes its place in the ring. @throws as `remove`, of either; `notStarted`, `keepsNoMail` of `by` */
+  /** `node` has gone for ever, and `by` takes its place in the layout. @throws as `remove`, of either; `notStarted`, `keepsNoMail` of `by` */
   | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId }
   /** Whether copies of a member that is dead are made elsewhere. A start of it ends that. @throws `nodeUnknown` */
   | { readonly kind: 'absent'; readonly node: NodeId; readonly isAbsent: boolean }

@@ -9,7 +9,7 @@
  * Guarantees: pure. Each set is spread over zones, then hosts. The same nodes leave a table unchanged.
  * Leaves to others: storing the table (`layout.ts`); absent nodes, manual moves and the final leaders (`cluster/placement/`).
  */
-import type { NodeRecord, SetTable } from './protocol.ts';
+import type { DeferredShard, NodeRecord, SetTable } from './protocol.ts';
 
 type Labels = Pick<NodeRecord, 'zone' | 'host'>;
 export type SetNode = Labels & { readonly place: string };
@@ -214,6 +214,35 @@ function assignShards(members: readonly Member[], owners: readonly (Member | und
     assignWhere(({ set }, shard) => set.filter(({ place }) => held[shard]!.includes(place)).length >= kept);
   }
   return assigned;
+}
+
+export const setOf = ({ sets, setOfShard }: SetTable, shard: number): readonly string[] => sets[setOfShard[shard]!]!;
+
+/**
+ * Returns the shards in which a current holder stands in for a new one that is low on space, if the spread allows that.
+ * A low node rejects snapshots, and a shard drops no replica until all new ones vote, so low nodes would wait for each other.
+ */
+export function deferredShards(
+  nodes: readonly SetNode[],
+  low: ReadonlySet<string>,
+  held: Holdings,
+  table: SetTable,
+): DeferredShard[] {
+  const byPlace = new Map(nodes.map((node) => [node.place, { ...node, dropped: 0 }]));
+  return held.flatMap((holders, shard) => {
+    const wanted = setOf(table, shard);
+    const set = wanted.map((place) => byPlace.get(place)!);
+    const leaving = () => holders.flatMap((place) => byPlace.get(place) ?? []).filter((node) => !set.includes(node));
+    for (const [index, receiver] of set.entries()) {
+      if (!low.has(receiver.place) || holders.includes(receiver.place)) continue;
+      const others = set.toSpliced(index, 1);
+      const suited = leaving().filter((node) => crowding(node, others) <= crowding(receiver, others));
+      set[index] = lowest(suited, ({ place, dropped }) => [Number(low.has(place)), -dropped]) ?? receiver;
+    }
+    for (const node of leaving()) node.dropped++;
+    const places = set.map(({ place }) => place);
+    return places.every((place) => wanted.includes(place)) ? [] : [{ shard, places }];
+  });
 }
 
 /** Returns the first item with the lowest rank. Ranks are compared by their first difference. */

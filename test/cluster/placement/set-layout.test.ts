@@ -67,15 +67,15 @@ for (const { zones, peersMax, busiestMax, movedMax } of [
 }
 
 void test('after any changes, shards are spread as on the ring, and renaming hosts moves nothing', () => {
-  const node = fc.record({ number: fc.nat(11), zone: fc.nat(3), host: fc.nat(2) });
+  const node = fc.record({ number: fc.nat(11), zone: fc.nat(3), host: fc.nat(2), isRoomLow: fc.boolean() });
   const members = fc.uniqueArray(node, { selector: ({ number }) => number, minLength: 1 });
   const history = fc.array(members, { minLength: 1, maxLength: 4 });
   fc.assert(
     fc.property(history, fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 4 }), (steps, replicas, zones) => {
       let map = inSets({ nodes: ['n1'], replicas, shardCount: 24 });
       for (const step of steps) {
-        const nodes = step.map(({ number, zone, host }) => {
-          return { id: `n${number}`, zone: `z${zone % zones}`, host: `h${zone % zones}-${host}` };
+        const nodes = step.map(({ number, zone, host, isRoomLow }) => {
+          return { id: `n${number}`, zone: `z${zone % zones}`, host: `h${zone % zones}-${host}`, isRoomLow };
         });
         map = withNodes(map, nodes);
         const renamed = nodes.map((each) => ({ ...each, host: `new ${each.host}` }));
@@ -122,6 +122,44 @@ void test('a cancelled leave restores the placement, and a replacement gets exac
     before.map((list) => list.map((node) => (node === n(1) ? n(10) : node))),
   );
 });
+
+void test('replacing a node that was removed before the join moves nothing', () => {
+  for (const { id: node } of nine.nodes) {
+    const fewer = after(nine, { kind: 'remove', node });
+    const joined = withReplicaSets({
+      ...fewer,
+      nodes: [...fewer.nodes, ...mapOf({ nodes: numbered(10, 3).slice(9) }).nodes],
+    });
+    assert.deepEqual(placed(after(joined, { kind: 'replace', node, by: n(10) })), placed(joined));
+  }
+});
+
+for (const zones of [1, 2, 3]) {
+  void test(`with all disks low in ${zones} zones, a join copies only to the new node and relieves its zone`, () => {
+    let map = inSets({ nodes: numbered(3, zones) });
+    for (let count = 4; count <= 10; count++) {
+      const nodes = numbered(count, zones);
+      const before = placed(map);
+      const low = withNodes(
+        map,
+        nodes.map((node) => ({ ...node, isRoomLow: node.id !== n(count) })),
+      );
+      const lists = placed(low);
+      assert.deepEqual(new Set(created(before, lists)), new Set([n(count)]));
+      const relieved = created(lists, before);
+      for (const { id, zone } of nodes.slice(0, -1)) {
+        assert.ok(zone !== nodes.at(-1)!.zone || relieved.includes(nodeId(id)), `${id} of ${count} drops nothing`);
+      }
+      map = withNodes(map, nodes);
+      const roomy = low.nodes.reduce(
+        (next, { id, isRoomLow }) =>
+          isRoomLow === true ? after(next, { kind: 'room', node: id, isLow: false }) : next,
+        low,
+      );
+      assert.deepEqual(roomy.replicaSets, map.replicaSets);
+    }
+  });
+}
 
 void test('the forecast of a join has the placement that the join will have', () => {
   const joined = withNodes(nine, numbered(10, 3));

@@ -97,6 +97,30 @@ void test('a change of the layout waits for the last upgrade, and its plan count
   assert.equal(plan.copies, created.length);
 });
 
+void test('a change of the layout warns about receivers that are down or low on space', async () => {
+  const old = sample({
+    nodes: 'n1 n2 n3 n4 n5 n6',
+    dead: 'n6',
+    shards: 6,
+    voters: () => 'n1 n2 n3',
+    leader: () => 'n1',
+  });
+  const nodes = old.map!.nodes.map((node) => ({ ...node, isRoomLow: ['n2', 'n5'].includes(node.id) }));
+  const report = { ...old, map: { ...old.map!, nodes, features: ownFeatures } };
+  const operating = new MemberOperations({
+    self: n1,
+    clock: new FakeClock(),
+    commands: actor(report.map).commands,
+    stepAside: () => undefined,
+    measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 100 }),
+  });
+  const { plan } = await operating.take({ order: { kind: 'rebalance', layout: 'sets' }, isPlan: true, report });
+  assert.deepEqual(plan.warnings, [
+    'n5 is low on disk space, so 3 shards that must move to it will wait. Free up space on it.',
+    'n6 is down, so 3 shards that must move to it will wait. Start or remove it.',
+  ]);
+});
+
 void test('a plan tells copies, their bytes and the time at the throttle', async () => {
   const report = sample({ nodes: 'n1 n2 n3 n4', shards: 6 });
   const operating = new MemberOperations({
