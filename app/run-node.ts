@@ -65,7 +65,9 @@ export async function runNode(
   const log = openNodeLog(loaded);
   if (isRehearsal()) log.warn({}, `rehearsal: ${rehearsalNotice}`);
   const certificate = (): CertificateSet => composed.node.certificate;
-  const specs = edgeSpecs({ config, version, tablesUrl, dataPath: resolve(config.data), certificate, isWitness });
+  const isBufferSet = loaded.sources.has('limits.dataBufferBytesMax');
+  const dataPath = resolve(config.data);
+  const specs = edgeSpecs({ config, version, tablesUrl, dataPath, certificate, isWitness, isBufferSet });
   // A witness runs only the HTTP worker, for its admin socket.
   const edges = new Edges(
     specs.filter(({ name }) => !isWitness || name === 'http'),

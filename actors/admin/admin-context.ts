@@ -48,8 +48,8 @@ export interface AdminContext extends EndpointContext, Catalogues {
   readonly isConsoleRestricted?: boolean;
   /** Absent when a command opens the data directory without a running node. */
   readonly alerts?: AlertService;
-  /** All endpoints of this node. Absent without a running node. */
-  readonly rows?: readonly AdminRow[];
+  /** Loads all endpoints of this node. Absent without a running node. */
+  readonly endpoints?: () => Promise<readonly AdminRow[]>;
 }
 
 /** Declares an admin endpoint that runs with an `AdminContext`. Without `access`, here or in `access/rules/`, only the socket reaches it. */

@@ -12,7 +12,7 @@ import { adminSocketPath } from '../../runtime/cli/admin-socket.ts';
 import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificateSet } from '../../runtime/threads/control-channel.ts';
 import type { CourierWorkerConfig } from '../delivery/courier/worker.ts';
-import { drainDelayMsOf, isOpenToMail, type MailConfig } from '../base/config/config.ts';
+import { drainDelayMsOf, isOpenToMail, type MailConfig, uploadBufferBytes } from '../base/config/config.ts';
 import type { HttpListener, HttpRole } from '../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
 import type { ImapWorkerConfig } from './imap/worker.ts';
@@ -27,6 +27,8 @@ export interface EdgeFacts {
   readonly dataPath: string;
   readonly version: string;
   readonly isWitness?: boolean;
+  /** True if the operator has set `limits.dataBufferBytesMax`. */
+  readonly isBufferSet?: boolean;
   /** See `HttpWorkerConfig`. */
   readonly tablesUrl: string;
 }
@@ -107,13 +109,14 @@ function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonl
 }
 
 /** IMAP has its own thread because one response can have a hundred thousand lines. Without a listener there is none. */
-function imapSpecs({ config, certificate, version }: EdgeFacts): EdgeSpec[] {
+function imapSpecs({ config, certificate, version, isBufferSet = false }: EdgeFacts): EdgeSpec[] {
   const { hostname, imap, imaps, limits, log } = config;
   const { allowClearAuth: allowsClearAuth, connectionsMax, connectionsPerClientMax } = imap;
   const listeners = [...imap.listen, ...imaps.listen].map(({ host, port, tls, proxyProtocol, trusted }) => {
     return { host, port, tls, allowsClearAuth, proxiesTrusted: proxyProtocol ? trusted : [] };
   });
-  const { messageBytesMax, dataBufferBytesMax: uploadBytesMax } = limits;
+  const { messageBytesMax } = limits;
+  const uploadBytesMax = uploadBufferBytes(config, isBufferSet).imap;
   const own = (): ImapWorkerConfig => ({
     listeners,
     hostname,
@@ -156,6 +159,7 @@ function httpWorkerConfig({
   dataPath,
   version,
   tablesUrl,
+  isBufferSet = false,
   isWitness = false,
 }: EdgeFacts): HttpWorkerConfig {
   const { http, https, acme, hostname, limits } = config;
@@ -186,7 +190,7 @@ function httpWorkerConfig({
     isOpenToMail: isOpenToMail(config.smtp.listen),
     alerts: { dataPath, isWitness, listener: smtpListeners(config).find(({ role }) => role === undefined) ?? null },
     version,
-    limits: { messageBytesMax: limits.messageBytesMax, requestBytesMax: limits.dataBufferBytesMax },
+    limits: { messageBytesMax: limits.messageBytesMax, requestBytesMax: uploadBufferBytes(config, isBufferSet).http },
     logLevel: config.log.level,
   };
 }

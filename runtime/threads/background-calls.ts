@@ -6,9 +6,12 @@
  */
 import type { Clock } from '../base/clock.ts';
 
-const sliceMsMin = 0.5;
-/** A quarter of the time. */
-const restPerWork = 3;
+const paces = {
+  /** A quarter of the time. */
+  patient: { sliceMsMin: 0.5, restPerWork: 3 },
+  /** For calls that deliveries wait for. Other work between the slices adds about as much time as the calls take. */
+  urgent: { sliceMsMin: 4, restPerWork: 1 },
+};
 /** A longer slice was a pause of the collector or the system, and is not paid for. */
 const restMsMax = 20;
 const activeForMs = 250;
@@ -23,12 +26,14 @@ interface Call {
 
 export class BackgroundCalls {
   readonly #clock: Clock;
+  readonly #pace: keyof typeof paces;
   readonly #waiting: Call[] = [];
   #isDue = false;
   #hasForeground = false;
   #activeUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, pace: keyof typeof paces = 'patient') {
+    this.#pace = pace;
     this.#clock = clock;
   }
 
@@ -54,6 +59,7 @@ export class BackgroundCalls {
   #runSlice(lateMs: number): void {
     this.#isDue = this.#waiting.length > 0;
     if (!this.#isDue) return;
+    const { sliceMsMin, restPerWork } = paces[this.#pace];
     const sliceMs = sliceMsMin + Math.max(0, lateMs) / restPerWork;
     let nowMs = this.#clock.monotonicMs();
     let usedMs = 0;

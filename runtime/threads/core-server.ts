@@ -32,9 +32,13 @@ export interface CoreServerOptions {
 const backgroundByTarget = new WeakMap<CoreTarget, BackgroundCalls>();
 const smallCallMs = 0.1;
 const pageOfRowsMs = 0.5;
+/** Notices are paused until these steps of a cut are done. */
+const pausedSteps: ReadonlySet<string> = new Set(['claim', 'prepare', 'resume', 'abort']);
 
 export class CoreServer {
   readonly #background: BackgroundCalls;
+  /** It is not told of foreground calls, so it never rests. */
+  readonly #urgent: BackgroundCalls;
   readonly #target: CoreTarget;
   readonly #onBug: (error: unknown) => void;
   readonly #port: BatchPort;
@@ -47,6 +51,7 @@ export class CoreServer {
     this.#onBug = onBug;
     this.#background = backgroundByTarget.get(target) ?? new BackgroundCalls(clock);
     backgroundByTarget.set(target, this.#background);
+    this.#urgent = new BackgroundCalls(clock, 'urgent');
     this.#port = new BatchPort({
       port,
       clock,
@@ -72,7 +77,8 @@ export class CoreServer {
       if (item[1] === op.ask || item[1] === op.readBody) this.#background.noteForeground();
       return this.#serve(item, settle);
     }
-    this.#background.add(costMs, () => {
+    const queue = item[1] === op.ask && pausedSteps.has((item[4] as Kinded).kind) ? this.#urgent : this.#background;
+    queue.add(costMs, () => {
       try {
         if (!this.#isClosed) this.#serve(item, settle);
       } catch (error) {

@@ -20,9 +20,10 @@ export const whoami = adminRow({
   summary: 'Show your operator name, roles and permissions',
   args: z.strictObject({}),
   access: { scope: 'filtered', isUnmasked: true },
-  async run({ caller, permissionCatalogue, hostname, rows = [] }): Promise<Identity> {
+  async run({ caller, permissionCatalogue, hostname, endpoints: loadEndpoints }): Promise<Identity> {
     // Imported here, because the command line loads this file too and does not need the access rules.
     const { mayCall } = await import('../access/authorise.ts');
+    const rows = (await loadEndpoints?.()) ?? [];
     const endpoints = rows.filter((row) => mayCall(row, { caller, permissionCatalogue })).map(({ name }) => name);
     return { ...caller, hostname, endpoints, ...(isRehearsal() ? { isRehearsal: true } : {}) };
   },

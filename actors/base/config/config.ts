@@ -1,4 +1,5 @@
 /** Configuration keys that all protocol servers share, and questions about their listeners. */
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import { badConfigValue } from '../../../runtime/config/codes.ts';
 import { gibibyte, kibibyte, mebibyte, milliseconds, sizeBytes } from '../../../runtime/config/fields.ts';
 import type { Listener } from '../../../runtime/config/listeners.ts';
@@ -13,6 +14,9 @@ import type { pop3Config } from './pop3.ts';
 import type { smtpConfig, submissionConfig } from './smtp.ts';
 
 const memoryRange = { min: 128 * mebibyte, max: 1024 * gibibyte };
+const fullBufferBytes = 256 * mebibyte;
+/** One account gets half, which holds the largest MULTIAPPEND. */
+const imapBufferBytesMin = 128 * mebibyte;
 const dataBufferBytesMin = 16 * mebibyte;
 /** A message is copied several times on its way to the disk, and IMAP and HTTP have buffers of their own. */
 const dataBufferShare = 1 / 12;
@@ -37,7 +41,7 @@ export const limitsConfig = configPart({
           '35 MB message. A message stays in memory until it is committed.',
       }),
       dataBufferBytesMax: sizeBytes({
-        default: 256 * mebibyte,
+        default: fullBufferBytes,
         defaultText: 'depends on the memory',
         min: dataBufferBytesMin,
         max: 64 * gibibyte,
@@ -45,7 +49,8 @@ export const limitsConfig = configPart({
           'Memory per SMTP thread for messages that are being received or committed. When it is used up, DATA is ' +
           'answered with 452 and clients retry later. Size it as the number of concurrent messages times their ' +
           'size. By default the threads share a twelfth of limits.memoryBytes. Each gets room for at least two of ' +
-          'the largest messages, but more than 256 MiB only if one message needs it.',
+          'the largest messages, but more than 256 MiB only if one message needs it. IMAP and HTTP each have a ' +
+          'buffer of the size that you set. By default, IMAP has at least 128 MiB and HTTP at least 256 MiB.',
       }),
     },
   }),
@@ -99,6 +104,17 @@ export type MailConfig = RuntimeConfig &
       typeof balancerConfig,
     ]
   >;
+
+/** Returns the memory for uploads. The default of `limits.dataBufferBytesMax` is that of one SMTP thread, and too small here. */
+export function uploadBufferBytes({ limits }: MailConfig, isSet: boolean): Readonly<Record<'imap' | 'http', number>> {
+  const bytes = limits.dataBufferBytesMax;
+  if (isSet) return { imap: bytes, http: bytes };
+  return {
+    imap: Math.max(bytes, imapBufferBytesMin, scaledToMemory(fullBufferBytes)),
+    // JSON counts four times, and the largest request must fit beside small ones.
+    http: Math.max(bytes, fullBufferBytes),
+  };
+}
 
 const sections = [
   'smtp',

@@ -39,7 +39,7 @@ export type Found =
     };
 
 /**
- * A short-lived cache of addresses that point directly to an unfiltered mailbox, and of domains not hosted here. Its owner invalidates it.
+ * A cache of addresses that point directly to an unfiltered mailbox, and of domains not hosted here. Its owner invalidates it.
  */
 export interface AddressCache {
   mailboxOf(address: string): string | null;

@@ -19,6 +19,7 @@ import type { AdminContext } from '../../admin/admin-context.ts';
 import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
 
 export interface AdminCommands extends NodeContext {
+  /** The endpoints among which a request is looked up. On the socket, these are not all. */
   readonly rows: readonly AdminRow[];
 }
 

@@ -27,3 +27,12 @@ export function routesOnFirstUse(paths: readonly string[], load: () => Promise<H
   for (const path of paths) app.all(path, async (c) => await (await loaded()).fetch(c.req.raw, c.env));
   return app;
 }
+
+/** Joins apps in order. An error that they do not handle, such as a failed load, is left to `httpApp`. */
+export function joinRoutes(apps: readonly Hono<any>[]): Hono<any> {
+  const joined: Hono<any> = new Hono();
+  for (const app of apps) joined.route('/', app);
+  return joined.onError((error) => {
+    throw error;
+  });
+}

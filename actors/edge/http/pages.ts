@@ -1,5 +1,5 @@
 /** The routes of the HTTP listeners other than probes and metrics: those of the features, the web pages and the HTTP API. */
-import { Hono } from 'hono';
+import type { Hono } from 'hono';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import { mailEventLogOf } from '../../operations/mail-log/edge-log.ts';
@@ -10,7 +10,7 @@ import { Tracker } from '../../delivery/routing/tracker.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import type { ReportBug } from './admin-call.ts';
 import { adminNetworkGuard } from './admin-networks.ts';
-import { routesOnFirstUse } from './on-first-use.ts';
+import { joinRoutes, routesOnFirstUse } from './on-first-use.ts';
 import type { ApiContext } from './v1/api-context.ts';
 import { ByteBudget } from './v1/byte-budget.ts';
 import { webApp } from './web/web-app.ts';
@@ -55,5 +55,5 @@ export async function makePages(
     webApp(core),
     routesOnFirstUse(['/v1/*', '/openapi.json'], async () => (await import('./v1/api.ts')).apiApp(apiContext, version)),
   ];
-  return apps.reduce((all, app) => all.route('/', app), new Hono());
+  return joinRoutes(apps);
 }

@@ -47,6 +47,7 @@ export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log:
   await alerts.start();
   const node: NodeContext = {
     ...common,
+    endpoints,
     hashPassword,
     checkPasswordHash: requirePasswordHash,
     makeKeyPair,

@@ -8,7 +8,7 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import { bodyStructureText, envelopeText, type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { type Dialogue, Refusal, type Selection } from './dialogue.ts';
-import { type ContentItem, isContent, needsStructure, type Piece, PieceReader, withoutNul } from './message-pieces.ts';
+import { type ContentItem, isContent, needsStructure, type Piece, PieceReader } from './message-pieces.ts';
 import type { MessageFacts, NumberRange } from './mirror/selected-folder.ts';
 import { readPreview } from './search/message-preview.ts';
 import { formatDateTime } from './syntax/date-time.ts';
@@ -142,8 +142,8 @@ class MessageWriter {
       for (const piece of pieces) {
         if (typeof piece === 'string' || piece instanceof Uint8Array) dialogue.send(piece);
         else {
-          for await (const slice of this.#reader.slices(piece.message, piece.range)) {
-            dialogue.send(withoutNul(slice));
+          for await (const slice of piece) {
+            dialogue.send(slice);
             await dialogue.rest();
           }
         }

@@ -5,7 +5,7 @@
  * served is detected before the response starts. `mail/mime/sections.ts` locates the parts.
  */
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { contentDecoder } from '../../mail/mime/content-decoder.ts';
+import { type ContentDecoder, contentDecoder } from '../../mail/mime/content-decoder.ts';
 import { type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { type ByteRange, chosenFields, partAt, partOfRange, sectionRange } from '../../mail/mime/sections.ts';
 import type { Structure } from '../../mail/mime/structure.ts';
@@ -16,7 +16,7 @@ import type { FetchItem } from './syntax/fetch-items.ts';
 export type ContentItem = Extract<FetchItem, { readonly kind: 'section' | 'binary' | 'binarySize' }>;
 
 /** What stands behind the name of an item: text, bytes, or bytes that are read while they are sent. */
-export type Piece = string | Uint8Array | { readonly message: MessageFacts; readonly range: ByteRange };
+export type Piece = string | Uint8Array | AsyncIterable<Uint8Array>;
 
 const sliceBytes = 256 * 1024;
 /** Up to here a piece is read at once, and several messages ahead. */
@@ -35,7 +35,7 @@ export function needsStructure(item: ContentItem): boolean {
  * An ordinary literal must not contain NUL (RFC 9051 §9 CHAR8). Each becomes 0x80, which keeps sizes and offsets. The stored
  * message is unchanged, and BINARY returns its real bytes.
  */
-export function withoutNul(bytes: Uint8Array): Uint8Array {
+function withoutNul(bytes: Uint8Array): Uint8Array {
   const hasNul = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(0);
   return hasNul ? bytes.map((byte) => (byte === 0 ? 0x80 : byte)) : bytes;
 }
@@ -73,7 +73,11 @@ export class PieceReader {
     if (range.to - range.from <= readWholeBytesMax) return (await this.#whole(message, range)).map(withoutNul);
     // A damaged or missing body is found out here, in front of the answer. Its last byte is never one of the prefix.
     await this.#whole(message, { from: range.to - 1, to: range.to });
-    return [{ message, range }];
+    return [this.#slicesWithoutNul(message, range)];
+  }
+
+  async *#slicesWithoutNul(message: MessageFacts, range: ByteRange): AsyncIterable<Uint8Array> {
+    for await (const slice of this.slices(message, range)) yield withoutNul(slice);
   }
 
   async #whole({ prefix, body }: MessageFacts, { from, to }: ByteRange): Promise<readonly Uint8Array[]> {
@@ -98,17 +102,45 @@ export class PieceReader {
     if (structure === null || range === null) return [item.kind === 'binarySize' ? '0' : 'NIL'];
     // RFC 3516 §4.3: without a part it is the message itself, in which nothing is decoded.
     const encoding = item.part.length === 0 ? 'binary' : (partAt(structure, item.part)?.encoding ?? '7bit');
-    const decoder = contentDecoder(encoding);
-    if (decoder === null) throw new Refusal('UNKNOWN-CTE', `Cannot decode ${item.label}: unknown transfer encoding`);
-    const decoded: Uint8Array[] = [];
-    for await (const slice of this.slices(message, range)) decoded.push(decoder.write(slice));
-    decoded.push(decoder.end());
-    const bytes = Buffer.concat(decoded);
-    if (item.kind === 'binarySize') return [`${bytes.length}`];
-    const content = cut(bytes, item.partial);
+    const content = (): AsyncIterable<Uint8Array> => {
+      const decoder = contentDecoder(encoding);
+      if (decoder === null) throw new Refusal('UNKNOWN-CTE', `Cannot decode ${item.label}: unknown transfer encoding`);
+      return decoded(this.slices(message, range), decoder, item.kind === 'binary' ? item.partial : null);
+    };
+    // The size precedes the content, so long content is decoded twice instead of being held.
+    const kept: Uint8Array[] = [];
+    let sizeBytes = 0;
+    let hasNul = false;
+    for await (const slice of content()) {
+      sizeBytes += slice.length;
+      hasNul ||= slice.includes(0);
+      // A copy, because a short slice can be a view of a large buffer.
+      if (sizeBytes <= readWholeBytesMax) kept.push(Buffer.from(slice));
+    }
+    if (item.kind === 'binarySize') return [`${sizeBytes}`];
     // RFC 3516 §4.2: a literal8 where there may be NULs.
-    return content.includes(0) ? ['~', ...literal(content)] : literal(content);
+    return [`${hasNul ? '~' : ''}{${sizeBytes}}\r\n`, ...(sizeBytes <= readWholeBytesMax ? kept : [content()])];
   }
+}
+
+/** Yields the requested part of the decoded content, and reads no further. */
+async function* decoded(
+  slices: AsyncIterable<Uint8Array>,
+  decoder: ContentDecoder,
+  part: Partial,
+): AsyncIterable<Uint8Array> {
+  const { offset, length } = part ?? { offset: 0, length: Number.POSITIVE_INFINITY };
+  let at = 0;
+  const requested = (bytes: Uint8Array): readonly Uint8Array[] => {
+    const inside = bytes.subarray(Math.max(0, offset - at), offset + length - at);
+    at += bytes.length;
+    return inside.length === 0 ? [] : [inside];
+  };
+  for await (const slice of slices) {
+    yield* requested(decoder.write(slice));
+    if (at >= offset + length) return;
+  }
+  yield* requested(decoder.end());
 }
 
 type Partial = { readonly offset: number; readonly length: number } | null;

@@ -1,6 +1,6 @@
 /**
- * Briefly caches addresses that point directly to a mailbox, and domains that are not hosted here, so that a busy address does
- * not cost a query per message.
+ * Caches addresses that point directly to a mailbox, and domains that are not hosted here, so that a busy address does
+ * not cost a query per message. An entry lasts a second in a cluster, and five minutes on a single node.
  *
  * The core invalidates an entry before it acknowledges a change. If a peer's notification is lost, it lasts `keptMs`.
  * Refusals are not cached. Entries in use are refreshed together before they expire, because a hundred queries in one batch

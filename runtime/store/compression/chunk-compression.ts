@@ -14,7 +14,7 @@ import { runHeavyJob } from '../../threads/pool-permits.ts';
 import { compressChunkInPool } from './chunk-codec.ts';
 import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts';
 
-/** The journal accepts 32 MiB during a checkpoint before it holds back new mail. */
+/** The journal accepts 8 to 32 MiB during a checkpoint, depending on the memory, before it holds back new mail. */
 export const waitMsMax = 3_000;
 const poolChunksMax = 16;
 /** With its last chunk, a call stays below the 256 KiB from which the C library maps new pages for every buffer. */

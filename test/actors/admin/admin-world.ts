@@ -125,7 +125,7 @@ export async function adminWorld(
     clock: context.clock,
     random: context.random,
     socketPath: adminSocketPath(directory),
-    commands: () => Promise.resolve({ ...context, rows: allEndpoints }),
+    commands: () => Promise.resolve({ ...context, rows: allEndpoints, endpoints: () => Promise.resolve(allEndpoints) }),
     bug: (what, error) => void bugs.push({ what, error }),
   });
   const cli = (words: readonly string[], input: string | Uint8Array = ''): Promise<CliSaid> =>

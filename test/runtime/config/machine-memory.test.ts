@@ -1,6 +1,7 @@
 /** Finding the memory limit, and what is sized from it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { edgeSpecs } from '../../../actors/edge/edge-specs.ts';
 import { configSchema } from '../../../app/config.ts';
 import { scaledToMemory, setMemoryLimit } from '../../../runtime/base/memory.ts';
 import { mebibyte } from '../../../runtime/config/fields.ts';
@@ -51,4 +52,23 @@ void test('caches have their full size unless a node has set a low limit', () =>
     return scaledToMemory(56);
   });
   assert.deepEqual(sizes, [7, 8, 24, 56, 56]);
+});
+
+function imapAndHttpMib(memoryMib: number, ...sets: string[]): number[] {
+  const machine = { hostname: 'mail.example.org', cores: 16, memoryBytes: memoryMib * mebibyte };
+  const { config, sources } = configSchema.load({ machine, sets: ['imap.listen=127.0.0.1:1143', ...sets] });
+  setMemoryLimit(config.limits.memoryBytes);
+  const facts = { config, certificate: () => null as never, dataPath: '', version: '', tablesUrl: '' };
+  const specs = edgeSpecs({ ...facts, isBufferSet: sources.has('limits.dataBufferBytesMax') });
+  const limitsOf = (thread: string) =>
+    (specs.find(({ name }) => name === thread)!.config() as { limits: Record<string, number> }).limits;
+  return [limitsOf('imap')['uploadBytesMax']! / mebibyte, limitsOf('http')['requestBytesMax']! / mebibyte];
+}
+
+void test('IMAP and HTTP have room for their largest uploads on every machine, unless the key is set', (t) => {
+  t.after(() => setMemoryLimit(Number.POSITIVE_INFINITY));
+  for (const mib of [128, 512, 1_024]) assert.deepEqual(imapAndHttpMib(mib), [128, 256]);
+  for (const mib of [2_048, 4_096, 65_536]) assert.deepEqual(imapAndHttpMib(mib), [256, 256]);
+  assert.deepEqual(imapAndHttpMib(512, 'limits.messageBytesMax=300MB'), [300, 300]);
+  assert.deepEqual(imapAndHttpMib(512, 'limits.dataBufferBytesMax=70MB'), [70, 70]);
 });

@@ -4,19 +4,22 @@ import { test } from 'node:test';
 import { BackgroundCalls } from '../../../runtime/threads/background-calls.ts';
 
 /** Runs calls of 0.25 ms each on an event loop that does `otherMs` of other work in each turn. */
-function run(count: number, hasClients: boolean, otherMs: number) {
+function run(count: number, hasClients: boolean, otherMs: number, pace?: 'urgent') {
   let nowMs = 0;
   const due: { atMs: number; wake: () => void }[] = [];
   const after = (delayMs: number, wake: () => void) => {
     due.push({ atMs: nowMs + delayMs, wake });
     return () => undefined;
   };
-  const calls = new BackgroundCalls({
-    nowMs: () => nowMs,
-    monotonicMs: () => nowMs,
-    after,
-    soon: (wake) => void after(0, wake),
-  });
+  const calls = new BackgroundCalls(
+    {
+      nowMs: () => nowMs,
+      monotonicMs: () => nowMs,
+      after,
+      soon: (wake) => void after(0, wake),
+    },
+    pace,
+  );
   let started = 0;
   for (let i = 0; i < count; i++) {
     calls.add(0.1, () => {
@@ -49,4 +52,13 @@ void test('beside clients, a backup gets about a quarter of the time, however bu
 
 void test('calls stop yielding before a step of a cut times out', () => {
   assert.ok(run(4_096, true, 0).totalMs < 2_100);
+});
+
+void test('an urgent step for 256 shards yields, but takes at most twice its own time and one turn', () => {
+  for (const otherMs of [0, 1, 5, 30, 100]) {
+    const { totalMs, longestMs } = run(256, false, otherMs, 'urgent');
+    // The total includes a last turn that finds the queue empty.
+    assert.ok(totalMs - otherMs <= 2 * 64 + otherMs, `${totalMs} ms beside turns of ${otherMs} ms`);
+    assert.ok(longestMs <= 4 + otherMs);
+  }
 });

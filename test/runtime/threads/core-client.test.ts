@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import { defineActor, type Principal } from '../../../runtime/actor/actor.ts';
+import { cutActors } from '../../../runtime/actor/cut/protocol.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -28,13 +29,13 @@ interface World {
   readonly close: () => void;
 }
 
-function overPort(options: Partial<CoreClientOptions> = {}): World {
+function overPort(options: Partial<CoreClientOptions> = {}, clock = systemClock): World {
   const { port1, port2 } = new MessageChannel();
   const target = new PlainTarget();
   const server = new CoreServer({
     port: port1,
     target,
-    clock: systemClock,
+    clock,
     peer: 'w',
     onBug: (error) => assert.fail(String(error)),
   });
@@ -178,4 +179,32 @@ void test('without a retry rule busy goes straight back', async () => {
   target.busyTimes = 1;
   await assert.rejects(core.ask(echoes.ref('k'), { kind: 'echo' }, { principal }), { code: 'busy', transient: true });
   close();
+});
+
+void test('the steps of a cut that pause notices overtake its reads, and mail overtakes both', async (t) => {
+  // Time stands still, so that the size of a slice does not depend on the machine.
+  const { core, target, close } = overPort(
+    {},
+    {
+      nowMs: () => 0,
+      monotonicMs: () => 0,
+      after: (ms, wake) => systemClock.after(ms, wake),
+      soon: (wake) => systemClock.soon(wake),
+    },
+  );
+  t.after(close);
+  const served: string[] = [];
+  target.ask = ({ command }, settle) => (served.push(command.kind), settle({ ok: true, answer: null }));
+  target.readBody = () => (served.push('read'), Promise.resolve(new Uint8Array(1)));
+  const steps = ['prepare', 'resume', 'abort'] as const;
+  await Promise.all([
+    ...Array.from({ length: 100 }, () => core.readBody('h', undefined, 'background')),
+    ...steps.map((kind) => core.ask(cutActors.ref('0'), { kind, cutId: 'c', attempt: 1 }, { principal })),
+    core.ask(echoes.ref('k'), { kind: 'echo' }, { principal }),
+  ]);
+  assert.deepEqual(
+    served.filter((kind) => kind !== 'read'),
+    ['echo', ...steps],
+  );
+  assert.equal(served.at(-1), 'read');
 });

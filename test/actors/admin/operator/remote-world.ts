@@ -48,7 +48,7 @@ export async function remoteWorld(t: TestContext): Promise<RemoteWorld> {
   const bug = (_what: string, error: unknown): void => void bugs.push(error);
   const log = { info: (fields: object) => void failedLogins.push(fields) } as Pick<Logger, 'info'>;
   const app = adminApp({
-    commands: { ...world.context, core, rows: allEndpoints },
+    commands: { ...world.context, core, rows: allEndpoints, endpoints: () => Promise.resolve(allEndpoints) },
     throttle: new LoginThrottle(clock, { ...throttleLimits, clientFailuresMax, failureMsMin: 0 }),
     logins: new LoginLog('http', log, clock),
     bug,

@@ -56,6 +56,27 @@ void suite('APPEND', () => {
     });
   }
 
+  void test('BINARY reads a long part again instead of holding it, and serves every range', async (t) => {
+    const content = `${Array.from({ length: 48_000 }, (_, i) => i).join()}\0`;
+    const encoded = btoa(content).replaceAll(/.{76}/g, '$&\r\n');
+    const client = await appended(`Content-Transfer-Encoding: base64\r\n\r\n${encoded}\r\n`);
+    const reads = t.mock.method(LocalCore.prototype, 'readBody');
+    assert.ok((await client.ask('FETCH 1 BINARY.SIZE[1]')).includes(` ${content.length})`));
+    const readsPerPass = reads.mock.callCount();
+    assert.ok((await client.ask('FETCH 1 BINARY.PEEK[1]')).includes(` ~{${content.length}}\r\n${content})`));
+    assert.deepEqual([readsPerPass, reads.mock.callCount()], [2, 6]);
+    for (const offset of [0, 7, 191_000, 200_000, 300_000]) {
+      for (const length of [1, 2_000, 270_000]) {
+        const part = content.slice(offset, offset + length);
+        const said = await client.ask(`FETCH 1 BINARY.PEEK[1]<${offset}.${length}>`);
+        assert.ok(
+          said.includes(` ${part.includes('\0') ? '~' : ''}{${part.length}}\r\n${part})`),
+          `${offset}.${length}`,
+        );
+      }
+    }
+  });
+
   void test('several messages get their own flags and dates, and one APPENDUID', async () => {
     const client = await world.client();
     assert.match(await client.ask('CAPABILITY'), / MULTIAPPEND /);

@@ -64,6 +64,7 @@ export class AuthWorld {
     random: systemRandom,
     hostname: 'mail.example.org',
     ...httpTables,
+    rows: allEndpoints,
     hashPassword: (text: string) => (text === password ? passwordHash : hashPassword(text)),
     dnsServers: [],
     clientServices: [],
