@@ -98,9 +98,9 @@ export class MemberOperations {
       case 'standby':
         return { kind: 'standby', node: order.node, isStandby: order.isStandby };
       case 'rebalance': {
-        if (order.layout === undefined) return { kind: 'rebalance' };
+        if (order.layout === undefined && report.map?.replicaSets === undefined) return { kind: 'rebalance' };
         const voters = factsOf(report).shards.map((shard) => shard.voters ?? []);
-        return { kind: 'rebalance', layout: order.layout, voters };
+        return { kind: 'rebalance', voters, ...(order.layout === undefined ? {} : { layout: order.layout }) };
       }
     }
   }

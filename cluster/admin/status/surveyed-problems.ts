@@ -33,7 +33,18 @@ const asProblems = (found: readonly ClusterProblem[] = []): Problem[] =>
 
 function findings(facts: ClusterFacts): Problem[] {
   const up = facts.members.filter((member) => member.alive && (member.isSelf || isInCluster(member)));
-  return [...up.flatMap((member) => memberProblems(member, up, facts)), ...deadLetterProblems(facts)];
+  const found = up.flatMap((member) => memberProblems(member, up, facts));
+  return [...found.map((problem) => withRebalanceFix(problem, facts)), ...deadLetterProblems(facts)];
+}
+
+function withRebalanceFix(problem: Problem, { report, shards }: ClusterFacts): Problem {
+  if (problem.code !== 'lowSpace' || report.map?.replicaSets === undefined) return problem;
+  const node = problem.nodes[0]!;
+  const isAwaited = shards.some(
+    ({ voters, desired }) => voters?.includes(node) === false && desired?.includes(node) === true,
+  );
+  const fix = `run "ringpost rebalance" to defer the moves to ${node} where possible`;
+  return isAwaited ? { ...problem, cure: `${problem.cure}; ${fix}` } : problem;
 }
 
 function memberProblems(member: MemberFact, up: readonly MemberFact[], { report }: ClusterFacts): Problem[] {

@@ -11,7 +11,7 @@ import type { FeatureFlag } from '../../../runtime/node/feature-flags.ts';
 import { badRecord } from './codes.ts';
 import { asPlaced, holdsShards } from './duties.ts';
 import { isOn, requireFeature } from './features.ts';
-import { type ClusterMap, type Layout, layouts, type ReplicaSets, type SetTable } from './protocol.ts';
+import { type ClusterMap, type Layout, layouts, type NodeRecord, type ReplicaSets, type SetTable } from './protocol.ts';
 import { deferredShards, type Holdings, nextTable, type SetNode, setOf } from './replica-sets.ts';
 
 const since: FeatureFlag = '0.2.0';
@@ -25,20 +25,25 @@ export function votersOf(nodes: number, wanted: number): number {
 }
 
 /**
- * Returns the same object if the map has this layout already.
+ * Sets the layout, and decides again which moves are deferred. Returns the same object if nothing changes.
  * @param voters the nodes that hold each shard now, as far as known
  * @throws {OperationError} `featureOff`
  */
 export function withLayout(map: ClusterMap, layout: Layout, voters: readonly (readonly NodeId[])[] = []): ClusterMap {
   if (!layouts.includes(layout)) throw badRecord('layout is not ring or sets.');
-  if (layout === layoutOf(map)) return map;
-  const { replicaSets: _, ...others } = map;
-  if (layout === 'ring') return others;
+  const { replicaSets, ...others } = map;
+  if (layout === 'ring') return replicaSets === undefined ? map : others;
   requireFeature(map, since);
   const { nodes, size, basis } = inputOf(map);
   const placeOf = (node: NodeId): string => map.nodes.find(({ id }) => id === node)?.place ?? node;
   const held = Array.from({ length: map.shardCount }, (_shard, shard) => voters[shard]?.map(placeOf) ?? []);
-  return { ...others, replicaSets: { basis, table: nextTable(nodes, size, held) } };
+  const sets: ReplicaSets = replicaSets ?? { basis, table: nextTable(nodes, size, held) };
+  // The table names other nodes while no node stores mail.
+  if (sets.basis !== basis) return map;
+  const holdings = holdingsOf(sets).map((places, shard) => (held[shard]!.length > 0 ? held[shard]! : places));
+  const deferred = deferredShards(nodes, unfitPlaces(map), holdings, sets.table);
+  const isSame = replicaSets !== undefined && JSON.stringify(deferred) === JSON.stringify(sets.deferred ?? []);
+  return isSame ? map : { ...map, replicaSets: { ...sets, deferred } };
 }
 
 /** Gives a new cluster the layout `sets` when its first node starts. That start also turns on the level that keeps older nodes out. */
@@ -52,13 +57,11 @@ export function withReplicaSets(map: ClusterMap): ClusterMap {
   if (map.replicaSets === undefined) return map;
   const { nodes, size, basis } = inputOf(map);
   if (nodes.length === 0) return map;
-  const low = new Set(
-    map.nodes.filter((node) => holdsShards(node) && node.isRoomLow === true).map(({ id, place = id }) => place),
-  );
+  const unfit = unfitPlaces(map);
   const { table, previous = table, deferred = [] } = map.replicaSets;
   if (basis === map.replicaSets.basis) {
     const left = deferred.filter(({ shard, places }) =>
-      setOf(table, shard).some((place) => low.has(place) && !places.includes(place)),
+      setOf(table, shard).some((place) => unfit.low.has(place) && !places.includes(place)),
     );
     return left.length === deferred.length ? map : { ...map, replicaSets: { ...map.replicaSets, deferred: left } };
   }
@@ -76,7 +79,7 @@ export function withReplicaSets(map: ClusterMap): ClusterMap {
       basis,
       table: next,
       previous: hasSameNodes(table) ? previous : table,
-      deferred: deferredShards(nodes, low, holdingsOf(map.replicaSets).map(renamed), next),
+      deferred: deferredShards(nodes, unfit, holdingsOf(map.replicaSets).map(renamed), next),
     },
   };
 }
@@ -94,6 +97,12 @@ function renaming({ sets }: SetTable, nodes: readonly SetNode[]): (places: reado
   const added = [...now].filter((place) => !sets.some(([first]) => first === place));
   const isRenamed = sets.length === now.size && added.length === 1;
   return (places) => places.map((place) => (isRenamed && !now.has(place) ? added[0]! : place));
+}
+
+function unfitPlaces({ nodes }: ClusterMap) {
+  const where = (fits: (node: NodeRecord) => boolean): ReadonlySet<string> =>
+    new Set(nodes.filter((node) => holdsShards(node) && fits(node)).map(({ id, place = id }) => place));
+  return { low: where((node) => node.isRoomLow === true), absent: where((node) => node.absentSinceMs !== undefined) };
 }
 
 function inputOf(map: ClusterMap) {

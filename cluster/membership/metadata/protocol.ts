@@ -181,7 +181,8 @@ export type MemberCommand =
   /** Makes a member a standby, or a voter again. @throws `featureOff`, `nodeUnknown`, `nodeRemoved`, `badStandby`, `lastMember` */
   | { readonly kind: 'standby'; readonly node: NodeId; readonly isStandby: boolean }
   /**
-   * Undoes all manual moves, and changes the layout if one is given. `voters` tells where each shard is, so that new sets move less.
+   * Undoes all manual moves, and changes the layout if one is given. `voters` tells where each shard is, so that new sets move less,
+   * and pending moves to nodes that are low on space are deferred.
    * @throws `featureOff`
    */
   | { readonly kind: 'rebalance'; readonly layout?: Layout; readonly voters?: readonly (readonly NodeId[])[] };

@@ -219,16 +219,18 @@ function assignShards(members: readonly Member[], owners: readonly (Member | und
 export const setOf = ({ sets, setOfShard }: SetTable, shard: number): readonly string[] => sets[setOfShard[shard]!]!;
 
 /**
- * Returns the shards in which a current holder stands in for a new one that is low on space, if the spread allows that.
+ * Returns the shards in which another node stands in for a new holder that is low on space, if the spread allows that.
  * A low node rejects snapshots, and a shard drops no replica until all new ones vote, so low nodes would wait for each other.
+ * The stand-in is a present holder, else a present node with space, else an absent holder, whose substitute may be low too.
  */
 export function deferredShards(
   nodes: readonly SetNode[],
-  low: ReadonlySet<string>,
+  { low, absent }: Readonly<Record<'low' | 'absent', ReadonlySet<string>>>,
   held: Holdings,
   table: SetTable,
 ): DeferredShard[] {
   const byPlace = new Map(nodes.map((node) => [node.place, { ...node, dropped: 0 }]));
+  const spares = [...byPlace.values()].filter(({ place }) => !low.has(place) && !absent.has(place));
   return held.flatMap((holders, shard) => {
     const wanted = setOf(table, shard);
     const set = wanted.map((place) => byPlace.get(place)!);
@@ -236,8 +238,18 @@ export function deferredShards(
     for (const [index, receiver] of set.entries()) {
       if (!low.has(receiver.place) || holders.includes(receiver.place)) continue;
       const others = set.toSpliced(index, 1);
-      const suited = leaving().filter((node) => crowding(node, others) <= crowding(receiver, others));
-      set[index] = lowest(suited, ({ place, dropped }) => [Number(low.has(place)), -dropped]) ?? receiver;
+      const suited = [...leaving(), ...spares].filter(
+        (node) => !set.includes(node) && crowding(node, others) <= crowding(receiver, others),
+      );
+      const standIn = lowest(suited, ({ place, dropped }) => [
+        Number(absent.has(place)),
+        Number(!holders.includes(place)),
+        Number(low.has(place)),
+        -dropped,
+      ]);
+      if (standIn === undefined) continue;
+      if (!holders.includes(standIn.place)) standIn.dropped--;
+      set[index] = standIn;
     }
     for (const node of leaving()) node.dropped++;
     const places = set.map(({ place }) => place);

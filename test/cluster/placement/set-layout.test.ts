@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
-import { withLayout, withReplicaSets } from '../../../cluster/membership/metadata/layout.ts';
+import { holdingsOf, withLayout, withReplicaSets } from '../../../cluster/membership/metadata/layout.ts';
 import { changedMembers } from '../../../cluster/membership/metadata/member-rules.ts';
 import type { ClusterMap, MemberCommand } from '../../../cluster/membership/metadata/protocol.ts';
+import { setOf } from '../../../cluster/membership/metadata/replica-sets.ts';
 import { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import { assignLeaders } from '../../../cluster/placement/leaders.ts';
 import { type NodeId, nodeId, shardId } from '../../../runtime/base/ids.ts';
@@ -160,6 +161,51 @@ for (const zones of [1, 2, 3]) {
     }
   });
 }
+
+void test('a live holder stands in for a low receiver before an absent one does', () => {
+  const four = inSets({ nodes: numbered(4) });
+  for (const { id: dead } of four.nodes) {
+    const nodes = numbered(5).map((node) => ({
+      ...node,
+      isAbsent: node.id === dead,
+      isRoomLow: node.id !== dead && node.id !== n(5),
+    }));
+    const { table, deferred = [] } = withNodes(four, nodes).replicaSets!;
+    assert.ok(deferred.length > 0);
+    for (const { shard, places } of deferred) {
+      assert.equal(places.includes(dead), setOf(table, shard).includes(dead), `${dead} in shard ${shard}`);
+    }
+  }
+});
+
+void test('rebalance defers the moves to nodes that became low after a join', () => {
+  const voters = placed(nine);
+  const joined = withNodes(nine, numbered(10, 3));
+  const low = nine.nodes.reduce((map, { id }) => after(map, { kind: 'room', node: id, isLow: true }), joined);
+  assert.ok(new Set(created(voters, placed(low))).size > 1);
+  const next = changedMembers(low, { kind: 'rebalance', voters }, 1) ?? low;
+  assert.deepEqual(new Set(created(voters, placed(next))), new Set([n(10)]));
+  for (const known of [voters, voters.map(() => []), []]) {
+    assert.equal(changedMembers(next, { kind: 'rebalance', voters: known }, 1), null);
+  }
+});
+
+void test('a removal rebuilds replicas on a present node of the same zone that has space', () => {
+  const twelve = inSets({ nodes: numbered(12, 3) });
+  const remove = { kind: 'remove', node: n(1) } as const;
+  const low = after(twelve, { kind: 'room', node: n(4), isLow: true });
+  const removed = after(after(low, { kind: 'absent', node: n(7), isAbsent: true }), remove);
+  const before = stored(twelve);
+  const holdings = holdingsOf(removed.replicaSets!);
+  const rebuilt = stored(removed).flatMap((list, shard) =>
+    list.includes(n(4)) && before[shard]!.includes(n(1)) ? holdings[shard]![list.indexOf(n(4))]! : [],
+  );
+  assert.deepEqual(new Set(rebuilt), new Set([n(10)]));
+  assert.deepEqual(
+    after(removed, { kind: 'room', node: n(4), isLow: false }).replicaSets,
+    after(twelve, remove).replicaSets,
+  );
+});
 
 void test('the forecast of a join has the placement that the join will have', () => {
   const joined = withNodes(nine, numbered(10, 3));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { factsOf } from '../../../../cluster/admin/status/facts.ts';
 import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
-import { layoutOf } from '../../../../cluster/membership/metadata/layout.ts';
+import { layoutOf, withLayout } from '../../../../cluster/membership/metadata/layout.ts';
 import { changedMembers } from '../../../../cluster/membership/metadata/member-rules.ts';
 import type { ClusterMap, MemberCommand } from '../../../../cluster/membership/metadata/protocol.ts';
 import { AbsenceWatch } from '../../../../cluster/placement/absence.ts';
@@ -97,7 +97,7 @@ void test('a change of the layout waits for the last upgrade, and its plan count
   assert.equal(plan.copies, created.length);
 });
 
-void test('a change of the layout warns about receivers that are down or low on space', async () => {
+void test('rebalance warns about receivers that are down, or low on space and not deferred', async () => {
   const old = sample({
     nodes: 'n1 n2 n3 n4 n5 n6',
     dead: 'n6',
@@ -115,10 +115,13 @@ void test('a change of the layout warns about receivers that are down or low on 
     measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 100 }),
   });
   const { plan } = await operating.take({ order: { kind: 'rebalance', layout: 'sets' }, isPlan: true, report });
-  assert.deepEqual(plan.warnings, [
-    'n5 is low on disk space, so 3 shards that must move to it will wait. Free up space on it.',
-    'n6 is down, so 3 shards that must move to it will wait. Start or remove it.',
-  ]);
+  assert.deepEqual(plan.warnings, ['n6 is down, so 3 shards that must move to it will wait. Start or remove it.']);
+  const warningsOf = async (map: ClusterMap) =>
+    (
+      await operating.take({ order: { kind: 'rebalance' }, isPlan: true, report: { ...report, map } })
+    ).plan.warnings.join();
+  assert.match(await warningsOf(report.map), /n5 is low on disk space, so .* will wait/);
+  assert.doesNotMatch(await warningsOf(withLayout(report.map, 'sets')), /n5/);
 });
 
 void test('a plan tells copies, their bytes and the time at the throttle', async () => {

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { mergedReport } from '../../../../cluster/admin/status/merged-report.ts';
 import type { ClusterReport, NodeHealth } from '../../../../cluster/admin/status/report.ts';
 import { clusterSummary, statusJson } from '../../../../cluster/admin/status/screens.ts';
+import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
+import { withLayout } from '../../../../cluster/membership/metadata/layout.ts';
 import { notReached, topicUnknown } from '../../../../cluster/rpc/codes.ts';
 import type { ShardId } from '../../../../runtime/base/ids.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -93,4 +95,15 @@ void test('a data directory on tmpfs is a warning, and the cluster stays healthy
   const { isHealthy, warnings } = statusJson(report);
   assert.deepEqual([isHealthy, warnings.map(({ text }) => text)], [true, ['n2: on tmpfs']]);
   assert.deepEqual(clusterSummary(report).warnings[0]?.nodes, ['n2']);
+});
+
+void test('the fix for low space names rebalance if shards in the layout sets wait for the node', async () => {
+  const ring = sample({ nodes: 'n1 n2 n3', voters: () => 'n1 n2', leader: () => 'n1' });
+  const sets = { ...ring, map: withLayout({ ...ring.map!, features: ownFeatures }, 'sets') };
+  const low = { ...healthy, problems: [{ code: 'lowSpace', what: 'low', cure: 'free up space' }] };
+  const advised = async (own: ClusterReport) => {
+    const { problems } = clusterSummary(await surveyed({ 'n2 nodeHealth': low, 'n3 nodeHealth': low }, own));
+    return problems.filter(({ cure }) => cure.includes('ringpost rebalance')).flatMap(({ nodes }) => nodes);
+  };
+  assert.deepEqual([await advised(sets), await advised(ring)], [['n3'], []]);
 });
