@@ -18,7 +18,7 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import { slowLinkMs } from '../../runtime/base/slow-link.ts';
 import { CorruptRowError } from '../../runtime/codec/row.ts';
-import { bodyHash } from '../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../runtime/store/body-hash.ts';
 import type { LinkSlack } from '../mesh/link-slack.ts';
 import type { Frame, Transport } from '../mesh/transport.ts';
 import { BodyAssembler } from './body-assembler.ts';

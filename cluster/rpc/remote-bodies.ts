@@ -8,7 +8,8 @@
 import { errorData, OperationError, type ErrorData } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { slowLinkMs } from '../../runtime/base/slow-link.ts';
-import { bodyHash, bodyReadBytesMax } from '../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../runtime/store/body-hash.ts';
+import { bodyReadBytesMax } from '../../runtime/store/body-rows.ts';
 import type { BodyRange } from '../../runtime/threads/core-target.ts';
 import { bodyElsewhere, bodyMissing, frameRefused } from './codes.ts';
 import { FrameFields } from './frame-fields.ts';

@@ -10,7 +10,7 @@ import type { Outcome, Settle } from '../../runtime/actor/request.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
-import { verifyBody } from '../../runtime/store/body-rows.ts';
+import { verifyBody } from '../../runtime/store/body-hash.ts';
 import { bodyBroken } from './codes.ts';
 import { type PeerCalls, type ReceivedCall, refusal } from './peer-calls.ts';
 import type { LeaderLocator } from './leader-locator.ts';
@@ -51,7 +51,11 @@ export class RpcServer {
   #ask({ from, id, fields, reply }: ReceivedCall): void {
     const { onTo, request: sent, staged } = decodeAsk(fields);
     // Bodies are stored and served by hash, so wrong bytes from a faulty peer would reach every later reader.
-    const inline = sent.bodies.map(({ hash, bytes }) => ({ hash, bytes, checksum: verifyBody(hash, bytes) }));
+    const inline = sent.bodies.map(({ hash, bytes, checksum }) => ({
+      hash,
+      bytes,
+      checksum: verifyBody(hash, bytes, checksum),
+    }));
     if (inline.some(({ checksum }) => checksum === null)) return reply(refusal(bodyBroken()));
     const request = { ...sent, bodies: inline };
     if (staged.length === 0) return this.#run(from, { is: 'ask', request }, onTo, request.timeoutMs, reply);

@@ -35,12 +35,13 @@ export function splitBodies(bodies: readonly BodyAttachment[]): SentBodies {
   const inline: BodyAttachment[] = [];
   const staged: StagedBody[] = [];
   const seen = new Set<string>();
-  for (const { hash, bytes } of bodies) {
+  for (const body of bodies) {
+    const { hash, bytes } = body;
     if (seen.has(hash)) continue;
     seen.add(hash);
     if (bytes.byteLength > left) staged.push({ hash, sizeBytes: bytes.byteLength });
     else {
-      inline.push({ hash, bytes });
+      inline.push(body);
       left -= bytes.byteLength;
     }
   }
@@ -49,7 +50,13 @@ export function splitBodies(bodies: readonly BodyAttachment[]): SentBodies {
 
 export function wireBodies({ inline, staged }: SentBodies): unknown {
   if (inline.length === 0 && staged.length === 0) return null;
-  return [...inline.map(({ hash, bytes }) => [hash, bytes]), ...staged.map(({ hash, sizeBytes }) => [hash, sizeBytes])];
+  // Older releases ignore the checksum, and compute the hash.
+  return [
+    ...inline.map(({ hash, bytes, checksum }) =>
+      typeof checksum === 'number' ? [hash, bytes, checksum] : [hash, bytes],
+    ),
+    ...staged.map(({ hash, sizeBytes }) => [hash, sizeBytes]),
+  ];
 }
 
 /** @throws {OperationError} `frameRefused` */
@@ -62,7 +69,9 @@ export function decodeBodies(fields: FrameFields): SentBodies {
     const body = new FrameFields(item);
     const hash = body.hash();
     const is = body.next();
-    if (is instanceof Uint8Array) inline.push({ hash, bytes: is });
+    const checksum = body.next();
+    if (is instanceof Uint8Array)
+      inline.push(typeof checksum === 'number' ? { hash, bytes: is, checksum } : { hash, bytes: is });
     else staged.push({ hash, sizeBytes: new FrameFields([is]).count('size', bodyBytesMax) });
   }
   return { inline, staged };

@@ -201,7 +201,7 @@ export interface BodyAttachment {
   readonly bytes: Uint8Array;
   /** True if the engine owns the buffer and may detach it after writing it. */
   readonly isOwn?: boolean;
-  /** The result of `verifyBody`, if this node has called it. */
+  /** From `hashBody` or `verifyBody`. With it, other nodes need not compute the hash. */
   readonly checksum?: number | null;
 }
 

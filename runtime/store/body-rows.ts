@@ -7,7 +7,6 @@
  *
  * `bodies.ts` decides when a body is stored and deleted.
  */
-import { hash } from 'node:crypto';
 import { invariant } from '../base/invariant.ts';
 import { crc32 } from '../codec/checksum.ts';
 import { decodeRow, encodeRow, CorruptRowError } from '../codec/row.ts';
@@ -47,23 +46,6 @@ interface Head {
   readonly location: 'here';
   /** CRC-32 of each chunk. */
   readonly sums: readonly number[];
-}
-
-/** SHA-256 as base64url: 43 characters. */
-export function bodyHash(bytes: Uint8Array): string {
-  return hash('sha256', bytes, 'base64url');
-}
-
-/** A CRC-32 that covers a body and its hash. It shows that neither has changed since `verifyBody`, at a fraction of the cost. */
-export function bodyChecksum(hash: string, bytes: Uint8Array): number {
-  return (crc32(bytes) ^ crc32(Buffer.from(hash))) >>> 0;
-}
-
-/** Returns the `bodyChecksum` of bytes that match their hash, and null for others. */
-export function verifyBody(hash: string, bytes: Uint8Array): number | null {
-  // Computed first, so that corruption between the two steps fails the hash.
-  const checksum = bodyChecksum(hash, bytes);
-  return bodyHash(bytes) === hash ? checksum : null;
 }
 
 /** Bodies lie in the order in which they came, so that new ones are written in one piece. @param number from 1 */

@@ -158,7 +158,11 @@ export class CoreClient implements CoreApi {
     const sent =
       bodies.length === 0
         ? null
-        : bodies.map(({ hash, bytes }) => [hash, this.#port.giveAway(keepsBodies ? new Uint8Array(bytes) : bytes)]);
+        : bodies.map(({ hash, bytes, checksum = null }) => [
+            hash,
+            this.#port.giveAway(keepsBodies ? new Uint8Array(bytes) : bytes),
+            checksum,
+          ]);
     const { settledBelow } = this.#ids;
     return [0, op.ask, ref.kind, ref.key, command, seq, settledBelow, principal, trace, leftMs, sent];
   }

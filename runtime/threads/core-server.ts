@@ -122,10 +122,10 @@ export class CoreServer {
   #ask(item: Item, settle: Settle): void {
     const [, , kind, key, command, seq, settledBelow, principal, trace, timeoutMs, sent] = item as [
       ...[number, number, string, string, Kinded, number, number, Principal, string, number],
-      [string, Uint8Array][] | null,
+      [string, Uint8Array, number | null][] | null,
     ];
     const bodies: readonly BodyAttachment[] =
-      sent === null ? [] : sent.map(([hash, bytes]) => ({ hash, bytes, isOwn: true }));
+      sent === null ? [] : sent.map(([hash, bytes, checksum]) => ({ hash, bytes, checksum, isOwn: true }));
     this.#target.ask(
       { kind, key, command, id: { caller: this.#caller, seq }, settledBelow, principal, trace, bodies, timeoutMs },
       this.#settlePlain(settle),

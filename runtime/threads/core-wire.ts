@@ -2,7 +2,7 @@
  * The items that a worker and the core exchange. Both ends are always the same program, so nothing here has a version.
  *
  * worker -> core, calls:
- *   [id, ask, kind, key, command, seq, settledBelow, principal, trace, timeoutMs, bodies]   bodies: [hash, bytes][] or null
+ *   [id, ask, kind, key, command, seq, settledBelow, principal, trace, timeoutMs, bodies]   bodies: [hash, bytes, checksum][] or null
  *   [id, query, kind, key, query, principal]
  *   [id, readBody, hash, offset, length, isBackground]                      offset null: all of it
  *   [id, inspect, topic, argument]

@@ -13,7 +13,7 @@ import { OperationError } from '../base/errors.ts';
 import type { ShardId } from '../base/ids.ts';
 import { CorruptRowError } from '../codec/row.ts';
 import { locationIn, locationsOf, tieringKey } from '../store/body-locations.ts';
-import { bodyHash } from '../store/body-rows.ts';
+import { bodyHash } from '../store/body-hash.ts';
 import { below, isKeyText } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { BodyRange } from '../threads/core-target.ts';

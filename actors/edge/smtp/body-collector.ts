@@ -6,8 +6,9 @@
  * - Memory use stays within twice the body size, however small the client's packets are.
  * - The bytes are freed as soon as the message is certain to be rejected.
  */
-import { createHash, hash, type Hash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import { countPassingBytes, freeBytes } from '../../../runtime/base/memory.ts';
+import { hashBody } from '../../../runtime/store/body-hash.ts';
 import type { MailMemory } from '../listener/mail-memory.ts';
 import type { DataSink } from './data-scan.ts';
 
@@ -19,6 +20,8 @@ export interface CollectedBody {
   readonly bytes: Uint8Array<ArrayBuffer>;
   /** SHA-256 in base64url. */
   readonly hash: string;
+  /** From `hashBody`. */
+  readonly checksum?: number;
 }
 
 /** Smaller pieces are packed into shared blocks, because the overhead of a Buffer would exceed their size. */
@@ -104,7 +107,9 @@ export class BodyCollector implements DataSink {
     const bytes = this.#whole();
     this.#pieces = [];
     this.#block = null;
-    return { bytes, hash: this.#hash?.digest('base64url') ?? hash('sha256', bytes, 'base64url') };
+    if (this.#hash !== null) return { bytes, hash: this.#hash.digest('base64url') };
+    const { hash, checksum } = hashBody(bytes);
+    return { bytes, hash, checksum };
   }
 
   #whole(): Buffer<ArrayBuffer> {

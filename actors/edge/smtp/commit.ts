@@ -137,7 +137,7 @@ async function store(
     trace: message.mailId,
     timeoutMs: commitMsFor(edge.limits.commitMsMax, body.bytes.length),
     bodies: [
-      { hash: body.hash, bytes: body.bytes },
+      { hash: body.hash, bytes: body.bytes, checksum: body.checksum ?? null },
       ...(forwarded.unrenamed === undefined ? [] : [forwarded.unrenamed]),
     ],
   });

@@ -11,7 +11,7 @@
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { PendingBatch } from '../log/pending-batch.ts';

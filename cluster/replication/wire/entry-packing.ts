@@ -7,7 +7,7 @@
  * shards, and saves a round trip for every message.
  */
 import { type LogIndex, logIndex, term } from '../../../runtime/base/ids.ts';
-import { bodyChecksum, bodyHash, verifyBody } from '../../../runtime/store/body-rows.ts';
+import { verifyBody } from '../../../runtime/store/body-hash.ts';
 import type { Entry, Position } from '../../raft/protocol.ts';
 import { kindNumber, kindOf } from '../log/batch.ts';
 import { frameRefused } from '../codes.ts';
@@ -103,8 +103,7 @@ function payloadOf(of: {
   if (packed === null) throw frameRefused('an entry has no payload, and this node is not a witness');
   for (const [hash, bytes, checksum] of bodies) {
     if (!hashes.includes(hash)) throw frameRefused('a body is not referenced by its entry');
-    if (checksum === bodyChecksum(hash, bytes)) continue;
-    if (bodyHash(bytes) !== hash) throw frameRefused('a body does not match its hash');
+    if (verifyBody(hash, bytes, checksum) === null) throw frameRefused('a body does not match its hash');
   }
   return readPayload(
     packed,

@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { OperationError } from '../../base/errors.ts';
-import { bodyHash } from '../../store/body-rows.ts';
+import { bodyHash } from '../../store/body-hash.ts';
 import type { ByteRange, ObjectInfo } from '../object-store.ts';
 import type { ObjectIdentity } from './format.ts';
 import { type Operation, StoreHealth, type TieredBody } from './health.ts';

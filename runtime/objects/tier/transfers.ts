@@ -4,7 +4,7 @@
  */
 import { OperationError } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
-import { bodyHash } from '../../store/body-rows.ts';
+import { bodyHash } from '../../store/body-hash.ts';
 import type { ByteRange, ObjectInfo, ObjectStore } from '../object-store.ts';
 import { objectCorrupt, objectMissing, storeError } from './codes.ts';
 import { type ObjectIdentity, objectSize, openObject, openRange, sealedRange, sealObject } from './format.ts';

@@ -8,7 +8,8 @@
 import type { Clock } from '../../base/clock.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { Logger } from '../../observe/logger.ts';
-import { bodyHash, bodyHeadKey } from '../body-rows.ts';
+import { bodyHash } from '../body-hash.ts';
+import { bodyHeadKey } from '../body-rows.ts';
 import type { ReadableStore } from '../layered-store.ts';
 import type { Store } from '../store.ts';
 import { problemOf } from './checks.ts';

@@ -7,7 +7,7 @@ import { type ExportHead, mailboxExport } from '../../../actors/admin/mailbox/ma
 import { mailboxOf } from '../../../actors/admin/directory.ts';
 import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
 const mail = (subject: string, text = 'Hello.'): string =>

@@ -11,7 +11,8 @@ import { decodeFrame } from '../../../cluster/replication/wire/wire-decoding.ts'
 import { logIndex, nodeId, shardId, term } from '../../../runtime/base/ids.ts';
 import { limits } from '../../../runtime/base/limits.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
-import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
+import { readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeFrame } from '../../../cluster/replication/wire/wire-decoding.ts';
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
-import { bodyChecksum, bodyHash, verifyBody } from '../../../runtime/store/body-rows.ts';
+import { bodyChecksum, bodyHash, verifyBody } from '../../../runtime/store/body-hash.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 
 const bodyOf = (text: string): BodyAttachment => ({ hash: bodyHash(Buffer.from(text)), bytes: Buffer.from(text) });

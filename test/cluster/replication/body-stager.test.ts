@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { BodyStager } from '../../../cluster/replication/bodies/body-stager.ts';
 import { PendingBatch } from '../../../cluster/replication/log/pending-batch.ts';
 import { BodyTracker } from '../../../runtime/store/bodies.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { MemoryStore } from '../../../runtime/store/memory-store.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 

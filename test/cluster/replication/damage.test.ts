@@ -6,7 +6,8 @@ import { readOfflineState } from '../../../cluster/replication/recovery/offline-
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { encodeRow } from '../../../runtime/codec/row.ts';
-import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
+import { readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import { type MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';
 import { keyBytesMax } from '../../../runtime/store/check-ops.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { encodeRow } from '../../../runtime/codec/row.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 

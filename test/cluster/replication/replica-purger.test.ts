@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { readKnown } from '../../../cluster/replication/snapshot/snapshot-parts.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { encodeRow } from '../../../runtime/codec/row.ts';
-import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
+import { readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { readAppliedBatch } from '../../../cluster/replication/log/applied-rows.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { decodeRow, encodeRow } from '../../../runtime/codec/row.ts';
-import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
+import { readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyParts, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { GroupsWorld, type GroupsWorldOptions } from '../../support/groups-world.ts';
 

@@ -8,7 +8,7 @@ import type { ConfigurationChange } from '../../../cluster/raft/protocol.ts';
 import type { WireEntry } from '../../../cluster/replication/wire/wire.ts';
 import { logIndex, nodeId, shardId, term } from '../../../runtime/base/ids.ts';
 import { pack } from '../../../runtime/codec/codec.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 

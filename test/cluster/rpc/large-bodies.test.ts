@@ -8,7 +8,7 @@ import { inlineBytesMax, pieceBytes } from '../../../cluster/rpc/wire-bodies.ts'
 import type { Transport } from '../../../cluster/mesh/transport.ts';
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash, hashBody } from '../../../runtime/store/body-hash.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { codeOf, RoutingWorld } from './routing-world.ts';
 
@@ -78,6 +78,21 @@ void test('bytes that are not what their hash says never reach the engine', () =
   world.pass(30);
   assert.deepEqual([codeOf(small), codeOf(large)], ['bodyBroken', 'bodyBroken']);
   assert.equal(world.node('n2').taken.length, 0);
+});
+
+void test('a checksum vouches only for the bytes and the hash that it was made from', () => {
+  const world = new RoutingWorld(['n1', 'n2']);
+  world.lead(0, 'n2');
+  const [{ bytes }, other] = [bodyOf(10, 1), bodyOf(10, 2)];
+  const body = { bytes, ...hashBody(bytes) };
+  const changes = [{}, { checksum: 1 }, { bytes: other.bytes }, { hash: other.hash }];
+  const asked = changes.map((change) => world.ask('n1', 0, { bodies: [{ ...body, ...change }] }));
+  world.pass(30);
+  assert.deepEqual(asked.map(codeOf), ['ok', 'ok', 'bodyBroken', 'bodyBroken']);
+  assert.deepEqual(
+    world.node('n2').taken.map(({ bodies }) => bodies[0]!.checksum),
+    [body.checksum, body.checksum],
+  );
 });
 
 void test('a call whose deadline passes between the pieces leaves nothing behind, here or there', () => {

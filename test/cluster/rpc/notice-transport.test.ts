@@ -8,7 +8,7 @@ import type { ReceivedNotice } from '../../../runtime/actor/notice-route.ts';
 import type { OperationError } from '../../../runtime/base/errors.ts';
 import { nodeId, type NodeId, shardId } from '../../../runtime/base/ids.ts';
 import { CorruptRowError } from '../../../runtime/codec/row.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { FakeMesh } from './fake-mesh.ts';
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { kind } from '../../../cluster/rpc/wire.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { codeOf, framesOf, RoutingWorld } from './routing-world.ts';
 
 void test('where two nodes do not reach each other a third one hands the command on, once', () => {

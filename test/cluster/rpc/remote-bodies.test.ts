@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../../runtime/base/ids.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { ReadingWorld } from './reading-world.ts';
 
 const mebibyte = 1024 * 1024;

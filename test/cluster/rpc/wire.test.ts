@@ -23,7 +23,7 @@ import type { Principal } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { pack, unpack } from '../../../runtime/codec/codec.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 /** As objects come out of msgpackr. */

@@ -5,7 +5,7 @@ import { type ActorKind, Continue, type Protocol, type Turn } from '../../../run
 import { listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
 import { eventsKeptMs } from '../../../runtime/actor/janitor.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { MemoryDisk } from '../../../runtime/store/memory-store.ts';
 import { counterKind, counters, failingKeys } from '../../support/counter-actor.ts';

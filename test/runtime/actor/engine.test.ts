@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { MemoryDisk } from '../../../runtime/store/memory-store.ts';
 import { counterKind } from '../../support/counter-actor.ts';
 import { engineWorld } from '../../support/engine-world.ts';

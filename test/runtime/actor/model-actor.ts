@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type ActorKind, Continue, defineActor, type Turn } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 
 /** Bodies that commands bring: one fits into a row, one needs two. */
 export const contents = ['', 'one', 'two', 'x'.repeat(70_000)].map((text) => Buffer.from(text));

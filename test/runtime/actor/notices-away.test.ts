@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { apart, countTo, heard, kept, requireWhole, sick, tell } from './notices-away-world.ts';
 import type { Frame } from './replicas-world.ts';
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { CorruptRowError } from '../../../runtime/codec/row.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import {
   bodyDeletes,
-  bodyHash,
   bodyInfo,
   bodyKey,
   bodyOps,

@@ -51,7 +51,7 @@ function inProcess(): World {
 
 for (const [way, make, kept] of [
   // What a worker gives away is nobody else's.
-  ['over a port', overPort, { isOwn: true }],
+  ['over a port', overPort, { isOwn: true, checksum: null }],
   ['in the core itself', inProcess, {}],
 ] as const) {
   void test(`${way}: an ask carries its id, watermark, principal, trace and bodies`, async () => {

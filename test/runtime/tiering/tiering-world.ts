@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import type { ActorKind, BodyRef } from '../../../runtime/actor/actor.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
-import { bodyHash, bodyHeadKey } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
+import { bodyHeadKey } from '../../../runtime/store/body-rows.ts';
 import type { Plan, PlanRequest } from '../../../runtime/tiering/protocol.ts';
 import { type Asked, type EngineWorld, engineWorld, shardCount } from '../../support/engine-world.ts';
 

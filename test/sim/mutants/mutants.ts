@@ -432,23 +432,19 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
     name: 'body checksum: sent without verifying the hash',
     testFile: 'test/cluster/replication/body-checksums.test.ts',
     seenAs: /stored a corrupt body/,
-    edits: [
-      { file: 'runtime/store/body-rows.ts', find: 'bodyHash(bytes) === hash ? checksum : null', put: 'checksum' },
-    ],
+    edits: [{ file: 'runtime/store/body-hash.ts', find: 'bodyHash(bytes) === hash', put: 'known === undefined' }],
   },
   {
     name: 'body checksum: not compared by the follower',
     testFile: 'test/cluster/replication/body-checksums.test.ts',
     seenAs: /stored a corrupt body/,
-    edits: [
-      { file: 'cluster/replication/wire/entry-packing.ts', find: '=== bodyChecksum(hash, bytes)', put: '!== null' },
-    ],
+    edits: [{ file: 'runtime/store/body-hash.ts', find: 'checksum === known', put: "typeof known === 'number'" }],
   },
   {
     name: 'body checksum: does not cover the hash',
     testFile: 'test/cluster/replication/body-checksums.test.ts',
     seenAs: /stored a corrupt body/,
-    edits: [{ file: 'runtime/store/body-rows.ts', find: ' ^ crc32(Buffer.from(hash))', put: '' }],
+    edits: [{ file: 'runtime/store/body-hash.ts', find: ' ^ crc32(Buffer.from(hash))', put: '' }],
   },
   ...membershipMutants,
   ...promotionMutants,

@@ -4,7 +4,7 @@
  */
 import { mailboxes, type Message } from '../../../actors/user-data/mailbox/protocol.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';
 import { asOperator, filteredMailboxIdOf } from '../clients/setup.ts';

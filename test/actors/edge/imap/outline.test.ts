@@ -5,7 +5,7 @@ import { headerFacts } from '../../../../actors/mail/header-facts.ts';
 import { bodyOutline } from '../../../../actors/mail/mime/outline.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
-import { bodyHash } from '../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { ImapWorld } from '../../../support/imap-world.ts';
 import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';

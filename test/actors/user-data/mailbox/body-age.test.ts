@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { mailbox } from '../../../../actors/user-data/mailbox/mailbox.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { shardOf } from '../../../../runtime/actor/shard.ts';
-import { bodyHash } from '../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import { engineWorld, shardCount } from '../../../support/engine-world.ts';
 
 void test('an existing message is as old as its INTERNALDATE, and one from the future counts as new', async () => {

@@ -5,7 +5,8 @@ import { StoreRepairer } from '../../../../cluster/admin/repair/store-repairer.t
 import { repairPeerApi } from '../../../../cluster/admin/repair/peer-api.ts';
 import { bodyMissing, notReached } from '../../../../cluster/rpc/codes.ts';
 import type { NodeId } from '../../../../runtime/base/ids.ts';
-import { bodyHash, bodyInfo, bodyKey, chunkBytesMax, readBody } from '../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
+import { bodyInfo, bodyKey, chunkBytesMax, readBody } from '../../../../runtime/store/body-rows.ts';
 import type { RowKey } from '../../../../runtime/store/keys.ts';
 import { orCorrupt } from '../../../../runtime/store/scrub/checks.ts';
 import { Scrubber } from '../../../../runtime/store/scrub/scrubber.ts';

@@ -7,7 +7,8 @@ import { shardOf } from '../../../../runtime/actor/shard.ts';
 import { type CutCore, cutSource } from '../../../../runtime/backup/cut-source.ts';
 import type { BackupSource, Section } from '../../../../runtime/backup/source.ts';
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
-import { bodyHash, readBody } from '../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
+import { readBody } from '../../../../runtime/store/body-rows.ts';
 import { keyParts, keyspace, type RowKey } from '../../../../runtime/store/keys.ts';
 import { type EngineWorld, engineWorld, shardCount } from '../../../support/engine-world.ts';
 

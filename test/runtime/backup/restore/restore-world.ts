@@ -5,7 +5,8 @@ import type { BackupReader, RowGap } from '../../../../runtime/backup/repository
 import type { RestoredStore } from '../../../../runtime/backup/restore/restore-store.ts';
 import type { BackupRow, Section } from '../../../../runtime/backup/source.ts';
 import { restoreMailStore } from '../../../../app/restore-store.ts';
-import { bodyHash, readBody } from '../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
+import { readBody } from '../../../../runtime/store/body-rows.ts';
 import { type KeyPart, keyParts, type RowKey } from '../../../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../../../runtime/store/layered-store.ts';
 import { MemoryStore } from '../../../../runtime/store/memory-store.ts';

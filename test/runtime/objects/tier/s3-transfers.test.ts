@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { sealObject } from '../../../../runtime/objects/tier/format.ts';
 import { s3Transfers } from '../../../../runtime/objects/tier/s3-transfers.ts';
-import { bodyHash } from '../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
 const body = Buffer.alloc(10);

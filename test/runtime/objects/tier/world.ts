@@ -9,7 +9,7 @@ import { type Policy, tieredBodyOf, type TierParts } from '../../../../runtime/o
 import { ObjectReader } from '../../../../runtime/objects/tier/reader.ts';
 import { directTransfers } from '../../../../runtime/objects/tier/transfers.ts';
 import type { TieredBody } from '../../../../runtime/objects/tier/health.ts';
-import { bodyHash } from '../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import type { Location, TieringCalls } from '../../../../runtime/tiering/protocol.ts';
 import { nextTurn } from '../../../support/bench-core.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

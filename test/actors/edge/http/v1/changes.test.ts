@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
 import { pack } from '../../../../../runtime/codec/codec.ts';
-import { bodyHash } from '../../../../../runtime/store/body-rows.ts';
+import { bodyHash } from '../../../../../runtime/store/body-hash.ts';
 import { sampleMail } from '../../../../support/mail-samples.ts';
 import { type ApiWorld, apiWorld } from './api-world.ts';
 
