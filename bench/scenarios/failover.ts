@@ -19,7 +19,7 @@ export const failover: Scenario = {
   what: 'time from kill -9 of a node until its mailboxes accept mail, idle and under load, with --compare',
   defaults: {
     ...{ sessions: [50], sizesKib: [10], modes: ['open'], content: 'realistic' },
-    ...{ nodes: [3], rounds: 3, seconds: 6, recipients: 1000, warmupMessages: 1000 },
+    ...{ nodes: [3], rounds: 10, seconds: 4, recipients: 1000, warmupMessages: 1000 },
   },
   run(settings, progress) {
     const [nodes = 3] = settings.nodes;
