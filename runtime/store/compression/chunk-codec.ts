@@ -57,7 +57,8 @@ export const savesSpace = (chunk: Uint8Array, compressed: Uint8Array): boolean =
 
 /** Without the size, zstd prepares tables for megabytes of input, which doubles the CPU of a small message. */
 function optionsFor({ byteLength: size }: Uint8Array): ZstdOptions {
-  const options = { pledgedSrcSize: size, chunkSize: Math.max(size >> 1, constants.Z_MIN_CHUNK), params: fast };
+  // One output buffer holds any result.
+  const options = { pledgedSrcSize: size, chunkSize: size + constants.Z_MIN_CHUNK, params: fast };
   return size > thoroughBytesMax ? options : { ...options, dictionary, params: thorough };
 }
 

@@ -1,25 +1,29 @@
 /** The entry of the thread that compresses chunks under load. It exits when idle, which returns its memory. */
 import { systemClock } from '../../base/clock.ts';
-import { freeBytes, scaledToMemory } from '../../base/memory.ts';
+import { freeBytes } from '../../base/memory.ts';
 import { serveCalls } from '../../threads/call-thread.ts';
 import { compressChunk } from './chunk-codec.ts';
 import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts';
 
 /** Longer than the interval between the checkpoints of a busy node. */
 const idleMs = 30_000;
-/** Each call of zstd leaves objects and a buffer that only a full collection frees, and V8 would let them grow to over 80 MiB. */
-const garbageBytesMax = 14 * 1024 * 1024;
+/** Each call of zstd leaves objects that only a full collection frees, and V8 would let them grow to over 80 MiB. */
+const garbageBytesMax = 4 * 1024 * 1024;
 const objectBytesPerChunk = 2_048;
 let garbageBytes = 0;
 let cancelExit: (() => void) | undefined;
 
+// Gives each result a buffer of its own, which can be freed at once. The setting applies to this thread only.
+Buffer.poolSize = 0;
+
 serveCalls((packed: PackedChunks) => {
   cancelExit?.();
-  const chunks = unpackChunks(packed);
-  const compressed = packChunks(chunks.map(compressChunk));
-  garbageBytes += Math.max(packed.length / 2, compressed.length) + chunks.length * objectBytesPerChunk;
+  const results = unpackChunks(packed).map(compressChunk);
+  const compressed = packChunks(results);
+  for (const { buffer } of results) freeBytes(new Uint8Array(buffer));
+  garbageBytes += results.length * objectBytesPerChunk;
   freeBytes(packed);
-  if (garbageBytes > scaledToMemory(garbageBytesMax)) {
+  if (garbageBytes > garbageBytesMax) {
     garbageBytes = 0;
     systemClock.soon(() => globalThis.gc?.());
   }
