@@ -10,6 +10,7 @@ import { type Input, wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
 import type { MemberPlan } from '../../membership/member-plan.ts';
+import { setsInUse } from '../../membership/metadata/layout.ts';
 import { layouts } from '../../membership/metadata/protocol.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { waitForClients, waitForOutbound } from './drain-wait.ts';
@@ -48,7 +49,7 @@ const nothingToDo: MemberPlan = { copies: 0, bytes: 0, tookMs: 0, leaders: 0, wa
 interface Told {
   /** The heading of the plan, such as `Removing n4`. */
   readonly begun: string;
-  readonly done: (node: string, left: number) => string;
+  readonly done: (node: string, left: number, deferred: number) => string;
 }
 
 export async function give(cli: Cli, input: Input, order: MemberOrder, { begun, done }: Told): Promise<void> {
@@ -59,7 +60,13 @@ export async function give(cli: Cli, input: Input, order: MemberOrder, { begun, 
   // A node exits when it has left, and only its data directory tells that from a crash.
   const isUnobservable = order.kind === 'leave' && cli.remoteUrl !== null;
   const isWaiting = !isPlan && !input.flag('detach') && !isUnobservable;
-  const left = isWaiting ? await watchOrder(cli, order, answer, () => reportOf(cli)) : null;
+  let deferred = 0;
+  const read = async (): Promise<ClusterReport> => {
+    const report = await cli.node.call(clusterReport, {});
+    deferred = setsInUse(report.map)?.deferred?.length ?? 0;
+    return report;
+  };
+  const left = isWaiting ? await watchOrder(cli, order, answer, read) : null;
   const unconfirmed = isWaiting && order.kind === 'drain' ? await waitForOutbound(cli) : 0;
   if (isWaiting && order.kind === 'drain') await waitForClients(cli);
   await cli.print({ ...answer, isDone: left === 0 && unconfirmed === 0 }, () => {
@@ -67,7 +74,9 @@ export async function give(cli: Cli, input: Input, order: MemberOrder, { begun, 
     if (unconfirmed > 0) return unconfirmedWords(node, unconfirmed);
     if (isUnobservable)
       return `${node} is leaving, and exits when it is done. Follow it with "ringpost cluster status" on another node.`;
-    return left === null ? 'The operation has started. Follow it with "ringpost cluster status".' : done(node, left);
+    return left === null
+      ? 'The operation has started. Follow it with "ringpost cluster status".'
+      : done(node, left, deferred);
   });
 }
 
@@ -88,8 +97,6 @@ async function answerTo(cli: Cli, order: MemberOrder, isPlan: boolean): Promise<
     }
   }
 }
-
-const reportOf = async (cli: Cli): Promise<ClusterReport> => await cli.node.call(clusterReport, {});
 
 export function notePlan(cli: Cli, begun: string, plan: MemberPlan): void {
   if (cli.isJson) return;
@@ -256,7 +263,7 @@ export const memberRows: readonly CliRow[] = [
     needs: 'node',
     run(cli, input) {
       const given = input.option('layout');
-      const done = (): string => 'All replicas are in place.';
+      const done = (_node: string, _left: number, deferred: number): string => placedWords(deferred);
       if (given === null) return give(cli, input, { kind: 'rebalance' }, { begun: 'Rebalancing', done });
       const layout = layouts.find((each) => each === given);
       if (layout === undefined) throw wrongUsage(`--layout must be sets or ring, not "${safeText(given)}".`);
@@ -264,6 +271,11 @@ export const memberRows: readonly CliRow[] = [
     },
   },
 ];
+
+export const placedWords = (deferred: number): string =>
+  deferred === 0
+    ? 'All replicas are in place.'
+    : `Moves of ${formatPlural(deferred, 'shard')} are deferred, because nodes are low on disk space. They resume when there is space. Run "ringpost cluster status" to see the nodes.`;
 
 const stoppedWords = (node: string, left: number): string =>
   `${node} was removed, but ${formatPlural(left, 'shard')} cannot be served or replicated. Start the nodes that are down, or run "ringpost promote".`;

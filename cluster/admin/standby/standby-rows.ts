@@ -2,7 +2,7 @@
 import { nodeId } from '../../../runtime/base/ids.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, safeText } from '../../../runtime/cli/units.ts';
-import { detach, dryRun, give, resumable } from '../cli/member-rows.ts';
+import { detach, dryRun, give, placedWords, resumable } from '../cli/member-rows.ts';
 import { clusterReport, memberOrder } from '../endpoints.ts';
 import { formatSpan } from '../status/format.ts';
 import {
@@ -55,7 +55,8 @@ export const standbyRows: readonly CliRow[] = [
     needs: 'node',
     run(cli, input) {
       const node = nodeId(input.argument('node'));
-      const done = (): string => `${node} is a voting node. All replicas are in place.`;
+      const done = (_node: string, _left: number, deferred: number): string =>
+        `${node} is a voting node. ${placedWords(deferred)}`;
       const begun = `Making ${node} a voting node`;
       return give(cli, input, { kind: 'standby', node, isStandby: false }, { begun, done });
     },

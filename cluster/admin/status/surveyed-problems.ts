@@ -3,6 +3,7 @@ import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
+import { setsInUse } from '../../membership/metadata/layout.ts';
 import { type ClusterFacts, isInCluster, type MemberFact } from './facts.ts';
 import { clauseOf, nodeProblem, type Problem } from './problem.ts';
 import type { NodeHealth } from './report.ts';
@@ -38,7 +39,7 @@ function findings(facts: ClusterFacts): Problem[] {
 }
 
 function withRebalanceFix(problem: Problem, { report, shards }: ClusterFacts): Problem {
-  if (problem.code !== 'lowSpace' || report.map?.replicaSets === undefined) return problem;
+  if (problem.code !== 'lowSpace' || setsInUse(report.map) === undefined) return problem;
   const node = problem.nodes[0]!;
   const isAwaited = shards.some(
     ({ voters, desired }) => voters?.includes(node) === false && desired?.includes(node) === true,

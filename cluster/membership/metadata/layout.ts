@@ -12,11 +12,16 @@ import { badRecord } from './codes.ts';
 import { asPlaced, holdsShards } from './duties.ts';
 import { isOn, requireFeature } from './features.ts';
 import { type ClusterMap, type Layout, layouts, type NodeRecord, type ReplicaSets, type SetTable } from './protocol.ts';
+import { placesByRegion } from './regions.ts';
 import { deferredShards, type Holdings, nextTable, type SetNode, setOf } from './replica-sets.ts';
 
 const since: FeatureFlag = '0.2.0';
 
 export const layoutOf = ({ replicaSets }: ClusterMap): Layout => (replicaSets === undefined ? 'ring' : 'sets');
+
+/** Returns the sets if they decide the placement. Placement by region ignores them. */
+export const setsInUse = (map: ClusterMap | null): ReplicaSets | undefined =>
+  map === null || placesByRegion(map) ? undefined : map.replicaSets;
 
 /** Returns how many of these nodes vote in a shard. The number is odd, except for two. */
 export function votersOf(nodes: number, wanted: number): number {

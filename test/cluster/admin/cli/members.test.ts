@@ -6,6 +6,8 @@ import { test } from 'node:test';
 import { type AskedOrder, MemberOperations } from '../../../../cluster/admin/operations/member-operations.ts';
 import type { MemberAnswer } from '../../../../cluster/admin/operations/orders.ts';
 import type { ClusterReport } from '../../../../cluster/admin/status/report.ts';
+import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
+import { withLayout } from '../../../../cluster/membership/metadata/layout.ts';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { emptyDirectory, say, serveInspections } from './cli-world.ts';
@@ -153,4 +155,17 @@ void test('replace and move wait for a node that lives until the map has its sta
     assert.match((await given(heard)).err, /n4 .*\[nodeStarting\]/);
     assert.match((await given(unheard)).err, /ringpost start.*\[notStarted\]/);
   }
+});
+
+void test('rebalance reports deferred moves, unless the cluster is placed by region', async (t) => {
+  const data = emptyDirectory(t);
+  const settled = report(10, 'n4 n1 n2');
+  let map = withLayout({ ...settled.map!, features: ownFeatures }, 'sets');
+  await serveInspections(t, data, (topic) => (topic === 'cluster' ? { ...settled, map } : answer(false)));
+  const printed = async (): Promise<string> => (await say(['rebalance', '--data', data])).out;
+  assert.equal(await printed(), 'All replicas are in place.\n');
+  map = { ...map, replicaSets: { ...map.replicaSets!, deferred: [{ shard: 0, places: ['n4', 'n1', 'n2'] }] } };
+  assert.match(await printed(), /^Moves of 1 shard are deferred/);
+  map = { ...map, nodes: map.nodes.map((node) => ({ ...node, region: `region-${node.id}` })) };
+  assert.equal(await printed(), 'All replicas are in place.\n');
 });

@@ -106,4 +106,6 @@ void test('the fix for low space names rebalance if shards in the layout sets wa
     return problems.filter(({ cure }) => cure.includes('ringpost rebalance')).flatMap(({ nodes }) => nodes);
   };
   assert.deepEqual([await advised(sets), await advised(ring)], [['n3'], []]);
+  const nodes = sets.map.nodes.map((node) => ({ ...node, region: `region-${node.id}` }));
+  assert.deepEqual(await advised({ ...sets, map: { ...sets.map, nodes } }), []);
 });
