@@ -19,6 +19,7 @@ import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
 import { shareFilesKey } from '../runtime/store/sealing/files-key.ts';
 import type { CertificateSet } from '../runtime/threads/control-channel.ts';
 import { enableLogFeeds } from '../runtime/threads/log-feed.ts';
+import { guardUploads } from '../runtime/threads/memory-pressure.ts';
 import type { Config } from './config.ts';
 import { composeLogs, needsLogThread } from './logs.ts';
 import { metrics } from './metrics.ts';
@@ -57,6 +58,7 @@ export async function runNode(
     await (await import('../actors/edge/http/metrics-tokens.ts')).readMetricsTokens(metricsTokenFile);
   }
   setMemoryLimit(config.limits.memoryBytes);
+  guardUploads(config.limits.memoryBytes);
   shareFilesKey(config.data);
   useProxy(config);
   if (config.sendmail.spool !== 'off')

@@ -16,6 +16,7 @@ import { workerEndedAtStart } from './codes.ts';
 import { RemoteControl } from './control-channel.ts';
 import { CoreServer } from './core-server.ts';
 import type { CoreTarget } from './core-target.ts';
+import { forgetUploads } from './memory-pressure.ts';
 import { lendPermits } from './pool-permits.ts';
 import { typeStrippingOptions } from './type-stripping.ts';
 import type { WorkerSeed } from './worker-main.ts';
@@ -76,9 +77,11 @@ export class EdgeWorker {
       this.#reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
       this.#cause = String(error);
     });
+    const { threadId } = this.#worker;
     this.#worker.on('exit', (code) => {
       this.#cause ??= `it exited with code ${code}`;
       reclaimPermits();
+      forgetUploads(threadId);
       this.control.lose();
       control.port1.close();
       if (this.#server === undefined) this.#port.close();

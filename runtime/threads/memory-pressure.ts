@@ -1,9 +1,10 @@
 /**
- * Collects the dead buffers of a thread early while the node is near its memory limit.
+ * Collects the dead buffers of a thread early, and defers large uploads, while the node is near its memory limit.
  *
- * V8 lets each thread gather 100 MB of them or more, and large messages produce that within a second.
+ * V8 lets each thread gather 100 MB of dead buffers or more, and large messages produce that within a second.
  */
 import { getHeapStatistics } from 'node:v8';
+import { getEnvironmentData, setEnvironmentData, threadId } from 'node:worker_threads';
 import type { Clock } from '../base/clock.ts';
 import { processMemoryBytes } from '../config/machine-memory.ts';
 
@@ -65,3 +66,67 @@ const ownMemory: ThreadMemory = {
     globalThis.gc?.({ type: 'minor', execution: 'sync' });
   },
 };
+
+interface SharedUploads {
+  readonly limitBytes: number;
+  /** The steps that the uploads of each thread hold. A thread overwrites its slot, so a collision only counts too little. */
+  readonly slots: Int32Array;
+}
+
+const sharedName = 'ringpost.uploads';
+const slotCount = 256;
+/** Uploads are counted and checked in whole steps, so a smaller one is never deferred. */
+export const uploadStepBytes = 2 ** 20;
+/** The copies that are still to be made of a received message on its way to the disk. */
+const laterCopies = 4;
+const fullShare = 0.9;
+/** An upload counts as alone while all others together have at most this part of its size. */
+const aloneShare = 1 / 4;
+let threadSteps = 0;
+
+const sharedUploads = (): SharedUploads | null => (getEnvironmentData(sharedName) as SharedUploads | undefined) ?? null;
+
+/** Turns on `UploadGuard` if the node is small. Call this before the first thread starts, because threads inherit it. */
+export function guardUploads(limitBytes: number): void {
+  if (limitBytes > watchedBytesMax) return;
+  setEnvironmentData(sharedName, { limitBytes, slots: new Int32Array(new SharedArrayBuffer(4 * slotCount)) });
+}
+
+/** Forgets the uploads of a thread that has exited. */
+export function forgetUploads(thread: number): void {
+  const shared = sharedUploads();
+  if (shared !== null) Atomics.store(shared.slots, thread % slotCount, 0);
+}
+
+/** Counts one upload against the memory of the whole node. An upload that is alone always fits, so that a retry can succeed. */
+export class UploadGuard {
+  #bytes = 0;
+  #steps = 0;
+
+  /** Returns false, and takes nothing, if the upload must be deferred. */
+  take(bytes: number, usedBytes: () => number = processMemoryBytes): boolean {
+    const shared = this.#count(bytes);
+    if (shared === null) return true;
+    const total = shared.slots.reduce((sum, _steps, slot) => sum + Atomics.load(shared.slots, slot), 0);
+    if (total - this.#steps <= this.#steps * aloneShare) return true;
+    if (usedBytes() + laterCopies * total * uploadStepBytes <= fullShare * shared.limitBytes) return true;
+    this.giveBack(bytes);
+    return false;
+  }
+
+  giveBack(bytes: number = this.#bytes): void {
+    this.#count(-bytes);
+  }
+
+  /** Returns the shared counts if they have changed. */
+  #count(bytes: number): SharedUploads | null {
+    this.#bytes += bytes;
+    const steps = Math.floor(this.#bytes / uploadStepBytes);
+    if (steps === this.#steps) return null;
+    threadSteps += steps - this.#steps;
+    this.#steps = steps;
+    const shared = sharedUploads();
+    if (shared !== null) Atomics.store(shared.slots, threadId % slotCount, threadSteps);
+    return shared;
+  }
+}

@@ -8,7 +8,7 @@ export class MailMemory {
   readonly bytesPerHolderMax: number;
   readonly #byHolder = new Map<string, number>();
   /** Told how many bytes are missing when all is taken: may cut off who holds much and brings little. */
-  makeRoom: (bytes: number) => void = () => {};
+  makeRoom: (bytes: number, heldBytesMin?: number) => void = () => {};
 
   /** @param mailBytesMax of one mail, which always fits into the share of one holder: half of all, if that is more */
   constructor(bytesMax: number, mailBytesMax: number) {

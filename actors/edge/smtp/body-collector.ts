@@ -9,6 +9,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { countPassingBytes, freeBytes } from '../../../runtime/base/memory.ts';
 import { hashBody } from '../../../runtime/store/body-hash.ts';
+import { UploadGuard, uploadStepBytes } from '../../../runtime/threads/memory-pressure.ts';
 import type { MailMemory } from '../listener/mail-memory.ts';
 import type { DataSink } from './data-scan.ts';
 
@@ -37,6 +38,8 @@ export class BodyCollector implements DataSink {
   readonly #bytesMax: number;
   readonly #memory: MailMemory;
   readonly #client: string;
+  readonly #guard: UploadGuard;
+  #guardedBytes = 0;
   #pieces: Buffer<ArrayBuffer>[] = [];
   #block: Buffer<ArrayBuffer> | null = null;
   #blockFrom = 0;
@@ -44,11 +47,15 @@ export class BodyCollector implements DataSink {
   #heldBytes = 0;
   #hash: Hash | null = null;
 
-  /** @param client the client whose share of the memory budget is charged (`clientOf`) */
-  constructor(bytesMax: number, memory: MailMemory, client: string) {
+  /**
+   * @param client the client whose share of the memory budget is charged (`clientOf`)
+   * @param guard shared by the messages of one command, so that they do not defer each other
+   */
+  constructor(bytesMax: number, memory: MailMemory, client: string, guard: UploadGuard = new UploadGuard()) {
     this.#bytesMax = bytesMax;
     this.#memory = memory;
     this.#client = client;
+    this.#guard = guard;
   }
 
   take(bytes: Buffer, from: number, to: number): void {
@@ -59,6 +66,12 @@ export class BodyCollector implements DataSink {
     if (this.sizeBytes > this.#bytesMax) return this.drop('tooBig');
     if (!this.#memory.take(this.#client, count)) return this.drop('memoryFull');
     this.#heldBytes += count;
+    if (!this.#guard.take(count)) {
+      // A large message that has stalled must not keep others out.
+      this.#memory.makeRoom(count, uploadStepBytes);
+      if (!this.#guard.take(count)) return this.drop('memoryFull');
+    }
+    this.#guardedBytes += count;
     // Freeing memory disconnects the slowest sessions, which may include this one.
     if (this.dropped !== null) return this.release();
     if (count >= keptPieceBytesMin || this.#pieces.length === 0) {
@@ -100,6 +113,8 @@ export class BodyCollector implements DataSink {
   release(): void {
     this.#memory.giveBack(this.#client, this.#heldBytes);
     this.#heldBytes = 0;
+    this.#guard.giveBack(this.#guardedBytes);
+    this.#guardedBytes = 0;
   }
 
   finish(): CollectedBody {

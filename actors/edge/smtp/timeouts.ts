@@ -41,12 +41,13 @@ export function watchSessions(edge: Edge, sessions: () => Iterable<SmtpSession>)
     cancel = edge.clock.after(everyMs, look);
   };
   cancel = edge.clock.after(everyMs, look);
-  edge.memory.makeRoom = (bytes) => {
+  edge.memory.makeRoom = (bytes, heldBytesMin = 0) => {
     hoarders ??= [...sessions()].filter(isHoarding).sort(byHoarding);
     const usedBytesMax = edge.memory.usedBytes - bytes;
     while (edge.memory.usedBytes > usedBytesMax) {
-      const session = hoarders.pop();
-      if (session === undefined) return;
+      const index = hoarders.findLastIndex(({ heldBytes }) => heldBytes >= heldBytesMin);
+      if (index < 0) return;
+      const session = hoarders.splice(index, 1)[0]!;
       if (isHoarding(session)) session.end(replies.slowestOfAll);
     }
   };

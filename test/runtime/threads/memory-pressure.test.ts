@@ -1,9 +1,12 @@
 /** When a node with little memory collects and trims under load. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { mebibyte } from '../../../runtime/config/fields.ts';
-import { watchMemoryPressure } from '../../../runtime/threads/memory-pressure.ts';
+import { forgetUploads, UploadGuard, watchMemoryPressure } from '../../../runtime/threads/memory-pressure.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+import { smallNodeWithUpload } from '../../support/small-node.ts';
 
 /** Returns the collections and trims in ten seconds, after live buffers have grown by `grownMib`. */
 function actions(limitMib: number, usedMib: number, grownMib: number): number[] {
@@ -27,4 +30,36 @@ void test('near the limit, growth causes one collection and one trim, even if th
 void test('a node with free memory, and a large node, are left to V8', () => {
   assert.deepEqual(actions(512, 300, 100), [0, 0]);
   assert.deepEqual(actions(8_192, 8_000, 1_000), [0, 0]);
+});
+
+function fits(sizeMib: number, usedMib: number): boolean {
+  const upload = new UploadGuard();
+  const isTaken = upload.take(sizeMib * mebibyte, () => usedMib * mebibyte);
+  upload.giveBack();
+  return isTaken;
+}
+
+void test('a large upload is deferred if it would not fit beside the others', (t) => {
+  const other = smallNodeWithUpload(t, 512);
+  assert.deepEqual([fits(10, 300), fits(35, 300), fits(0.9, 500)], [true, false, true]);
+  other.giveBack(18 * mebibyte);
+  assert.ok(fits(35, 500));
+});
+
+void test('a large node defers no upload', (t) => {
+  smallNodeWithUpload(t, 2_049);
+  assert.ok(fits(35, 2_048));
+});
+
+void test('the uploads of another thread count until they are forgotten', async (t) => {
+  smallNodeWithUpload(t, 512).giveBack();
+  const url = import.meta.resolve('../../../runtime/threads/memory-pressure.ts');
+  const worker = new Worker(`import(${JSON.stringify(url)}).then((m) => new m.UploadGuard().take(2 ** 25))`, {
+    eval: true,
+  });
+  const { threadId } = worker;
+  await once(worker, 'exit');
+  assert.equal(fits(35, 400), false);
+  forgetUploads(threadId);
+  assert.ok(fits(35, 400));
 });

@@ -50,7 +50,7 @@ export async function withAuthenticated<Value>(
   const recheck = async (): Promise<void> => {
     if ((await findSesKey(context.core, accessKeyId)) === null) throw unknownKey();
   };
-  const limits = { bytesMax, memoryFactor, recheck };
+  const limits = { accountId: facts.accountId, bytesMax, memoryFactor, recheck };
   const result = await received(context, { request: c.req.raw, incoming, ...limits }, async (body, memory) => {
     const bodyHash = hash('sha256', body, 'hex');
     if (!isSignedWith(key.secret, signature, signed, bodyHash)) return null;

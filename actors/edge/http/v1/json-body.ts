@@ -22,7 +22,8 @@ export async function jsonBody<Schema extends z.ZodType>(
   schema: Schema,
 ): Promise<z.output<Schema>> {
   if (mediaTypeOf(c) !== 'application/json') throw notJson();
-  const limits = { bytesMax: commandBytesMax, memoryFactor, recheck: c.get('recheck') };
+  const { accountId } = c.get('caller').facts;
+  const limits = { accountId, bytesMax: commandBytesMax, memoryFactor, recheck: c.get('recheck') };
   const request = { request: c.req.raw, incoming: c.env.incoming, ...limits };
   return await received(context, request, (bytes) => Promise.resolve(parsedJson(bytes, schema)));
 }

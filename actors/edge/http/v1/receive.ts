@@ -5,15 +5,18 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { OperationError } from '../../../../runtime/base/errors.ts';
+import { UploadGuard } from '../../../../runtime/threads/memory-pressure.ts';
 import { watchPace } from '../../listener/pace.ts';
 import { readBody } from '../request-body.ts';
 import type { ApiContext } from './api-context.ts';
 import type { ByteShare } from './byte-budget.ts';
-import { connectionLost, tooSlow } from './codes.ts';
+import { busyWithUploads, connectionLost, tooSlow } from './codes.ts';
 
 export interface Received {
   readonly request: Request;
   readonly incoming: IncomingMessage;
+  /** The account whose share of the budget is charged. Only its uploads are deferred near the memory limit. */
+  readonly accountId?: string;
   readonly bytesMax: number;
   /** What a byte of the request costs in memory until the mail is committed: text is held several times. */
   readonly memoryFactor: number;
@@ -26,10 +29,11 @@ const recheckAfterMs = 1_000;
 /** @throws {OperationError} `requestTooLarge`, `busy`, `tooSlow`; and what `use` throws */
 export async function received<Value>(
   { budget, clock }: Pick<ApiContext, 'budget' | 'clock'>,
-  { request, incoming, bytesMax, memoryFactor, recheck }: Received,
+  { request, incoming, accountId, bytesMax, memoryFactor, recheck }: Received,
   use: (bytes: Uint8Array<ArrayBuffer>, share: Pick<ByteShare, 'take'>) => Promise<Value>,
 ): Promise<Value> {
-  const share = budget.open();
+  const share = budget.open(accountId);
+  const guard = new UploadGuard();
   try {
     const beganMs = clock.monotonicMs();
     const pace = watchPace(clock, () => incoming.destroy());
@@ -38,6 +42,7 @@ export async function received<Value>(
       bytes = await readBody(request, bytesMax, (count) => {
         pace.came(count);
         share.take(count * memoryFactor);
+        if (accountId !== undefined && !guard.take(count)) throw busyWithUploads();
       });
     } catch (error) {
       if (error instanceof OperationError) throw error;
@@ -49,5 +54,6 @@ export async function received<Value>(
     return await use(bytes, share);
   } finally {
     share.close();
+    guard.giveBack();
   }
 }

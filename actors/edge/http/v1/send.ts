@@ -76,7 +76,8 @@ async function sent(context: ApiContext, c: Context<ApiEnv>, span: Span | null, 
   const key = idempotencyKeyOf(c.req.header('idempotency-key'));
   const caller = c.get('caller');
   const bytesMax = context.messageBytesMax + (mediaType === 'application/json' ? jsonBytesMore : 0);
-  const limits = { bytesMax, memoryFactor: memoryFactors[mediaType], recheck: c.get('recheck') };
+  const { accountId } = caller.facts;
+  const limits = { accountId, bytesMax, memoryFactor: memoryFactors[mediaType], recheck: c.get('recheck') };
   return received(context, { request: c.req.raw, incoming: c.env.incoming, ...limits }, async (bytes) => {
     const url = new URL(c.req.url);
     const payload = { contentType: mediaType, query: url.search, bytes };

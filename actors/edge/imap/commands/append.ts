@@ -7,6 +7,7 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
+import { UploadGuard } from '../../../../runtime/threads/memory-pressure.ts';
 import {
   allRights,
   type AppendedMessage,
@@ -75,6 +76,7 @@ class AppendReceiver {
   readonly #stream: CommandStream;
   readonly #next: () => Promise<Input>;
   readonly #collectors: BodyCollector[] = [];
+  readonly #guard = new UploadGuard();
   #totalBytes = 0;
 
   constructor(dialogue: Dialogue, stream: CommandStream, next: () => Promise<Input>) {
@@ -164,7 +166,7 @@ class AppendReceiver {
 
   #newCollector(sizeBytes: number): BodyCollector {
     const { accountId } = requireAccount(this.#dialogue).facts;
-    const collector = new BodyCollector(sizeBytes, this.#dialogue.edge.uploads, accountId);
+    const collector = new BodyCollector(sizeBytes, this.#dialogue.edge.uploads, accountId, this.#guard);
     this.#collectors.push(collector);
     return collector;
   }

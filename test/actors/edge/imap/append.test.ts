@@ -6,6 +6,7 @@ import { refused } from '../../../../runtime/base/errors.ts';
 import { LocalCore } from '../../../../runtime/threads/local-core.ts';
 import type { ImapClient } from '../../../support/imap-client.ts';
 import { ImapWorld } from '../../../support/imap-world.ts';
+import { smallNodeWithUpload } from '../../../support/small-node.ts';
 
 const literal = (text: string): string => `{${text.length}+}\r\n${text}`;
 const mail = (subject: string): string => literal(`Subject: ${subject}\r\n\r\nText.\r\n`);
@@ -146,4 +147,18 @@ void suite('APPEND', () => {
     ] as const;
     for (const [command, answer] of commands) assert.match(await client.ask(command), answer, command);
   });
+});
+
+void test('near the memory limit, a large MULTIAPPEND is deferred until it is alone', async (t) => {
+  const world = await ImapWorld.start({ limits: { messageBytesMax: 2_000_000, uploadBytesMax: 8_000_000 } });
+  t.after(() => world.stop());
+  const other = smallNodeWithUpload(t);
+  const client = await world.client();
+  const large = literal(`Subject: large\r\n\r\n${`${'x'.repeat(998)}\r\n`.repeat(1_100)}`);
+  assert.match(await client.ask(`APPEND INBOX ${large} ${large}`), /NO \[INUSE\]/);
+  await assertEmpty(client);
+  assert.match(await client.ask(`APPEND INBOX ${mail('small')}`), /APPENDUID/);
+  other.giveBack();
+  assert.match(await client.ask(`APPEND INBOX ${large} ${large}`), /APPENDUID/);
+  assert.ok(other.take(2 ** 20));
 });

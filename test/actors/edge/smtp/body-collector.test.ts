@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { MailMemory } from '../../../../actors/edge/listener/mail-memory.ts';
+import { smallNodeWithUpload } from '../../../support/small-node.ts';
 import { BodyCollector } from '../../../../actors/edge/smtp/body-collector.ts';
 
 const client = '192.0.2.1';
@@ -17,7 +18,7 @@ function collect(collector: BodyCollector, chunks: readonly Buffer[]): void {
   }
 }
 
-void test('body: pieces of any size make one buffer of its own, with its hash', () => {
+void test('body: pieces of any size make one buffer of its own, with its hash', (t) => {
   const sizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 100 }), fc.integer({ min: 1, max: 90_000 })), {
     maxLength: 20,
   });
@@ -25,6 +26,7 @@ void test('body: pieces of any size make one buffer of its own, with its hash', 
     fc.property(sizes, (all) => {
       const chunks = all.map((size, index) => Buffer.alloc(size, index + 1));
       const collector = new BodyCollector(10_000_000, new MailMemory(10_000_000, 10_000_000), client);
+      t.after(() => collector.release());
       collect(collector, chunks);
       const { bytes, hash } = collector.finish();
       const whole = Buffer.concat(chunks);
@@ -36,8 +38,9 @@ void test('body: pieces of any size make one buffer of its own, with its hash', 
   );
 });
 
-void test('body: one byte at a time costs little more than the bytes', () => {
+void test('body: one byte at a time costs little more than the bytes', (t) => {
   const collector = new BodyCollector(4_000_000, new MailMemory(4_000_000, 4_000_000), client);
+  t.after(() => collector.release());
   const before = process.memoryUsage();
   for (let i = 0; i < 2_000_000; i++) collector.take(Buffer.from('x'), 0, 1);
   const after = process.memoryUsage();
@@ -66,4 +69,21 @@ void test('body: the bytes of all sessions together are bounded, and come back',
   first.release();
   first.release();
   assert.equal(memory.usedBytes, 0);
+});
+
+void test('near the memory limit, a large message is deferred unless a stalled large one makes room', (t) => {
+  const other = smallNodeWithUpload(t);
+  const memory = new MailMemory(2 ** 24, 2 ** 24);
+  const outcome = (): string | null => {
+    const collector = new BodyCollector(2 ** 24, memory, client);
+    collector.take(Buffer.alloc(2 ** 20), 0, 2 ** 20);
+    collector.release();
+    return collector.dropped;
+  };
+  assert.equal(outcome(), 'memoryFull');
+  memory.makeRoom = (_bytes, heldBytesMin) => {
+    assert.equal(heldBytesMin, 2 ** 20);
+    other.giveBack();
+  };
+  assert.deepEqual([outcome(), outcome(), memory.usedBytes], [null, null, 0]);
 });

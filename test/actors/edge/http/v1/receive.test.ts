@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { ByteBudget } from '../../../../../actors/edge/http/v1/byte-budget.ts';
 import { received } from '../../../../../actors/edge/http/v1/receive.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
+import { smallNodeWithUpload } from '../../../../support/small-node.ts';
 
 /** A request whose body the test sends piece by piece. */
 function upload() {
@@ -102,4 +103,40 @@ void test('what a request holds is counted until its use has ended', async () =>
   end();
   await taken;
   budget.open().take(1_000);
+});
+
+function post(budget: ByteBudget, accountId: string, bytes: number): Promise<number> {
+  const { request, incoming, pieces } = upload();
+  pieces.enqueue(new Uint8Array(bytes));
+  pieces.close();
+  return received(
+    { clock: new FakeClock(), budget },
+    { request, incoming, accountId, ...bounds, bytesMax: bytes },
+    size,
+  );
+}
+
+void test('an account gets half of the memory, or one larger request beside small ones', async () => {
+  const budget = new ByteBudget(256);
+  const [first, second] = [budget.open('ann'), budget.open('ann')];
+  first.take(64);
+  second.take(64);
+  await assert.rejects(post(budget, 'ann', 1), { code: 'busy' });
+  await post(budget, 'bob', 128);
+  second.close();
+  budget.open('ann').take(8);
+  first.take(150);
+  await post(budget, 'ann', 8);
+  await assert.rejects(post(budget, 'ann', 9), { code: 'busy' });
+  await post(budget, 'bob', 34);
+});
+
+void test('near the memory limit, a large request is deferred until it is alone', async (t) => {
+  const other = smallNodeWithUpload(t);
+  const budget = new ByteBudget(Infinity);
+  await assert.rejects(post(budget, 'ann', 2 ** 20), { code: 'busy' });
+  await post(budget, 'ann', 2 ** 20 - 1);
+  other.giveBack();
+  await post(budget, 'ann', 2 ** 20);
+  await post(budget, 'ann', 2 ** 20);
 });
