@@ -168,7 +168,7 @@ export type MemberCommand =
   | { readonly kind: 'stay'; readonly node: NodeId }
   /** It has gone for ever. @throws `nodeUnknown`, `lastMember` */
   | { readonly kind: 'remove'; readonly node: NodeId }
-  /** `node` has gone for ever, and `by` takes its place in the layout. @throws as `remove`, of either; `notStarted`, `keepsNoMail` of `by` */
+  /** `node` is permanently gone, and `by` takes its place in the layout. @throws as `remove`, of either; `notStarted`, `keepsNoMail` of `by` */
   | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId }
   /** Whether copies of a member that is dead are made elsewhere. A start of it ends that. @throws `nodeUnknown` */
   | { readonly kind: 'absent'; readonly node: NodeId; readonly isAbsent: boolean }

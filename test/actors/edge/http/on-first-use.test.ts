@@ -6,7 +6,7 @@ import { httpApp, unavailableText } from '../../../../actors/edge/http/http-app.
 import { joinRoutes, onFirstUse, routesOnFirstUse } from '../../../../actors/edge/http/on-first-use.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
-void test('on first use: once, whoever asks first', async () => {
+void test('on first use: concurrent callers share one load', async () => {
   let loads = 0;
   const loaded = onFirstUse(() => Promise.resolve(++loads));
   assert.equal(loads, 0);
