@@ -101,7 +101,7 @@ for (const [name, scenario] of Object.entries(scenarios)) {
       assert.deepEqual(
         lostTokens.filter((token) => !store.has(joinKey(prefix, ['c', `add ${token}`]))),
         [],
-        `seed ${seed}`,
+        `seed ${seed}: commits were overwritten`,
       );
     }
   });

@@ -417,7 +417,7 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
   {
     name: 'reverted disk: snapshots and elections before the map is compared',
     testFile: 'test/sim/reverted-disk.test.ts',
-    seenAs: /n1 commitsLost/,
+    seenAs: /n1 commitsLost|commits were overwritten/,
     edits: [
       { file: 'cluster/membership/membership.ts', find: 'const checkMsMax = 5_000;', put: 'const checkMsMax = 0;' },
     ],
