@@ -36,7 +36,10 @@ export interface RestingHeapOptions {
   readonly workingBytesMax?: number;
   /** True for the one thread that trims the C heap, which belongs to the entire process. */
   readonly isCore?: boolean;
-  /** Runs the first collection at the first idle check. It frees the garbage of loading, which is about 10 MiB. */
+  /**
+   * Frees the garbage of loading, about 10 MiB, if the thread is idle right after its start. A thread that starts under load waits as
+   * usual, because a collection also discards optimised code.
+   */
   readonly collectsEarly?: boolean;
   readonly heap?: Heap;
 }
@@ -44,6 +47,8 @@ export interface RestingHeapOptions {
 const checkMs = 5_000;
 /** Half a minute. A shorter wait would often slow down the next burst, which has to grow the heap again. */
 const idleChecksMin = 6;
+/** The first check includes the start itself. */
+const earlyChecksMax = 2;
 /** The trim runs one check after the collection, and then every minute, because other threads may become idle later. */
 const trimChecks = 12;
 const mebibyte = 1024 * 1024;
@@ -63,6 +68,7 @@ export class RestingHeap {
   readonly #isCore: boolean;
   readonly #stopWatching: () => void;
   #cancel: () => void;
+  #checks = 0;
   #idleChecks = 0;
   #idleChecksMin: number;
   /** The committed size after the last collection. */
@@ -90,6 +96,7 @@ export class RestingHeap {
     flushCompileCache();
     const used = this.#heap.used();
     this.#idleChecks = this.#heap.busy() < idleShareMax ? this.#idleChecks + 1 : 0;
+    if (++this.#checks > earlyChecksMax) this.#idleChecksMin = idleChecksMin;
     const isDue = this.#idleChecks >= this.#idleChecksMin || used > this.#workingBytesMax;
     if (!isDue || used > usedBytesMax) return;
     if (this.#isCore && this.#idleChecks % trimChecks === idleChecksMin + 1) this.#heap.trim();

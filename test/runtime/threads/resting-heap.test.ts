@@ -66,6 +66,15 @@ void test('a worker frees the garbage of its start at its first rest, and later 
   assert.equal(is.collections, 1);
 });
 
+void test('a worker that starts under load is not collected in its first short pause', () => {
+  const { is, pass } = world({ collectsEarly: true });
+  pass(2, 6);
+  pass(5, 0);
+  assert.equal(is.collections, 0);
+  pass(1, 0);
+  assert.equal(is.collections, 1);
+});
+
 void test('the core trims behind its collection and then once a minute, never at work; other threads do not', () => {
   const [core, edge] = [world({ isCore: true }), world()];
   core.pass(8, 6);
