@@ -19,8 +19,9 @@ const turnBytesMax = 128 * 1024;
 
 type Contents = (FrameContent | undefined)[];
 
-/** Log rows are deleted soon, so compressing them would cost CPU and save nothing that lasts. */
-const isStateRow = ({ key }: StoreOp): boolean => !key.startsWith(keyspace.body) && !key.startsWith(keyspace.log);
+/** Log and dedup rows are soon deleted or overwritten, so compressing them would cost CPU and save nothing that lasts. */
+const isStateRow = ({ key }: StoreOp): boolean =>
+  !key.startsWith(keyspace.body) && !key.startsWith(keyspace.log) && !key.startsWith(keyspace.dedup);
 
 /** @param isEnabled false stores new values as they are. Compressed ones stay readable. */
 export function storeCompressor(clock: Clock, isEnabled = true): Compressor {

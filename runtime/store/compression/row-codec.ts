@@ -22,7 +22,7 @@ const endSymbol = 256;
 /** The symbol of a match is its length plus this. */
 const matchSymbolBase = endSymbol + 1 - matchMin;
 const codeBitsMax = 12;
-const hashBits = 13;
+const hashBits = 16;
 
 const window = new Uint8Array(dictionary.length + keyBytesMax + compressedRowBytesMax + matchMin);
 window.set(dictionary);
@@ -30,28 +30,32 @@ const words = new DataView(window.buffer);
 const output = new Uint8Array(2 * compressedRowBytesMax);
 const outputWords = new DataView(output.buffer);
 
-/** The canonical prefix code for `codeLengths`, and its inverse for each value of the next `codeBitsMax` bits. */
+/** The canonical prefix code, with each length in the lowest 4 bits, and its inverse for each value of the next `codeBitsMax` bits. */
 const codes = new Uint16Array(codeLengths.length);
 const symbols = new Uint16Array(1 << codeBitsMax).fill(endSymbol);
 for (let bits = 1, next = 0; bits <= codeBitsMax; bits++) {
   const span = 1 << (codeBitsMax - bits);
   for (const [symbol, length] of codeLengths.entries()) {
     if (length !== bits) continue;
-    codes[symbol] = next / span;
+    codes[symbol] = ((next / span) << 4) | bits;
     symbols.fill(symbol, next, next + span);
     next += span;
   }
 }
 
-const slotOf = (word: number): number => Math.imul(word, 0x9e3779b1) >>> (32 - hashBits);
+const hashOf = (word: number): number => Math.imul(word, 0x9e3779b1) >>> (32 - hashBits);
 
 /** Hash chains over the dictionary. An entry is a position plus 1, and 0 ends a chain. */
-const heads = new Uint16Array(1 << hashBits);
+const heads = new Uint16Array(4_096);
+const headsMask = heads.length - 1;
+/** One bit for each hash that occurs in the dictionary. Most literals then visit no chain, which the CPU would mispredict. */
+const knownHashes = new Int32Array(1 << (hashBits - 5));
 const earlier = new Uint16Array(dictionary.length);
 for (let at = 0; at + matchMin <= dictionary.length; at++) {
-  const slot = slotOf(words.getInt32(at, true));
-  earlier[at] = heads[slot]!;
-  heads[slot] = at + 1;
+  const hash = hashOf(words.getInt32(at, true));
+  knownHashes[hash >> 5]! |= 1 << hash;
+  earlier[at] = heads[hash & headsMask]!;
+  heads[hash & headsMask] = at + 1;
 }
 /** The latest position of each hash in the key and the row, or 0. It is smaller than `heads`, because each row clears it. */
 const latest = new Uint16Array(1_024);
@@ -72,7 +76,7 @@ function matchLength(from: number, at: number, end: number): number {
 /** Returns the position in the window at which the row starts. */
 function placeKey(key: RowKey): number {
   const length = Math.min(key.length, keyBytesMax);
-  for (let at = 0; at < length; at++) window[dictionary.length + at] = key.charCodeAt(at);
+  for (let at = 0; at < length; at++) window[dictionary.length + at] = String.prototype.charCodeAt.call(key, at);
   return dictionary.length + length;
 }
 
@@ -86,31 +90,43 @@ export function compressRow(key: RowKey, row: Uint8Array): Uint8Array | undefine
   window.set(row, start);
   latest.fill(0);
   for (let at = dictionary.length; at + matchMin <= start; at++)
-    latest[slotOf(words.getInt32(at, true)) & latestMask] = at;
-  let bit = 0;
-  output[0] = 0;
+    latest[hashOf(words.getInt32(at, true)) & latestMask] = at;
+  let written = 0;
+  // The lowest `pendingBits` of `pending` do not fill a byte yet.
+  let pending = 0;
+  let pendingBits = 0;
   for (let at = start; at <= end; ) {
+    const word = words.getInt32(at, true);
     let best = 0;
     let bestFrom = 0;
     if (at + matchMin <= end) {
-      const word = words.getInt32(at, true);
-      const slot = slotOf(word);
-      bestFrom = latest[slot & latestMask]!;
-      latest[slot & latestMask] = at;
+      const hash = hashOf(word);
+      bestFrom = latest[hash & latestMask]!;
+      latest[hash & latestMask] = at;
       if (words.getInt32(bestFrom, true) === word) best = matchLength(bestFrom, at, end);
-      for (let from = heads[slot]! - 1; from >= 0; from = earlier[from]! - 1) {
+      const isKnown = (knownHashes[hash >> 5]! & (1 << hash)) !== 0;
+      for (let from = isKnown ? heads[hash & headsMask]! - 1 : -1; from >= 0; from = earlier[from]! - 1) {
         const length = words.getInt32(from, true) === word ? matchLength(from, at, end) : 0;
         if (length <= best) continue;
         best = length;
         bestFrom = from;
       }
     }
-    const symbol = best > 0 ? matchSymbolBase + best : at < end ? window[at]! : endSymbol;
-    bit = putBits(bit, codes[symbol]!, codeLengths[symbol]!);
-    if (best > 0) bit = putBits(bit, bestFrom, positionBits(at));
+    const code = codes[best > 0 ? matchSymbolBase + best : at < end ? word & 0xff : endSymbol]!;
+    pending = (pending << (code & 15)) | (code >> 4);
+    pendingBits += code & 15;
+    outputWords.setInt32(written, pending << (32 - pendingBits));
+    if (best > 0) {
+      written += pendingBits >> 3;
+      pending = (pending << positionBits(at)) | bestFrom;
+      pendingBits = (pendingBits & 7) + positionBits(at);
+      outputWords.setInt32(written, pending << (32 - pendingBits));
+    }
+    written += pendingBits >> 3;
+    pendingBits &= 7;
     at += best || 1;
   }
-  const written = (bit + 7) >> 3;
+  if (pendingBits > 0) written++;
   return written < row.length ? copyOf(output, 0, written) : undefined;
 }
 
@@ -140,13 +156,6 @@ export function decompressRow(key: RowKey, packed: Uint8Array): Uint8Array | und
     while (at < next) window[at++] = window[from++]!;
   }
   return undefined;
-}
-
-/** Appends up to 17 bits, and clears the bits after them. Returns the next position. */
-function putBits(bit: number, value: number, count: number): number {
-  const at = bit >> 3;
-  outputWords.setInt32(at, (output[at]! << 24) | (value << (32 - (bit & 7) - count)));
-  return bit + count;
 }
 
 /** Reads up to 17 bits. Bits past the end are 0. */
