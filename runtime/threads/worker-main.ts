@@ -36,12 +36,12 @@ export interface WorkerSeed {
  */
 export function runEdgeWorker<Config>(
   begin: (core: CoreApi, config: Config, name: string) => Promise<EdgeControl>,
-  heap: Pick<RestingHeapOptions, 'workingBytesMax'> = {},
+  heap: Pick<RestingHeapOptions, 'workingBytesMax' | 'collectsEarly'> = {},
 ): void {
   const { name, core: port, control: controlPort, permits, heap: givenHeap } = workerData as WorkerSeed;
   borrowPermits(permits);
   // Ends with the thread.
-  void new RestingHeap(systemClock, { ...(givenHeap ?? heap), collectsEarly: true });
+  void new RestingHeap(systemClock, { collectsEarly: true, ...(givenHeap ?? heap) });
   let core: CoreClient | undefined;
   let edge: EdgeControl | undefined;
   const serving = (): EdgeControl => {
