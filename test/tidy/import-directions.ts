@@ -11,11 +11,12 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   actors: ['runtime'],
   cluster: ['runtime'],
-  app: ['runtime', 'actors', 'cluster'],
+  library: ['runtime', 'cluster'],
+  app: ['runtime', 'actors', 'cluster', 'library'],
   bin: ['runtime', 'app'],
   web: [],
   drill: ['runtime', 'actors', 'cluster'],
-  bench: ['runtime', 'actors', 'cluster', 'drill'],
+  bench: ['runtime', 'actors', 'cluster', 'library', 'drill'],
 };
 
 /** The composition root is the only code that may import from all three top-level folders. */

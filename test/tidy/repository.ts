@@ -20,7 +20,7 @@ export interface Repository {
 }
 
 /** The folders that hold code of ours. */
-const rooms = ['app', 'runtime', 'actors', 'cluster', 'drill', 'bench', 'test', 'bin', 'web'];
+const rooms = ['app', 'library', 'runtime', 'actors', 'cluster', 'drill', 'bench', 'test', 'bin', 'web'];
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
 export function readRepository(): Repository {
