@@ -48,6 +48,7 @@ import { isWanted } from './placement/leftovers.ts';
 import type { Mover } from './placement/mover.ts';
 import { assemblePlacement } from './placement/placement-tasks.ts';
 import type { Configuration } from './raft/protocol.ts';
+import type { ActorWatches } from './rpc/actor-watches.ts';
 import type { ChangeHints } from './rpc/change-hints.ts';
 import { assembleRpc } from './rpc/cluster-rpc.ts';
 import { pollingOf } from './rpc/local-reads.ts';
@@ -65,6 +66,7 @@ export class Cluster implements CoreCluster {
   readonly membership: Membership;
   readonly mover: Mover;
   readonly hints: ChangeHints;
+  readonly watches: ActorWatches;
   readonly absence: AbsenceWatch;
   /** False until all nodes support it: an older leader would not find the deduplication records in reused slots. */
   readonly mayReuseSlots = (): boolean => isOn(this.membership.map, feature.dedupSlots);
@@ -95,6 +97,7 @@ export class Cluster implements CoreCluster {
     this.#channels = new ChannelMultiplexer(transport, (from, what) => events.refused(from, what, null));
     this.#leaders = new LeaderHints((shard) => {
       this.router.leaderChanged(shard);
+      this.watches.leaderChanged(shard);
       events.led?.(shard);
     });
     this.#fullReplicas = this.#newFullReplicas();
@@ -131,6 +134,7 @@ export class Cluster implements CoreCluster {
       isLinked: (node) => transport.isLinked(node),
     });
     ({ calls: this.calls, hints: this.hints, ages: this.#ages, router: this.router, route: this.route } = rpc);
+    this.watches = rpc.watches;
     const commands = new MetadataClient(this.router, options.parts.self, options.parts.random);
     this.membership = this.#newMembership(commands);
     const tasks = assemblePlacement({
@@ -227,6 +231,7 @@ export class Cluster implements CoreCluster {
     this.#ages.stop();
     this.router.stop();
     this.route.stop();
+    this.watches.stop();
     this.calls.stop();
     this.liveness.stop();
     this.host.stop();

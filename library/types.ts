@@ -26,8 +26,8 @@ export interface View {
   readonly key: string;
   /** The time in milliseconds since 1970. Use it instead of `Date.now()`, so that simulations can be replayed. */
   readonly nowMs: number;
-  get<T>(key: Key): T | undefined;
-  range<T>(options: RangeOptions): Row<T>[];
+  get<T = Unchecked>(key: Key): T | undefined;
+  range<T = Unchecked>(options: RangeOptions): Row<T>[];
 }
 
 /** One run of a handler. All its changes take effect together, or none does. */
@@ -49,8 +49,24 @@ export interface Turn extends View {
   clearTimer(name: string): void;
 }
 
+/** The type of an input without an annotation, as in plain JavaScript. */
+// oxlint-disable-next-line typescript/no-explicit-any
+type Unchecked = any;
+
 /** Synchronous functions by name, each with at most one input. */
-type Handlers<Context> = Readonly<Record<string, (context: Context, input: never) => unknown>>;
+type Handlers<Context> = Readonly<Record<string, (context: Context, input: Unchecked) => unknown>>;
+
+/** Turns a handler that returns a promise into a type error. */
+type Synchronous<F> = 0 extends 1 & Answer<F>
+  ? unknown
+  : [Extract<Answer<F>, PromiseLike<unknown>>] extends [never]
+    ? unknown
+    : 'a handler must be synchronous';
+
+type AllSynchronous<Table> = { readonly [Name in keyof Table]: Synchronous<Table[Name]> };
+
+/** A table that a definition leaves out is inferred as its constraint, which would accept every name. */
+type Declared<Table> = string extends keyof Table ? Record<never, never> : Table;
 
 type Input<F> = F extends (context: never, ...input: infer I) => unknown
   ? I extends []
@@ -71,12 +87,23 @@ export interface ActorKind<
   readonly commands?: C;
   readonly queries?: Q;
   readonly notices?: N;
-  timer?(turn: Turn, name: string): void;
+  /** Handles every timer of the actor. Unlike `void` alone, the return type rejects an async function. */
+  readonly timer?: (turn: Turn, name: string) => void | undefined;
   /** The version of the rows that this code writes, from 1 to 255. Default: 1. */
   readonly rowVersion?: number;
   /** Converts a row of an older version when it is read. Required if `rowVersion` is above 1. */
-  upgradeRow?(value: unknown, fromVersion: number, key: readonly (string | number)[]): unknown;
+  readonly upgradeRow?: (value: Unchecked, fromVersion: number, key: readonly (string | number)[]) => unknown;
 }
+
+/** The signature of `defineActor`. */
+export type DefineActor = <C extends Handlers<Turn>, Q extends Handlers<View>, N extends Handlers<Turn>>(
+  definition: ActorKind<C, Q, N> &
+    NoInfer<{
+      readonly commands?: AllSynchronous<C>;
+      readonly queries?: AllSynchronous<Q>;
+      readonly notices?: AllSynchronous<N>;
+    }>,
+) => ActorKind<Declared<C>, Declared<Q>, Declared<N>>;
 
 export interface QueryOptions {
   /** Default: 30,000. */

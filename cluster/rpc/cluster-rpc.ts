@@ -8,6 +8,7 @@ import type { Liveness } from '../membership/liveness/liveness.ts';
 import { type ChannelMultiplexer, channel } from '../mesh/channel-multiplexer.ts';
 import { linkSlackOf } from '../mesh/link-slack.ts';
 import type { GroupHost } from '../replication/host.ts';
+import { ActorWatches } from './actor-watches.ts';
 import { ChangeHints } from './change-hints.ts';
 import type { LeaderHints } from './leader-hints.ts';
 import { replicaAgesOf } from './local-reads.ts';
@@ -35,6 +36,7 @@ interface RpcOptions {
 export interface ClusterRpc {
   readonly calls: PeerCalls;
   readonly hints: ChangeHints;
+  readonly watches: ActorWatches;
   readonly ages: ReplicaAges;
   readonly router: ShardRouter;
   readonly route: NoticeTransport;
@@ -96,5 +98,11 @@ export function assembleRpc(options: RpcOptions): ClusterRpc {
       undeliverable: (error) => events.undeliverable(error),
     },
   });
-  return { calls, hints, ages, router, route };
+  const watches = new ActorWatches({
+    ...routing,
+    calls,
+    shardOf: (kind, key) => shardOf(kind, key, shardCount),
+    watchHere: (ref, changed) => engine().watch(ref, changed),
+  });
+  return { calls, hints, watches, ages, router, route };
 }

@@ -33,6 +33,8 @@ export const kind = {
   promotion: 11,
   standbyProbe: 12,
   logPositions: 13,
+  watch: 14,
+  watched: 15,
 } as const;
 
 export const kindCharactersMax = 64;

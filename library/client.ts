@@ -1,0 +1,206 @@
+/** The handles through which an application calls and watches actors. A real node and the simulator both use them. */
+import type { ActorWatches } from '../cluster/rpc/actor-watches.ts';
+import type { ShardRouter } from '../cluster/rpc/shard-router.ts';
+import type { ActorRef } from '../runtime/actor/actor.ts';
+import type { Clock } from '../runtime/base/clock.ts';
+import { hourMs } from '../runtime/base/durations.ts';
+import type { Random } from '../runtime/base/random.ts';
+import { requireActor, requireHandler, requireName, requireOptions } from './arguments.ts';
+import { type Call, CallQueue } from './call-queue.ts';
+import { badArgument } from './codes.ts';
+import { type ActorError, actorErrorOf } from './errors.ts';
+import { type Message, refuseInHandler } from './handler-turn.ts';
+import type { ActorKind, Actors, AskOptions, WatchOptions } from './types.ts';
+import { canonicalText, decodeValue, type Encoded, encodeValue } from './values.ts';
+
+interface ClientOptions {
+  readonly kinds: readonly ActorKind[];
+  readonly cluster: {
+    readonly router: Pick<ShardRouter, 'ask' | 'query'>;
+    readonly watches: Pick<ActorWatches, 'expectChange'>;
+  } | null;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+const optionNames = { command: ['id', 'timeoutMs'], query: ['timeoutMs'] };
+/** Far below the day for which the engine remembers its command IDs. */
+const timeoutMsMax = hourMs;
+/** A watch reads at this interval even without a notification, because one can be lost. */
+const pollMs = 5_000;
+
+export class ActorClient implements Actors {
+  readonly #clock: Clock;
+  readonly #listed: ReadonlySet<string>;
+  readonly #calls: CallQueue;
+  readonly #watches = new Set<AbortController>();
+  #cluster: ClientOptions['cluster'] = null;
+  #failure: ActorError | undefined;
+
+  constructor(options: ClientOptions) {
+    this.#clock = options.clock;
+    this.#listed = new Set(options.kinds.map(({ name }) => name));
+    this.#calls = new CallQueue(options.clock, options.random);
+    this.use(options.cluster);
+  }
+
+  /** Switches to the cluster of a node that has restarted. Calls wait while it is null. Watches follow at their next poll. */
+  use(cluster: ClientOptions['cluster']): void {
+    this.#cluster = cluster;
+    this.#calls.router = cluster?.router ?? null;
+  }
+
+  /** The arguments are checked with each call, so that a bad key rejects a promise like any other failure. */
+  readonly actor: Actors['actor'] = (kind, key) =>
+    ({
+      ask: (name: string, input: unknown, options?: AskOptions) =>
+        this.#call('command', kind, key, name, input, options),
+      query: (name: string, input: unknown, options?: AskOptions) =>
+        this.#call('query', kind, key, name, input, options),
+      watch: (name: string, input: unknown, options?: WatchOptions) => this.#watch(kind, key, name, input, options),
+    }) as never;
+
+  /** Ends the watches and refuses new calls. Resolves when the accepted calls have settled. */
+  drain(): Promise<void> {
+    for (const watch of this.#watches) watch.abort();
+    return this.#calls.drain();
+  }
+
+  /** Like `drain`, but rejects the accepted calls at once. Watches and calls that were not sent get `failure`, if given. */
+  close(failure?: unknown): void {
+    if (failure !== undefined) this.#failure ??= actorErrorOf(failure);
+    void this.drain();
+    this.#calls.close(this.#failure);
+  }
+
+  #call(
+    role: Call['role'],
+    kind: ActorKind,
+    key: string,
+    name: string,
+    input: unknown,
+    options: AskOptions = {},
+  ): Promise<unknown> {
+    refuseInHandler();
+    return new Promise((resolve, reject) => {
+      try {
+        requireOptions(options, optionNames[role]);
+        const { id, timeoutMs } = options;
+        if (id !== undefined) requireName('id', id);
+        if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= timeoutMsMax)) {
+          throw badArgument('timeoutMs', timeoutMs, `a number above 0 and up to ${timeoutMsMax}`);
+        }
+        const ref = this.#target(role, kind, key, name);
+        const encoded = encodeValue(input, 'input');
+        const message = id === undefined ? { kind: name, input: encoded } : { kind: name, input: encoded, id };
+        this.#calls.add({ role, ref, message, timeoutMs, resolve: (answer) => resolve(decodeValue(answer)), reject });
+      } catch (error) {
+        reject(actorErrorOf(error));
+      }
+    });
+  }
+
+  #target(role: Call['role'], kind: ActorKind, key: string, name: string): ActorRef {
+    requireActor(this.#listed, kind, key);
+    requireHandler(kind, role, name);
+    return { kind: kind.name, key };
+  }
+
+  #watch(
+    kind: ActorKind,
+    key: string,
+    name: string,
+    input: unknown,
+    options: WatchOptions = {},
+  ): AsyncIterable<unknown> {
+    refuseInHandler();
+    try {
+      requireOptions(options, ['signal']);
+      const { signal } = options;
+      if (signal !== undefined && !(signal instanceof AbortSignal))
+        throw badArgument('signal', signal, 'an AbortSignal');
+      const ref = this.#target('query', kind, key, name);
+      const message = { kind: name, input: encodeValue(input, 'input') };
+      if (!this.#calls.isOpen) throw this.#calls.closedError;
+      return { [Symbol.asyncIterator]: () => this.#iterator(ref, message, signal) };
+    } catch (error) {
+      throw actorErrorOf(error);
+    }
+  }
+
+  #iterator(ref: ActorRef, message: Message, signal: AbortSignal | undefined): AsyncIterator<unknown> {
+    const stop = new AbortController();
+    const answers = this.#answers(ref, message, stop, signal);
+    return {
+      next: () => answers.next(),
+      return() {
+        // A generator alone would first wait for the next change.
+        stop.abort();
+        return answers.return();
+      },
+    };
+  }
+
+  async *#answers(
+    ref: ActorRef,
+    message: Message,
+    stop: AbortController,
+    signal?: AbortSignal,
+  ): AsyncGenerator<unknown, void> {
+    if (signal?.aborted === true || !this.#calls.isOpen) return;
+    const abort = (): void => stop.abort();
+    let round: WatchRound | undefined;
+    let lastText: string | undefined;
+    this.#watches.add(stop);
+    signal?.addEventListener('abort', abort);
+    stop.signal.addEventListener('abort', () => round?.end());
+    try {
+      while (!stop.signal.aborted) {
+        round = this.#startRound(ref, message);
+        const answer = await round.answer;
+        const text = answer === null ? lastText : canonicalText(answer);
+        if (text !== lastText && !stop.signal.aborted) yield decodeValue(answer!);
+        lastText = text;
+        await round.changed;
+        round.end();
+      }
+      if (this.#failure !== undefined) throw this.#failure;
+    } finally {
+      round?.end();
+      signal?.removeEventListener('abort', abort);
+      this.#watches.delete(stop);
+    }
+  }
+
+  /** Subscribes before it reads, so that no change falls between the two. */
+  #startRound(ref: ActorRef, message: Message): WatchRound {
+    const answer = Promise.withResolvers<Encoded | null>();
+    const changed = Promise.withResolvers<void>();
+    const cancels = [
+      this.#cluster?.watches.expectChange(ref, changed.resolve),
+      this.#clock.after(pollMs, changed.resolve),
+    ];
+    this.#calls.add({
+      role: 'query',
+      ref,
+      message,
+      timeoutMs: undefined,
+      resolve: answer.resolve,
+      reject: (error) => (error.transient ? answer.resolve(null) : answer.reject(error)),
+    });
+    const end = (): void => {
+      for (const cancel of cancels.splice(0)) cancel?.();
+      answer.resolve(null);
+      changed.resolve();
+    };
+    return { answer: answer.promise, changed: changed.promise, end };
+  }
+}
+
+/** One read of a watch, and the wait for the next. */
+interface WatchRound {
+  /** Null after a transient error, or if the round ended first. */
+  readonly answer: Promise<Encoded | null>;
+  readonly changed: Promise<void>;
+  end(): void;
+}

@@ -1,0 +1,55 @@
+/** Adapts the actor kinds of an application to the engine, which runs them like its own. */
+import type { ActorKind as EngineKind, Turn as EngineTurn, View as EngineView } from '../runtime/actor/actor.ts';
+import { type Role, tableOfRole } from './arguments.ts';
+import { cleanupTimer, removeOldIds, runOnce } from './caller-ids.ts';
+import { badArgument, badDefinition, handlerMissing } from './codes.ts';
+import { defineActor } from './define-actor.ts';
+import { actorErrorOf } from './errors.ts';
+import { HandlerRun, HandlerTurn, HandlerView, type Message, ownTimerName } from './handler-turn.ts';
+import type { ActorKind, Turn, View } from './types.ts';
+import { decodeValue, type Encoded } from './values.ts';
+
+/** Checks the `kinds` option, and returns the engine's kinds by name. @throws {ActorError} */
+export function engineKindsOf(kinds: readonly ActorKind[]): ReadonlyMap<string, EngineKind> {
+  if (!Array.isArray(kinds) || kinds.length === 0) {
+    throw actorErrorOf(badArgument('kinds', kinds, 'an array with at least one result of defineActor'));
+  }
+  const listed = new Map<string, EngineKind>();
+  for (const given of kinds as readonly ActorKind[]) {
+    const kind = defineActor(given);
+    if (listed.has(kind.name)) {
+      throw actorErrorOf(badDefinition(`Two actor kinds are named "${kind.name}".`, 'give each kind its own name.'));
+    }
+    listed.set(kind.name, engineKindOf(kind, listed));
+  }
+  return listed;
+}
+
+function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>): EngineKind {
+  const handle = (role: Role, inner: EngineView, { kind: name, input }: Message): Encoded => {
+    const run = new HandlerRun(kind, role, name);
+    const table = kind[tableOfRole[role]]!;
+    if (!Object.hasOwn(table, name)) throw handlerMissing(run.description);
+    const context: View =
+      role === 'query' ? new HandlerView(run, inner) : new HandlerTurn(run, inner as EngineTurn, listed);
+    return HandlerRun.complete(run, () => table[name]!(context as Turn, decodeValue(input)));
+  };
+  return {
+    kind: kind.name,
+    // The version of the library's format. Each row holds the application's version.
+    rowVersion: 1,
+    command(turn, command: Message) {
+      if (command.id === undefined) return handle('command', turn, command);
+      return runOnce(turn, command.id, command, () => handle('command', turn, command));
+    },
+    query: (view, query: Message) => handle('query', view, query),
+    notice: (turn, notice: Message) => void handle('notice', turn, notice),
+    timer(turn, storedName) {
+      if (storedName === cleanupTimer) return removeOldIds(turn);
+      const name = ownTimerName(storedName);
+      const run = new HandlerRun(kind, 'timer', name);
+      if (kind.timer === undefined) throw handlerMissing(run.description);
+      HandlerRun.complete(run, () => kind.timer!(new HandlerTurn(run, turn, listed), name));
+    },
+  };
+}

@@ -1,0 +1,278 @@
+/**
+ * Runs one handler of an application, with a `View` or `Turn` that guards the engine's own.
+ *
+ * Every argument is checked before the engine sees it. The first operation that fails also fails the turn, even if the handler
+ * catches the error: otherwise a debit could commit without the notice that carries its credit.
+ */
+import { isNativeError, isPromise } from 'node:util/types';
+import type { Turn as EngineTurn, View as EngineView } from '../runtime/actor/actor.ts';
+import { turnTooLarge } from '../runtime/actor/codes.ts';
+import { OperationError } from '../runtime/base/errors.ts';
+import { InvariantError } from '../runtime/base/invariant.ts';
+import { limits } from '../runtime/base/limits.ts';
+import type { KeyPart } from '../runtime/store/keys.ts';
+import { keyBytes, requireActor, requireHandler, requireName, requireOptions, rowKeyParts } from './arguments.ts';
+import {
+  applicationCodePrefix,
+  asyncHandler,
+  badArgument,
+  badValue,
+  callInHandler,
+  handlerFailed,
+  rowTooNew,
+  shown,
+  turnEnded,
+  unknownHandler,
+} from './codes.ts';
+import { ActorError, actorErrorOf } from './errors.ts';
+import type { ActorKind, Key, RangeOptions, Row, Turn, View } from './types.ts';
+import { decodeValue, type Encoded, encodedBytes, encodeValue } from './values.ts';
+
+/** The first key part of an application's rows. `caller-ids.ts` uses others. */
+const rowTable = 'r';
+/** The version is not the engine's, which stops the node at a newer row. Such a row is normal in a rolling deployment. */
+type StoredRow = readonly [version: number, value: Encoded];
+
+/** A command, query or notice as the engine carries it. */
+export interface Message {
+  readonly kind: string;
+  readonly input: Encoded;
+  readonly id?: string;
+}
+
+const writeBytesMax = 2 * 1024 * 1024;
+const writesMax = 10_000;
+const readBytesMax = 64 * 1024 * 1024;
+/** A range is read in pages, so that large rows exhaust the budget before they exhaust the memory. */
+const pageRows = 128;
+/** The last time that a `Date` can hold. */
+const dueMsMax = 8.64e15;
+/** An error must fit the limits of `cluster/rpc/wire.ts`. */
+const codeLengthMax = 60;
+const messageLengthMax = 2_000;
+
+/** Names that start with a single `$` belong to the library. */
+const storedTimerName = (name: string): string => (name.startsWith('$') ? `$${name}` : name);
+export const ownTimerName = (stored: string): string => (stored.startsWith('$') ? stored.slice(1) : stored);
+
+let running: HandlerRun | null = null;
+
+/** A call from a handler would re-enter the engine, and would take effect even if the turn did not. */
+export function refuseInHandler(): void {
+  if (running !== null) throw running.fail(callInHandler());
+}
+
+export class HandlerRun {
+  readonly kind: ActorKind;
+  readonly #role: string;
+  readonly #name: string;
+  #failure: Error | undefined;
+
+  constructor(kind: ActorKind, role: string, name: string) {
+    this.kind = kind;
+    this.#role = role;
+    this.#name = name;
+  }
+
+  get description(): string {
+    return `${this.#role} ${shown(this.#name)} of "${this.kind.name}"`;
+  }
+
+  /** Returns the encoded answer. @throws {OperationError} if the turn must be discarded */
+  static complete(run: HandlerRun, handler: () => unknown): Encoded {
+    running = run;
+    try {
+      const answer = handler();
+      if (discardsPromise(answer)) throw asyncHandler(run.description);
+      const encoded = run.#role === 'command' || run.#role === 'query' ? encodeValue(answer, 'answer') : '';
+      if (run.#failure !== undefined) throw run.#failure;
+      return encoded;
+    } catch (error) {
+      throw run.#failure ?? run.#refusal(error);
+    } finally {
+      running = null;
+    }
+  }
+
+  guard<Result>(operation: () => Result): Result {
+    if (running !== this) throw actorErrorOf(turnEnded());
+    try {
+      return operation();
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  /** Fails the turn, and returns the error for the handler. */
+  fail(error: unknown): ActorError {
+    this.#failure ??= this.#refusal(error);
+    return actorErrorOf(this.#failure);
+  }
+
+  #refusal(error: unknown): Error {
+    if (error instanceof OperationError || error instanceof InvariantError) return error;
+    if (!(error instanceof ActorError)) return handlerFailed(this.description, describeThrown(error), error);
+    const { code, transient, message } = error;
+    if (typeof code !== 'string' || code === '' || code.length > codeLengthMax) {
+      return badArgument('code of an ActorError', code, `a string of 1 to ${codeLengthMax} characters`);
+    }
+    return new OperationError({ code: applicationCodePrefix + code, transient, text: shortened(message) }, error);
+  }
+}
+
+/** Returns true for a promise. It will probably reject with `turnEnded`, which must not end the process. */
+function discardsPromise(value: unknown): boolean {
+  if (typeof (value as { then?: unknown } | null | undefined)?.then !== 'function') return false;
+  if (isPromise(value)) value.catch(() => undefined);
+  return true;
+}
+
+const shortened = (text: string): string => text.slice(0, messageLengthMax).toWellFormed();
+
+/** Includes the top stack frame, because the caller may be on another node. */
+function describeThrown(error: unknown): string {
+  if (!isNativeError(error)) return shown(error);
+  const frame = /^ +(at .*:\d+\)?)$/m.exec(error.stack ?? '')?.[1];
+  return shortened(`${error.name}: ${error.message}${frame === undefined ? '' : `, ${frame}`}`);
+}
+
+export class HandlerView implements View {
+  readonly key: string;
+  readonly nowMs: number;
+  readonly #run: HandlerRun;
+  readonly #view: EngineView;
+  #readBytes = 0;
+
+  constructor(run: HandlerRun, view: EngineView) {
+    this.key = view.key;
+    this.nowMs = view.nowMs;
+    this.#run = run;
+    this.#view = view;
+  }
+
+  get<T>(key: Key): T | undefined {
+    return this.#run.guard(() => {
+      const parts = rowKeyParts(rowTable, key);
+      const row = this.#view.get<StoredRow>(parts);
+      return row === undefined ? undefined : (this.#decode(parts, row) as T);
+    });
+  }
+
+  range<T>(options: RangeOptions): Row<T>[] {
+    return this.#run.guard(() => {
+      requireOptions(options, ['limit', 'prefix', 'after', 'reverse']);
+      const { limit, after, reverse = false } = options;
+      if (!Number.isInteger(limit) || limit < 0 || limit > limits.turnRowsReadMax) {
+        throw badArgument('limit', limit, `an integer from 0 to ${limits.turnRowsReadMax}`);
+      }
+      if (typeof reverse !== 'boolean') throw badArgument('reverse', reverse, 'true or false');
+      const prefix = options.prefix === undefined ? [rowTable] : rowKeyParts(rowTable, options.prefix, 0);
+      let from: readonly KeyPart[] | undefined = after === undefined ? undefined : rowKeyParts(rowTable, after);
+      const rows: Row<T>[] = [];
+      while (rows.length < limit) {
+        const wanted = Math.min(pageRows, limit - rows.length);
+        const page = this.#view.range<StoredRow>({ prefix, limit: wanted, reverse, ...(from && { from }) });
+        for (const { key, value } of page) rows.push({ key: key.slice(1), value: this.#decode(key, value) as T });
+        if (page.length < wanted) break;
+        from = page.at(-1)!.key;
+      }
+      return rows;
+    });
+  }
+
+  #decode(parts: readonly KeyPart[], [version, encoded]: StoredRow): unknown {
+    this.#readBytes += encodedBytes(encoded);
+    if (this.#readBytes > readBytesMax) throw turnTooLarge('reads more than 64 MiB');
+    const { name, rowVersion = 1, upgradeRow } = this.#run.kind;
+    if (version === rowVersion) return decodeValue(encoded);
+    if (version > rowVersion) throw rowTooNew(name, version, rowVersion);
+    const upgraded = upgradeRow!(decodeValue(encoded), version, parts.slice(1));
+    if (discardsPromise(upgraded)) throw asyncHandler(`upgradeRow of "${name}"`);
+    return decodeValue(encodeRowValue(upgraded, 'upgradeRow()'));
+  }
+}
+
+function encodeRowValue(value: unknown, what: string): Encoded {
+  if (value === undefined) throw badValue(what, 'undefined');
+  return encodeValue(value, what);
+}
+
+export class HandlerTurn extends HandlerView implements Turn {
+  readonly #run: HandlerRun;
+  readonly #turn: EngineTurn;
+  readonly #listed: ReadonlyMap<string, unknown>;
+  #writeBytes = 0;
+  #writes = 0;
+  #notices = 0;
+
+  /** @param listed the kinds of this node, by name */
+  constructor(run: HandlerRun, turn: EngineTurn, listed: ReadonlyMap<string, unknown>) {
+    super(run, turn);
+    this.#run = run;
+    this.#turn = turn;
+    this.#listed = listed;
+  }
+
+  put(key: Key, value: unknown): void {
+    this.#run.guard(() => {
+      const parts = rowKeyParts(rowTable, key);
+      const encoded = encodeRowValue(value, 'value');
+      this.#spend(keyBytes(parts) + encodedBytes(encoded));
+      this.#turn.put(parts, [this.#run.kind.rowVersion ?? 1, encoded] satisfies StoredRow);
+    });
+  }
+
+  delete(key: Key): void {
+    this.#run.guard(() => {
+      const parts = rowKeyParts(rowTable, key);
+      this.#spend(keyBytes(parts));
+      this.#turn.delete(parts);
+    });
+  }
+
+  newId(): string {
+    return this.#run.guard(() => this.#turn.newId());
+  }
+
+  tell(kind: ActorKind, key: string, name: string, ...[input]: unknown[]): void {
+    this.#run.guard(() => {
+      requireActor(this.#listed, kind, key);
+      requireHandler(kind, 'notice', name);
+      const { turnNoticesMax } = limits;
+      if (++this.#notices > turnNoticesMax) throw turnTooLarge(`sends more than ${turnNoticesMax} notices`);
+      const notice: Message = { kind: name, input: encodeValue(input, 'notice') };
+      this.#spend(keyBytes([key, name]) + encodedBytes(notice.input));
+      this.#turn.tell({ kind: kind.name, key }, notice);
+    });
+  }
+
+  setTimer(name: string, dueMs: number): void {
+    this.#run.guard(() => {
+      const { kind } = this.#run;
+      if (kind.timer === undefined) throw unknownHandler(kind.name, 'timer handler', []);
+      if (!Number.isFinite(dueMs) || dueMs > dueMsMax) {
+        throw badArgument('time of a timer', dueMs, 'milliseconds since 1970, such as turn.nowMs + 1000');
+      }
+      // Timers fire in the order of their times, so timers that are set in the past repeatedly would starve the others.
+      this.#turn.setTimer(this.#changedTimer(name), Math.max(this.#turn.nowMs, Math.ceil(dueMs)));
+    });
+  }
+
+  clearTimer(name: string): void {
+    this.#run.guard(() => this.#turn.clearTimer(this.#changedTimer(name)));
+  }
+
+  #changedTimer(name: string): string {
+    requireName('timer name', name);
+    // Moving a timer changes three rows.
+    this.#spend(keyBytes([name]), 3);
+    return storedTimerName(name);
+  }
+
+  /** The key of each stored row also holds the kind and the key of the actor. */
+  #spend(rowBytes: number, rows = 1): void {
+    this.#writeBytes += rows * (rowBytes + this.#run.kind.name.length + Buffer.byteLength(this.#turn.key));
+    if (this.#writeBytes > writeBytesMax) throw turnTooLarge('writes more than 2 MiB');
+    if (++this.#writes > writesMax) throw turnTooLarge(`makes more than ${writesMax} changes`);
+  }
+}
