@@ -6,7 +6,7 @@ import { badKey } from '../runtime/actor/codes.ts';
 import { limits } from '../runtime/base/limits.ts';
 import { isKeyText, type KeyPart } from '../runtime/store/keys.ts';
 import { badArgument, kindNotListed, shown, unknownHandler } from './codes.ts';
-import type { ActorKind } from './types.ts';
+import type { ActorKind } from './actor-types.ts';
 
 const nameBytesMax = 256;
 /** With the longest kind and actor key, this stays below the key limit of the store. */

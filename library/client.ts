@@ -10,7 +10,7 @@ import { type Call, CallQueue } from './call-queue.ts';
 import { badArgument } from './codes.ts';
 import { type ActorError, actorErrorOf } from './errors.ts';
 import { type Message, refuseInHandler } from './handler-turn.ts';
-import type { ActorKind, Actors, AskOptions, WatchOptions } from './types.ts';
+import type { ActorKind, Actors, AskOptions, WatchOptions } from './actor-types.ts';
 import { canonicalText, decodeValue, type Encoded, encodeValue } from './values.ts';
 
 interface ClientOptions {

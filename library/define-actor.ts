@@ -5,7 +5,7 @@ import { metadataKind } from '../runtime/actor/shard.ts';
 import { tieringKind } from '../runtime/store/body-locations.ts';
 import { asyncHandler, badDefinition, shown } from './codes.ts';
 import { actorErrorOf } from './errors.ts';
-import type { ActorKind, DefineActor } from './types.ts';
+import type { ActorKind, DefineActor } from './actor-types.ts';
 import { isPlainObject } from './values.ts';
 
 /** A new built-in kind must have a name that this does not match, such as one with a dot. */

@@ -6,7 +6,7 @@ import { badArgument, badDefinition, handlerMissing } from './codes.ts';
 import { defineActor } from './define-actor.ts';
 import { actorErrorOf } from './errors.ts';
 import { HandlerRun, HandlerTurn, HandlerView, type Message, ownTimerName } from './handler-turn.ts';
-import type { ActorKind, Turn, View } from './types.ts';
+import type { ActorKind, Turn, View } from './actor-types.ts';
 import { decodeValue, type Encoded } from './values.ts';
 
 /** Checks the `kinds` option, and returns the engine's kinds by name. @throws {ActorError} */

@@ -25,7 +25,7 @@ import {
   unknownHandler,
 } from './codes.ts';
 import { ActorError, actorErrorOf } from './errors.ts';
-import type { ActorKind, Key, RangeOptions, Row, Turn, View } from './types.ts';
+import type { ActorKind, Key, RangeOptions, Row, Turn, View } from './actor-types.ts';
 import { decodeValue, type Encoded, encodedBytes, encodeValue } from './values.ts';
 
 /** The first key part of an application's rows. `caller-ids.ts` uses others. */
