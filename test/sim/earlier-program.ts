@@ -13,9 +13,9 @@ import { cutActors } from '../../runtime/actor/cut/protocol.ts';
 import type { WriteSet } from '../../runtime/actor/log.ts';
 import { tieringKind } from '../../runtime/store/body-locations.ts';
 import { keyParts, keyspace } from '../../runtime/store/keys.ts';
-import type { Machine } from './world/machine.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
-import { nature } from './world/timeline.ts';
+import { nature } from '../../library/simulator/timeline.ts';
 
 /** From its next start on it runs this program. */
 export function upgrade(world: SimWorld, machine: Machine, forMs: number): void {

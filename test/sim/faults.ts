@@ -10,12 +10,13 @@ import { changeMembers } from './membership.ts';
 import { changeLayout, moveCopies } from './moving.ts';
 import { putBackOldDisk } from './old-disk.ts';
 import { fillSuddenly } from './sudden-full.ts';
-import type { Flip } from './world/disk.ts';
-import type { LinkQuality } from './world/link-quality.ts';
-import type { Machine } from './world/machine.ts';
+import type { Flip } from '../../library/simulator/disk.ts';
+import type { LinkQuality } from '../../library/simulator/link-quality.ts';
+import { cutAll, die, machineFaults, names, seconds } from '../../library/simulator/machine-faults.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
-import { starve } from './world/starvation.ts';
-import { nature } from './world/timeline.ts';
+import { starve } from '../../library/simulator/starvation.ts';
+import { nature } from '../../library/simulator/timeline.ts';
 
 const lastUpgradeMs = 100;
 
@@ -28,14 +29,7 @@ export interface Victims {
 type CarryOut = (world: SimWorld, machine: Machine, fault: Fault, victims: Victims) => void;
 
 const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
-  kill: (world, machine, fault) => dieSometime(world, machine, fault, 'kill', 0.7),
-  powerLoss: (world, machine, fault) => dieSometime(world, machine, fault, 'powerLoss', 0.2),
-
-  pause(world, machine, { forMs }) {
-    if (!machine.isUp) return;
-    machine.pausedUntilMs = Math.max(machine.pausedUntilMs, world.nowMs + forMs);
-    world.tell('pause', `${machine.id} is paused for ${seconds(forMs)}`);
-  },
+  ...machineFaults,
 
   slow(world, machine, { forMs, size }) {
     machine.slowness = 2 + 60 * size;
@@ -134,52 +128,6 @@ const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
       world.oracle.raft.onVote = null;
       world.timeline.after(0, nature, () => loseVote(world, fault, voter, candidate));
     };
-  },
-
-  partition(world, machine, fault) {
-    const dice = world.dice.split(`sides ${fault.number}`);
-    const others = world.machines.filter((other) => other !== machine);
-    const side = [machine, ...dice.some(others, dice.whole(0, others.length - 1))];
-    const beyond = world.machines.filter((other) => !side.includes(other));
-    const ways = side.flatMap((a) =>
-      beyond.flatMap(
-        (b) =>
-          [
-            [a, b],
-            [b, a],
-          ] as const,
-      ),
-    );
-    cutAll(world, ways, fault);
-    world.tell('partition', `${names(side)} and ${names(beyond)} are cut apart for ${seconds(fault.forMs)}`);
-  },
-
-  oneWay(world, machine, fault) {
-    const dice = world.dice.split(`sides ${fault.number}`);
-    const others = world.machines.filter((other) => other !== machine);
-    const to = dice.some(others, dice.whole(1, others.length));
-    const isOut = dice.chance(0.5);
-    cutAll(
-      world,
-      to.map((other) => (isOut ? ([machine, other] as const) : ([other, machine] as const))),
-      fault,
-    );
-    const way = isOut ? `${machine.id} is not heard by ${names(to)}` : `${machine.id} does not hear ${names(to)}`;
-    world.tell('oneWay', `${way} for ${seconds(fault.forMs)}`);
-  },
-
-  partial(world, machine, fault) {
-    const dice = world.dice.split(`sides ${fault.number}`);
-    const other = dice.pick(world.machines.filter((each) => each !== machine));
-    cutAll(
-      world,
-      [
-        [machine, other],
-        [other, machine],
-      ],
-      fault,
-    );
-    world.tell('partial', `${machine.id} and ${other.id} do not hear each other for ${seconds(fault.forMs)}`);
   },
 
   linkReset(world, machine, { number }) {
@@ -289,16 +237,6 @@ function goes(world: SimWorld, { id }: Machine, going: Promise<void>): void {
   going.catch((error: unknown) => world.oracle.fail(`the way out of ${id}: ${String(error)}`));
 }
 
-/** A group of machines is alone for a while; each end of each connection between is cut. */
-function cutAll(world: SimWorld, ways: readonly (readonly [Machine, Machine])[], { forMs, number }: Fault): void {
-  const dice = world.dice.split(`cut ${number}`);
-  for (const [from, to] of ways) world.network.cut(from, to);
-  world.timeline.after(forMs, nature, () => {
-    const isBroken = dice.chance(0.5);
-    for (const [from, to] of ways) world.network.heal(from, to, isBroken);
-  });
-}
-
 function setClock(world: SimWorld, { hardware }: Machine, skewMs: number): void {
   // A small step back delays timers by up to twice its size.
   world.clocksSetByMs = Math.max(world.clocksSetByMs, 2 * Math.abs(skewMs - hardware.skewMs));
@@ -332,22 +270,6 @@ export function healAll(world: SimWorld): void {
     // What all can do is awaited by some: a node that leaves is told so only then that it may go.
     upgrade(world, machine, lastUpgradeMs);
   }
-}
-
-function dieSometime(world: SimWorld, machine: Machine, fault: Fault, kind: 'kill' | 'powerLoss', luck: number): void {
-  if (!fault.isInWrite) return die(world, machine, fault, kind, luck);
-  machine.disk.onWrite = (tookMs) => {
-    world.timeline.after(tookMs * fault.size, nature, () => die(world, machine, fault, kind, luck));
-  };
-}
-
-function die(world: SimWorld, machine: Machine, { forMs }: Fault, kind: 'kill' | 'powerLoss', luck: number): void {
-  if (!machine.isUp) return;
-  const what = kind === 'kill' ? 'is killed' : 'loses power';
-  const when = machine.disk.isWriting ? ' while it writes' : '';
-  world.tell(kind, `${machine.id} ${what}${when}, and is back after ${seconds(forMs)}`);
-  world.stop(machine, luck, kind === 'powerLoss');
-  world.timeline.after(forMs, nature, () => world.start(machine));
 }
 
 const someLeader = (world: SimWorld): Machine | undefined =>
@@ -407,7 +329,3 @@ function repair(world: SimWorld, machine: Machine, flip: Flip): void {
 
 const wrongness = ({ id, hardware }: Machine): string =>
   `${id} ${seconds(hardware.skewMs)} and ${((hardware.pace - 1) * 100).toFixed(1)} %`;
-
-const names = (machines: readonly Machine[]): string => machines.map(({ id }) => id).join(', ');
-
-const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`;

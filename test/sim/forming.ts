@@ -15,9 +15,9 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { asOperator } from './clients/setup.ts';
 import { Unsure } from './clients/sim-core.ts';
-import { simClusterId } from './world/greeter.ts';
-import type { Machine } from './world/machine.ts';
-import type { Dice } from './world/random.ts';
+import { simClusterId } from '../../library/simulator/greeter.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
+import type { Dice } from '../../library/simulator/random.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 const againMs = 150;

@@ -8,7 +8,7 @@ import type { Outcome, Settle } from '../../runtime/actor/request.ts';
 import { CommandIds } from '../../runtime/threads/command-ids.ts';
 import { probes } from './clients/probe-actor.ts';
 import { isStandby } from './forming.ts';
-import type { Machine } from './world/machine.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 /** Covers a few round trips and writes. It is below the suspicion timeout and Raft's retry, so a wait for either fails. */

@@ -11,7 +11,7 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import { asMember, isIn, isWitness, join, until } from './forming.ts';
 import type { Fault } from './plan.ts';
-import type { Machine } from './world/machine.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 const againMs = 150;

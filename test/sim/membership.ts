@@ -5,7 +5,7 @@
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { GroupStatus } from '../../cluster/replication/status.ts';
 import type { Configuration, ConfigurationChange } from '../../cluster/raft/protocol.ts';
-import type { Dice } from './world/random.ts';
+import type { Dice } from '../../library/simulator/random.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 const swapTriesMax = 80;

@@ -11,8 +11,8 @@ import { metadataShard } from '../../runtime/actor/shard.ts';
 import type { ShardId } from '../../runtime/base/ids.ts';
 import { join, until } from './forming.ts';
 import { order } from './leaving.ts';
-import type { Machine } from './world/machine.ts';
-import type { Dice } from './world/random.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
+import type { Dice } from '../../library/simulator/random.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 export async function putBackOldDisk(world: SimWorld, machine: Machine, forMs: number, dice: Dice): Promise<void> {

@@ -5,8 +5,9 @@
 import type { CheckpointRows } from '../../cluster/replication/log/checkpoints.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
 import { drawRegions, regionNodeCounts, type RegionPlan } from './regions/layout.ts';
-import type { DiskSettings } from './world/disk.ts';
-import { Dice } from './world/random.ts';
+import type { FaultSettings } from '../../library/simulator/machine-faults.ts';
+import { drawMachine, type MachineSettings } from '../../library/simulator/world.ts';
+import { Dice } from '../../library/simulator/random.ts';
 
 /** Kind of fault -> how many nodes it needs. A new one comes last: the others keep their numbers, and with them their chance. */
 export const faultKinds = {
@@ -48,25 +49,14 @@ export const faultKinds = {
 
 export type FaultKind = keyof typeof faultKinds;
 
-export interface Fault {
-  /** Its place in the plan; faults that are left out keep theirs. */
-  readonly number: number;
+export interface Fault extends FaultSettings {
   readonly kind: FaultKind;
   readonly atMs: number;
-  readonly forMs: number;
   /** Index of the machine. */
   readonly machine: number;
-  /** 0 … 1, for whatever the kind wants to be told. */
-  readonly size: number;
-  /** A kill or power loss that waits for the next transaction, and comes in the middle of it. */
-  readonly isInWrite: boolean;
 }
 
-export interface MachinePlan {
-  readonly name: string;
-  readonly skewMs: number;
-  readonly pace: number;
-  readonly disk: DiskSettings;
+export interface MachinePlan extends MachineSettings {
   /** It is not there in the beginning: a fault of the kind `membership` brings it. */
   readonly isLate: boolean;
 }
@@ -248,16 +238,6 @@ function drawForming(dice: Dice, nodes: number, profile: Profile): Forming {
   const isMapless = (nodes === 3 && luck < 0.2) || (nodes === 4 && luck < 0.35);
   if (isMapless && !needsMap(profile)) return 'mapless';
   return dice.chance(0.5) ? 'founded' : 'configured';
-}
-
-function drawMachine(dice: Dice, index: number, skews: boolean): Omit<MachinePlan, 'isLate'> {
-  const slowest = dice.spread(0.4, 12);
-  return {
-    name: `n${index + 1}`,
-    skewMs: skews ? Math.round(dice.between(-4_000, 4_000)) : 0,
-    pace: skews ? dice.between(0.98, 1.02) : 1,
-    disk: { commitMsMin: slowest / 4, commitMsMax: slowest },
-  };
 }
 
 function drawLimits(dice: Dice): Partial<Limits> {

@@ -16,8 +16,8 @@ import { Oracle } from './oracle/oracle.ts';
 import { whatIsMisplaced } from './oracle/placement-check.ts';
 import { runPhase } from './phase.ts';
 import { drawPlan } from './plan.ts';
-import { assembleNode, openNode } from './world/assemble-node.ts';
-import type { Machine } from './world/machine.ts';
+import { assembleNode, openNode } from '../../library/simulator/assemble-node.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import { SimWorld } from './world/sim-world.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 

@@ -28,7 +28,7 @@ import { scheduleRegionFaults } from './regions/region-faults.ts';
 import { setUpRegions, watchDurability } from './regions/region-run.ts';
 import { SieveRun } from './sieve/sieve-run.ts';
 import { TieringRun } from './tiering/tiering-run.ts';
-import type { Machine } from './world/machine.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import { SimWorld } from './world/sim-world.ts';
 import { checkIdleCluster } from './idle-check.ts';
 

@@ -5,7 +5,7 @@ import { parseOptions } from './options.ts';
 import { drawPlan, faultKinds } from './plan.ts';
 import { carryOut } from './seed-worker.ts';
 import { Summary } from './summary.ts';
-import { Dice } from './world/random.ts';
+import { Dice } from '../../library/simulator/random.ts';
 
 const order = (seed: number, nodes: number | null) => ({ seed, given: { nodes }, without: [] });
 

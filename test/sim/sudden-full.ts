@@ -8,9 +8,9 @@ import { feature, isOn } from '../../cluster/membership/metadata/features.ts';
 import type { GroupStatus } from '../../cluster/replication/status.ts';
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import type { Fault } from './plan.ts';
-import type { Machine } from './world/machine.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
-import { nature } from './world/timeline.ts';
+import { nature } from '../../library/simulator/timeline.ts';
 
 const checkMs = 250;
 /** The guard samples the disk once a second, and bodies that were requested before may still arrive. */

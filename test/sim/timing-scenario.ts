@@ -7,7 +7,7 @@ import { formCluster } from './forming.ts';
 import { whatIsMisplaced } from './oracle/placement-check.ts';
 import { runPhase } from './phase.ts';
 import { drawPlan } from './plan.ts';
-import type { Machine } from './world/machine.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
 import { SimWorld } from './world/sim-world.ts';
 
 const shardCount = 8;

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TimingScenario } from './timing-scenario.ts';
-import type { LinkQuality } from './world/link-quality.ts';
-import type { Machine } from './world/machine.ts';
-import { starve } from './world/starvation.ts';
-import { nature } from './world/timeline.ts';
+import type { LinkQuality } from '../../library/simulator/link-quality.ts';
+import type { Machine } from '../../library/simulator/machine.ts';
+import { starve } from '../../library/simulator/starvation.ts';
+import { nature } from '../../library/simulator/timeline.ts';
 
 const seed = Number(process.env['SEED'] ?? 1);
 const loadMs = 60_000 * Number(process.env['MINUTES'] ?? 1);

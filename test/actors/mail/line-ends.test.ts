@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { compile } from 'watr';
 import { compiled, countLines, plainLinesOf } from '../../../actors/mail/line-ends.ts';
-import { Dice } from '../../sim/world/random.ts';
+import { Dice } from '../../../library/simulator/random.ts';
 
 void test('lines are counted right, whatever the bytes are and wherever they lie', () => {
   const dice = new Dice('lines');

@@ -8,13 +8,13 @@ import { type CutCore, cutSource } from '../../../runtime/backup/cut-source.ts';
 import type { BackupRow, BackupSource, ClusterFacts, Section } from '../../../runtime/backup/source.ts';
 import { errorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import { keyParts } from '../../../runtime/store/keys.ts';
-import type { CallEnd } from '../clients/client-net.ts';
+import type { CallEnd } from '../../../library/simulator/client-net.ts';
 import { Edge } from '../clients/edge.ts';
 import { scheduleFaults } from '../faults.ts';
 import type { FaultKind } from '../plan.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../world/timeline.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
 import { ExpectedMail } from './expected-mail.ts';
 
 export interface SimBackup {

@@ -8,8 +8,8 @@ import type { ShardId } from '../../../runtime/base/ids.ts';
 import { decodeRow } from '../../../runtime/codec/row.ts';
 import { referenceOps } from '../../../runtime/store/bodies.ts';
 import { below, keyParts, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
-import type { SimNode } from '../world/sim-node.ts';
-import type { AppendedEntry } from '../world/watched-log.ts';
+import type { SimNode } from '../../../library/simulator/sim-node.ts';
+import type { AppendedEntry } from '../../../library/simulator/watched-log.ts';
 import type { SimBackup } from './backup-client.ts';
 
 type Rows = ReadonlyMap<RowKey, Uint8Array>;

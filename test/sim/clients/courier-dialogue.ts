@@ -10,7 +10,7 @@ import {
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import type { Rcpt, Remote } from './remote.ts';
 

@@ -18,8 +18,8 @@ import {
 import { type Provider, providerKey } from '../../../actors/delivery/delivery-domain/providers.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { shareName } from '../oracle/outbound-ledger.ts';
-import type { Life, Machine } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
+import type { Life, Machine } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import { asCourier as options, type CourierParts, Died, leaseMs, orNull, SimDialogue } from './courier-dialogue.ts';
 import type { Edge } from './edge.ts';

@@ -1,10 +1,10 @@
 /** An edge: a worker that may crash and is started anew, with another caller in its command ids. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { Hardware, NodeClock } from '../world/node-clock.ts';
-import type { Dice } from '../world/random.ts';
+import { Hardware, NodeClock } from '../../../library/simulator/node-clock.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../world/timeline.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
 import type { SimCore } from './sim-core.ts';
 
 export class Edge {

@@ -12,7 +12,7 @@ import {
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { type Copy, flagText, type FlagChange, type MailboxLedger } from '../oracle/mailbox-ledger.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import type { Edge } from './edge.ts';
 import { Unsure } from './sim-core.ts';

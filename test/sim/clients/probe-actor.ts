@@ -3,7 +3,7 @@
  * before it is committed) shows here as a number, where mail would hide it behind a fingerprint.
  */
 import { type ActorKind, type BodyRef, defineActor, type Turn } from '../../../runtime/actor/actor.ts';
-import { epochMs } from '../world/node-clock.ts';
+import { epochMs } from '../../../library/simulator/node-clock.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 
 export type ProbeCommand =

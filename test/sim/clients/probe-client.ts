@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import type { AskOptions, BodyRef } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import type { Edge } from './edge.ts';
 import { type ProbeCommand, probes } from './probe-actor.ts';

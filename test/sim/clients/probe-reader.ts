@@ -4,7 +4,7 @@
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import type { Edge } from './edge.ts';
 import { probes } from './probe-actor.ts';

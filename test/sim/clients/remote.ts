@@ -1,6 +1,6 @@
 /** The servers of the domains elsewhere: what they take at the dot is theirs, whatever becomes of their answer. */
 import type { Job, RecipientResult } from '../../../actors/delivery/delivery-domain/protocol.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 
 export type RecipientVerdict = 'taken' | 'later' | 'never';

@@ -9,11 +9,11 @@ import type { CommandRequest, Outcome } from '../../../runtime/actor/request.ts'
 import { type ErrorData, OperationError, refused } from '../../../runtime/base/errors.ts';
 import { CommandIds } from '../../../runtime/threads/command-ids.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Machine } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
-import { nature, type Timeline } from '../world/timeline.ts';
-import type { SimNode } from '../world/sim-node.ts';
-import type { CallEnd, ClientNet } from './client-net.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
+import { nature, type Timeline } from '../../../library/simulator/timeline.ts';
+import type { SimNode } from '../../../library/simulator/sim-node.ts';
+import type { CallEnd, ClientNet } from '../../../library/simulator/client-net.ts';
 
 /** Nobody knows whether the command had its effect. */
 export class Unsure extends OperationError {}

@@ -7,7 +7,7 @@ import { submit } from '../../../actors/delivery/routing/submit.ts';
 import { Tracker } from '../../../actors/delivery/routing/tracker.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { isTakenAtOnce, type SentMail } from '../oracle/mail-ledger.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import type { Edge } from './edge.ts';
 import {

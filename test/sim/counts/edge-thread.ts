@@ -4,11 +4,11 @@ import type { Port } from '../../../runtime/threads/batch-port.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { CoreClient } from '../../../runtime/threads/core-client.ts';
 import { CoreServer } from '../../../runtime/threads/core-server.ts';
-import type { Machine } from '../world/machine.ts';
-import { NodeClock } from '../world/node-clock.ts';
-import type { Dice } from '../world/random.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
+import { NodeClock } from '../../../library/simulator/node-clock.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import type { Owner } from '../world/timeline.ts';
+import type { Owner } from '../../../library/simulator/timeline.ts';
 
 /** How long an event keeps the thread busy. Calls that arise meanwhile share a batch. */
 const eventCostMs = 0.05;

@@ -1,7 +1,7 @@
 /** Counts the work of all nodes of a world from outside: at their stores, at the network and at the codec. */
 import type { Store, StoreOp } from '../../../runtime/store/store.ts';
-import { assembleNode, openNode } from '../world/assemble-node.ts';
-import type { NodePlace, SimNode } from '../world/sim-node.ts';
+import { assembleNode, openNode } from '../../../library/simulator/assemble-node.ts';
+import type { NodePlace, SimNode } from '../../../library/simulator/sim-node.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import { codecCalls } from './codec-calls.ts';
 import { frameKind, messageKinds, rowKind } from './kinds.ts';

@@ -12,10 +12,10 @@ import type { Configuration } from '../../../cluster/raft/protocol.ts';
 import { theCluster } from '../../../cluster/membership/metadata/protocol.ts';
 import { probes } from '../clients/probe-actor.ts';
 import { probeNames } from '../clients/probe-reader.ts';
-import type { Life, Machine } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
+import type { Life, Machine } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../world/timeline.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
 
 const lookEveryMs = 250;
 /** Suspicion (0.45 s, steadiness up to 2.4 s), a fit clock and disk (5 s), and campaigns that met others (5 s, times 1.5). */

@@ -3,10 +3,10 @@
  * one: so each fault waits for a step, and comes a little after some node has begun that.
  */
 import type { Fault } from '../plan.ts';
-import type { Machine } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../world/timeline.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
 
 /** What a node does -> for how long after its beginning a fault may come. Each reaches into the next. */
 const withinMs = {

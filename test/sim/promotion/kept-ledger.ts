@@ -6,8 +6,8 @@ import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { type NodeId, type ShardId, shardId } from '../../../runtime/base/ids.ts';
 import type { SentMail } from '../oracle/mail-ledger.ts';
-import type { Machine } from '../world/machine.ts';
-import type { LogEvents } from '../world/watched-log.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
+import type { LogEvents } from '../../../library/simulator/watched-log.ts';
 
 interface Carrier {
   readonly shard: ShardId;

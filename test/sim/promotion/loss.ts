@@ -3,8 +3,8 @@ import { shardId } from '../../../runtime/base/ids.ts';
 import { isWitness } from '../forming.ts';
 import { whatIsMisplaced } from '../oracle/placement-check.ts';
 import { machinesIn, regionOf } from '../regions/region-faults.ts';
-import type { Machine } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 
 /** Settles when they are dead. @returns who is left */

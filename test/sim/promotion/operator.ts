@@ -3,7 +3,7 @@ import { isLacking } from '../../../cluster/admin/quorum-recovery/holdings.ts';
 import type { PromotionCoordinator } from '../../../cluster/admin/quorum-recovery/promotion-coordinator.ts';
 import type { PromotionWish } from '../../../cluster/admin/status/report.ts';
 import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
-import type { Machine } from '../world/machine.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import type { Interruptions } from './interruptions.ts';
 import type { PromotableNodes } from './promotable-nodes.ts';

@@ -16,11 +16,11 @@ import { PromotionCoordinator } from '../../../cluster/admin/quorum-recovery/pro
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import { isWitness } from '../forming.ts';
 import { Oracle } from '../oracle/oracle.ts';
-import { assembleNode, openNode } from '../world/assemble-node.ts';
-import type { Machine } from '../world/machine.ts';
-import type { NodePlace, SimNode } from '../world/sim-node.ts';
+import { assembleNode, openNode } from '../../../library/simulator/assemble-node.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
+import type { NodePlace, SimNode } from '../../../library/simulator/sim-node.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../world/timeline.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
 import type { Interruptions } from './interruptions.ts';
 import type { KeptLedger } from './kept-ledger.ts';
 import { SimFiles } from './sim-files.ts';

@@ -2,9 +2,9 @@
 import type { Members, PromotionOrder } from '../../../cluster/identity/identity-files.ts';
 import type { PromotionFiles } from '../../../cluster/admin/quorum-recovery/promotion-files.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { simClusterId } from '../world/greeter.ts';
-import type { Machine } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
+import { simClusterId } from '../../../library/simulator/greeter.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { Moment } from './interruptions.ts';
 
 export class SimFiles {

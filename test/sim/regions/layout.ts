@@ -1,6 +1,6 @@
 /** The regions of a seed: where each machine is, how far apart the regions are, and the region settings. */
 import type { RegionPolicy } from '../../../cluster/membership/metadata/protocol.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 
 /** `two`: two regions. `witness`: two regions and a witness in a third. `three`: three regions that store mail. */
 export type Layout = 'two' | 'witness' | 'three';

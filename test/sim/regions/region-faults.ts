@@ -1,8 +1,8 @@
 /** Faults that hit a whole region. They come on top of the faults of the plan. */
 import { isWitness } from '../forming.ts';
-import type { Machine } from '../world/machine.ts';
+import type { Machine } from '../../../library/simulator/machine.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../world/timeline.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
 
 export const regionOf = ({ plan, machines }: SimWorld, machine: Machine): string =>
   plan.regions!.labels[machines.indexOf(machine)]!;

@@ -17,7 +17,7 @@ import type { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';
 import { asOperator, filteredMailboxIdOf, hereDomain } from '../clients/setup.ts';
 import { checkBodies } from '../final-check.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 
 await loadFiltering();

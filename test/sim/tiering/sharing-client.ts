@@ -9,7 +9,7 @@ import { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';
 import { asOperator, filteredMailboxIdOf } from '../clients/setup.ts';
 import { checkBodies } from '../final-check.ts';
-import type { Dice } from '../world/random.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 
 /** The last one is too large to travel with its entry. */

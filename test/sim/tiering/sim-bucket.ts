@@ -2,10 +2,10 @@
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { storeThrottling } from '../../../runtime/objects/tier/codes.ts';
 import type { ObjectStore } from '../../../runtime/objects/object-store.ts';
-import type { Life } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
+import type { Life } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../world/timeline.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
 
 export const bucketUrl = 's3://bucket/mail';
 

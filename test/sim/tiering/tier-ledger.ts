@@ -3,7 +3,7 @@ import { decodeIfIntact } from '../../../runtime/actor/damaged-rows.ts';
 import { shardId } from '../../../runtime/base/ids.ts';
 import { below, keyParts, rowKey } from '../../../runtime/store/keys.ts';
 import type { Location, Totals } from '../../../runtime/tiering/protocol.ts';
-import type { SimNode } from '../world/sim-node.ts';
+import type { SimNode } from '../../../library/simulator/sim-node.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 import type { SimBucket } from './sim-bucket.ts';
 

@@ -9,9 +9,9 @@ import { ObjectReader } from '../../../runtime/objects/tier/reader.ts';
 import { sweepOrphans } from '../../../runtime/objects/tier/sweep.ts';
 import { directTransfers } from '../../../runtime/objects/tier/transfers.ts';
 import type { TieringCalls } from '../../../runtime/tiering/protocol.ts';
-import type { Life } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
-import type { SimNode } from '../world/sim-node.ts';
+import type { Life } from '../../../library/simulator/machine.ts';
+import type { Dice } from '../../../library/simulator/random.ts';
+import type { SimNode } from '../../../library/simulator/sim-node.ts';
 import { bucketUrl } from './sim-bucket.ts';
 
 const key: ObjectKey = { id: 'k1', secret: Buffer.alloc(32, 7).toString('base64url'), url: bucketUrl, generation: 1 };

@@ -5,18 +5,29 @@
 import type { GroupHost } from '../../../cluster/replication/host.ts';
 import { channel } from '../../../cluster/mesh/channel-multiplexer.ts';
 import type { Frame, Transport } from '../../../cluster/mesh/transport.ts';
-import type { ShardId, Term } from '../../../runtime/base/ids.ts';
-import type { ClusterPlace } from './sim-node.ts';
+import type { NodeId, ShardId, Term } from '../../../runtime/base/ids.ts';
+import type { GroupStatus } from '../../../cluster/replication/status.ts';
 
 type Messages = readonly (readonly unknown[])[];
+
+interface RoleWatchOptions {
+  readonly transport: Transport;
+  readonly looked: (status: GroupStatus) => void;
+  readonly sent: (
+    to: NodeId,
+    messages: readonly (readonly unknown[])[],
+    status: (shard: number) => GroupStatus,
+  ) => void;
+  readonly counted: (what: string, by: number) => void;
+}
 
 export class RoleWatch {
   #host: GroupHost | undefined;
   readonly #ledIn: Term[] = [];
   readonly #copying = new Set<ShardId>();
-  readonly #place: Pick<ClusterPlace, 'counted' | 'looked' | 'sent' | 'transport'>;
+  readonly #place: RoleWatchOptions;
 
-  constructor(place: Pick<ClusterPlace, 'counted' | 'looked' | 'sent' | 'transport'>) {
+  constructor(place: RoleWatchOptions) {
     this.#place = place;
   }
 

@@ -2,50 +2,41 @@
  * The world of one seed: machines, the ways between them, and who watches. It has no will of its own: clients
  * (`clients/`) and faults (`faults.ts`) make things happen.
  */
-import { openMarks, type Marks } from '../../../cluster/identity/boot-records.ts';
+import { kinds } from '../../../app/kinds.ts';
+import { accounts } from '../../../actors/directory/account/protocol.ts';
+import { addresses } from '../../../actors/directory/address/protocol.ts';
+import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
+import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import type { Configuration } from '../../../cluster/raft/protocol.ts';
 import { nodeId, type ShardId } from '../../../runtime/base/ids.ts';
 import { limits as usualLimits } from '../../../runtime/base/limits.ts';
-import type { Store } from '../../../runtime/store/store.ts';
 import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import { MemoryDisk } from '../../../runtime/store/memory-store.ts';
-import { ClientNet } from '../clients/client-net.ts';
+import { ClientNet } from '../../../library/simulator/client-net.ts';
+import { newProbe } from '../clients/probe-actor.ts';
 import { SimCore } from '../clients/sim-core.ts';
 import { isTooLate, misread } from '../earlier-program.ts';
 import { Oracle } from '../oracle/oracle.ts';
 import type { Plan } from '../plan.ts';
 import { aboutOf, beginFormed, configuring, foundingOf, isWitness } from '../forming.ts';
-import { assembleNode, openNode } from './assemble-node.ts';
-import { SimDisk } from './disk.ts';
-import { type Life, Machine } from './machine.ts';
-import { Network } from './network.ts';
-import { Hardware } from './node-clock.ts';
-import { Dice } from './random.ts';
-import type { ClusterPlace, NodePlace, SimNode } from './sim-node.ts';
-import { nature, type Owner, Timeline } from './timeline.ts';
-import { Trace } from './trace.ts';
-import type { AppendedEntry } from './watched-log.ts';
+import { assembleNode, openNode } from '../../../library/simulator/assemble-node.ts';
+import type { Life, Machine } from '../../../library/simulator/machine.ts';
+import type { ClusterPlace, NodePlace, SimNode } from '../../../library/simulator/sim-node.ts';
+import { nature } from '../../../library/simulator/timeline.ts';
+import type { AppendedEntry } from '../../../library/simulator/watched-log.ts';
+import { type Boot, freeBytesMin, World } from '../../../library/simulator/world.ts';
+import { RoleWatch } from './role-watch.ts';
 
-/** Room that must be left on the small disks of this world. */
-export const freeBytesMin = 512 * 1024;
+const mailKinds = [...kinds];
+/** As `app/main.ts` has them. */
+const hintedKinds = [clusterSettings.kind, addresses.kind, accounts.kind, localDomains.kind];
 
-export class SimWorld {
+export class SimWorld extends World {
   readonly plan: Plan;
-  readonly dice: Dice;
-  readonly trace: Trace;
-  readonly timeline: Timeline;
   readonly net: ClientNet;
-  readonly network: Network;
   readonly oracle: Oracle;
-  readonly machines: readonly Machine[];
-  /** The faults that happened, in words. */
-  readonly story: string[] = [];
-  /** What happened how often, for the summary. */
-  readonly counts = new Map<string, number>();
-  /** Fault kinds that truly happened. */
-  readonly happened = new Set<string>();
   /** A node that finds damage may say so and stop, while there is some. */
   damagedRows = 0;
   /** How far a clock was put forward, by a fault or in the end. */
@@ -68,25 +59,12 @@ export class SimWorld {
   assembling: ((machine: Machine, placeFor: (oracle: Oracle) => NodePlace) => Promise<SimNode>) | null = null;
 
   constructor(plan: Plan, print: ((line: string) => void) | null) {
+    super(plan, print);
     this.plan = plan;
-    this.dice = new Dice(`seed ${plan.seed}`);
-    this.trace = new Trace(print);
-    this.timeline = new Timeline(
-      (atMs, owner) => {
-        this.trace.number(atMs);
-        this.trace.text(owner.name);
-      },
-      (owner, error) => this.#threw(owner, error),
-    );
     this.net = new ClientNet(this.timeline, this.dice.split('client net'));
     this.oracle = new Oracle((text) => this.trace.note(this.timeline.nowMs, `BROKEN ${text}`));
-    this.machines = plan.machines.map(({ name, skewMs, pace, disk }) => {
-      const simDisk = new SimDisk(this.timeline, this.dice.split(`disk ${name}`), disk, () => undefined);
-      return new Machine(name, simDisk, new Hardware(skewMs, pace));
-    });
     beginFormed(this);
     this.oracle.raft.hasWitness = plan.forming === 'mapless' || plan.witness !== null;
-    this.network = new Network(this.timeline, this.dice.split('network'), this.machines);
     if (plan.regions !== null) {
       const { labels, roundTripMs } = plan.regions;
       // A machine that joins again has a new name.
@@ -99,43 +77,15 @@ export class SimWorld {
       if (code === 'nodeRemoved' && machine.node?.cluster.turnedAway() === true) return;
       const isForGood = code === 'diskOlder' || code === 'nodeRemoved';
       if (isForGood && machine.life !== null)
-        this.#stopped(machine, machine.life, new OperationError({ code, transient: false, text }));
+        this.stopped(machine, machine.life, new OperationError({ code, transient: false, text }));
     };
   }
 
-  get nowMs(): number {
-    return this.timeline.nowMs;
+  fail(what: string, error: unknown): void {
+    this.oracle.fail(`${what}: ${describe(error)}`);
   }
 
-  note(text: string): void {
-    this.trace.note(this.nowMs, text);
-  }
-
-  /** Of a fault: a line of the story. */
-  tell(kind: string, text: string): void {
-    this.happened.add(kind);
-    this.count(kind);
-    this.story.push(`${(this.nowMs / 1_000).toFixed(3).padStart(8)} s  ${text}`);
-    this.note(text);
-  }
-
-  count(what: string, by = 1): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + by);
-  }
-
-  start(machine: Machine): void {
-    if (machine.isUp || !machine.hasJoined) return;
-    const life = machine.beginLife(this.timeline);
-    this.note(`${machine.id} starts for the ${machine.lives}. time`);
-    const random = this.dice.split(`node ${machine.id} ${machine.lives}`);
-    const tree = machine.disk.open(life, (error) => this.#stopped(machine, life, error));
-    // It says nothing before its mark is on its disk.
-    openMarks(tree, random)
-      .then((marks) => this.#run(machine, life, { tree, random, marks }))
-      .catch((error: unknown) => this.#stopped(machine, life, error));
-  }
-
-  async #run(machine: Machine, life: Life, own: { tree: Store; random: Dice; marks: Marks }): Promise<void> {
+  protected async run(machine: Machine, life: Life, own: Boot): Promise<void> {
     if (life.isOver) return;
     const placeFor = (oracle: Oracle): NodePlace => this.#place(machine, life, own, oracle);
     const atOnce = (place: NodePlace): SimNode => assembleNode(place, openNode(place));
@@ -146,11 +96,14 @@ export class SimWorld {
     this.started(machine);
   }
 
-  #place(machine: Machine, life: Life, own: { tree: Store; random: Dice; marks: Marks }, oracle: Oracle): NodePlace {
+  #place(machine: Machine, life: Life, own: Boot, oracle: Oracle): NodePlace {
     const { plan } = this;
+    const probe = newProbe();
     return {
       ...own,
       id: machine.id,
+      kinds: new Map([...mailKinds, [probe.kind, probe]]),
+      hintedKinds,
       clock: life.clock,
       hardware: machine.hardware,
       shardCount: plan.shardCount,
@@ -158,7 +111,7 @@ export class SimWorld {
       freeBytesMin,
       cluster: this.#cluster(machine, life, oracle),
       events: {
-        fatal: (error) => this.#stopped(machine, life, error),
+        fatal: (error) => this.stopped(machine, life, error),
         bug: (what, error) => this.#bug(machine, what, error),
         appended: (shard, term, index, writeSet) => {
           if (life.isOver) return;
@@ -180,17 +133,11 @@ export class SimWorld {
     };
   }
 
-  /**
-   * @param luck see `SimDisk.halt`
-   * @param isSilent without power: the others are not told
-   */
-  stop(machine: Machine, luck: number, isSilent = false): void {
+  override stop(machine: Machine, luck: number, isSilent = false): void {
     const { life } = machine;
     if (life === null) return;
     this.countWays(machine);
-    machine.die(luck);
-    machine.hasPower = !isSilent;
-    this.network.died(machine, isSilent);
+    super.stop(machine, luck, isSilent);
     this.net.died(life);
   }
 
@@ -244,8 +191,14 @@ export class SimWorld {
 
   #cluster(machine: Machine, life: Life, { raft, maps }: Oracle): ClusterPlace {
     const { forming, batchesKept, awayTimes, checkpointRows } = this.plan;
-    return {
+    const watch = new RoleWatch({
       transport: this.network.transportOf(machine, life),
+      looked: (status) => raft.looked(machine.id, status, () => this.network.isCutOff(machine)),
+      sent: (to, messages, status) => raft.sent(machine.id, to, messages, status),
+      counted: (what, by) => this.count(what, by),
+    });
+    return {
+      transport: watch.transport(),
       about: aboutOf(this, machine),
       known: machine.nodesKnown,
       found: foundingOf(this, machine),
@@ -265,9 +218,10 @@ export class SimWorld {
         this.trace.number(map.version);
         maps.told(machine.id, life.number, map, desired);
       },
-      started: (groups) => raft.started(machine.id, groups, machine),
-      looked: (status) => raft.looked(machine.id, status, () => this.network.isCutOff(machine)),
-      sent: (to, messages, status) => raft.sent(machine.id, to, messages, status),
+      opened(host) {
+        raft.started(machine.id, host.status(), machine);
+        watch.begin(host);
+      },
       counted: (what, by) => this.count(what, by),
     };
   }
@@ -283,13 +237,7 @@ export class SimWorld {
     }
   }
 
-  #threw(owner: Owner, error: unknown): void {
-    const machine = this.machines.find(({ life }) => life === owner);
-    if (machine === undefined) this.oracle.fail(`${owner.name}: ${describe(error)}`);
-    else this.#stopped(machine, machine.life!, error);
-  }
-
-  #stopped(machine: Machine, life: Life, error: unknown): void {
+  protected stopped(machine: Machine, life: Life, error: unknown): void {
     if (life.isOver) return;
     const text = error instanceof Error ? error.message : String(error);
     this.note(`${machine.id} stops: ${text}`);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { livenessSettings } from '../../../../cluster/membership/liveness/settings.ts';
 import { nodeId } from '../../../../runtime/base/ids.ts';
-import { travelMs } from '../../../sim/world/link-quality.ts';
+import { travelMs } from '../../../../library/simulator/link-quality.ts';
 import { LivenessWorld } from './liveness-world.ts';
 
 const n1 = nodeId('n1');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OwnClaims, PeerClaims } from '../../../../cluster/membership/liveness/claims.ts';
 import { nodeId, shardId, term } from '../../../../runtime/base/ids.ts';
-import { Dice } from '../../../sim/world/random.ts';
+import { Dice } from '../../../../library/simulator/random.ts';
 import { Steps } from './steps.ts';
 
 void test('claims: whatever is lost on the way, a peer ends with exactly what is claimed', () => {

@@ -10,7 +10,7 @@ import type { Settings } from '../../../../cluster/raft/protocol.ts';
 import type { Lane } from '../../../../cluster/mesh/transport.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { type NodeId, nodeId, type ShardId, shardId } from '../../../../runtime/base/ids.ts';
-import { Dice } from '../../../sim/world/random.ts';
+import { Dice } from '../../../../library/simulator/random.ts';
 import { type Disk, emptyDisk, SimpleHost } from '../../raft/simple-host.ts';
 import { Happenings } from './happenings.ts';
 

@@ -7,7 +7,7 @@ import type {
 } from '../../../../cluster/membership/liveness/protocol.ts';
 import { createLiveness, type LivenessState, step, wakeAtMs } from '../../../../cluster/membership/liveness/step.ts';
 import { type NodeId, nodeId, type ShardId, shardId, term } from '../../../../runtime/base/ids.ts';
-import { Dice } from '../../../sim/world/random.ts';
+import { Dice } from '../../../../library/simulator/random.ts';
 
 export class Steps {
   nowMs = 0;

@@ -1,5 +1,5 @@
 /** Time as one node sees it: its own pace, its own wall clock, which may be wrong and may be set. */
-import type { Clock } from '../../../runtime/base/clock.ts';
+import type { Clock } from '../../runtime/base/clock.ts';
 import type { Owner, Timeline } from './timeline.ts';
 
 /** A Tuesday in 2026, some hours before midnight. */

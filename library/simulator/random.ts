@@ -2,7 +2,7 @@
  * All chance of a seed. One generator a purpose, split by name: one more draw for one purpose changes nothing for the others,
  * so that a seed whose faults are dropped one by one stays the same seed.
  */
-import type { Random } from '../../../runtime/base/random.ts';
+import type { Random } from '../../runtime/base/random.ts';
 
 /** Four words out of a text, by four FNV-1a hashes with a last stir each. */
 function wordsOf(text: string): [number, number, number, number] {

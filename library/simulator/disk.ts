@@ -5,9 +5,9 @@
  * for good, and *told* when the process hears of that. What is told is kept whatever happens; so is what is done. Of what is
  * not done a kill or a power loss keeps a prefix of each lane.
  */
-import { MemoryDisk, MemoryStore, type WriteLane, writeLanes } from '../../../runtime/store/memory-store.ts';
-import type { StoreOp } from '../../../runtime/store/store.ts';
-import type { RowKey } from '../../../runtime/store/keys.ts';
+import { MemoryDisk, MemoryStore, type WriteLane, writeLanes } from '../../runtime/store/memory-store.ts';
+import type { StoreOp } from '../../runtime/store/store.ts';
+import type { RowKey } from '../../runtime/store/keys.ts';
 import type { Dice } from './random.ts';
 import type { Owner, Timeline } from './timeline.ts';
 

@@ -1,16 +1,16 @@
 /**
  * Who may link with whom: each end says hello and judges the other's by the real rule, from what this life and its disk know.
  *
- * Leaves to others: connections (`network.ts`), what becomes of a node that is refused (`sim-world.ts`).
+ * Leaves to others: connections (`network.ts`), what becomes of a node that is refused (subclasses of `World`).
  */
-import { type Hello, judgeHello, ownProtocol } from '../../../cluster/mesh/hello.ts';
-import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
-import type { LinkRefusal } from '../../../cluster/mesh/codes.ts';
-import { meshSettings } from '../../../cluster/mesh/settings.ts';
-import type { AboutNode } from '../../../cluster/membership/node-description.ts';
-import type { ClusterMap, Mark } from '../../../cluster/membership/metadata/protocol.ts';
-import type { Marks } from '../../../cluster/identity/boot-records.ts';
-import type { NodeId } from '../../../runtime/base/ids.ts';
+import { type Hello, judgeHello, ownProtocol } from '../../cluster/mesh/hello.ts';
+import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
+import type { LinkRefusal } from '../../cluster/mesh/codes.ts';
+import { meshSettings } from '../../cluster/mesh/settings.ts';
+import type { AboutNode } from '../../cluster/membership/node-description.ts';
+import type { ClusterMap, Mark } from '../../cluster/membership/metadata/protocol.ts';
+import type { Marks } from '../../cluster/identity/boot-records.ts';
+import type { NodeId } from '../../runtime/base/ids.ts';
 
 export const simClusterId = 'simulated';
 

@@ -1,7 +1,7 @@
 /** The log of a node with a window in it: the oracle sees what is appended, what counts as committed, and who serves. */
-import type { Commit, Damage, RoleEvents, ShardLog, WriteSet } from '../../../runtime/actor/log.ts';
-import type { Copies } from '../../../runtime/actor/request.ts';
-import type { LogIndex, ShardId, Term } from '../../../runtime/base/ids.ts';
+import type { Commit, Damage, RoleEvents, ShardLog, WriteSet } from '../../runtime/actor/log.ts';
+import type { Copies } from '../../runtime/actor/request.ts';
+import type { LogIndex, ShardId, Term } from '../../runtime/base/ids.ts';
 
 export interface AppendedEntry {
   readonly term: Term;

@@ -1,26 +1,26 @@
 /** One life of a node, as the simulator holds it, and what it gets from the world. */
-import type { HostOptions } from '../../../cluster/replication/host-options.ts';
-import type { EngineStats } from '../../../runtime/actor/engine.ts';
-import type { CommandRequest, QueryRequest, Settle } from '../../../runtime/actor/request.ts';
-import type { Cluster } from '../../../cluster/cluster.ts';
-import type { GroupHost } from '../../../cluster/replication/host.ts';
-import type { GroupStatus } from '../../../cluster/replication/status.ts';
-import type { Marks } from '../../../cluster/identity/boot-records.ts';
-import type { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
-import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';
-import type { AboutNode } from '../../../cluster/membership/node-description.ts';
-import type { Transport } from '../../../cluster/mesh/transport.ts';
-import type { MetadataClient } from '../../../cluster/membership/metadata-client.ts';
-import type { Configuration } from '../../../cluster/raft/protocol.ts';
-import type { GroupCommit, ShardLog } from '../../../runtime/actor/log.ts';
-import type { Clock } from '../../../runtime/base/clock.ts';
-import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
-import type { Limits } from '../../../runtime/base/limits.ts';
-import type { Random } from '../../../runtime/base/random.ts';
-import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
-import type { Store } from '../../../runtime/store/store.ts';
-import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
-import type { Tiering } from '../../../runtime/tiering/tiering.ts';
+import type { HostOptions } from '../../cluster/replication/host-options.ts';
+import type { Engine, EngineStats } from '../../runtime/actor/engine.ts';
+import type { CommandRequest, QueryRequest, Settle } from '../../runtime/actor/request.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import type { GroupHost } from '../../cluster/replication/host.ts';
+import type { ActorKind } from '../../runtime/actor/actor.ts';
+import type { Marks } from '../../cluster/identity/boot-records.ts';
+import type { DesiredPlacement } from '../../cluster/placement/desired-placement.ts';
+import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
+import type { AboutNode } from '../../cluster/membership/node-description.ts';
+import type { Transport } from '../../cluster/mesh/transport.ts';
+import type { MetadataClient } from '../../cluster/membership/metadata-client.ts';
+import type { Configuration } from '../../cluster/raft/protocol.ts';
+import type { GroupCommit, ShardLog } from '../../runtime/actor/log.ts';
+import type { Clock } from '../../runtime/base/clock.ts';
+import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
+import type { Limits } from '../../runtime/base/limits.ts';
+import type { Random } from '../../runtime/base/random.ts';
+import type { ReadableStore } from '../../runtime/store/layered-store.ts';
+import type { Store } from '../../runtime/store/store.ts';
+import type { CoreTarget } from '../../runtime/threads/core-target.ts';
+import type { Tiering } from '../../runtime/tiering/tiering.ts';
 import type { Greeter } from './greeter.ts';
 import type { LogEvents } from './watched-log.ts';
 
@@ -29,6 +29,7 @@ export interface SimNode {
   readonly log: ShardLog;
   readonly host: GroupHost;
   readonly cluster: Cluster;
+  readonly engine: Engine;
   readonly tiering: Tiering;
   readonly greeter: Greeter;
   readonly marks: Marks;
@@ -48,6 +49,8 @@ export interface SimNode {
 /** What a life gets from the world. */
 export interface NodePlace {
   readonly id: NodeId;
+  readonly kinds: ReadonlyMap<string, ActorKind>;
+  readonly hintedKinds: readonly string[];
   readonly tree: Store;
   readonly marks: Marks;
   readonly clock: Clock;
@@ -83,17 +86,11 @@ export interface ClusterPlace {
   readonly host: Pick<HostOptions, 'batchesKept' | 'awayBatchesKept' | 'checkpointRows'>;
   readonly repairAfterMs: number;
   /** It leaves, and others have all that it held. */
-  readonly movedOff: () => void;
+  readonly movedOff?: () => void;
   /** It has stopped to lead, and said that it has gone, or could not. */
-  readonly gone: (isKnown: boolean) => void;
+  readonly gone?: (isKnown: boolean) => void;
   readonly mapChanged: (map: ClusterMap, desired: DesiredPlacement) => void;
-  /** For the oracle: what is on disk at the start, what a replica looks like, what leaves. */
-  readonly started: (groups: readonly GroupStatus[]) => void;
-  readonly looked: (status: GroupStatus) => void;
-  readonly sent: (
-    to: NodeId,
-    messages: readonly (readonly unknown[])[],
-    status: (shard: number) => GroupStatus,
-  ) => void;
-  readonly counted: (what: string, by: number) => void;
+  /** Called when the logs have been read, before the node runs. */
+  readonly opened?: (host: GroupHost) => void;
+  readonly counted?: (what: string, by: number) => void;
 }

@@ -2,13 +2,13 @@
  * A machine of the cluster: its disk, its clock, and the processes that live and die on it. A *life* is one start of the
  * node's process.
  */
-import { nodeId, type NodeId } from '../../../runtime/base/ids.ts';
+import { nodeId, type NodeId } from '../../runtime/base/ids.ts';
 import type { SimDisk } from './disk.ts';
 import { type Hardware, NodeClock } from './node-clock.ts';
 import type { SimNode } from './sim-node.ts';
 import type { Starvation } from './starvation.ts';
 import type { Owner, Timeline } from './timeline.ts';
-import { type Clock, checkedClock } from '../../../runtime/base/clock.ts';
+import { type Clock, checkedClock } from '../../runtime/base/clock.ts';
 
 /** What an event costs the node's one thread. */
 const eventCostMs = 0.02;

@@ -2,11 +2,11 @@
  * Between clients and nodes: calls that take their time, and connections that break. A call ends in an answer, or `lost`:
  * then nobody knows.
  */
-import type { Outcome } from '../../../runtime/actor/request.ts';
-import type { Life, Machine } from '../world/machine.ts';
-import type { Dice } from '../world/random.ts';
-import type { SimNode } from '../world/sim-node.ts';
-import { nature, type Timeline } from '../world/timeline.ts';
+import type { Outcome } from '../../runtime/actor/request.ts';
+import type { Life, Machine } from './machine.ts';
+import type { Dice } from './random.ts';
+import type { SimNode } from './sim-node.ts';
+import { nature, type Timeline } from './timeline.ts';
 
 export type CallEnd = Outcome | 'lost';
 

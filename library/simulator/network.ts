@@ -7,10 +7,10 @@
  * nothing is shared and nothing changes behind the back. As the port promises, an end hears of a break before the next
  * connection, and of a connection before what comes over it.
  */
-import type { NodeId } from '../../../runtime/base/ids.ts';
-import { pack, unpack } from '../../../runtime/codec/codec.ts';
-import type { LinkRefusal } from '../../../cluster/mesh/codes.ts';
-import type { Lane, Transport, TransportEvents } from '../../../cluster/mesh/transport.ts';
+import type { NodeId } from '../../runtime/base/ids.ts';
+import { pack, unpack } from '../../runtime/codec/codec.ts';
+import type { LinkRefusal } from '../../cluster/mesh/codes.ts';
+import type { Lane, Transport, TransportEvents } from '../../cluster/mesh/transport.ts';
 import { type LinkQuality, travelMs } from './link-quality.ts';
 import type { Life, Machine } from './machine.ts';
 import type { Dice } from './random.ts';

@@ -5,6 +5,7 @@
  * Promises: between two events all promise jobs are run, so that code with promises in it is as deterministic as code
  * without; a paused or busy owner's events wait and keep their order; a dead owner's events never happen.
  */
+import { sleep } from '../../runtime/base/waiting.ts';
 
 /** Whose event it is: a life of a node, a client, or the world itself. */
 export interface Owner {
@@ -67,7 +68,7 @@ export class Timeline {
 
   /** For clients that are written as stories. */
   sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => void this.after(delayMs, nature, resolve));
+    return sleep({ after: (ms, wake) => this.after(ms, nature, wake) }, delayMs);
   }
 
   /** Lets things happen until `isOver` or until that time; what is due exactly then happens too. */

@@ -4,39 +4,26 @@
  *
  * Leaves to others: data directory, LMDB, sockets and certificates (process tests).
  */
-import { kinds } from '../../../app/kinds.ts';
-import { accounts } from '../../../actors/directory/account/protocol.ts';
-import { addresses } from '../../../actors/directory/address/protocol.ts';
-import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
-import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
-import { Cluster } from '../../../cluster/cluster.ts';
-import { Engine } from '../../../runtime/actor/engine.ts';
-import type { LogParts } from '../../../runtime/actor/log.ts';
-import { coreTarget } from '../../../runtime/node/core-target.ts';
-import type { Core } from '../../../runtime/node/core.ts';
-import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
-import { runtimeMetrics } from '../../../runtime/node/metrics.ts';
-import { BodyTracker } from '../../../runtime/store/bodies.ts';
-import { LayeredStore } from '../../../runtime/store/layered-store.ts';
-import { SpaceGuard } from '../../../runtime/store/space-guard.ts';
-import { newProbe } from '../clients/probe-actor.ts';
-import { engineReports } from './engine-reports.ts';
+import { Cluster } from '../../cluster/cluster.ts';
+import { Engine, type EngineReports } from '../../runtime/actor/engine.ts';
+import type { LogParts } from '../../runtime/actor/log.ts';
+import { coreTarget } from '../../runtime/node/core-target.ts';
+import type { Core } from '../../runtime/node/core.ts';
+import { NodeCounts } from '../../runtime/observe/metric-table.ts';
+import { runtimeMetrics } from '../../runtime/node/metrics.ts';
+import { BodyTracker } from '../../runtime/store/bodies.ts';
+import { LayeredStore } from '../../runtime/store/layered-store.ts';
+import { SpaceGuard } from '../../runtime/store/space-guard.ts';
 import { Greeter } from './greeter.ts';
-import { RoleWatch } from './role-watch.ts';
-import type { NodePlace, SimNode } from './sim-node.ts';
+import type { NodeEvents, NodePlace, SimNode } from './sim-node.ts';
 import { WatchedLog } from './watched-log.ts';
-import { TimeKeeper, readSavedTime } from '../../../runtime/node/time-keeper.ts';
-
-const mailKinds = [...kinds];
-/** As `app/main.ts` has them. */
-const hintedKinds = [clusterSettings.kind, addresses.kind, accounts.kind, localDomains.kind];
+import { TimeKeeper, readSavedTime } from '../../runtime/node/time-keeper.ts';
 
 /** A node whose logs are read. It hears and serves nobody yet: this is when a promotion is carried out. */
 export interface OpenedNode {
   readonly parts: LogParts;
   readonly cluster: Cluster;
   readonly guard: SpaceGuard;
-  readonly watch: RoleWatch;
 }
 
 export function openNode(place: NodePlace): OpenedNode {
@@ -45,7 +32,6 @@ export function openNode(place: NodePlace): OpenedNode {
   const guard = new SpaceGuard({ store, clock, freeBytesMin });
   const bodies = new BodyTracker(store);
   const fatal = (error: unknown): void => events.fatal(error);
-  const watch = new RoleWatch(place.cluster);
   const parts: LogParts = {
     self: id,
     tree,
@@ -64,27 +50,25 @@ export function openNode(place: NodePlace): OpenedNode {
   const cluster: Cluster = new Cluster({
     parts,
     ...aboutCluster(place, () => cluster),
-    transport: watch.transport(),
-    hintedKinds,
+    transport: place.cluster.transport,
+    hintedKinds: place.hintedKinds,
   });
-  return { parts, cluster, guard, watch };
+  return { parts, cluster, guard };
 }
 
 /** @param generation of the cluster, as this node says it in its hello */
-export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }: OpenedNode, generation = 1): SimNode {
+export function assembleNode(place: NodePlace, { parts, cluster, guard }: OpenedNode, generation = 1): SimNode {
   const { id, marks, events } = place;
   const { store, bodies, shardCount, clock, random, limits, fatal } = parts;
   const { host } = cluster;
-  place.cluster.started(host.status());
-  watch.begin(host);
+  place.cluster.opened?.(host);
   const log = new WatchedLog(host, events);
-  const probe = newProbe();
   const { hardware } = place;
   const save = (confirmedMs: number): void => void (hardware.savedMs = confirmedMs);
   const time = new TimeKeeper({ clock, savedMs: hardware.savedMs, save, peerOffsets: cluster.peerClockOffsets });
   const engine = new Engine({
     isRestored: readSavedTime(place.tree)?.isRestored === true,
-    kinds: new Map([...mailKinds, [probe.kind, probe]]),
+    kinds: place.kinds,
     shardCount,
     store,
     log,
@@ -121,6 +105,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
     cluster,
     marks,
     target,
+    engine,
     tiering: engine.tiering,
     greeter: new Greeter({
       self: id,
@@ -159,8 +144,8 @@ function aboutCluster(
     host,
     repairAfterMs: () => place.cluster.repairAfterMs,
     events: {
-      movedOff: () => place.cluster.movedOff(),
-      gone: (isKnown) => Promise.resolve(place.cluster.gone(isKnown)),
+      movedOff: () => place.cluster.movedOff?.(),
+      gone: (isKnown) => Promise.resolve(place.cluster.gone?.(isKnown)),
       mapChanged: (map) => place.cluster.mapChanged(map, cluster().desired!),
       refused(from, what, error) {
         // One that was admitted later than this node's map was made, or that was replaced, may be heard.
@@ -175,7 +160,18 @@ function aboutCluster(
         if (what.startsWith('replicas differ')) events.bug(what, new Error(what));
       },
       waits: () => undefined,
-      campaigns: (count) => place.cluster.counted('campaigns', count),
+      campaigns: (count) => place.cluster.counted?.('campaigns', count),
+    },
+  };
+}
+
+function engineReports(events: NodeEvents): EngineReports {
+  return {
+    bug: (what, error) => events.bug(what, error),
+    turn: () => undefined,
+    slow: () => undefined,
+    noticeFailed(_kind, what, error, isDead) {
+      if (isDead) events.bug(`dead letter: ${what}`, error);
     },
   };
 }
