@@ -33,7 +33,7 @@ function packageCache() {
 }
 
 /** systemd sets CACHE_DIRECTORY for a service with `CacheDirectory=`. */
-function userCache() {
+export function userCache() {
   const base = process.env.CACHE_DIRECTORY?.split(':')[0] || process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
   if (!isAbsolute(base)) throw new Error(`${base} is not an absolute path`);
   const directory = join(base, 'ringpost');

@@ -13,11 +13,9 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cLibraryProblem } from './c-library.mjs';
 import { cacheDirectory, isPackaged } from './cache-directory.mjs';
+import { isSupportedNode, nodeMajorMin, nodeMinorMin } from './node-version.mjs';
 import { programName } from './program-name.mjs';
 
-const nodeMajorMin = 24;
-/** Earlier releases of Node 24 ignore the zstd dictionary, so they cannot read compressed mail. */
-const nodeMinorMin = 6;
 /** V8 options for the commands that run a node. The defaults suit long-lived data, but a message is garbage within milliseconds. */
 const v8Flags = [
   // A smaller initial heap triggers several full collections per second under load.
@@ -85,8 +83,7 @@ if (problem !== null) fail(problem);
 // A backup leaves the CPU to the node. Linux keeps a priority for each thread, so it is set before the process replaces itself.
 if (command === 'backup' && words.includes('create')) lowerPriority();
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-if (major > nodeMajorMin || (major === nodeMajorMin && minor >= nodeMinorMin)) await runHere();
+if (isSupportedNode) await runHere();
 else runOn(bundledNode());
 
 async function runHere() {

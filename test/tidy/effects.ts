@@ -300,6 +300,8 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'bin/scheduled-job.mjs', effects: ['time'], because: 'it ends a command whose node has died' },
   { place: 'bin/ringpost.mjs', effects: ['processes'], because: 'it starts the bundled Node' },
+  { place: 'bin/load-library.mjs', effects: ['files', 'processes'], because: 'it finds or builds the library' },
+  { place: 'bin/build-library.mjs', effects: ['files'], because: 'it writes the library as JavaScript' },
   { place: 'bin/cache-directory.mjs', effects: ['files'], because: 'it creates and checks the code cache' },
   {
     place: 'bin/strip-types.mjs',

@@ -44,6 +44,8 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   preact: 'web/',
   'prom-client': 'runtime/observe/',
   'reflect-metadata': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
+  // The examples import this package by its name, as an application does.
+  ringpost: 'docs/examples/',
   // The only XML parser. No HTTP client belongs in this table either: runtime/http/ uses node:http.
   saxes: 'runtime/xml/reader.ts',
   'smol-toml': 'runtime/config/',
