@@ -17,7 +17,9 @@ export function addProgram(tree: Tree, version: string, dependencies: readonly D
   for (const folder of sourceFolders) {
     for (const file of filesIn(join(repositoryRoot, folder))) addSource(tree, `${folder}/${file}`);
   }
-  tree.write(`${home}/package.json`, `${JSON.stringify({ name: 'ringpost', version, type: 'module' }, null, 2)}\n`);
+  const { exports, typesVersions } = JSON.parse(readSource('package.json')) as Record<string, unknown>;
+  const manifest = { name: 'ringpost', version, type: 'module', exports, typesVersions };
+  tree.write(`${home}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
   for (const { name, path, files } of dependencies) {
     const directory = join(repositoryRoot, path);
     if (name === nodePackage) tree.copy(`${home}/libexec/node`, join(directory, 'bin/node'), executable);
@@ -26,7 +28,7 @@ export function addProgram(tree: Tree, version: string, dependencies: readonly D
 }
 
 function addSource(tree: Tree, path: string): void {
-  if (path.endsWith('.ts')) {
+  if (path.endsWith('.ts') && !path.endsWith('.d.ts')) {
     tree.write(`${home}/${path.replace(/\.ts$/, '.js')}`, withJsPaths(stripTypeScriptTypes(readSource(path))));
   } else if (path.endsWith('.mjs')) {
     // The system may have no `node` for the first line to find.

@@ -20,7 +20,19 @@ export interface Repository {
 }
 
 /** The folders that hold code of ours. */
-const rooms = ['app', 'library', 'runtime', 'actors', 'cluster', 'drill', 'bench', 'test', 'bin', 'web'];
+const rooms = [
+  'app',
+  'library',
+  'runtime',
+  'actors',
+  'cluster',
+  'drill',
+  'bench',
+  'test',
+  'bin',
+  'web',
+  'docs/examples',
+];
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
 export function readRepository(): Repository {
@@ -50,7 +62,7 @@ function pathsOnDisk(folder: string): string[] {
 /** Files in the rooms, without the data of tests: their names and texts are what a test needs. */
 export function filesOfRooms(repository: Repository): SourceFile[] {
   return repository.files.filter(
-    (file) => rooms.includes(file.path.split('/')[0] as string) && !file.path.startsWith('test/data/'),
+    (file) => rooms.some((room) => file.path.startsWith(`${room}/`)) && !file.path.startsWith('test/data/'),
   );
 }
 
@@ -61,7 +73,7 @@ export function codeFiles(repository: Repository): SourceFile[] {
 
 /** Code that runs in a node or in the command line. The drill only drives nodes from outside, and web/ runs in a browser. */
 export function productFiles(repository: Repository): SourceFile[] {
-  return codeFiles(repository).filter((file) => !/^(test|bench|drill|web)\//.test(file.path));
+  return codeFiles(repository).filter((file) => !/^(test|bench|drill|web|docs)\//.test(file.path));
 }
 
 /** Whether `path` is the file `place`, or lies in it when it is a folder (it then ends with `/`). */

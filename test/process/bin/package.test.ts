@@ -18,7 +18,10 @@ const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as
 
 /** Returns the imports of the program and of the drill that an installed package could not resolve. */
 function unresolvedImports(home: string): string[] {
-  const sources = globSync('{bin,app,runtime,actors,cluster}/**/*.{ts,mjs}', { cwd: home });
+  const sources = globSync('{bin,app,library,runtime,actors,cluster}/**/*.{ts,mjs}', {
+    cwd: home,
+    exclude: ['**/*.d.ts'],
+  });
   const reached = new Set([...sources, 'drill/main.ts', 'drill/sink/main.ts']);
   const unresolved: string[] = [];
   for (const path of reached) {
