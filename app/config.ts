@@ -7,6 +7,7 @@ import { balancerConfig, limitsConfig } from '../actors/base/config/config.ts';
 import { httpConfig } from '../actors/base/config/http.ts';
 import { imapConfig } from '../actors/base/config/imap.ts';
 import { manageSieveConfig } from '../actors/base/config/managesieve.ts';
+import { dnssecConfig, mailLogConfig, mailNodeConfig } from '../actors/base/config/node.ts';
 import { pop3Config } from '../actors/base/config/pop3.ts';
 import { smtpConfig, submissionConfig } from '../actors/base/config/smtp.ts';
 import { discoveryConfig } from '../cluster/discovery/config.ts';
@@ -23,6 +24,7 @@ import { scrubConfig } from '../runtime/store/scrub/config.ts';
 
 const parts = [
   nodeConfig,
+  mailNodeConfig,
   memberConfig,
   smtpConfig,
   submissionConfig,
@@ -30,6 +32,7 @@ const parts = [
   pop3Config,
   manageSieveConfig,
   dnsConfig,
+  dnssecConfig,
   courierConfig,
   httpConfig,
   httpClientConfig,
@@ -39,6 +42,7 @@ const parts = [
   limitsConfig,
   tlsConfig,
   logConfig,
+  mailLogConfig,
   shippingConfig,
   telemetryConfig,
   storeConfig,

@@ -1,4 +1,5 @@
 /** All actor kinds of a node, and the features that this version announces to its cluster. */
+import { mailFlags } from '../actors/base/mail-flags.ts';
 import { featuresOfProgram } from '../cluster/membership/metadata/features.ts';
 import type { ActorKind } from '../runtime/actor/actor.ts';
 import { collect, featureList, merged } from './features.ts';
@@ -11,4 +12,4 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map(
 
 export const hintedKinds: readonly string[] = featureList.flatMap((feature) => feature.hintedKinds ?? []);
 
-export const features: readonly string[] = featuresOfProgram(kinds.values());
+export const features: readonly string[] = featuresOfProgram(kinds.values(), mailFlags);

@@ -12,7 +12,7 @@ export function hasLogConsumers(config: Config): boolean {
 export async function openLogConsumers(config: Config, _context: LogConsumerContext): Promise<LogConsumer[]> {
   const consumers: LogConsumer[] = [];
   if (config.log.mailEventsToStderr) {
-    consumers.push((await import('../runtime/observe/logs/stderr-consumer.ts')).mailEventsToStderr());
+    consumers.push((await import('../actors/operations/mail-log/stderr-consumer.ts')).mailEventsToStderr());
   }
   return consumers;
 }

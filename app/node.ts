@@ -3,14 +3,15 @@ import { acmeCertificates } from './acme-certificates.ts';
 import { ClientDrain, drainTimesOf } from '../actors/edge/client-drain.ts';
 import { clientListeners } from '../actors/base/config/config.ts';
 import { httpWarnings } from '../actors/base/config/http.ts';
+import { sharedListenersOf } from '../actors/base/config/shared-listeners.ts';
 import { readTraffic, readUnconfirmed } from '../actors/edge/traffic.ts';
 import { withLessons } from '../actors/user-data/mailbox/lessons-target.ts';
 import { withRetention } from '../actors/user-data/mailbox/retention-target.ts';
 import { type SettingsAnswers, settingDefaults } from '../actors/base/settings/protocol.ts';
 import { replicationValuesOf } from '../actors/base/settings/replication.ts';
 import { newClusterSettings } from '../actors/base/settings/seeds.ts';
-import { listenersApi } from '../cluster/admin/balancer/cluster-listeners.ts';
-import { feature, isOn } from '../cluster/membership/metadata/features.ts';
+import { listenersApi } from '../cluster/admin/cluster-listeners.ts';
+import { isOn } from '../cluster/membership/metadata/features.ts';
 import { isDefaultMeshListen } from '../cluster/mesh/advertised-address.ts';
 import { durabilityProblems } from '../cluster/node/durability-report.ts';
 import { leadersFound, watchCutOff } from '../cluster/node/leaders-found.ts';
@@ -107,7 +108,7 @@ export async function composeNode(given: NodeParts): Promise<ManagedNode & { rea
       wholeTarget = target;
       return withLessons(
         withRetention(target, { settings: () => latestSettings, isSupported: () => opened!.keepsDeletedMail }),
-        () => isOn(opened!.cluster.membership.map, feature.spamLearning),
+        () => isOn(opened!.cluster.membership.map, 'spamLearning'),
       );
     },
     inspections: (core) =>
@@ -186,6 +187,7 @@ function clusterOptionsOf(
 ): NodeClusterOptions {
   return {
     config: loaded.config,
+    sharedListeners: sharedListenersOf(loaded.config),
     isDefaultListen: isDefaultMeshListen(loaded),
     log,
     version,

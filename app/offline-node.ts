@@ -63,7 +63,7 @@ async function withOfflineNode(
     async openLog(parts) {
       const own = { config: { ...config, mesh }, log, version, features, kinds: [...kinds.values()], hintedKinds };
       const reactions = { closeFor: ignore, restart: ignore, movedOff: ignore };
-      opened = await NodeCluster.open({ ...own, ...reactions, isDefaultListen: false }, parts);
+      opened = await NodeCluster.open({ ...own, ...reactions, isDefaultListen: false, sharedListeners: {} }, parts);
       return opened.cluster;
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),

@@ -20,13 +20,13 @@ export default {
   async service({ config, map, ...node }) {
     const { AcmeService } = await import('../../actors/operations/certificates/service.ts');
     const { acmeOptionsOf } = await import('../../actors/admin/certificate/node-options.ts');
-    const { acmeViewOf } = await import('../../cluster/node/backup-view.ts');
+    const { viewOf } = await import('../../cluster/node/backup-view.ts');
     const { isOn } = await import('../../cluster/membership/metadata/features.ts');
     const isAdviceOn = (): boolean => {
       const known = map();
       return known !== null && isOn(known, '0.2.0');
     };
-    return new AcmeService({ ...node, ...acmeOptionsOf(config), cluster: () => acmeViewOf(map()), isAdviceOn });
+    return new AcmeService({ ...node, ...acmeOptionsOf(config), cluster: () => viewOf(map(), 'acme'), isAdviceOn });
   },
   lifeCycle: 'Certificates belong to host names.',
 } satisfies Feature;

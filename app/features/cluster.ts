@@ -42,15 +42,21 @@ export default {
     const { keepFirstSettings } = await import('../../runtime/config/first-settings.ts');
     const { newClusterSettings, splitSets } = await import('../../actors/base/settings/seeds.ts');
     const { settingCatalogue } = await import('../catalogues.ts');
-    return clusterCliRows({
+    const { haproxyRow } = await import('../../actors/admin/balancer/haproxy-row.ts');
+    const { drillRow } = await import('../../actors/admin/drill-row.ts');
+    const { joinDefaults } = await import('../../actors/base/config/production.ts');
+    const { clusterListeners } = await import('../../cluster/admin/endpoints.ts');
+    const rows = clusterCliRows({
       version,
       configSchema,
       features,
       splitSets: (sets) => splitSets(settingCatalogue, sets),
       settingNames: settingCatalogue.names,
       keepFirstSettings: (data, sets) => keepFirstSettings(data, [...newClusterSettings, ...sets]),
-      startDrill: async (words) => (await import('../local-cluster/programs.ts')).runDrill(words),
+      joinDefaults,
     });
+    const drill = drillRow(async (words) => (await import('../local-cluster/programs.ts')).runDrill(words));
+    return [...rows, haproxyRow(clusterListeners), drill];
   },
   lifeCycle: 'The cluster map describes only nodes and shards.',
 } satisfies Feature;

@@ -23,7 +23,8 @@ export default {
       async joinAtFirstStart(sources, tell) {
         const { joinAtFirstStart } = await import('../../cluster/admin/cli/first-start.ts');
         const { exitingOnSignal } = await import('../../runtime/lifecycle/signals.ts');
-        const start = { configSchema, sources, version, features, tell };
+        const { joinDefaults } = await import('../../actors/base/config/production.ts');
+        const start = { configSchema, sources, version, features, joinDefaults, tell };
         return await exitingOnSignal(() => joinAtFirstStart({ ...start, clock: systemClock, random: systemRandom }));
       },
       runNode: async (loaded, hooks) => (await import('../run-node.ts')).runNode(loaded, hooks, context),

@@ -8,7 +8,7 @@ import type { Liveness } from '../membership/liveness/liveness.ts';
 import type { LinkSlack } from '../mesh/link-slack.ts';
 import { type EdgeTargetParts, wholeTarget } from '../rpc/edge-target.ts';
 import { clusterApi } from './api.ts';
-import { listenersApi, withClusterListeners } from './balancer/cluster-listeners.ts';
+import { listenersApi, withClusterListeners } from './cluster-listeners.ts';
 import { answeringDrain, askingDrain } from './operations/peer-drain.ts';
 import { withRebuild } from './rebuild/rebuild-target.ts';
 import { answeringRepairs, repairPeerTopics, withRepairs } from './repair/repair-target.ts';

@@ -6,7 +6,7 @@ import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import { nodesMax } from '../membership/metadata/cluster-rules.ts';
 import { layouts } from '../membership/metadata/protocol.ts';
 import { clusterApi } from './api.ts';
-import { listenersApi } from './balancer/cluster-listeners.ts';
+import { listenersApi } from './cluster-listeners.ts';
 import { replicaRebuild } from './rebuild/api.ts';
 import { factsOf } from './status/facts.ts';
 import type { ClusterReport } from './status/report.ts';

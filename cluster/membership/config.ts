@@ -30,7 +30,7 @@ export const memberConfig = configPart({
         default: '',
         does:
           'Failure domain of this node, such as a rack, a room or an availability zone. Replicas are spread over zones ' +
-          'when there are several. Replicas in distant zones add their round-trip time to each message.',
+          'when there are several. Replicas in distant zones add their round-trip time to each write.',
       }),
       host: text({
         ...label,
@@ -43,10 +43,8 @@ export const memberConfig = configPart({
       keepsMail: flag({
         default: 'true',
         does:
-          'Whether this node stores replicas of mail. With false it only accepts and serves mail for the cluster: ' +
-          'its disk can be small and its failure loses no replica, but other nodes must store the mail. For a ' +
-          'storage-only node, keep this true and set smtp.listen, submission.listen, submissions.listen, ' +
-          'imap.listen, imaps.listen and http.listen to off.',
+          'Whether this node stores replicas. With false it only serves clients for the cluster: its disk can be ' +
+          'small and its failure loses no replica, but other nodes must store the data.',
       }),
     },
     join: {
@@ -81,7 +79,7 @@ export const memberConfig = configPart({
         does:
           'Longest silence that this node tolerates from another node, however slow the link or the machines are. ' +
           'A lower value speeds up failover on lossy links, at the risk of needless elections. It must be well above ' +
-          'the longest round trip, or the nodes consider each other down and accept no mail.',
+          'the longest round trip, or the nodes consider each other down and accept no writes.',
       }),
     },
   }),

@@ -6,9 +6,7 @@ import { type ClusterMap, isWitness } from '../membership/metadata/protocol.ts';
 
 export const backupViewOf = (map: ClusterMap | null): ClusterView | null => viewOf(map, feature.backupCut);
 
-export const acmeViewOf = (map: ClusterMap | null): ClusterView | null => viewOf(map, feature.acme);
-
-function viewOf(map: ClusterMap | null, needed: FeatureFlag): ClusterView | null {
+export function viewOf(map: ClusterMap | null, needed: FeatureFlag): ClusterView | null {
   if (map === null) return null;
   const runners = map.nodes.filter((node) => node.state !== 'removed' && !isWitness(node)).map(({ id }) => id);
   return { isFeatureOn: isOn(map, needed), generation: map.generation, runners };

@@ -25,7 +25,7 @@ import { openIdentity } from '../identity/founding.ts';
 import { type Identity, readLeft, readDiverged, writeDiverged } from '../identity/identity-files.ts';
 import { type Marks, openMarks } from '../identity/boot-records.ts';
 import { featureOff } from '../membership/metadata/codes.ts';
-import { feature, isOn, judgeFeatures, requireFeature } from '../membership/metadata/features.ts';
+import { isOn, judgeFeatures, requireFeature } from '../membership/metadata/features.ts';
 import { JoinService } from './join-service.ts';
 import { scrapeTargetsOf } from './scrape-targets.ts';
 import { scrapeTargets } from '../../runtime/node/scrape-port.ts';
@@ -54,15 +54,16 @@ import type { Transport } from '../mesh/transport.ts';
 import { MemberState } from './member-state.ts';
 import { NodeMesh } from './node-mesh.ts';
 import { untilServedAlone } from './served-alone.ts';
-import { type ListenerSections, sharedListenersOf } from '../identity/shared-listeners.ts';
+import type { SharedListeners } from '../identity/join-protocol.ts';
 import { commitsLost } from '../replication/codes.ts';
 
 export interface NodeClusterOptions {
   readonly config: Pick<
     ClusterConfig,
     'mesh' | 'node' | 'failureDetection' | 'dns' | 'discovery' | 'smtp' | 'http' | 'https' | 'hostname'
-  > &
-    ListenerSections;
+  >;
+  /** The listeners that a joining node may copy. */
+  readonly sharedListeners: SharedListeners;
   /** True if `mesh.listen` is the default. The node then starts even if the port is taken. */
   readonly isDefaultListen: boolean;
   readonly version: string;
@@ -165,7 +166,7 @@ export class NodeCluster {
       directory: directory.path,
       identity: () => this.#state.identity,
       staleToken: (refusal) => void this.#reporting.refused('a joining node', refusal),
-      ...(identity.isWitness === true ? {} : { listeners: sharedListenersOf(o.config) }),
+      ...(identity.isWitness === true ? {} : { listeners: o.sharedListeners }),
       planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
     });
     this.#spares = new SpareReplicaMonitor({
@@ -240,9 +241,6 @@ export class NodeCluster {
       clusterPort.publicHosts.handledBy(() => (this.#state.map === null ? [] : mailHostsOf(this.#state.map))),
       scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#state.map, this.#o.config.node.id, query)),
       clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#state.map)),
-      clusterPort.requireRetention.handledBy(() => {
-        if (this.#state.map !== null) requireFeature(this.#state.map, feature.keepDeleted);
-      }),
       clusterPort.requireFeature.handledBy((name) => {
         if (this.#state.map !== null) requireFeature(this.#state.map, name);
         else if (!isOn(this.#state.identity, name)) throw featureOff(name, []);
@@ -252,7 +250,7 @@ export class NodeCluster {
 
   /** Uses the remembered features until the cluster map is readable. */
   get keepsDeletedMail(): boolean {
-    return isOn(this.#state.map ?? this.#state.identity, feature.keepDeleted);
+    return isOn(this.#state.map ?? this.#state.identity, 'keepDeleted');
   }
 
   set copySettings(settings: CopySettings) {

@@ -12,7 +12,7 @@ import type { MemberAddress } from '../identity/identity-files.ts';
 import type { Marks } from '../identity/boot-records.ts';
 import { channel } from '../mesh/channel-multiplexer.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
-import { ownFeatures } from '../membership/metadata/features.ts';
+import { isOfRows } from '../membership/metadata/features.ts';
 import type { StatusReporter } from '../admin/status/status-reporter.ts';
 import { loggedEvents } from './event-logging.ts';
 import type { ClusterConfig } from '../membership/config.ts';
@@ -101,7 +101,7 @@ export class NodeMesh {
     const { clusterId } = directory.header;
     const { log, config } = this.#o;
     return new WebSocketTransport({
-      features: ownFeatures,
+      features: this.#o.about.features.filter((name) => !isOfRows(name)),
       clock,
       random,
       log,

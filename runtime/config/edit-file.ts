@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { parse, TomlError } from 'smol-toml';
 import { refused } from '../base/errors.ts';
 import { decodeTextFile } from '../base/text-file.ts';
-import { type ConfigSchema, type ConfigSources, formatConfigValues } from './load.ts';
+import { type ConfigSchema, type ConfigSources, formatConfigValues, type LoadedConfig } from './load.ts';
 import { findNodeFile, isNodeFileOwn, keepInNodeFile } from './node-file.ts';
 import { readTomlFile, type TomlTable } from './toml-file.ts';
 
@@ -170,3 +170,7 @@ function flatten(table: TomlTable, prefix = ''): Map<string, unknown> {
     }),
   );
 }
+
+/** Returns the defaults for the keys that no file, variable or option sets. */
+export const unsetOf = (defaults: KeyValues, { sources }: Pick<LoadedConfig, 'sources'>): KeyValues =>
+  new Map([...defaults].filter(([key]) => !sources.has(key)));

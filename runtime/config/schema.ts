@@ -29,6 +29,8 @@ type ValuesOf<Declared> = {
 /** The keys of one subsystem. Several parts may add keys to the same section. */
 export interface ConfigPart<Values = unknown> {
   keys(machine: Machine): Fields;
+  /** Sentences that an application adds to the descriptions of other parts, by key. */
+  readonly notes?: Readonly<Record<string, string>>;
   /** Returns defaults that depend on other keys, by key. It sees those of the parts before it. */
   derivedDefaults?(config: Values): Readonly<Record<string, number>>;
   /** Rejects values that contradict each other. @throws {OperationError} `badConfigValue` */
@@ -66,6 +68,12 @@ export const variablePrefix = 'RINGPOST_';
 export function keysOfParts(parts: readonly ConfigPart[], machine: Machine): ConfigKey[] {
   const keys = parts.flatMap((part) => keysOfFields(part.keys(machine), ''));
   invariant(new Set(keys.map(({ key }) => key)).size === keys.length, 'each configuration key is declared once');
+  for (const [name, note] of parts.flatMap(({ notes = {} }) => Object.entries(notes))) {
+    const at = keys.findIndex(({ key }) => key === name);
+    const noted = keys[at];
+    invariant(noted !== undefined, 'a note describes a declared configuration key');
+    keys[at] = { ...noted, does: `${noted.does} ${note}` };
+  }
   return keys;
 }
 

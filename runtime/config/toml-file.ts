@@ -38,7 +38,7 @@ function parse(path: string, text: string): TomlTable {
 }
 
 const duplicateHint =
-  'A key or section appears twice. Keep one line for each key. If the file has a section such as [smtp], put its keys there, without "smtp.".';
+  'A key or section appears twice. Keep one line for each key. If the file has a section such as [mesh], put its keys there, without "mesh.".';
 
 /** Names the usual causes of a syntax error, some of which are invisible in an editor. */
 function hintFor(line: string): string | null {
@@ -47,6 +47,6 @@ function hintFor(line: string): string | null {
     return 'The line has a non-breaking space or an invisible character. Retype it with ordinary spaces.';
   if (/^\s*(?:;|\/\/)/.test(line)) return 'A comment starts with #.';
   if (/=\s*(?!true\b|false\b|[\d_]+\s*(?:#|$))[^\s"'[{]/.test(line))
-    return 'Put text values in double quotes, for example hostname = "mail.example.org".';
+    return 'Put text values in double quotes, for example hostname = "node1.example.org".';
   return null;
 }

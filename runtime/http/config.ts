@@ -9,8 +9,8 @@ export const httpClientConfig = configPart({
     httpClient: {
       proxy: field({
         does:
-          'The proxy for outgoing HTTP and HTTPS: ACME, MTA-STS, webhooks, alerts, S3, OpenID Connect, log shipping and traces. ' +
-          'It must allow CONNECT to their ports. rspamd, Consul, etcd and other nodes are always reached directly. HTTPS_PROXY is not read.',
+          'The proxy for outgoing HTTP and HTTPS: S3, log shipping and traces. ' +
+          'It must allow CONNECT to their ports. Consul, etcd and other nodes are always reached directly. HTTPS_PROXY is not read.',
         default: '',
         form: 'an http or https URL without a path, such as http://proxy.example.net:3128, with an optional percent-encoded USER:PASSWORD@ before the host, or empty',
         isSecret: true,

@@ -63,8 +63,10 @@ export interface NodeCoverage {
 export const certificatesPort = {
   /** The runtime answers for a name. Older nodes reject it with `unknownTopic`. */
   ownCoverage: coreMethod<string, Coverage>('nodeCertificateCoverage'),
-  /** The cluster answers for a name. It leaves out the nodes that have no listener for mail clients. */
-  coverage: coreMethod<string, readonly NodeCoverage[]>('clusterCertificateCoverage'),
+  /** The cluster answers for a name. It leaves out the nodes that have no listener under any of the configuration keys. */
+  coverage: coreMethod<{ readonly name: string; readonly keys: readonly string[] }, readonly NodeCoverage[]>(
+    'clusterCertificateCoverage',
+  ),
   /** Answers null while ACME is off or the node is starting. */
   status: coreMethod<void, AcmeStatus | null>('acmeStatus'),
   /** Answers null while ACME is off. */

@@ -1,5 +1,6 @@
 /** The facts that `actors/` may ask about the cluster. `cluster/` answers them, and neither folder imports the other. */
 import type { ClusterFacts } from '../backup/source.ts';
+import type { Listener } from '../config/listeners.ts';
 import { coreMethod } from '../threads/core-method.ts';
 import type { FeatureFlag } from './feature-flags.ts';
 
@@ -62,6 +63,18 @@ export interface PublicHost {
   readonly takesMail: boolean;
 }
 
+/** By configuration key, such as `smtp.listen`. It is sent between nodes. */
+export type ListenersByKey = Readonly<Record<string, readonly Listener[]>>;
+
+export interface NodeListeners {
+  readonly node: string;
+  /** `host:port`, or empty if the mesh is off. */
+  readonly meshAddress: string;
+  readonly isStandby: boolean;
+  /** `unsupported`: the node runs a release that does not report its listeners. */
+  readonly listeners: ListenersByKey | 'unreachable' | 'unsupported';
+}
+
 /** The settings that the cluster map stores: `copies.leaderRegion` ('' for none) and `copies.durability`. */
 export interface RegionSettings {
   readonly leaderRegion: string;
@@ -75,8 +88,6 @@ export const clusterPort = {
   publicHosts: coreMethod<void, readonly PublicHost[]>('mailHosts'),
   /** Fails with `featureOff` until all nodes support backups. */
   backupFacts: coreMethod<void, ClusterFacts>('backupFacts'),
-  /** Fails with `featureOff` until all nodes can keep deleted mail. */
-  requireRetention: coreMethod<void, void>('requireRetention'),
   /** Fails with `featureOff` until all nodes support the feature. */
   requireFeature: coreMethod<FeatureFlag, void>('requireFeature'),
   regionSettings: coreMethod<void, RegionSettings>('regionSettings'),

@@ -16,19 +16,17 @@ export const nodeConfig = configPart({
       default: './data',
       form: 'a path',
       does:
-        'Data directory of this node, for its mail, replication log, generated certificate and admin socket. It ' +
+        'Data directory of this node, for its store, replication log, generated certificate and admin socket. It ' +
         'is created if it does not exist. Give each node its own directory on a local disk: the fsync latency of ' +
-        'that disk limits how fast mail is accepted.',
+        'that disk limits how fast writes are acknowledged.',
     }),
     hostname: text({
       default: machine.hostname,
       defaultText: 'the host name of the machine',
       pattern: hostnamePattern,
       tidy: (value) => (typeof value === 'string' ? value.trim().replace(/\.$/, '') : value),
-      form: 'a host name such as mail.example.org',
-      does:
-        'Host name used in the SMTP greeting, in Received headers and in the self-signed certificate. Other ' +
-        'servers distrust a name that is not fully qualified or does not resolve to this node.',
+      form: 'a host name such as node1.example.org',
+      does: 'Host name of this node, which its self-signed certificate also uses.',
     }),
     node: {
       id: text({
@@ -42,12 +40,6 @@ export const nodeConfig = configPart({
       }),
     },
   }),
-  warnings({ hostname }) {
-    if (hostname.includes('.')) return [];
-    return [
-      `hostname "${hostname}" is not fully qualified, so other servers may reject mail from this node. Set it to a name such as mail.example.org.`,
-    ];
-  },
 });
 
 export const dnsConfig = configPart({
@@ -59,17 +51,7 @@ export const dnsConfig = configPart({
         form: 'IP addresses such as 192.0.2.53 or 127.0.0.1:5353, separated by spaces or commas, or empty',
         tidy: (value) => trimmed(Array.isArray(value) ? value.join(', ') : value),
         pattern: /^(?:(?:\d+\.\d+\.\d+\.\d+(?::\d+)?|\[[\da-f:.]+\](?::\d+)?|[\da-f:]+)(?:[\s,]+|$))*$/i,
-        does:
-          'DNS resolvers for outbound mail with MTA-STS and DANE, the checks of inbound mail, reports, event webhooks, ' +
-          'the DNS names in mesh.seeds, and the checks of DNS records. The system resolver looks up the other services that an operator ' +
-          'names, such as S3, the ACME server, the identity provider, content filters, registries, the proxy, and the receivers of ' +
-          'alerts, logs and traces. It is also asked first for a webhook that may use private addresses. A nearby caching resolver works best.',
-      }),
-      trusted: flag({
-        default: 'false',
-        does:
-          'Whether to trust the DNSSEC validation of resolvers that are not on loopback, which DANE needs. Set it only ' +
-          'if nobody can alter the traffic between this node and its resolvers.',
+        does: 'DNS resolvers for the DNS names in mesh.seeds. A nearby caching resolver works best.',
       }),
     },
   }),
@@ -125,12 +107,6 @@ export const logConfig = configPart({
           'Minimum level of log lines, which are written to standard error as JSON. debug writes several lines per ' +
           'session.',
       }),
-      mailEventsToStderr: flag({
-        default: 'false',
-        does:
-          'Whether mail events and audit records are also written to standard error. Mail events are at least two lines per message, which ' +
-          'can exceed the rate limit of journald. The local log store and log shipping always get them.',
-      }),
       storeBytesMax: sizeBytes({
         default: 512 * mebibyte,
         min: 0,
@@ -157,7 +133,7 @@ export const storeConfig = configPart({
         min: 16 * mebibyte,
         max: 1024 * gibibyte,
         does:
-          'Free disk space below which new mail is rejected with 452. The node then hands over its shards. ' +
+          'Free disk space below which new data is rejected. The node then hands over its shards. ' +
           'Below a quarter of this value it accepts only deletions, and stops replicating while the other nodes ' +
           'have a majority. A higher value leaves space unused.',
       }),
@@ -166,7 +142,7 @@ export const storeConfig = configPart({
         min: 64 * mebibyte,
         max: 64 * 1024 * gibibyte,
         does:
-          'Maximum size of the store file. New mail is rejected at 90% of it. It reserves only address space, so ' +
+          'Maximum size of the store file. New data is rejected at 90% of it. It reserves only address space, so ' +
           'lower it only to limit disk use where the file system has no quota.',
       }),
       conversionBytesPerSecond: sizeBytes({
@@ -180,7 +156,7 @@ export const storeConfig = configPart({
       compression: flag({
         default: 'true',
         does:
-          'Whether this node compresses the mail and rows that it stores. A change affects only new data, and ' +
+          'Whether this node compresses the bodies and rows that it stores. A change affects only new data, and ' +
           'compressed data stays readable.',
       }),
       keyFile: text({

@@ -1,13 +1,14 @@
 /** A released node that leads the metadata shard accepts the level of a new node. Once the level is on, the release is refused. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { isOn, ownFeatures } from '../../cluster/membership/metadata/features.ts';
+import { isOn } from '../../cluster/membership/metadata/features.ts';
 import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { releaseLevels } from '../../runtime/node/feature-flags.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
 import { currentProgram, isLatest, releasedProgram, releases } from './releases.ts';
 import { startSite } from './site.ts';
+import { features as mailFeatures } from '../../app/kinds.ts';
 
 const waitMsMax = 120_000;
 const level = releaseLevels.at(-1)!;
@@ -22,7 +23,7 @@ async function raiseLevel(t: TestContext, commit: string): Promise<void> {
   joiner.program = currentProgram;
   await cluster.join(joiner, founder);
   await until('the start of the new node is recorded', async () => (await announced()) !== undefined, waitMsMax);
-  assert.deepEqual(await announced(), ownFeatures.toSorted());
+  assert.deepEqual(await announced(), mailFeatures.toSorted());
   assert.equal(isOn(await map(), level), false);
   const released = (await map())?.features ?? assert.fail('the release has no features');
 

@@ -5,7 +5,7 @@ import { posix } from 'node:path';
 import { test } from 'node:test';
 import { configSchema } from '../../app/config.ts';
 import { saveKeys } from '../../runtime/config/edit-file.ts';
-import { challengeListener, productionListeners, productionMesh } from '../../runtime/config/production.ts';
+import { challengeListener, productionListeners, productionMesh } from '../../actors/base/config/production.ts';
 import { tempDir } from '../support/process-place.ts';
 import { readRepository, type SourceFile } from '../tidy/repository.ts';
 import { isUnknownName, ringpostCallsIn, usageErrorOf } from './commands.ts';

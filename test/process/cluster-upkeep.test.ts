@@ -9,7 +9,6 @@ import { test, type TestContext } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
 import { nodeProgram } from '../../drill/harness/child.ts';
 import { caHash } from '../../cluster/identity/certificates.ts';
-import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import { earlierProgram, hasHistory } from '../support/earlier-program.ts';
 import { type ProcessCluster, startCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
@@ -19,6 +18,7 @@ import { programPath } from '../../drill/harness/process-node.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
+import { features as mailFeatures } from '../../app/kinds.ts';
 
 interface CaStatus {
   readonly authority: string;
@@ -82,7 +82,7 @@ async function upgradeAll(t: TestContext, cluster: ProcessCluster): Promise<void
   }
   const isOn = async (): Promise<boolean> => {
     const report = await cluster.node('n1').report();
-    return ownFeatures.every((name) => report?.map?.features?.includes(name));
+    return mailFeatures.every((name) => report?.map?.features?.includes(name));
   };
   await until('what all can do is switched on', isOn, 30_000);
 }

@@ -7,7 +7,6 @@
  * the rest, which is looked for here in all that is written while such a node is a member. What else an older program did is
  * shown by a process test with a real one (`../process/cluster-upkeep.test.ts`).
  */
-import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import { cutActors } from '../../runtime/actor/cut/protocol.ts';
 import type { WriteSet } from '../../runtime/actor/log.ts';
@@ -16,6 +15,7 @@ import { keyParts, keyspace } from '../../runtime/store/keys.ts';
 import type { Machine } from '../../library/simulator/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
 import { nature } from '../../library/simulator/timeline.ts';
+import { features as mailFeatures } from '../../app/kinds.ts';
 
 /** From its next start on it runs this program. */
 export function upgrade(world: SimWorld, machine: Machine, forMs: number): void {
@@ -60,6 +60,6 @@ const hasStarted = (map: ClusterMap | null, id: Machine['id']): boolean =>
 /** All are upgraded, and something that they can do is not switched on. */
 export function whatIsOff({ machines }: Pick<SimWorld, 'machines'>, map: ClusterMap): string | null {
   if (machines.some(({ isEarlier }) => isEarlier)) return null;
-  const off = ownFeatures.filter((name) => map.features?.includes(name) !== true);
+  const off = mailFeatures.filter((name) => map.features?.includes(name) !== true);
   return off.length === 0 ? null : `all nodes can do ${off.join(' and ')}, and it is not switched on`;
 }

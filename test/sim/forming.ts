@@ -4,7 +4,6 @@
  */
 import { hash } from 'node:crypto';
 import type { AboutNode } from '../../cluster/membership/node-description.ts';
-import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import { theCluster } from '../../cluster/membership/metadata/protocol.ts';
 import type { MetadataClient } from '../../cluster/membership/metadata-client.ts';
 import type { AskOptions } from '../../runtime/actor/actor.ts';
@@ -19,6 +18,7 @@ import { simClusterId } from '../../library/simulator/greeter.ts';
 import type { Machine } from '../../library/simulator/machine.ts';
 import type { Dice } from '../../library/simulator/random.ts';
 import type { SimWorld } from './world/sim-world.ts';
+import { features as mailFeatures } from '../../app/kinds.ts';
 
 const againMs = 150;
 const lookEveryMs = 200;
@@ -44,7 +44,7 @@ const duties = { keepsMail: true, takesMail: false, hostname: '' };
 
 export function aboutOf({ plan, machines }: SimWorld, machine: Machine): AboutNode {
   const index = machines.indexOf(machine);
-  const features = machine.isEarlier ? [] : ownFeatures;
+  const features = machine.isEarlier ? [] : mailFeatures;
   const zone = plan.zones === 1 ? '' : `z${index % plan.zones}`;
   const label = plan.regions === null ? {} : { region: plan.regions.labels[index]! };
   return { address: `${machine.id}:4700`, ...label, zone, host: `h${index}`, version: 'sim', features, duties };

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { isPublicName } from '../../../runtime/config/production.ts';
+import { isPublicName } from '../../base/config/production.ts';
 import { clusterPort, type PublicHost } from '../../../runtime/node/cluster-port.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
 import { clientServicesOf } from '../../base/config/client-services.ts';

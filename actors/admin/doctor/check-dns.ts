@@ -1,6 +1,6 @@
 /** The checks `dns` and `reverse-dns`. `../dns/dns-check.ts` compares the records; this file chooses them and rates the differences. */
 import { BlockList, isIPv4 } from 'node:net';
-import { isPublicName } from '../../../runtime/config/production.ts';
+import { isPublicName } from '../../base/config/production.ts';
 import { clientServicesOf } from '../../base/config/client-services.ts';
 import { type CheckedRecord, checkRecords, checkReverse, isLocalAnswer, localAnswerFix } from '../dns/dns-check.ts';
 import { recordsToPublish, zoneLine } from '../dns/dns-records.ts';

@@ -52,7 +52,9 @@ export const doctorClients = adminRow({
     const setting = (key: string): string => settings[key]?.value ?? '';
     const name = setting('clients.hostname');
     const hosts = (await clusterPort.publicHosts.call(context.core).catch(ifUnknown)) ?? [];
-    const nodes = (await certificatesPort.coverage.call(context.core, name || context.hostname).catch(ifUnknown)) ?? [];
+    const keys = ['imap', 'imaps', 'pop3', 'pop3s', 'submission', 'submissions'].map((section) => `${section}.listen`);
+    const asked = { name: name || context.hostname, keys };
+    const nodes = (await certificatesPort.coverage.call(context.core, asked).catch(ifUnknown)) ?? [];
     const origin = sharedOrigin(context.ownOrigin, name);
     const movesSignIn = origin !== '' && setting('oidc.issuer') !== '' && setting('auth.publicUrl') === '';
     const redirectUri = movesSignIn ? `${origin}/auth/oidc/callback` : null;

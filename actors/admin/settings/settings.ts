@@ -10,7 +10,7 @@ import { keepDeletedKey } from '../../user-data/mailbox/protocol.ts';
 import { clusterSettings, isMapSetting, tidySettingKey, type SettingCatalogue } from '../../base/settings/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { adminRow } from '../admin-context.ts';
-import { applyRetention, requireRetentionSupport } from '../mailbox/recovery/retention-admin.ts';
+import { applyRetention } from '../mailbox/recovery/retention-admin.ts';
 import { requireFeature, requireRouteSupport } from '../require-feature.ts';
 import { allSettings, getMapSetting, setMapSetting } from './map-settings.ts';
 
@@ -24,7 +24,7 @@ export const settingsSet = adminRow({
   async run(context, { key, value }) {
     const name = tidySettingKey(key);
     if (isMapSetting(name)) return await setMapSetting(context, name, value);
-    if (key.trim() === keepDeletedKey && value !== null) await requireRetentionSupport(context);
+    if (key.trim() === keepDeletedKey && value !== null) await requireFeature(context, 'keepDeleted');
     // An older node would accept what the others refuse, and would hide the setting from them whenever it leads the settings.
     if (key.trim() === 'inbound.enforce' && value?.trim().toLowerCase() === 'true') {
       await requireFeature(context, 'inboundChecks');

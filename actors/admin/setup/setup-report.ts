@@ -7,7 +7,7 @@ import { safeText } from '../../../runtime/cli/units.ts';
 import { formatHostPort } from '../../../runtime/config/host-ports.ts';
 import { isInstalledData, startCommandFor } from '../../../runtime/config/installation.ts';
 import { isLoopback, isLoopbackAddress } from '../../../runtime/config/loopback.ts';
-import { productionListeners } from '../../../runtime/config/production.ts';
+import { productionListeners } from '../../base/config/production.ts';
 import { keySourcesOf } from '../../../runtime/node/config.ts';
 import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
 import { clientListeners, type MailConfig } from '../../base/config/config.ts';

@@ -1,19 +1,15 @@
 /** The table of the cluster's subcommands. */
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { haproxyRow } from '../balancer/haproxy-row.ts';
 import { rebuildRow } from '../rebuild/rebuild-row.ts';
 import { standbyRows } from '../standby/standby-rows.ts';
 import { clusterRows } from './cluster-rows.ts';
-import { drillRow, type StartDrill } from './drill-row.ts';
 import { type FormingCommands, formingRows } from './forming-rows.ts';
 import { memberRows } from './member-rows.ts';
 import { promoteRow } from './promote-row.ts';
 import { type UpgradeRowOptions, upgradeRow } from './upgrade-row.ts';
 
 /** What they need of the whole program. */
-export interface ClusterCommands extends FormingCommands, UpgradeRowOptions {
-  readonly startDrill: StartDrill;
-}
+export type ClusterCommands = FormingCommands & UpgradeRowOptions;
 
 export function clusterCliRows(commands: ClusterCommands): readonly CliRow[] {
   return [
@@ -24,7 +20,5 @@ export function clusterCliRows(commands: ClusterCommands): readonly CliRow[] {
     rebuildRow,
     promoteRow,
     upgradeRow(commands),
-    haproxyRow,
-    drillRow(commands.startDrill),
   ];
 }

@@ -82,12 +82,6 @@ export const joinUnfinished = (directory: string): OperationError =>
     fix: 'run "ringpost join" again, start with RINGPOST_JOIN_TOKEN, or choose another directory.',
   });
 
-export const drillFailed = (): OperationError =>
-  refused('drillFailed', {
-    problem: 'The drill failed.',
-    fix: 'read its findings above. Use --keep to keep the logs of its nodes.',
-  });
-
 export const leaveUnfinished = (directory: string): OperationError =>
   tryLater('leaveUnfinished', {
     problem: 'The node stopped before it finished leaving.',

@@ -23,7 +23,8 @@ import { seedLookup } from '../../membership/gossip/seed-lookup.ts';
 import { joinSeedsMissing, joinTokenNeeded, joinTokenUnusable, joinUnfinished } from './codes.ts';
 import type { JoinOrder } from './forming.ts';
 
-export interface FirstStart extends Pick<JoinOrder, 'configSchema' | 'sources' | 'version' | 'clock' | 'random'> {
+export interface FirstStart
+  extends Pick<JoinOrder, 'configSchema' | 'sources' | 'version' | 'clock' | 'random' | 'joinDefaults'> {
   readonly features: () => Promise<readonly string[]>;
   /** Reports progress to the operator. */
   readonly tell: (text: string) => void;
@@ -70,6 +71,7 @@ export async function joinAtFirstStart(start: FirstStart): Promise<boolean> {
     role: role === 'witness' ? 'witness' : 'full',
     isStandby: role === 'standby',
     features: await start.features(),
+    joinDefaults: start.joinDefaults,
   };
   const order = clusterDefaults ? withDefaults(given) : given;
   tell(`${config.data} has no node yet. Joining a cluster as ${given.node}, through ${config.mesh.seeds.join(', ')}.`);

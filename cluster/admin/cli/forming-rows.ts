@@ -12,7 +12,7 @@ import type { Formed, JoinOrder } from './forming.ts';
 import type { TakenDefaults } from './join-defaults.ts';
 import { dryRun, notePlan } from './member-rows.ts';
 
-export interface FormingCommands {
+export interface FormingCommands extends Pick<JoinOrder, 'joinDefaults'> {
   readonly configSchema: ConfigSchema<ClusterConfig>;
   /** Of the program. */
   readonly version: string;
@@ -131,6 +131,7 @@ function joinRow(commands: FormingCommands): CliRow {
         isStandby,
         version: commands.version,
         features: await commands.features(),
+        joinDefaults: commands.joinDefaults,
         clock: cli.clock,
         random: cli.random,
       };
@@ -146,7 +147,8 @@ function joinRow(commands: FormingCommands): CliRow {
       if (takesDefaults) await noteKeyFile(cli, order);
       const nodes = formed.members.map(({ id }) => id).join(', ');
       const what = isWitness ? 'the witness of' : isStandby ? 'a standby of' : 'a member of';
-      await printFormed(cli, input, formed, `${formed.node} is now ${what} cluster ${formed.clusterId} (${nodes}).`);
+      const joined = `${formed.node} is now ${what} cluster ${formed.clusterId} (${nodes}).`;
+      await printFormed(cli, input, formed, joined, formed.defaults && commands.joinDefaults?.nextStep);
     },
   };
 }
@@ -173,6 +175,7 @@ async function printFormed(
   input: Input,
   formed: Formed & { readonly defaults?: TakenDefaults },
   what: string,
+  nextStep?: string,
 ): Promise<void> {
   const { dataDirectory, nodeFile, meshAddress } = formed;
   const config = input.option('config');
@@ -186,9 +189,7 @@ async function printFormed(
       `Mesh address: ${at}`,
       ...listenerLines(formed.defaults),
       `Start it with: ${start}`,
-      ...(formed.defaults === undefined
-        ? []
-        : ['Then publish the records that "ringpost dns DOMAIN" adds for it, and run "ringpost doctor".']),
+      ...(nextStep === undefined ? [] : [nextStep]),
     ].join('\n'),
   );
 }

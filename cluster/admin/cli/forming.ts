@@ -38,7 +38,7 @@ import {
   nodeExists,
   nodeIdNotInFile,
 } from './codes.ts';
-import { saveListeners, type TakenDefaults } from './join-defaults.ts';
+import { type JoinDefaults, saveListeners, type TakenDefaults } from './join-defaults.ts';
 
 export interface FormingOrder {
   readonly configSchema: ConfigSchema<ClusterConfig>;
@@ -59,6 +59,8 @@ export interface JoinOrder extends FormingOrder {
   readonly isStandby?: boolean;
   /** Whether `store.keyFile` is created if it does not exist. */
   readonly createsKey?: boolean;
+  /** Absent for an application without listeners. */
+  readonly joinDefaults?: JoinDefaults | undefined;
   /** Of the program. */
   readonly version: string;
   readonly features: readonly string[];

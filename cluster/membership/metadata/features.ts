@@ -44,6 +44,7 @@ function condensed(names: readonly string[]): string[] {
 /** Returns the list that a program with these flags announces. */
 export const announcedNames = (flags: readonly string[]): string[] => condensed(flags.map(nameOf));
 
+/** The names that every application announces. */
 export const ownFeatures: readonly string[] = announcedNames([...Object.values(feature), ...releaseLevels]);
 
 /** Returns the names of `needed` that `offered` lacks. Compare lists only with this, because a level includes all lower ones. */
@@ -54,12 +55,16 @@ export const missingFeatures = (needed: readonly string[], offered: readonly str
  * With the rows that actors write: a kind whose rows have a new version is a feature by itself, `mailbox.2`, so that nobody has
  * to remember it here.
  */
-export function featuresOfProgram(kinds: Iterable<{ readonly kind: string; readonly rowVersion: number }>): string[] {
+export function featuresOfProgram(
+  kinds: Iterable<{ readonly kind: string; readonly rowVersion: number }>,
+  applicationFlags: readonly string[] = [],
+): string[] {
   const rows = [...kinds].flatMap(({ kind, rowVersion }) =>
     Array.from({ length: rowVersion - 1 }, (_, below) => `${kind}${rowsMark}${below + 2}`),
   );
-  invariant(ownFeatures.length + rows.length <= featuresMax, 'released nodes accept the list of features');
-  return [...ownFeatures, ...rows].sort();
+  const names = [...ownFeatures, ...applicationFlags, ...rows];
+  invariant(names.length <= featuresMax, 'released nodes accept the list of features');
+  return names.sort();
 }
 
 const rowsMark = '.';

@@ -28,7 +28,7 @@ const commonKeys = (receiver: string) => ({
   level: oneOf({
     default: 'info',
     values: recordLevels,
-    does: `Minimum level of the records that are sent to ${receiver}. Lines other than mail events must also pass log.level. Audit records are always sent.`,
+    does: `Minimum level of the records that are sent to ${receiver}. Lines other than events must also pass log.level. Audit records are always sent.`,
   }),
   caFile: path(`PEM file with the certificate authorities to trust for ${receiver}, instead of the built-in ones.`),
 });
@@ -178,7 +178,7 @@ function plainTextWarnings(log: Readonly<Record<'elasticsearch' | 'splunk' | 'sy
   return (['elasticsearch', 'splunk', 'syslog'] as const).flatMap((name) => {
     const target = URL.parse(log[name].url);
     if (target === null || ['https:', 'tls:'].includes(target.protocol) || isLocal(target)) return [];
-    return [`log.${name}.url does not use TLS, so mail addresses and any credentials cross the network unencrypted.`];
+    return [`log.${name}.url does not use TLS, so personal data and any credentials cross the network unencrypted.`];
   });
 }
 

@@ -14,7 +14,7 @@ import { systemNetwork } from '../../../actors/admin/doctor/network-probes.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { configSchema } from '../../../app/config.ts';
-import { productionListeners } from '../../../runtime/config/production.ts';
+import { productionListeners } from '../../../actors/base/config/production.ts';
 import { doctorCluster } from '../../../actors/admin/doctor/doctor-admin.ts';
 import { type RemoteScript, startRemote } from '../../support/courier-remote.ts';
 import { adminWorld } from './admin-world.ts';

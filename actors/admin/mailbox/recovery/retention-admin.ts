@@ -1,10 +1,9 @@
 /** The admin API endpoints for deleted mail that is kept (`mailbox.keepDeleted`). */
 import { z } from 'zod';
 import { type ErrorData, errorData, OperationError, tryLater } from '../../../../runtime/base/errors.ts';
-import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
 import { keepDeletedKey, mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';
-import { ask, ifUnknown, listArgs, listPage, type ListPage, mailboxOf, query, settingOf } from '../../directory.ts';
+import { ask, listArgs, listPage, type ListPage, mailboxOf, query, settingOf } from '../../directory.ts';
 import { mapBounded } from '../../map-bounded.ts';
 
 const pageMessages = 500;
@@ -82,11 +81,6 @@ export const mailboxPurgeDeleted = adminRow({
 async function mailboxPage(context: AdminContext, after: ListPage['next']) {
   const { entries, next } = await listPage(context, { domain: null, after, limit: 500 });
   return { ids: entries.flatMap(({ type, mailboxId }) => (type === 'account' && mailboxId ? [mailboxId] : [])), next };
-}
-
-/** @throws {OperationError} `featureOff` while a node of the cluster cannot keep deleted mail */
-export async function requireRetentionSupport({ core }: AdminContext): Promise<void> {
-  await clusterPort.requireRetention.call(core).catch(ifUnknown);
 }
 
 /** Sends the current `mailbox.keepDeleted` to every mailbox. An unavailable mailbox does not stop the others. */

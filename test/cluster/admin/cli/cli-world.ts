@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { startAdminApi } from '../../../../actors/edge/http/admin-api.ts';
-import { drillRow } from '../../../../cluster/admin/cli/drill-row.ts';
+import { drillRow } from '../../../../actors/admin/drill-row.ts';
 import { formingRows } from '../../../../cluster/admin/cli/forming-rows.ts';
 import { upgradeRow } from '../../../../cluster/admin/cli/upgrade-row.ts';
 import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
@@ -21,6 +21,7 @@ import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { configSchema } from '../../../../app/config.ts';
 import { settingNames, splitSets, catalogues } from '../../../support/tables.ts';
 import { commandsWith, commandTable } from '../../../support/command-table.ts';
+import { joinDefaults } from '../../../../actors/base/config/production.ts';
 
 export interface Said {
   readonly status: number;
@@ -39,6 +40,7 @@ export const allRows: readonly CliRow[] = commandsWith([
     splitSets,
     settingNames,
     keepFirstSettings,
+    joinDefaults,
   }),
   upgradeRow({ version: '0.2.0', features: () => Promise.resolve(ownFeatures) }),
   drillRow((words) => {

@@ -16,6 +16,7 @@ import { holdsNode, readDataHeader, restoreMarkerName } from '../../../../runtim
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { clusterId, identityWorld, n1, openDoor, started } from '../../identity/identity-world.ts';
 import { emptyDirectory } from './cli-world.ts';
+import { joinDefaults } from '../../../../actors/base/config/production.ts';
 
 const unusedToken = formatToken({ caHash: 'A'.repeat(43), secret: 'A'.repeat(27) });
 const seeds = { RINGPOST_MESH_SEEDS: '127.0.0.1:2580' };
@@ -23,6 +24,7 @@ const seeds = { RINGPOST_MESH_SEEDS: '127.0.0.1:2580' };
 function firstStart(data: string, env: Record<string, string>, clock: Clock = new FakeClock()): Promise<boolean> {
   return joinAtFirstStart({
     configSchema,
+    joinDefaults,
     sources: { withNodeFile: true, env, sets: [`data=${data}`] },
     version: '0.1.0',
     features: () => Promise.resolve(ownFeatures),

@@ -3,16 +3,17 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { JoinOrder } from '../../../../cluster/admin/cli/forming.ts';
 import { saveListeners, withDefaults } from '../../../../cluster/admin/cli/join-defaults.ts';
-import { sharedListenersOf } from '../../../../cluster/identity/shared-listeners.ts';
+import { sharedListenersOf } from '../../../../actors/base/config/shared-listeners.ts';
 import { systemClock as clock } from '../../../../runtime/base/clock.ts';
 import { systemRandom as random } from '../../../../runtime/base/random.ts';
 import { configSchema } from '../../../../app/config.ts';
 import { tempDir } from '../../../support/process-place.ts';
+import { joinDefaults } from '../../../../actors/base/config/production.ts';
 
 function orderOf(t: TestContext, ...sets: string[]): JoinOrder {
   const sources = { withNodeFile: true, sets: [`data=${tempDir(t)}`, ...sets] };
   const asked = { address: '192.0.2.1:2580', token: '', role: 'full', version: '0', features: [] } as const;
-  return { ...asked, configSchema, sources, node: null, clock, random };
+  return { ...asked, configSchema, joinDefaults, sources, node: null, clock, random };
 }
 
 void test('the node is named after its host, and a host name is required', (t) => {

@@ -12,14 +12,15 @@ import {
   isOn,
   judgeFeatures,
   missingFeatures,
-  ownFeatures,
   requireFeature,
 } from '../../../../cluster/membership/metadata/features.ts';
 import type { ClusterMap } from '../../../../cluster/membership/metadata/protocol.ts';
 import type { FeatureFlag } from '../../../../runtime/node/feature-flags.ts';
 import { foundedBench, mark, startOf } from './cluster-bench.ts';
+import { features as mailFeatures } from '../../../../app/kinds.ts';
+import { mailFlags } from '../../../../actors/base/mail-flags.ts';
 
-const namedFlags = ownFeatures.filter((name) => !name.startsWith('level-'));
+const namedFlags = mailFeatures.filter((name) => !name.startsWith('level-'));
 /** Two flags in each of 100 releases, from 1.0.0 to 5.19.0. */
 const inventedFlags = Array.from(
   { length: 200 },
@@ -38,9 +39,9 @@ function mapOf(lists: readonly (readonly string[])[], on: readonly string[] = []
 
 void test('features: a program announces the 26 flags of 0.1.0 and one level, which is not a row version', () => {
   assert.equal(namedFlags.length, 26, 'The list of names is closed. Fix: gate the feature on a release level.');
-  assert.equal(ownFeatures.length, 27);
-  assert.deepEqual(ownFeatures.filter(isOfRows), []);
-  assert.throws(() => featuresOfProgram([{ kind: 'mailbox', rowVersion: 39 }]), /released nodes accept/);
+  assert.equal(mailFeatures.length, 27);
+  assert.deepEqual(mailFeatures.filter(isOfRows), []);
+  assert.throws(() => featuresOfProgram([{ kind: 'mailbox', rowVersion: 39 }], mailFlags), /released nodes accept/);
 });
 
 void test('features: the stored list keeps its length through 200 flags, and each downgrade is refused', () => {
@@ -82,10 +83,10 @@ void test('features: start, join and upgrade check refuse exactly the programs b
 });
 
 void test('features: a gate on a level names the version and the nodes that are behind', () => {
-  const mixed = mapOf([ownFeatures, namedFlags, listOf(100)]);
+  const mixed = mapOf([mailFeatures, namedFlags, listOf(100)]);
   assert.throws(() => requireFeature(mixed, '0.2.0'), { code: 'featureOff', message: /version 0\.2\.0\), and n2 has/ });
   assert.ok(isOn(mixed, 'sieve'));
-  assert.ok(isOn(mapOf([ownFeatures, listOf(100)]), '0.2.0'));
+  assert.ok(isOn(mapOf([mailFeatures, listOf(100)]), '0.2.0'));
 });
 
 void test('features: a name that only resembles a level is compared as a name', () => {

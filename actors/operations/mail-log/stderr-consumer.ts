@@ -1,7 +1,7 @@
 /** Copies mail events to standard error. All other lines are written there by the thread that logs them. */
-import { safeText } from '../../base/safe-text.ts';
-import { LineOutput } from '../line-output.ts';
-import type { LogConsumer } from './record.ts';
+import { safeText } from '../../../runtime/base/safe-text.ts';
+import { LineOutput } from '../../../runtime/observe/line-output.ts';
+import type { LogConsumer } from '../../../runtime/observe/logs/record.ts';
 
 /** PIPE_BUF: a longer write could be interleaved with the lines of other threads. */
 const pieceBytesMax = 4_096;

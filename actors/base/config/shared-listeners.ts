@@ -1,8 +1,7 @@
 /** The listeners that a node offers to `ringpost join --cluster-defaults`, in a form that also fits another machine. */
-import { formatHostPort } from '../../runtime/config/host-ports.ts';
-import type { Listener } from '../../runtime/config/listeners.ts';
-import { isLoopback } from '../../runtime/config/loopback.ts';
-import type { SharedListeners } from './join-protocol.ts';
+import { formatHostPort } from '../../../runtime/config/host-ports.ts';
+import type { Listener } from '../../../runtime/config/listeners.ts';
+import { isLoopback } from '../../../runtime/config/loopback.ts';
 
 /** Each section with the TLS mode that needs no mention. `http.listen` is private to a machine, and is not shared. */
 const usualTls = {
@@ -24,7 +23,7 @@ export type ListenerSections = { readonly [Name in Section]?: { readonly listen:
 const sections = Object.keys(usualTls) as Section[];
 export const sharedListenerKeys: readonly string[] = sections.map((section) => `${section}.listen`);
 
-export function sharedListenersOf(config: ListenerSections): SharedListeners {
+export function sharedListenersOf(config: ListenerSections): Readonly<Record<string, string | null>> {
   return Object.fromEntries(
     sections.map((section) => [`${section}.listen`, valueOf(config[section]?.listen ?? [], usualTls[section])]),
   );

@@ -3,7 +3,7 @@ import { isIP, isIPv6 } from 'node:net';
 import { formatHostPort, parseHostPort } from '../../../runtime/config/host-ports.ts';
 import type { Listener } from '../../../runtime/config/listeners.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
-import type { ListenersByKey, NodeListeners } from './cluster-listeners.ts';
+import type { ListenersByKey, NodeListeners } from '../../../runtime/node/cluster-port.ts';
 import { listenersUnknown, nothingToBalance } from './codes.ts';
 import { type Service, services } from './services.ts';
 

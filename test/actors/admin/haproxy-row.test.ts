@@ -1,15 +1,16 @@
 /** `ringpost config haproxy`, from the listeners of the nodes to the text. A real HAProxy runs it in test/peers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientListeners } from '../../../../actors/base/config/config.ts';
-import { listenersApi, withClusterListeners } from '../../../../cluster/admin/balancer/cluster-listeners.ts';
-import { haproxyRow } from '../../../../cluster/admin/balancer/haproxy-row.ts';
-import { nodeId } from '../../../../runtime/base/ids.ts';
-import { refused } from '../../../../runtime/base/errors.ts';
-import type { Cli } from '../../../../runtime/cli/cli-row.ts';
-import { Input } from '../../../../runtime/cli/input.ts';
-import { configSchema } from '../../../../app/config.ts';
-import type { CoreTarget } from '../../../../runtime/threads/core-target.ts';
+import { clientListeners } from '../../../actors/base/config/config.ts';
+import { listenersApi, withClusterListeners } from '../../../cluster/admin/cluster-listeners.ts';
+import { haproxyRow } from '../../../actors/admin/balancer/haproxy-row.ts';
+import { nodeId } from '../../../runtime/base/ids.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import { Input } from '../../../runtime/cli/input.ts';
+import { configSchema } from '../../../app/config.ts';
+import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import { clusterListeners } from '../../../cluster/admin/endpoints.ts';
 
 interface TestNode {
   /** Configuration keys, or why the node does not tell them. */
@@ -43,7 +44,7 @@ async function generate(nodes: readonly TestNode[], options: ConstructorParamete
     note: () => undefined,
     print: async (value: object) => void Object.assign(result, value),
   };
-  await haproxyRow.run(cli as unknown as Cli, new Input(new Map(), options));
+  await haproxyRow(clusterListeners).run(cli as unknown as Cli, new Input(new Map(), options));
   const linesOf = (title: string, word: string): string[] =>
     (result.config.split('\n\n').find((section) => section.startsWith(`${title}\n`)) ?? '')
       .split('\n  ')

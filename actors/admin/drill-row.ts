@@ -3,9 +3,9 @@
  *
  * Leaves to others: the drill, a program of its own (`test/tools/drill/`), which a package carries for this.
  */
-import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import type { Input } from '../../../runtime/cli/input.ts';
-import { drillFailed } from './codes.ts';
+import { type OperationError, refused } from '../../runtime/base/errors.ts';
+import type { CliRow } from '../../runtime/cli/cli-row.ts';
+import type { Input } from '../../runtime/cli/input.ts';
 
 /** Runs the drill's program on this terminal. @returns its exit status */
 export type StartDrill = (words: readonly string[]) => Promise<number>;
@@ -13,6 +13,12 @@ export type StartDrill = (words: readonly string[]) => Promise<number>;
 const valued = ['nodes', 'minutes', 'seed', 'faults'] as const;
 const flags = ['in-only', 'keep', 'json'] as const;
 const nodesDefault = '3';
+
+const drillFailed = (): OperationError =>
+  refused('drillFailed', {
+    problem: 'The drill failed.',
+    fix: 'read its findings above. Use --keep to keep the logs of its nodes.',
+  });
 
 export function drillRow(start: StartDrill): CliRow {
   return {

@@ -1,7 +1,8 @@
 /** The configuration of a public mail server, which `ringpost setup` and `ringpost join --cluster-defaults` write. */
-import { refused } from '../base/errors.ts';
-import type { KeyValues } from './edit-file.ts';
-import type { LoadedConfig } from './load.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import type { KeyValues } from '../../../runtime/config/edit-file.ts';
+import type { LoadedConfig } from '../../../runtime/config/load.ts';
+import { sharedListenerKeys } from './shared-listeners.ts';
 
 /** Port 143 is left out, because RFC 8314 §3 prefers implicit TLS and all current mail clients support it. */
 export const productionListeners: KeyValues = new Map([
@@ -14,10 +15,6 @@ export const productionListeners: KeyValues = new Map([
 export const productionMesh: KeyValues = new Map([['mesh.listen', ':2580']]);
 /** For the HTTP-01 challenges of ACME. */
 export const challengeListener: KeyValues = new Map([['acme.listen', ':80']]);
-
-/** Returns the defaults for the keys that no file, variable or option sets. */
-export const unsetOf = (defaults: KeyValues, { sources }: Pick<LoadedConfig, 'sources'>): KeyValues =>
-  new Map([...defaults].filter(([key]) => !sources.has(key)));
 
 /** Whether other servers could find the name in the DNS. */
 export const isPublicName = (host: string): boolean =>
@@ -36,3 +33,12 @@ export function requireHostname({ config, sources }: LoadedConfig<{ readonly hos
     fix: 'add --hostname with the name that the MX record will point to, such as --hostname mx1.example.org.',
   });
 }
+
+/** The mail server's values for `ringpost join --cluster-defaults`. */
+export const joinDefaults = {
+  values: productionMesh,
+  listenerKeys: sharedListenerKeys,
+  usualListeners: new Map([...productionListeners, ...challengeListener]),
+  requireHostname,
+  nextStep: 'Then publish the records that "ringpost dns DOMAIN" adds for it, and run "ringpost doctor".',
+};

@@ -4,12 +4,13 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { formatHostPort, parseHostPort } from '../../../runtime/config/host-ports.ts';
-import { clusterListeners } from '../endpoints.ts';
+import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { NodeListeners } from '../../../runtime/node/cluster-port.ts';
 import { type BalancerPlan, planBalancer } from './balancer-plan.ts';
 import { type Frontends, haproxyConfig } from './haproxy-config.ts';
 import { services } from './services.ts';
 
-export const haproxyRow: CliRow = {
+export const haproxyRow = (clusterListeners: AdminRow<Record<string, never>, readonly NodeListeners[]>): CliRow => ({
   name: 'config haproxy',
   permission: clusterListeners.permission,
   summary: 'Print an HAProxy configuration for the current cluster',
@@ -44,7 +45,7 @@ export const haproxyRow: CliRow = {
     for (const warning of plan.warnings) cli.note(`warning: ${warning}`);
     await cli.print({ config: haproxyConfig(plan, frontends), warnings: plan.warnings }, ({ config }) => config);
   },
-};
+});
 
 const withoutBrackets = (host: string): string => host.replace(/^\[(.*)\]$/, '$1');
 

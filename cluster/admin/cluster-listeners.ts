@@ -1,26 +1,14 @@
 /** Collects the client listeners and certificates of all nodes. They are in each node's own configuration, and not in the cluster map. */
-import { OperationError } from '../../../runtime/base/errors.ts';
-import { type NodeId, nodeId } from '../../../runtime/base/ids.ts';
-import type { Listener } from '../../../runtime/config/listeners.ts';
-import { isLoopback } from '../../../runtime/config/loopback.ts';
-import { certificatesPort, type Coverage, type NodeCoverage } from '../../../runtime/node/certificates-port.ts';
-import { coreMethod } from '../../../runtime/threads/core-method.ts';
-import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
-import type { NodeRecord } from '../../membership/metadata/protocol.ts';
-import { clusterApi } from '../api.ts';
-import type { ClusterReport } from '../status/report.ts';
-
-/** By configuration key, such as `smtp.listen`. It is sent between nodes. */
-export type ListenersByKey = Readonly<Record<string, readonly Listener[]>>;
-
-export interface NodeListeners {
-  readonly node: string;
-  /** `host:port`, or empty if the mesh is off. */
-  readonly meshAddress: string;
-  readonly isStandby: boolean;
-  /** `unsupported`: the node runs a release that does not report its listeners. */
-  readonly listeners: ListenersByKey | 'unreachable' | 'unsupported';
-}
+import { OperationError } from '../../runtime/base/errors.ts';
+import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
+import { isLoopback } from '../../runtime/config/loopback.ts';
+import { certificatesPort, type Coverage, type NodeCoverage } from '../../runtime/node/certificates-port.ts';
+import { coreMethod } from '../../runtime/threads/core-method.ts';
+import type { CoreTarget } from '../../runtime/threads/core-target.ts';
+import type { NodeRecord } from '../membership/metadata/protocol.ts';
+import { clusterApi } from './api.ts';
+import type { ClusterReport } from './status/report.ts';
+import type { ListenersByKey, NodeListeners } from '../../runtime/node/cluster-port.ts';
 
 export const listenersApi = {
   /** The composition root answers it. Older nodes reject it with `unknownTopic`. */
@@ -55,7 +43,8 @@ export function withClusterListeners(target: CoreTarget, sources: ListenerSource
   const handlers = new Map<string, (argument: unknown) => unknown>([
     listenersApi.all.handledBy(all),
     certificatesPort.coverage.handledBy(
-      async (name) => await Promise.all(servingClients(await all()).map((node) => coverageAt(node, name))),
+      async ({ name, keys }) =>
+        await Promise.all(servingClients(await all(), keys).map((node) => coverageAt(node, name))),
     ),
   ]);
   return {
@@ -66,10 +55,10 @@ export function withClusterListeners(target: CoreTarget, sources: ListenerSource
 }
 
 /** Loopback listeners count only if no node has another, because a storage node may have kept the default for submission. */
-function servingClients(nodes: readonly NodeListeners[]): NodeListeners[] {
+function servingClients(nodes: readonly NodeListeners[], keys: readonly string[]): NodeListeners[] {
   const hostsOf = ({ listeners }: NodeListeners): string[] =>
     Object.entries(typeof listeners === 'string' ? {} : listeners)
-      .filter(([key]) => /^(?:imap|pop3|submission)/.test(key))
+      .filter(([key]) => keys.includes(key))
       .flatMap(([, each]) => each.map(({ host }) => host));
   const isLocal = nodes.flatMap(hostsOf).every((host) => isLoopback(host));
   return nodes.filter(
