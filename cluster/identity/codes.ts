@@ -1,5 +1,6 @@
 /** Operating errors of node identity and joining. */
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
+import type { Application } from '../../runtime/store/data-header-file.ts';
 import { formatSize } from '../../runtime/base/sizes.ts';
 
 const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
@@ -142,6 +143,15 @@ export const clocksApart = (aheadMs: number, memberMs: number): OperationError =
       `The clock of the new node is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the member's ` +
       `clock, which shows ${new Date(memberMs).toISOString()}.`,
     fix: `synchronize the wrong clock (NTP), ${thenRetry}`,
+  });
+
+export const otherApplication = (joiner: Application): OperationError =>
+  refused('otherApplication', {
+    problem:
+      joiner === 'library'
+        ? 'A program that imports ringpost/runtime cannot join a cluster of Ringpost servers.'
+        : 'A Ringpost server cannot join the cluster of a program that imports ringpost/runtime.',
+    fix: 'use the address and a token of a cluster that runs the same program. This token was not used.',
   });
 
 export const versionUnfit = (version: string, what: string, member: string, theirs: string): OperationError =>

@@ -13,8 +13,10 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import {
+  type Application,
   type DataHeader,
   holdsNode,
+  requireApplication,
   requireNoUnfinishedRestore,
   makeDirectory,
   openDataDirectory,
@@ -37,6 +39,7 @@ import {
   noDryRun,
   notAdmittedAsStandby,
   notAMember,
+  otherApplication,
   otherRole,
 } from './codes.ts';
 import { readKey, readMembership, readOrMakeKey, writeIdentity } from './identity-files.ts';
@@ -46,6 +49,7 @@ import {
   decodeJoinForecast,
   decodeRefusal,
   dryRunProtocol,
+  encodeJoinRequest,
   type JoinAnswer,
   type JoinRequest,
   joinProtocolVersion,
@@ -68,6 +72,8 @@ export interface JoinOptions {
   readonly role?: NodeRole;
   readonly isStandby?: boolean | undefined;
   readonly keepsMail: boolean;
+  /** Default: the server. */
+  readonly application?: Application | undefined;
   /** Of the program. */
   readonly version: string;
   readonly features: readonly string[];
@@ -92,7 +98,8 @@ export interface Joined {
  */
 export async function join(options: JoinOptions): Promise<Joined> {
   const { token, node, path } = parseOptions(options);
-  const { clock, address, role = 'full' } = options;
+  const { clock, address, role = 'full', application = 'server' } = options;
+  requireApplication(path, application);
   requireNoUnfinishedRestore(path);
   if (holdsNode(path)) throw await heldBy(path, headerOf(path, clock), node, token.caHash);
   makeDirectory(path);
@@ -113,7 +120,8 @@ export async function join(options: JoinOptions): Promise<Joined> {
     lock.release();
   }
   const { clusterId, shardCount, nodes, isRehearsal, plan = null } = answer;
-  openDataDirectory({ path, clock, create: () => ({ clusterId, nodeId: node, shardCount, isRehearsal }) }).close();
+  const create = () => ({ clusterId, nodeId: node, shardCount, isRehearsal });
+  openDataDirectory({ path, clock, application, create }).close();
   return { clusterId, node, members: nodes, plan };
 }
 
@@ -156,10 +164,14 @@ async function askMember(
     version,
     facts: { nowMs: clock.nowMs(), meshProtocol: ownProtocol, features, keepsMail },
   };
-  const { status, body } = await callMember({ to, address, caHash: token.caHash, body: request, clock });
+  const { application = 'server' } = options;
+  const encoded = encodeJoinRequest(request, application);
+  const { status, body } = await callMember({ to, address, caHash: token.caHash, body: encoded, clock });
   if (status === 200) return body;
   const refusal = decodeRefusal(body);
   if (refusal === null) throw notAMember(address, `it returned HTTP ${status}`);
+  // Released servers have no code for it.
+  if (application === 'library' && refusal.code === 'badJoinRequest') throw otherApplication(application);
   if (protocol === dryRunProtocol && refusal.code === 'badJoinRequest') throw noDryRun(address);
   throw new OperationError(refusal);
 }

@@ -10,6 +10,7 @@
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData } from '../../runtime/base/errors.ts';
+import type { Application } from '../../runtime/store/data-header-file.ts';
 import { authoritiesOf, authorityName } from '../membership/metadata/authority.ts';
 import { notFounded } from '../membership/metadata/codes.ts';
 import { feature, requireFeature } from '../membership/metadata/features.ts';
@@ -38,6 +39,8 @@ export interface JoinEndpointOptions {
   /** Routed: the cluster's actor may be led elsewhere. */
   readonly commands: Pick<MetadataClient, 'ask' | 'query'>;
   readonly clock: Clock;
+  /** Default: the server. */
+  readonly application?: Application | undefined;
   /** The member's own, PEM: the CA's is sealed for it. */
   key(): string;
   readonly planOf: (map: ClusterMap, newcomer: Newcomer) => MemberPlan;
@@ -84,7 +87,7 @@ export function openJoinEndpoint(options: JoinEndpointOptions): (request: unknow
 export async function answerJoin(value: unknown, options: JoinEndpointOptions): Promise<JoinAnswer | JoinForecast> {
   const { commands, clock, key, planOf } = options;
   const arrivedMs = clock.nowMs();
-  const request = decodeJoinRequest(value);
+  const request = decodeJoinRequest(value, options.application);
   const { secret, node, publicKeyPem, address, zone, host, role = 'full', facts } = request;
   const keyHash = keyHashOf(nodePublicKey(publicKeyPem));
   const secretHash = secretHashOf(secret);
@@ -149,6 +152,7 @@ const statusOf: Readonly<Record<string, number>> = {
   tooManyNodes: 409,
   clockOff: 409,
   versionUnfit: 409,
+  otherApplication: 409,
 };
 
 function refusal(error: unknown): JoinReply & { readonly body: { readonly code: string; readonly text: string } } {

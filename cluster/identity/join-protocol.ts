@@ -4,11 +4,12 @@
  */
 import type { ErrorData } from '../../runtime/base/errors.ts';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
+import type { Application } from '../../runtime/store/data-header-file.ts';
 import { featuresMax } from '../membership/metadata/features.ts';
 import { isNodeName } from '../membership/metadata/node-names.ts';
 import type { NodeRole } from '../membership/metadata/protocol.ts';
 import type { MemberPlan } from '../membership/member-plan.ts';
-import { badJoinAnswer, badJoinRequest } from './codes.ts';
+import { badJoinAnswer, badJoinRequest, otherApplication } from './codes.ts';
 import type { MemberAddress } from './identity-files.ts';
 import { isSecret } from './token.ts';
 
@@ -89,8 +90,12 @@ export interface JoinReply {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** @throws {OperationError} `badJoinRequest` */
-export function decodeJoinRequest(value: unknown): JoinRequest {
+/** Released servers ignore unknown fields. So a library node sends its protocol under another name, which makes them refuse it. */
+export const encodeJoinRequest = ({ protocol, ...fields }: JoinRequest, application: Application): Fields =>
+  application === 'library' ? { libraryProtocol: protocol, ...fields } : { protocol, ...fields };
+
+/** @throws {OperationError} `badJoinRequest`, `otherApplication` */
+export function decodeJoinRequest(value: unknown, application: Application = 'server'): JoinRequest {
   const fields = fieldsOf(value);
   if (fields === null) throw badJoinRequest('the body is not a JSON object');
   const text = (name: string, charactersMax: number): string => {
@@ -98,7 +103,9 @@ export function decodeJoinRequest(value: unknown): JoinRequest {
     if (typeof found === 'string' && found.length <= charactersMax) return found;
     throw badJoinRequest(`${name} is not a string of at most ${charactersMax} characters`);
   };
-  const { protocol, facts } = fields;
+  const { libraryProtocol, protocol = libraryProtocol, facts } = fields;
+  const joiner = libraryProtocol === undefined ? 'server' : 'library';
+  if (joiner !== application) throw otherApplication(joiner);
   if (protocol !== joinProtocolVersion && protocol !== dryRunProtocol) {
     throw badJoinRequest(`this node supports only join protocol ${joinProtocolVersion}`);
   }

@@ -3,6 +3,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
+import { applicationOf } from '../../runtime/store/data-header-file.ts';
 import { commitPendingTokens } from '../admin/pending-tokens.ts';
 import { caHash } from '../identity/certificates.ts';
 import type { Identity } from '../identity/identity-files.ts';
@@ -42,6 +43,7 @@ export class JoinService {
     this.endpoint = openJoinEndpoint({
       commands,
       clock,
+      application: applicationOf(options.directory) ?? undefined,
       planOf,
       listeners,
       key: () => identity().key,

@@ -22,7 +22,7 @@ import type { Clock } from '../base/clock.ts';
 import { type NodeId, nodeId } from '../base/ids.ts';
 import { removeUnfinishedCopy } from './copy-files.ts';
 import { checkDataFile } from './data-file.ts';
-import { headerName, holdsNode } from './data-header-file.ts';
+import { type Application, applicationOf, headerName, holdsNode, magicOf } from './data-header-file.ts';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import {
   dataDirectoryEmpty,
@@ -30,17 +30,17 @@ import {
   dataFileDamaged,
   dataForeign,
   dataMissing,
+  dataOfOtherApplication,
   dataTooNew,
   restoreUnfinished,
 } from './store-errors.ts';
 
-export { holdsNode };
+export { type Application, applicationOf, holdsNode };
 
 const storeName = 'store.lmdb';
 const journalName = 'journal';
 /** Exists while `ringpost restore` fills the directory (`../backup/restore/directory.ts`). */
 export const restoreMarkerName = 'restore-unfinished';
-const magic = 'ringpost-data';
 /**
  * The version of the overall layout; rows have their own versions. Format 2 added the journal. In format 3, values may be
  * compressed or encrypted frames. A new store has this format, and an existing one gets it through `raiseFormat`.
@@ -61,6 +61,8 @@ export interface DataIdentity {
 }
 
 export interface DataHeader extends DataIdentity {
+  /** Stored as the `magic` field. Absent: the server. */
+  readonly application?: Application | undefined;
   readonly formatVersion: number;
   readonly createdMs: number;
   /** From the moment on at which the store exists for certain: its file may not be missing then. */
@@ -70,6 +72,8 @@ export interface DataHeader extends DataIdentity {
 export interface DataDirectoryOptions {
   readonly path: string;
   readonly clock: Clock;
+  /** Refuses a directory of another application. Absent: any directory is opened, and a new one belongs to the server. */
+  readonly application?: Application | undefined;
   /** Makes a new node when the directory holds none. Absent: an empty directory is refused. */
   readonly create?: () => DataIdentity;
   /** What is known of the node from elsewhere; a directory that says otherwise is refused. */
@@ -83,6 +87,7 @@ export interface DataDirectoryOptions {
  */
 export function openDataDirectory(options: DataDirectoryOptions): DataDirectory {
   const path = resolve(options.path);
+  if (options.application !== undefined) requireApplication(path, options.application);
   makeDirectory(path);
   const lock = lockDirectory(path);
   try {
@@ -95,6 +100,12 @@ export function openDataDirectory(options: DataDirectoryOptions): DataDirectory 
     lock.release();
     throw error;
   }
+}
+
+/** Call it before anything writes to the directory, which even locking does. @throws {OperationError} dataForeign */
+export function requireApplication(path: string, application: Application): void {
+  const owner = applicationOf(path);
+  if (owner !== null && owner !== application) throw dataOfOtherApplication(path, owner);
 }
 
 /** @throws {OperationError} if `ringpost restore` began in this directory and did not finish */
@@ -145,7 +156,7 @@ export class DataDirectory {
   }
 }
 
-function readOrCreate(path: string, { clock, create, expect = {} }: DataDirectoryOptions): DataHeader {
+function readOrCreate(path: string, { clock, application, create, expect = {} }: DataDirectoryOptions): DataHeader {
   const headerPath = join(path, headerName);
   const storePath = join(path, storeName);
   requireNoUnfinishedRestore(path);
@@ -153,7 +164,8 @@ function readOrCreate(path: string, { clock, create, expect = {} }: DataDirector
   if (!existsSync(headerPath)) {
     if (hasStore) throw dataMissing(path, `${storeName} exists, but ${headerName} is missing`);
     if (create === undefined) throw dataDirectoryEmpty(path);
-    const header = { ...create(), formatVersion: dataFormatVersion, createdMs: clock.nowMs(), hasStore: false };
+    const identity = { ...create(), ...(application === 'library' && { application }) };
+    const header = { ...identity, formatVersion: dataFormatVersion, createdMs: clock.nowMs(), hasStore: false };
     requireExpected(path, header, expect);
     writeHeader(path, header);
     return header;
@@ -198,7 +210,9 @@ function readHeader(path: string): DataHeader {
   }
   const fields = (typeof value === 'object' && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
   const { formatVersion, clusterId, nodeId: node, shardCount, createdMs, hasStore } = fields;
-  if (fields['magic'] !== magic) throw dataForeign(path, `its "magic" field is not "${magic}"`);
+  const owner = fields['magic'] === magicOf.library ? ({ application: 'library' } as const) : null;
+  if (owner === null && fields['magic'] !== magicOf.server)
+    throw dataForeign(path, `its "magic" field is not "${magicOf.server}"`);
   if (typeof formatVersion !== 'number') throw dataFileDamaged(path, 'it has no format version');
   if (formatVersion > dataFormatVersion) {
     throw dataTooNew(path, `it has data format ${formatVersion}, and this version supports ${dataFormatVersion}`);
@@ -212,12 +226,13 @@ function readHeader(path: string): DataHeader {
     typeof createdMs === 'number' &&
     typeof hasStore === 'boolean';
   if (!isComplete) throw dataFileDamaged(path, 'a field is missing');
-  const header = { formatVersion, clusterId, nodeId: nodeId(node), shardCount, createdMs, hasStore };
+  const header = { ...owner, formatVersion, clusterId, nodeId: nodeId(node), shardCount, createdMs, hasStore };
   return 'isRehearsal' in fields ? { ...header, isRehearsal: true } : header;
 }
 
 /** Replaces the file as a whole, so that a crash leaves the old or the new one. */
-function writeHeader(directory: string, header: DataHeader): void {
+function writeHeader(directory: string, { application = 'server', ...header }: DataHeader): void {
+  const magic = magicOf[application];
   const path = join(directory, headerName);
   const temporary = `${path}.new`;
   writeFileSync(temporary, `${JSON.stringify({ magic, ...header }, null, 2)}\n`, { mode: 0o600, flush: true });

@@ -4,6 +4,7 @@
  * Corrupt rows are reported by `codec/row.ts`, because only the reader of a row knows what the corruption affects.
  */
 import { type OperationError, refused, tryLater } from '../base/errors.ts';
+import type { Application } from './data-header-file.ts';
 import { formatSize } from '../base/sizes.ts';
 
 const reasonOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
@@ -81,6 +82,14 @@ export function dataForeign(path: string, what: string): OperationError {
   return refused('dataForeign', {
     problem: `${path} does not belong to this node: ${what}.`,
     fix: 'correct the path or the node name.',
+  });
+}
+
+export function dataOfOtherApplication(path: string, owner: Application): OperationError {
+  const program = owner === 'server' ? 'the Ringpost server' : 'a program that imports ringpost/runtime';
+  return refused('dataForeign', {
+    problem: `${path} is the data directory of ${program}.`,
+    fix: 'use another directory, or start this one with the program that created it.',
   });
 }
 

@@ -143,6 +143,7 @@ function noticesTo({ io, program }: ProgramFacts): (text: string) => void {
 /** Imports the store lazily, because every command loads this file and most do not read the data directory. */
 async function holdsNode(dataDirectory: string): Promise<boolean> {
   const directories = await import('../../../runtime/store/data-directory.ts');
+  directories.requireApplication(dataDirectory, 'server');
   directories.requireNoUnfinishedRestore(dataDirectory);
   return directories.holdsNode(dataDirectory);
 }
