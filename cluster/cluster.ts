@@ -18,6 +18,7 @@ import type { Engine } from '../runtime/actor/engine.ts';
 import type { NodeLog } from '../runtime/actor/log.ts';
 import type { Outcome } from '../runtime/actor/request.ts';
 import { groupCount, metadataShard } from '../runtime/actor/shard.ts';
+import type { KindGate } from '../runtime/actor/turn-runner.ts';
 import type { NodeId, ShardId } from '../runtime/base/ids.ts';
 import { invariant } from '../runtime/base/invariant.ts';
 import type { CoreCluster } from '../runtime/node/core.ts';
@@ -29,6 +30,7 @@ import { GroupHost } from './replication/host.ts';
 import type { FreeSpaceWatch } from './placement/free-space-watch.ts';
 import { FullReplicas } from './placement/full-replicas.ts';
 import { handOver } from './placement/hand-over.ts';
+import { kindGateOf } from './membership/kind-rollout.ts';
 import { KnownPeers } from './membership/known-peers.ts';
 import { LeaderHints } from './rpc/leader-hints.ts';
 import { Liveness } from './membership/liveness/liveness.ts';
@@ -64,6 +66,7 @@ export class Cluster implements CoreCluster {
   readonly router: ShardRouter;
   readonly route: NoticeTransport;
   readonly membership: Membership;
+  readonly kindGate: KindGate | undefined;
   readonly mover: Mover;
   readonly hints: ChangeHints;
   readonly watches: ActorWatches;
@@ -137,6 +140,7 @@ export class Cluster implements CoreCluster {
     this.watches = rpc.watches;
     const commands = new MetadataClient(this.router, options.parts.self, options.parts.random);
     this.membership = this.#newMembership(commands);
+    this.kindGate = kindGateOf(options.about.features, this.membership);
     const tasks = assemblePlacement({
       ...shared,
       commands,

@@ -152,6 +152,7 @@ const statusOf: Readonly<Record<string, number>> = {
   tooManyNodes: 409,
   clockOff: 409,
   versionUnfit: 409,
+  kindsMissing: 409,
   otherApplication: 409,
 };
 

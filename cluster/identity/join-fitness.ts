@@ -4,7 +4,7 @@
  * Leaves to others: token and name (`../membership/metadata/cluster-rules.ts`), free space (`join-free-space.ts`).
  */
 import type { OperationError } from '../../runtime/base/errors.ts';
-import { isOfRows, missingFeatures } from '../membership/metadata/features.ts';
+import { isOfRows, judgeKinds, missingFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { clocksApart, versionUnfit } from './codes.ts';
 import type { JoinerFacts, JoinRequest } from './join-protocol.ts';
@@ -14,13 +14,14 @@ const clocksApartMsMax = 60_000;
 
 /** @param arrivedMs when the request came, by the member's clock */
 export function judgeFitness(
-  { version, facts }: JoinRequest,
+  { node, version, facts }: JoinRequest,
   map: ClusterMap,
   arrivedMs: number,
 ): OperationError | null {
   if (facts === undefined) return null;
   const aheadMs = facts.nowMs - arrivedMs;
-  return Math.abs(aheadMs) > clocksApartMsMax ? clocksApart(aheadMs, arrivedMs) : judgeProgram(version, facts, map);
+  if (Math.abs(aheadMs) > clocksApartMsMax) return clocksApart(aheadMs, arrivedMs);
+  return judgeKinds(map.features ?? [], node, facts.features) ?? judgeProgram(version, facts, map);
 }
 
 function judgeProgram(

@@ -5,7 +5,7 @@
 import type { ErrorData } from '../../runtime/base/errors.ts';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import type { Application } from '../../runtime/store/data-header-file.ts';
-import { featuresMax } from '../membership/metadata/features.ts';
+import { isFeatureList } from '../membership/metadata/features.ts';
 import { isNodeName } from '../membership/metadata/node-names.ts';
 import type { NodeRole } from '../membership/metadata/protocol.ts';
 import type { MemberPlan } from '../membership/member-plan.ts';
@@ -131,7 +131,7 @@ export function decodeJoinRequest(value: unknown, application: Application = 'se
 function decodeFacts(value: unknown): JoinerFacts {
   const { nowMs, meshProtocol, features, keepsMail } = fieldsOf(value) ?? {};
   const [min, max] = Array.isArray(meshProtocol) ? (meshProtocol as unknown[]) : [];
-  if (!isAmount(nowMs) || !isAmount(min) || !isAmount(max) || !areTexts(features, featuresMax, 64)) {
+  if (!isAmount(nowMs) || !isAmount(min) || !isAmount(max) || !isFeatureList(features)) {
     throw badJoinRequest('facts must contain a time, a protocol range and a list of features');
   }
   return { nowMs, meshProtocol: [min, max], features, keepsMail: keepsMail !== false };

@@ -3,8 +3,11 @@ import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import type { Identity, Members } from './identity-files.ts';
 
 /** @param generation the node's own: after a promotion it is ahead of the map's */
-export function rememberedOf(map: ClusterMap, { role, isWitness = false }: Identity, generation: number): Members {
-  const { clusterId, features = [] } = map;
+export function rememberedOf(map: ClusterMap, identity: Identity, generation: number): Members {
+  const { role, isWitness = false } = identity;
+  const { clusterId } = map;
+  // The first map of a restored cluster has no features, but its data needs those of the backup.
+  const features = map.features?.length ? map.features : (identity.features ?? []);
   const nodes = map.nodes.filter(({ state }) => state !== 'removed').map(({ id, address }) => ({ id, address }));
   return { clusterId, generation, role, isWitness, features, nodes };
 }

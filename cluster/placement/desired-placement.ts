@@ -14,12 +14,14 @@
  * A node holds shards once it is a `member` and has started. All other nodes are learners of the metadata shard, including a
  * leaving one, which needs the map to know when it may stop. An `absent` node ranks last: its replicas, even manually placed
  * ones, go to the next node if there is one. A node that is low on space keeps its replicas and leads only where no other can.
+ * So does a node with a row version that the others cannot read yet.
  *
  * Guarantees: pure, so all nodes compute the same goals from the same map. The number of voters is odd, except with two nodes.
  * Leaves to others: reading the map (`../membership/membership.ts`), reaching the goals (`next-move.ts`).
  */
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { type NodeId, nodeId, type ShardId } from '../../runtime/base/ids.ts';
+import { nodesAhead } from '../membership/kind-rollout.ts';
 import { votersOf } from '../membership/metadata/layout.ts';
 import {
   type ClusterMap,
@@ -60,6 +62,7 @@ export class DesiredPlacement {
   readonly metadataShard: ShardId;
   readonly #map: ClusterMap;
   readonly #nodes: ReadonlyMap<NodeId, NodeRecord>;
+  readonly #ahead: readonly NodeId[];
   /** Of all shards, the metadata's last. */
   readonly #preferences: readonly (readonly NodeId[])[];
   /** The same lists before replica sets are applied. */
@@ -75,6 +78,7 @@ export class DesiredPlacement {
     this.version = map.version;
     this.metadataShard = metadataShard(shardCount);
     this.#map = map;
+    this.#ahead = nodesAhead(map);
     this.#nodes = new Map(nodes.map((node) => [node.id, node]));
     const started = nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
     const holders = started.filter((node) => node.state === 'member' && !isWitness(node) && node.isStandby !== true);
@@ -131,11 +135,16 @@ export class DesiredPlacement {
     return this.#nodes.get(node)?.absentSinceMs === undefined;
   }
 
+  /** Ranks a node as a leader, lowest first: by its disk space, then by whether it can write all kinds. */
+  #penalty(node: NodeId): number {
+    return 2 * this.shortage(node) + Number(this.#ahead.includes(node));
+  }
+
   /** Returns the replicas that are equally suited to lead: present, with the most disk space, and in the leader region. */
   #mayLead(replicas: readonly NodeId[]): readonly NodeId[] {
     const present = preferring(replicas, (id) => this.#isPresent(id));
-    const least = Math.min(...present.map((id) => this.shortage(id)));
-    const roomy = present.filter((id) => this.shortage(id) === least);
+    const least = Math.min(...present.map((id) => this.#penalty(id)));
+    const roomy = present.filter((id) => this.#penalty(id) === least);
     return preferring(roomy, (id) => this.isInLeaderRegion(id));
   }
 
@@ -188,7 +197,7 @@ export class DesiredPlacement {
       const at = order.indexOf(node);
       return (at === -1 ? order.length : at) + (this.isInLeaderRegion(node) ? 0 : order.length + 1);
     };
-    return [...nodes].sort((a, b) => this.shortage(a) - this.shortage(b) || rank(a) - rank(b) || (a < b ? -1 : 1));
+    return [...nodes].sort((a, b) => this.#penalty(a) - this.#penalty(b) || rank(a) - rank(b) || (a < b ? -1 : 1));
   }
 
   /** Returns '' for a node without a region. */

@@ -49,6 +49,10 @@ export const rowDamaged = (cause: unknown): OperationError =>
   );
 export const isRowDamaged = (error: unknown): boolean => error instanceof OperationError && error.code === 'rowDamaged';
 
+/** True for the refusal of a `KindGate`. A notice or timer then waits, and has not failed. */
+export const isKindNotReady = (error: unknown): boolean =>
+  error instanceof OperationError && error.code === 'kindNotReady' && error.transient;
+
 export const searchUnfinished = (): OperationError =>
   tryLater('searchUnfinished', {
     problem: 'There are too many events to search within the time limit.',

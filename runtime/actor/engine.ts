@@ -18,7 +18,7 @@ import type { ActorKind, ActorRef } from './actor.ts';
 import { Announcements } from './announcements.ts';
 import { NoticeChannels } from './notice-channels.ts';
 import { stopping, storageFull } from './codes.ts';
-import { Commands } from './commands.ts';
+import { Commands, ledElsewhere } from './commands.ts';
 import { Cuts } from './cut/cuts.ts';
 import { DeadLetterAdmin } from './dead-letter-admin.ts';
 import { Dispatcher } from './dispatcher.ts';
@@ -28,11 +28,11 @@ import { Janitor } from './janitor.ts';
 import type { Commit, ShardLog } from './log.ts';
 import type { NoticeRoute, ReceivedNotice } from './notice-route.ts';
 import { Queries } from './queries.ts';
-import type { CommandRequest, QueryRequest, Settle } from './request.ts';
+import type { CommandRequest, Outcome, QueryRequest, Settle } from './request.ts';
 import { shardOf } from './shard.ts';
 import { ShardTable, type ShardState } from './shard-state.ts';
 import { Timers } from './timers.ts';
-import { TurnRunner } from './turn-runner.ts';
+import { type KindGate, TurnRunner } from './turn-runner.ts';
 import { withCommandSpan } from './turn-spans.ts';
 import { type EventListener, Watchers } from './watchers.ts';
 import { TimeRepair } from './time-repair.ts';
@@ -59,6 +59,8 @@ export interface EngineOptions {
   readonly needsFullNode?: (shard: ShardId) => boolean;
   /** Delays or refuses acknowledgements that need more than a majority. Default: a majority is enough. */
   readonly durability?: DurabilityGate | undefined;
+  /** Default: all nodes have the same kinds. */
+  readonly kindGate?: KindGate | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: Limits;
@@ -204,6 +206,8 @@ export class Engine {
     const settle = withCommandSpan(request, this.#o.shardCount, given);
     if (this.#isStopping) return settle({ ok: false, error: stopping().data });
     if (this.#lacksSpaceFor(request)) return settle({ ok: false, error: storageFull().data });
+    const unready = this.#kindRefusal(request.kind, true);
+    if (unready !== null) return settle(unready);
     const { durability, kinds, shardCount } = this.#o;
     if (durability?.isOn !== true || kinds.get(request.kind)?.needsOnlyMajority?.(request.command) === true) {
       return this.#commands.take(request, settle);
@@ -216,6 +220,8 @@ export class Engine {
 
   /** Answers from committed state, after a majority has confirmed that this node is the leader (immediately on a single node). */
   query(request: QueryRequest, settle: Settle): void {
+    const unready = this.#kindRefusal(request.kind, false);
+    if (unready !== null) return settle(unready);
     this.#queries.ask(request, settle);
   }
 
@@ -266,6 +272,26 @@ export class Engine {
 
   dropDeadLetter(shard: number, index: number): Promise<void> {
     return this.#deadLetters.drop(shard, index);
+  }
+
+  /** A kind that this node lacks is guarded too, because other nodes may have it. */
+  #gateOf(kind: string): KindGate | null {
+    const { kindGate, kinds } = this.#o;
+    return kindGate !== undefined && (kindGate.guards(kind) || !kinds.has(kind)) ? kindGate : null;
+  }
+
+  #isHeld(kind: string): boolean {
+    return this.#gateOf(kind)?.isOpen() === false;
+  }
+
+  #kindRefusal(kind: string, isCommand: boolean): Outcome | null {
+    const gate = this.#gateOf(kind);
+    if (gate === null) return null;
+    // The router repeats the call.
+    if (!gate.isOpen()) return ledElsewhere;
+    // A command is checked at the end of its turn, so that a retry still finds the answer of an earlier attempt.
+    const refusal = isCommand && gate.guards(kind) ? null : gate.refusal(kind, 1);
+    return refusal && { ok: false, error: refusal.data };
   }
 
   #lacksSpaceFor({ kind, key, command, bodies }: CommandRequest): boolean {
@@ -377,6 +403,7 @@ export class Engine {
       bodyInlineBytesMax: limits.bodyInlineBytesMax,
       hasBody,
       isPaused: (shard) => this.#cuts.isPaused(shard),
+      isHeld: (kind) => this.#isHeld(kind),
       activate: (kind, key) => this.#activations.of(kind, key),
       runner: () => this.#runner,
       wake: () => this.#dispatcher.wake(),
@@ -388,6 +415,7 @@ export class Engine {
   #newTimers(enqueue: (work: () => void) => void): Timers {
     const { store, log, clock, reports } = this.#o;
     return new Timers({
+      isHeld: (kind) => this.#isHeld(kind),
       store,
       log,
       shards: this.#shards,
@@ -413,6 +441,7 @@ export class Engine {
   #newRunner(): TurnRunner {
     const { store, log, clock, random, limits, hasBody } = this.#o;
     return new TurnRunner({
+      kindGate: this.#o.kindGate,
       store,
       log,
       shards: this.#shards,

@@ -16,7 +16,7 @@ import { keyspace, rowKey } from '../store/keys.ts';
 import type { StoreOp } from '../store/store.ts';
 import type { Activation } from './activation.ts';
 import type { BodyAttachment } from './actor.ts';
-import { isRowDamaged, noNotices, noticeDamaged, wrongShard } from './codes.ts';
+import { isKindNotReady, isRowDamaged, noNotices, noticeDamaged, wrongShard } from './codes.ts';
 import { damagedNoticeKind } from './damaged-rows.ts';
 import { deadLetterEntry } from './dead-letters.ts';
 import { confirmNotice, type DurabilityGate } from './durability.ts';
@@ -40,6 +40,8 @@ export interface InboxOptions {
   readonly hasBody: (hash: string) => boolean;
   /** True while a backup cuts the shard. Its notices then wait in the outboxes of their sources. */
   readonly isPaused: (shard: ShardId) => boolean;
+  /** True while this node may not run actors of the kind yet. */
+  readonly isHeld: (kind: string) => boolean;
   readonly activate: (kind: string, key: string) => Activation;
   readonly runner: () => TurnRunner;
   /** Asks for a loop turn. */
@@ -89,7 +91,7 @@ export class Inbox {
     // Sent behind one that failed or was lost; or this node leads the target no more and does not know it yet, while the
     // leader that came after it has taken those in between.
     if (seq > last + 1) return undefined;
-    if (this.#o.isPaused(state.shard)) return undefined;
+    if (this.#o.isPaused(state.shard) || this.#o.isHeld(notice.kind)) return undefined;
     const index = this.#apply(state, source, seq, notice, bodies);
     if (index !== undefined) state.setInboxLast(source, seq);
     return index;
@@ -146,6 +148,7 @@ export class Inbox {
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       span?.end(errorData(error).code);
+      if (isKindNotReady(error)) return undefined;
       // Another node has the row: it is to lead, and takes the notice.
       if (isRowDamaged(error) && state.damaged(`a row of ${notice.kind} ${notice.key}`, error) !== 'gone')
         return undefined;

@@ -12,7 +12,7 @@ import { encodeRow } from '../codec/row.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
-import { isRowDamaged } from './codes.ts';
+import { isKindNotReady, isRowDamaged } from './codes.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardTable } from './shard-state.ts';
 import { runtimeRowVersion, type TimedActor, timerKeys } from './turn.ts';
@@ -27,6 +27,8 @@ const burstMax = 64;
 const recheckMs = 20;
 /** A timer whose handler threw is set again this much later. */
 const retryMs = 30_000;
+/** The same for a timer that waits until all nodes have a kind or a row version. */
+const deploymentRetryMs = 2_000;
 /** One that cannot be given to its actor, since this program has no such kind, is put off by this. */
 const postponeMs = 86_400_000;
 /** The alarm is set for no later than this: the wall clock may jump, and the machine may sleep. */
@@ -39,6 +41,8 @@ export interface TimersOptions {
   readonly log: ShardLog;
   readonly shards: ShardTable;
   readonly clock: Clock;
+  /** True while this node may not run actors of the kind yet. */
+  readonly isHeld: (kind: string) => boolean;
   readonly activate: (kind: string, key: string) => Activation;
   readonly runner: () => TurnRunner;
   /** Runs the work in a loop turn of the dispatcher. */
@@ -151,6 +155,7 @@ export class Timers {
   }
 
   #fire(shard: ShardId, kind: string, key: string, name: string, dueMs: number): void {
+    if (this.#o.isHeld(kind)) return;
     let activation: Activation;
     try {
       activation = this.#o.activate(kind, key);
@@ -178,11 +183,12 @@ export class Timers {
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       activation.resetVolatile();
-      this.#o.failed(kind, name, error);
+      const isWaiting = isKindNotReady(error);
+      if (!isWaiting) this.#o.failed(kind, name, error);
       // Where another node has the row, that one is to lead.
       if (isRowDamaged(error)) this.#o.shards.of(shard).damaged(`a row of ${kind} ${key}`, error);
       const again = begin();
-      again.setTimer(name, again.nowMs + retryMs);
+      again.setTimer(name, again.nowMs + (isWaiting ? deploymentRetryMs : retryMs));
       runner.seal(activation, again);
     }
   }

@@ -5,6 +5,7 @@
  * Scheduling is in `dispatcher.ts`, deduplication in `commands.ts`, and sending notices in `notice-channels.ts`.
  */
 import type { Clock } from '../base/clock.ts';
+import type { OperationError } from '../base/errors.ts';
 import { type LogIndex, logIndex, type ShardId, timeOrderedId } from '../base/ids.ts';
 import type { Random } from '../base/random.ts';
 import { encodeRow } from '../codec/row.ts';
@@ -28,7 +29,18 @@ export interface TurnLimits {
   readonly turnEntryBytesMax: number;
 }
 
+/** Holds back the actor kinds and row versions that some node of the cluster lacks. */
+export interface KindGate {
+  /** False for the kinds of the runtime itself, which always run. */
+  guards(kind: string): boolean;
+  /** True once this node is known to have every kind and row version that is in use. */
+  isOpen(): boolean;
+  /** Returns `kindNotReady` until all nodes have the kind with at least this row version. */
+  refusal(kind: string, rowVersion: number): OperationError | null;
+}
+
 export interface TurnRunnerOptions {
+  readonly kindGate?: KindGate | undefined;
   readonly store: ReadableStore;
   readonly log: ShardLog;
   readonly shards: ShardTable;
@@ -107,10 +119,11 @@ export class TurnRunner {
   /**
    * Appends the turn's changes to the log as one entry. A turn without changes appends nothing.
    * @returns the index that must be committed before the turn's answer is released
-   * @throws {OperationError} `turnTooLarge`, `nameTooLong`, `bodyNotHere`; the turn is then discarded
+   * @throws {OperationError} `turnTooLarge`, `nameTooLong`, `bodyNotHere`, `kindNotReady`; the turn is then discarded
    */
   seal(activation: Activation, turn: ActorTurn, extras: SealExtras = {}): LogIndex {
-    const { log, shards, limits } = this.#o;
+    const { log, shards, limits, kindGate } = this.#o;
+    if (kindGate !== undefined) requireReadableByAll(kindGate, activation, turn);
     const { shard } = activation;
     const last = log.lastIndex(shard);
     const index = logIndex(last + 1);
@@ -190,4 +203,16 @@ export class TurnRunner {
       rows.push({ key, value: encodeRow(runtimeRowVersion, stored) });
     }
   }
+}
+
+/** The sender of a notice to a new kind is refused. A stored notice would have no recipient if the deployment were rolled back. */
+function requireReadableByAll(gate: KindGate, { kind }: Activation, turn: ActorTurn): void {
+  if (turn.puts.size > 0) requireKind(gate, kind.kind, kind.rowVersion);
+  else if (turn.commandId !== null) requireKind(gate, kind.kind, 1);
+  for (const tell of turn.tells) requireKind(gate, tell.kind, 1);
+}
+
+function requireKind(gate: KindGate, kind: string, rowVersion: number): void {
+  const refusal = gate.guards(kind) ? gate.refusal(kind, rowVersion) : null;
+  if (refusal !== null) throw refusal;
 }

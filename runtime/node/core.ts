@@ -9,6 +9,7 @@ import type { DurabilityGate } from '../actor/durability.ts';
 import { Engine, type EngineReports } from '../actor/engine.ts';
 import type { GroupCommit, LogParts, NodeLog } from '../actor/log.ts';
 import type { NoticeRoute } from '../actor/notice-route.ts';
+import type { KindGate } from '../actor/turn-runner.ts';
 import type { Clock } from '../base/clock.ts';
 import { type NodeId, randomText, type ShardId } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
@@ -58,6 +59,7 @@ export interface CoreCluster {
   peerClockOffsets?(): readonly number[];
   /** Enforces a durability level above the majority. */
   readonly durability?: DurabilityGate;
+  readonly kindGate?: KindGate | undefined;
   /** The engine is there, and does not run yet. */
   connect?(engine: Engine): void;
   /** Returns a target that also reaches actors on other nodes. */
@@ -181,6 +183,7 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       ...(route === undefined ? {} : { route }),
       needsFullNode: (shard) => cluster.needsFullNode?.(shard) === true,
       durability: cluster.durability,
+      kindGate: cluster.kindGate,
       mayReuseSlots: () => cluster.mayReuseSlots?.() ?? true,
       mayTier: () => cluster.mayTier?.() ?? true,
       fatal,

@@ -28,6 +28,7 @@ export type ProblemCode =
   | 'standbyIncomplete'
   | 'standbyLagging'
   | 'clockSkew'
+  | 'kindNotReady'
   | 'peerRejected';
 
 export interface Problem {

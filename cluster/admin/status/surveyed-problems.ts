@@ -3,6 +3,8 @@ import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
+import { pendingKinds } from '../../membership/kind-rollout.ts';
+import { kindLabel } from '../../membership/metadata/codes.ts';
 import { setsInUse } from '../../membership/metadata/layout.ts';
 import { type ClusterFacts, isInCluster, type MemberFact } from './facts.ts';
 import { clauseOf, nodeProblem, type Problem } from './problem.ts';
@@ -21,7 +23,18 @@ export const warningsOf = (facts: ClusterFacts): Problem[] => [
   ...findings(facts).filter(isWarning),
   ...asProblems(facts.report.backup?.warnings),
   ...asProblems(facts.report.acme?.warnings),
+  ...deploymentWarnings(facts),
 ];
+
+function deploymentWarnings({ report: { map } }: ClusterFacts): Problem[] {
+  return (map === null ? [] : pendingKinds(map)).map(({ kind, rowVersion, behind }) => ({
+    code: 'kindNotReady',
+    nodes: behind,
+    shards: [],
+    text: `actor kind ${kindLabel(kind, rowVersion)} is not deployed on ${behind.join(', ')} yet`,
+    cure: 'restart those nodes with the new code, one at a time',
+  }));
+}
 
 const asProblems = (found: readonly ClusterProblem[] = []): Problem[] =>
   found.map(({ code, nodes, shards, what, cure }) => ({

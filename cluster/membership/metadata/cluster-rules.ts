@@ -19,7 +19,7 @@ import {
   tokenUsed,
   tooManyNodes,
 } from './codes.ts';
-import { featuresMax } from './features.ts';
+import { featuresMax, isFeatureList } from './features.ts';
 import { isNodeName } from './node-names.ts';
 import type { Authorities, ClusterCommand, Mark, NodeRecord } from './protocol.ts';
 
@@ -142,7 +142,7 @@ export function unfitStart(start: Start): OperationError | null {
   if (!Array.isArray(protocol) || protocol.length !== 2 || !protocol.every(isCount)) {
     return badRecord('protocol must be the lowest and highest wire version that the node supports.');
   }
-  if (!Array.isArray(features) || features.length > featuresMax || !features.every((each) => isText(each, 64))) {
+  if (!isFeatureList(features)) {
     return badRecord(`features must be a list of at most ${featuresMax} names.`);
   }
   return unfitDuties(start.duties) ?? unfitPlace(start);

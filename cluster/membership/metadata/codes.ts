@@ -142,6 +142,27 @@ export const featureMissing = (node: string, version: string, missing: readonly 
     fix: 'start the newer version that it ran before. Its data is unchanged.',
   });
 
+export const kindLabel = (kind: string, rowVersion: number): string =>
+  rowVersion === 1 ? `"${kind}"` : `"${kind}" with rowVersion ${rowVersion}`;
+
+/** A joining node keeps 1,000 characters of a refusal. */
+const kindsShownMax = 8;
+
+export function kindsMissing(node: string, missing: ReadonlyMap<string, number>): OperationError {
+  const labels = [...missing].slice(0, kindsShownMax).map(([kind, rowVersion]) => kindLabel(kind, rowVersion));
+  if (missing.size > kindsShownMax) labels.push(`and ${missing.size - kindsShownMax} more`);
+  return refused('kindsMissing', {
+    problem: `Node ${node} lacks actor kinds that its cluster uses: ${labels.join(', ')}.`,
+    fix: 'pass them to startNode. A kind cannot be removed or renamed, and its rowVersion cannot be lowered.',
+  });
+}
+
+export const kindNotReady = (kind: string, rowVersion: number, behind: readonly string[]): OperationError =>
+  tryLater('kindNotReady', {
+    problem: `Actor kind ${kindLabel(kind, rowVersion)} is not deployed on ${behind.join(', ') || 'all nodes'} yet.`,
+    fix: 'restart those nodes with the new code, or remove them from the cluster. Then try again.',
+  });
+
 export const featureOff = (name: string, behind: readonly string[]): OperationError =>
   tryLater('featureOff', {
     problem: `All nodes must support this feature (${name}), and ${behind.join(', ') || 'one of them'} has not reported support for it.`,
