@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { openLoneLog } from './lone-log.ts';
 import type { ActorKind, BodyAttachment } from '../../runtime/actor/actor.ts';
-import { Engine } from '../../runtime/actor/engine.ts';
+import { Engine, type EngineOptions } from '../../runtime/actor/engine.ts';
 import type { LogParts, NodeLog } from '../../runtime/actor/log.ts';
 import type { CommandId, Copies, Outcome } from '../../runtime/actor/request.ts';
 import { nodeId } from '../../runtime/base/ids.ts';
@@ -61,6 +61,7 @@ export async function engineWorld(
   options: {
     readonly disk?: MemoryDisk;
     readonly clock?: FakeClock;
+    readonly kindGate?: EngineOptions['kindGate'];
     readonly limits?: Partial<Limits>;
     readonly isStorageFull?: (bringsBodies: boolean) => boolean;
   } = {},
@@ -102,6 +103,7 @@ export async function engineWorld(
     clock,
     random,
     limits: bounds,
+    kindGate: options.kindGate,
     reports: {
       bug: (what, error) => void bugs.push({ what, error }),
       turn: () => undefined,
