@@ -26,7 +26,8 @@ export function kindGateOf(
   return {
     guards: (kind) => own.has(kind),
     isOpen: () => (isAccepted ||= membership.isAccepted),
-    refusal(kind, rowVersion): OperationError | null {
+    refusal(kind, isWrite): OperationError | null {
+      const rowVersion = isWrite ? own.get(kind)! : 1;
       if (has(enabled, kind, rowVersion)) return null;
       const { features: current, nodes = [] } = membership.map ?? {};
       enabled = rowVersionsIn(current);

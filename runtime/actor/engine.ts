@@ -290,7 +290,7 @@ export class Engine {
     // The router repeats the call.
     if (!gate.isOpen()) return ledElsewhere;
     // A command is checked at the end of its turn, so that a retry still finds the answer of an earlier attempt.
-    const refusal = isCommand && gate.guards(kind) ? null : gate.refusal(kind, 1);
+    const refusal = isCommand && gate.guards(kind) ? null : gate.refusal(kind, false);
     return refusal && { ok: false, error: refusal.data };
   }
 

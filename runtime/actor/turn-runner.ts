@@ -35,8 +35,8 @@ export interface KindGate {
   guards(kind: string): boolean;
   /** True once this node is known to have every kind and row version that is in use. */
   isOpen(): boolean;
-  /** Returns `kindNotReady` until all nodes have the kind with at least this row version. */
-  refusal(kind: string, rowVersion: number): OperationError | null;
+  /** Returns `kindNotReady` until all nodes have the kind and, for a write, this node's row version of it. */
+  refusal(kind: string, isWrite: boolean): OperationError | null;
 }
 
 export interface TurnRunnerOptions {
@@ -207,12 +207,12 @@ export class TurnRunner {
 
 /** The sender of a notice to a new kind is refused. A stored notice would have no recipient if the deployment were rolled back. */
 function requireReadableByAll(gate: KindGate, { kind }: Activation, turn: ActorTurn): void {
-  if (turn.puts.size > 0) requireKind(gate, kind.kind, kind.rowVersion);
-  else if (turn.commandId !== null) requireKind(gate, kind.kind, 1);
-  for (const tell of turn.tells) requireKind(gate, tell.kind, 1);
+  const isWrite = turn.puts.size > 0;
+  if (isWrite || turn.commandId !== null) requireKind(gate, kind.kind, isWrite);
+  for (const tell of turn.tells) requireKind(gate, tell.kind, false);
 }
 
-function requireKind(gate: KindGate, kind: string, rowVersion: number): void {
-  const refusal = gate.guards(kind) ? gate.refusal(kind, rowVersion) : null;
+function requireKind(gate: KindGate, kind: string, isWrite: boolean): void {
+  const refusal = gate.guards(kind) ? gate.refusal(kind, isWrite) : null;
   if (refusal !== null) throw refusal;
 }

@@ -30,8 +30,8 @@ const kindMark = '@';
 export const isKindFeature = (name: string): boolean => name.includes(kindMark);
 
 /** Returns the names for kinds that are deployed one node at a time (`../kind-rollout.ts`). */
-export const kindFeatures = (kinds: Iterable<{ readonly kind: string; readonly rowVersion: number }>): string[] =>
-  [...kinds].map(({ kind, rowVersion }) => `${kind}${kindMark}${rowVersion}`).sort();
+export const kindFeatures = (kinds: Iterable<{ readonly name: string; readonly rowVersion?: number }>): string[] =>
+  [...kinds].map(({ name, rowVersion = 1 }) => `${name}${kindMark}${rowVersion}`).sort();
 
 /** Returns '' for a name that is not of a kind. */
 const kindOf = (name: string): string => name.slice(0, Math.max(0, name.lastIndexOf(kindMark)));

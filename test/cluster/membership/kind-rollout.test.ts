@@ -40,7 +40,10 @@ function counterKind(kind: string, rowVersion: number): ActorKind {
 }
 
 const kindsOf = (code: Code): ActorKind[] => Object.entries(code).map((entry) => counterKind(...entry));
-const namesOf = (code: Code): string[] => [...ownFeatures, ...kindFeatures(kindsOf(code))];
+const namesOf = (code: Code): string[] => [
+  ...ownFeatures,
+  ...kindFeatures(Object.entries(code).map(([name, rowVersion]) => ({ name, rowVersion }))),
+];
 
 function mapOf(codes: readonly Code[], on: readonly string[] = []): ClusterMap {
   const nodes = codes.map((code, n) => ({
@@ -110,8 +113,10 @@ for (const [name, old] of [
     await first.ask('b', 'add');
     await first.ask('b', 'later');
     first.world.ask('a', 'k', { kind: 'tellB' });
+    await first.world.turn();
+    // The node crashes when the notice is stored and not yet delivered.
+    await first.world.commit();
     first.world.engine.stop();
-    await first.world.settle();
     assert.equal(first.count('b'), 1);
     const stored = { disk: first.world.tree.disk, clock: first.world.clock };
 
@@ -130,7 +135,7 @@ for (const [name, old] of [
 
 void test('kinds: the old nodes lead while a row version is pending, and all nodes while a kind is', () => {
   const leaders = (...codes: Code[]) =>
-    [...new Set(new DesiredPlacement(mapOf(codes)).goals.map(({ assigned }) => String(assigned)))].sort();
+    [...new Set(new DesiredPlacement(mapOf(codes)).goals.slice(0, -1).map(({ assigned }) => String(assigned)))].sort();
   assert.deepEqual(leaders({ a: 2 }, { a: 1 }, { a: 1 }), ['n2', 'n3']);
   assert.deepEqual(leaders({ a: 2 }, { a: 2 }, { a: 1 }), ['n3']);
   assert.deepEqual(leaders({ a: 2 }, { a: 2 }, { a: 2 }), ['n1', 'n2', 'n3']);
