@@ -15,7 +15,7 @@ import type { ClusterMap } from '../cluster/membership/metadata/protocol.ts';
 import type { ActorKind } from '../runtime/actor/actor.ts';
 import type { Clock } from '../runtime/base/clock.ts';
 import type { Random } from '../runtime/base/random.ts';
-import type { AdminRow } from '../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../runtime/admin/admin-row.ts';
 import type { CliRow } from '../runtime/cli/cli-row.ts';
 import type { ConfigSchema } from '../runtime/config/load.ts';
 import type { Node } from '../runtime/node/node.ts';

@@ -1,6 +1,6 @@
 /** The tables that the HTTP thread serves. Functions cannot cross threads, so it imports this module by its URL. */
 import type { HttpTables } from '../actors/edge/http/services.ts';
-import type { AdminRow } from '../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../runtime/admin/admin-row.ts';
 import { holdings, permissionCatalogue, settingCatalogue } from './catalogues.ts';
 import type { Feature } from './feature.ts';
 import { collect, featureList, merged } from './features.ts';

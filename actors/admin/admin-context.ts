@@ -5,7 +5,7 @@ import {
   adminRow as endpoint,
   type EndpointContext,
   type EndpointDefinition,
-} from '../../runtime/cli/admin-row.ts';
+} from '../../runtime/admin/admin-row.ts';
 import type { Access } from './access/access.ts';
 import type { Caller } from './access/caller.ts';
 import type { AlertService } from '../operations/alerts/service.ts';

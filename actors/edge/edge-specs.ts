@@ -8,7 +8,7 @@
 import { clientServicesOf } from '../base/config/client-services.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { dnsServersOf } from '../../runtime/config/host-ports.ts';
-import { adminSocketPath } from '../../runtime/cli/admin-socket.ts';
+import { adminSocketPath } from '../../runtime/admin/admin-socket.ts';
 import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificateSet } from '../../runtime/threads/control-channel.ts';
 import type { CourierWorkerConfig } from '../delivery/courier/worker.ts';

@@ -21,13 +21,13 @@ export default {
     ...(await import('../../actors/admin/status/status.ts')).statusCli,
     ...(await import('../../actors/admin/alerts/alerts-cli.ts')).alertsCli,
     ...(await import('../../actors/admin/stats/stats-cli.ts')).statsCli,
-    ...(await import('../../actors/admin/status/dead-letters.ts')).deadLettersCli,
+    ...(await import('../../runtime/admin/dead-letters.ts')).deadLettersCli,
   ],
   endpoints: async () => [
     ...(await import('../../actors/admin/status/status.ts')).statusAdmin,
     ...(await import('../../actors/admin/alerts/alerts-admin.ts')).alertsAdmin,
     ...(await import('../../actors/admin/stats/stats-admin.ts')).statsAdmin,
-    ...(await import('../../actors/admin/status/dead-letters.ts')).deadLettersAdmin,
+    ...(await import('../../runtime/admin/dead-letters.ts')).deadLettersAdmin,
   ],
   lifeCycle: 'Metrics and alerts describe the cluster.',
 } satisfies Feature;

@@ -13,12 +13,12 @@ export default {
   },
   words: { store: { task: 'storage', summary: 'Maintain the store of a node' } },
   commands: async () => [
-    ...(await import('../../actors/admin/store/store.ts')).storeCli,
+    ...(await import('../../runtime/admin/store/store.ts')).storeCli,
     (await import('../../actors/admin/store/verify.ts')).verifyCli,
-    (await import('../../actors/admin/store/keygen.ts')).storeKeygenCli,
+    (await import('../../runtime/admin/store/keygen.ts')).storeKeygenCli,
   ],
   endpoints: async () => [
-    ...(await import('../../actors/admin/store/store.ts')).storeAdmin,
+    ...(await import('../../runtime/admin/store/store.ts')).storeAdmin,
     ...(await import('../../actors/admin/store/verify.ts')).verifyAdmin,
   ],
   lifeCycle: 'The store keeps the rows of other features.',

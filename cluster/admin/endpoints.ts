@@ -1,7 +1,7 @@
 /** The cluster's endpoints on the admin socket. Each validates its arguments and calls `clusterApi`. */
 import { z } from 'zod';
 import { nodeId, shardId } from '../../runtime/base/ids.ts';
-import { type AdminRow, adminRow } from '../../runtime/cli/admin-row.ts';
+import { type AdminRow, adminRow } from '../../runtime/admin/admin-row.ts';
 import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import { nodesMax } from '../membership/metadata/cluster-rules.ts';
 import { layouts } from '../membership/metadata/protocol.ts';

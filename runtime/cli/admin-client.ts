@@ -6,7 +6,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { type ErrorData, OperationError } from '../base/errors.ts';
-import type { AdminRow } from './admin-row.ts';
+import type { AdminRow } from '../admin/admin-row.ts';
 import { type AdminTransport, remoteTransport, socketTransport } from './admin-transport.ts';
 import { nodeWentAway } from './codes.ts';
 import type { RemoteNode } from './remote-node.ts';
@@ -17,10 +17,7 @@ const bytesType = 'application/octet-stream';
 export class AdminClient {
   readonly #transport: AdminTransport;
 
-  /**
-   * @param node a data directory, or a remote node
-   * @throws {OperationError} `socketPathTooLong`
-   */
+  /** @param node a data directory, or a remote node */
   constructor(node: string | RemoteNode) {
     this.#transport = typeof node === 'string' ? socketTransport(node) : remoteTransport(node);
   }

@@ -1,11 +1,11 @@
 /** The two ways in which `admin-client.ts` reaches a node: its Unix socket, or HTTP(S) with an operator token. */
 import type { Agent, ClientRequest, OutgoingHttpHeaders } from 'node:http';
-import type { LookupFunction } from 'node:net';
+import { connect, type LookupFunction } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { OperationError } from '../base/errors.ts';
+import { OperationError } from '../base/errors.ts';
 import { isInstalledData } from '../config/installation.ts';
 import { holdsNode } from '../store/data-header-file.ts';
-import { adminSocketPath, bindableSocketPath } from './admin-socket.ts';
+import { adminSocketPath, withSocketAddress } from '../admin/admin-socket.ts';
 import { foreignAnswer, needsRoot, nodeWentAway, notPermitted, notRunning } from './codes.ts';
 import { certificateRejected, nodeUnreachable, notAdminApi, notTls } from './remote-codes.ts';
 import type { RemoteNode } from './remote-node.ts';
@@ -29,10 +29,17 @@ const agentOptions = { keepAlive: true, maxSockets: 24 };
 const silenceMsMax = 300_000;
 const connectMsMax = 15_000;
 
-/** @throws {OperationError} `socketPathTooLong` */
 export function socketTransport(dataDirectory: string): AdminTransport {
-  const socketPath = bindableSocketPath(adminSocketPath(dataDirectory));
+  const socketPath = adminSocketPath(dataDirectory);
   const agent = new http.Agent(agentOptions);
+  agent.createConnection = (_options, done) => {
+    try {
+      return withSocketAddress(socketPath, (address) => connect(address));
+    } catch (error) {
+      done?.(error as Error, undefined as never);
+      return undefined;
+    }
+  };
   return {
     agent,
     open: (path, headers) =>
@@ -45,6 +52,7 @@ export function socketTransport(dataDirectory: string): AdminTransport {
         timeout: silenceMsMax,
       }),
     failure(error) {
+      if (error instanceof OperationError) return error;
       // ENOTDIR: a part of the path is a file. ENOTSOCK: admin.sock is something else.
       const absent = ['ENOENT', 'ECONNREFUSED', 'ENOTDIR', 'ENOTSOCK'];
       if (absent.includes(error.code ?? '')) return notRunning(dataDirectory, holdsNode(dataDirectory));

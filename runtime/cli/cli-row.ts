@@ -10,7 +10,7 @@ import type { Random } from '../base/random.ts';
 import type { ConfigSchema } from '../config/load.ts';
 import type { RuntimeConfig } from '../node/config.ts';
 import type { AdminClient } from './admin-client.ts';
-import type { Permission } from './admin-row.ts';
+import type { Permission } from '../admin/admin-row.ts';
 import type { Input } from './input.ts';
 import type { CliIo } from './io.ts';
 import type { Column } from './table.ts';

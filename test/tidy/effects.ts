@@ -235,7 +235,7 @@ export const allowances: readonly Allowance[] = [
     because: 'it is the HTTP server, with TLS of its own',
   },
   {
-    place: 'actors/edge/http/private-socket.ts',
+    place: 'runtime/admin/private-socket.ts',
     effects: ['files', 'network'],
     because: 'it creates the admin socket and checks whether it is in use',
   },
@@ -278,7 +278,13 @@ export const allowances: readonly Allowance[] = [
   { place: 'actors/admin/sendmail/pickup.ts', effects: ['files'], because: 'it creates and empties the spool' },
   { place: 'actors/admin/sendmail/connection.ts', effects: ['network'], because: 'it connects to the sendmail socket' },
   { place: 'runtime/cli/lines.ts', effects: ['files'], because: 'it reads the file that a user named' },
-  { place: 'runtime/cli/admin-transport.ts', effects: ['http'], because: "it connects to a node's admin API" },
+  {
+    place: 'runtime/cli/admin-transport.ts',
+    effects: ['network', 'http'],
+    because: "it connects to a node's admin API",
+  },
+  { place: 'runtime/admin/socket-server.ts', effects: ['http'], because: 'it serves the admin API' },
+  { place: 'runtime/admin/admin-socket.ts', effects: ['files'], because: 'it opens a directory to shorten a path' },
   { place: 'runtime/http/agent.ts', effects: ['network', 'http'], because: 'it connects for the HTTP client' },
   { place: 'runtime/node/rehearsal.ts', effects: ['threads'], because: 'it shares its state with all threads' },
   { place: 'runtime/base/memory.ts', effects: ['threads'], because: 'it shares the memory limit with all threads' },

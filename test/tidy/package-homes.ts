@@ -60,7 +60,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   ws: 'cluster/mesh/lane-socket.ts',
   // Vocabulary rather than a part that could be changed: a schema stands beside what it checks, at each way in.
   zod: [
-    'runtime/cli/',
+    'runtime/admin/',
     'actors/admin/',
     'actors/operations/alerts/',
     'actors/operations/certificates/acme/',

@@ -11,7 +11,8 @@ const inRehearsal: Readonly<Record<string, string>> = {
   'only reads': `actors/base/dns/name-servers.ts actors/base/dns/resolver.ts actors/base/dns/wire-query.ts
     runtime/config/secret-command.ts actors/admin/doctor/network-probes.ts actors/admin/mailbox/sync/sieve-source.ts`,
   'only builds the program': `bin/load-library.mjs`,
-  'only listens': `runtime/node/listening.ts actors/edge/listener/ actors/edge/http/http-edge.ts actors/edge/http/private-socket.ts`,
+  'only listens': `runtime/node/listening.ts actors/edge/listener/ actors/edge/http/http-edge.ts runtime/admin/private-socket.ts
+    runtime/admin/socket-server.ts`,
   'stays in its cluster': `cluster/identity/join-call.ts cluster/mesh/mesh-listener.ts cluster/mesh/probe.ts cluster/mesh/tls.ts`,
   'starts or calls a node': `app/local-cluster/programs.ts bin/ringpost.mjs runtime/cli/admin-transport.ts actors/admin/sendmail/connection.ts`,
 };

@@ -1,6 +1,6 @@
 /** The access declaration of an admin endpoint: what `invoke` must know about it beyond its permission. */
 import type { AdminContext } from '../admin-context.ts';
-import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import type { Permission } from '../../../runtime/admin/admin-row.ts';
 
 /** A permission that applies when the arguments meet a condition, or always if it has none. */
 export interface ConditionalPermission<Args> {

@@ -4,7 +4,7 @@
  * It denies by default: an operator reaches only an endpoint that has an access declaration and a permission of the catalogue.
  */
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
-import type { AdminRow, Permission } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow, Permission } from '../../../runtime/admin/admin-row.ts';
 import type { AdminContext } from '../admin-context.ts';
 import type { Access } from './access.ts';
 import type { Caller } from './caller.ts';

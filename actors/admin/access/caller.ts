@@ -1,5 +1,5 @@
 /** The authenticated party behind an admin request, with the rights that it has for this request. */
-import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import type { Permission } from '../../../runtime/admin/admin-row.ts';
 
 export interface Caller {
   /** `local` owns the data directory. An `account` is a mail user at the self-service pages. */

@@ -5,7 +5,7 @@
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type AuditedAct, audited, recordAudit } from '../../operations/audit/record.ts';
 import { authorise, permissionsFor } from './authorise.ts';

@@ -1,5 +1,5 @@
 /** The catalogue of permissions. A permission that no feature declares is held by the local socket only. */
-import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import type { Permission } from '../../../runtime/admin/admin-row.ts';
 import type { Caller } from './caller.ts';
 import { builtInRoles } from './roles.ts';
 

@@ -1,5 +1,5 @@
 /** The built-in roles, and the comparison of rights. Each permission names the built-in roles that have it. */
-import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import type { Permission } from '../../../runtime/admin/admin-row.ts';
 import type { Caller } from './caller.ts';
 
 export interface Role {

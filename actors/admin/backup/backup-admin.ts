@@ -1,6 +1,6 @@
 /** The admin endpoints of the backup commands. */
 import { z } from 'zod';
-import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { backupPermission, sourceAdmin } from './source-admin.ts';

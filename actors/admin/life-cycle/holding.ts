@@ -4,7 +4,7 @@
  * The life-cycle commands walk the holdings of all features and name none. Any step can be interrupted, and is then run again.
  */
 import { errorData } from '../../../runtime/base/errors.ts';
-import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import type { Permission } from '../../../runtime/admin/admin-row.ts';
 import { shellQuoted } from '../../../runtime/cli/advice.ts';
 import type { FeatureFlag } from '../../../runtime/node/feature-flags.ts';
 import type { AdminContext } from '../admin-context.ts';

@@ -1,6 +1,6 @@
 /** Walks the holdings of all features, in the order of the feature list. */
 import { errorData } from '../../../runtime/base/errors.ts';
-import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import type { Permission } from '../../../runtime/admin/admin-row.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';

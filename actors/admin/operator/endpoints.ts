@@ -1,5 +1,5 @@
 /** The endpoints for operators, their tokens and roles. */
-import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import { operatorAdd, operatorList, operatorRemove, operatorSet, ownPassword } from './operator-admin.ts';
 import { permissionList, roleAdd, roleList, roleRemove, roleSet } from './role-admin.ts';
 import { operatorTokenCreate, operatorTokenList, operatorTokenRevoke } from './token-admin.ts';

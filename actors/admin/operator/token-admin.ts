@@ -14,7 +14,7 @@ import { ask, query } from '../directory.ts';
 import { scopeNotHeld, tokenMustExpire, tokenOutlivesCaller } from './codes.ts';
 import { operatorName } from './operator-admin.ts';
 import { customRolesOf, expandPermissions, managedOperator, operatorNamed, unchanged } from './rights.ts';
-import type { Permission } from '../../../runtime/cli/admin-row.ts';
+import type { Permission } from '../../../runtime/admin/admin-row.ts';
 
 const dayMs = 24 * 3_600_000;
 export const tokenDaysDefault = 90;

@@ -1,6 +1,6 @@
 /** `ringpost queue list|show|pause|resume|in-doubt|domains`: inspects and pauses the outbound queue. */
 import { formatSize } from '../../../runtime/base/sizes.ts';
-import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Column } from '../../../runtime/cli/table.ts';
 import { formatCount, formatDuration, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';

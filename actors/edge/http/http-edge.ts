@@ -22,7 +22,7 @@ import { type HttpAppOptions, type HttpEnv, httpApp, problem } from './http-app.
 import { isLoopback } from './loopback.ts';
 import { ProxiedPeers } from './proxied-peers.ts';
 import { noProxies, type ProxyRules, TrustedProxies } from './request-client.ts';
-import { type ClosableServer, closeServer, connectionsOf } from './server-close.ts';
+import { type ClosableServer, closeServer, connectionsOf } from '../../../runtime/http/server-close.ts';
 
 /** Implemented by `public-apps.ts`. */
 export interface PublicApps {

@@ -8,7 +8,7 @@ import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
 import { trackedSteps } from '../../delivery/routing/tracked-steps.ts';
 import { Tracker } from '../../delivery/routing/tracker.ts';
 import { LoginLog } from '../listener/login-log.ts';
-import type { ReportBug } from './admin-call.ts';
+import type { ReportBug } from '../../../runtime/admin/admin-call.ts';
 import { adminNetworkGuard } from './admin-networks.ts';
 import { joinRoutes, routesOnFirstUse } from './on-first-use.ts';
 import type { ApiContext } from './v1/api-context.ts';

@@ -6,7 +6,7 @@
 import { flushCompileCache } from 'node:module';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { hashPassword, requirePasswordHash } from '../../directory/account/password.ts';

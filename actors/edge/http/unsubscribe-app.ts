@@ -12,7 +12,7 @@ import { eventLogOf } from '../../tracking/event-log/protocol.ts';
 import { addSuppressions } from '../../tracking/client/suppression-list.ts';
 import { readTokenKeys } from '../../delivery/routing/unsubscribe-keys.ts';
 import { openToken, type UnsubscribeClaim, unsubscribePath } from '../../delivery/routing/unsubscribe-token.ts';
-import type { ReportBug } from './admin-call.ts';
+import type { ReportBug } from '../../../runtime/admin/admin-call.ts';
 
 const options = { principal: { kind: 'node', id: 'unsubscribe' }, timeoutMs: 15_000 } as const;
 

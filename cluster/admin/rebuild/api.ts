@@ -1,6 +1,6 @@
 /** The admin endpoint of `ringpost rebuild`, and the method on the core thread that it calls. */
 import { z } from 'zod';
-import { adminRow } from '../../../runtime/cli/admin-row.ts';
+import { adminRow } from '../../../runtime/admin/admin-row.ts';
 import { rebuildMethod } from './rebuild-target.ts';
 
 export const replicaRebuild = adminRow({

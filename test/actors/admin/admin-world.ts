@@ -19,7 +19,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { limits } from '../../../runtime/base/limits.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import { adminSocketPath } from '../../../runtime/cli/admin-socket.ts';
+import { adminSocketPath } from '../../../runtime/admin/admin-socket.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
 import { nodeRows } from '../../../runtime/cli/node-rows.ts';
 import { runCli } from '../../../runtime/cli/run.ts';

@@ -7,7 +7,7 @@ import type { QueueItem } from '../../../actors/delivery/delivery-domain/protoco
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import { adminSocketPath } from '../../../runtime/cli/admin-socket.ts';
+import { adminSocketPath } from '../../../runtime/admin/admin-socket.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
 import { directoryOf } from '../../runtime/store/temporary-directory.ts';
 import { configSchema } from '../../../app/config.ts';

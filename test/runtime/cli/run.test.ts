@@ -38,10 +38,10 @@ void test('config: a right one is confirmed, a wrong key is refused with the nea
   assert.match((await say(['config', 'describe'])).text, /^data\n/);
 });
 
-void test('a socket path that is too long for the system is refused with the cure', async () => {
+void test('a missing directory is reported as such, also if its path is too long for a socket', async () => {
   const said = await say(['status', '--data', `/${'x'.repeat(200)}`]);
   assert.equal(said.status, 1);
-  assert.match(said.err, /\[socketPathTooLong\]/);
+  assert.match(said.err, /\[notRunning\]/);
 });
 
 void test('account remove asks a person first, and does nothing without the word', async () => {

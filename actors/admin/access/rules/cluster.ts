@@ -13,7 +13,7 @@ const backupCut = ['backup-begin', 'backup-renew', 'backup-rows', 'backup-bodies
 const backup = ['backup-settings', 'backup-facts', 'backup-record', 'backup-record-verify', ...backupCut];
 const members = ['cluster-report', 'join-token-create', 'member-order', 'drain-status', 'replica-rebuild'];
 const nodes = ['cluster-status', 'cluster-listeners', 'node-drain'];
-const recovery = ['cluster-promote', 'authority-change'];
+const recovery = ['cluster-promote', 'authority-change', 'clock-status', 'clock-confirm'];
 /** All domains share one classifier. */
 const spam = ['spam-train', 'spam-status', 'spam-check', 'spam-reset'];
 

@@ -1,5 +1,5 @@
 /** Finds the access declaration of an endpoint: its own, or one from the tables of this folder. */
-import type { AdminRow } from '../../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../../runtime/admin/admin-row.ts';
 import type { Access } from '../access.ts';
 import { accountRules } from './accounts.ts';
 import { clusterRules } from './cluster.ts';

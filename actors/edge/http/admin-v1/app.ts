@@ -18,7 +18,14 @@ import { invoke } from '../../../admin/access/invoke.ts';
 import { isSignInSetting } from '../../../admin/access/rules/cluster.ts';
 import { isFields } from '../../../operations/audit/redact.ts';
 import type { AdminCommands } from '../admin-api.ts';
-import { answerCall, bodyBytesMaxOf, type ReportBug, statusOf, unknownCommand, uploadBytesMax } from '../admin-call.ts';
+import {
+  bodyBytesMaxOf,
+  type ReportBug,
+  runCall,
+  statusOf,
+  unknownCommand,
+  uploadBytesMax,
+} from '../../../../runtime/admin/admin-call.ts';
 import { readCookie } from '../auth/cookies.ts';
 import { sessionCaller } from '../auth/session.ts';
 import type { HttpEnv } from '../http-app.ts';
@@ -78,7 +85,12 @@ export function adminApp(options: AdminAppOptions): Hono<HttpEnv> {
     const { incoming } = c.env;
     incoming.socket.setTimeout(silenceMsMax);
     const request = { request: c.req.raw, incoming, bytesMax: bodyBytesMaxOf(row), memoryFactor: 1 };
-    return await received(receiving, request, (body) => answerCall(c, { row, body, run, bug }));
+    return await received(receiving, request, async (body) => {
+      const result = await runCall({ row, body, run, bug }, c.req.query('arguments'));
+      return 'json' in result
+        ? c.json(result.json)
+        : c.body(ReadableStream.from(result.bytes), 200, { 'content-type': 'application/octet-stream' });
+    });
   });
   app.all('/admin/v1/*', (c) => errorResponse(c, noSuchAdminRoute()));
   return app;

@@ -1,5 +1,5 @@
 /** The OpenAPI description of the remote admin API. It is generated from the endpoints, so it cannot omit one. */
-import type { AdminRow } from '../../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../../runtime/admin/admin-row.ts';
 
 const description = `Administer a Ringpost cluster. Each endpoint is a POST with a JSON object, and requires the permission in \
 \`x-permission\`. Some arguments require further permissions.

@@ -1,7 +1,7 @@
 /** Reads the JSON body of a request to `/auth`, and its fields. */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { watchPace } from '../../listener/pace.ts';
-import { readBody } from '../request-body.ts';
+import { readBody } from '../../../../runtime/http/request-body.ts';
 import { badAuthRequest } from './codes.ts';
 import type { AuthRequest, Body } from './context.ts';
 

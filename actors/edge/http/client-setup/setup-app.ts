@@ -11,7 +11,7 @@ import { clusterSettings } from '../../../base/settings/protocol.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { localDomains } from '../../../directory/local-domain/protocol.ts';
 import { parseDomain } from '../../../mail/address.ts';
-import { readBody } from '../request-body.ts';
+import { readBody } from '../../../../runtime/http/request-body.ts';
 import type { ApiEnv } from '../v1/api-context.ts';
 import { problemResponse } from '../v1/problem.ts';
 import { appleProfile, appleProfilePath, profileServers } from './apple-profile.ts';

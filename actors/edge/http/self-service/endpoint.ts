@@ -4,7 +4,7 @@
  * No endpoint takes the account as an argument. It comes from the session, and every schema rejects unknown fields.
  */
 import type { input as InputOf, output as OutputOf, ZodType } from 'zod';
-import type { AdminRow } from '../../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../../runtime/admin/admin-row.ts';
 import type { AccountFacts } from '../../../directory/account/protocol.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
 import type { SettingReader } from '../../../base/live-settings.ts';

@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { UploadGuard } from '../../../../runtime/threads/memory-pressure.ts';
 import { watchPace } from '../../listener/pace.ts';
-import { readBody } from '../request-body.ts';
+import { readBody } from '../../../../runtime/http/request-body.ts';
 import type { ApiContext } from './api-context.ts';
 import type { ByteShare } from './byte-budget.ts';
 import { busyWithUploads, connectionLost, tooSlow } from './codes.ts';

@@ -11,7 +11,7 @@ import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
-import { adminSocketPath } from '../../../../runtime/cli/admin-socket.ts';
+import { adminSocketPath } from '../../../../runtime/admin/admin-socket.ts';
 import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { endpoints } from '../../../../cluster/admin/endpoints.ts';
 import type { CliIo } from '../../../../runtime/cli/io.ts';

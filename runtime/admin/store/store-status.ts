@@ -1,16 +1,16 @@
 /** `ringpost store status` and its endpoint. */
 import { z } from 'zod';
-import { OperationError } from '../../../runtime/base/errors.ts';
-import { formatSize } from '../../../runtime/base/sizes.ts';
-import { sleep } from '../../../runtime/base/waiting.ts';
-import { adminRow } from '../../../runtime/cli/admin-row.ts';
-import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
-import type { Input } from '../../../runtime/cli/input.ts';
-import { startProgress } from '../../../runtime/cli/progress.ts';
-import { formatCount, safeText } from '../../../runtime/cli/units.ts';
-import { storeApi } from '../../../runtime/node/store-api.ts';
-import type { ConversionStatus } from '../../../runtime/store/conversion/store-converter.ts';
-import { type StoreStatus, storeProblems, storeWarnings } from '../../../runtime/store/conversion/store-status.ts';
+import { OperationError } from '../../base/errors.ts';
+import { formatSize } from '../../base/sizes.ts';
+import { sleep } from '../../base/waiting.ts';
+import { adminRow } from '../admin-row.ts';
+import type { Cli, CliRow } from '../../cli/cli-row.ts';
+import type { Input } from '../../cli/input.ts';
+import { startProgress } from '../../cli/progress.ts';
+import { formatCount, safeText } from '../../cli/units.ts';
+import { storeApi } from '../../node/store-api.ts';
+import type { ConversionStatus } from '../../store/conversion/store-converter.ts';
+import { type StoreStatus, storeProblems, storeWarnings } from '../../store/conversion/store-status.ts';
 
 const pollMs = 250;
 

@@ -2,7 +2,7 @@
 import type { Server } from 'node:http';
 import type { Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
-import type { Clock } from '../../../runtime/base/clock.ts';
+import type { Clock } from '../base/clock.ts';
 
 export type ClosableServer = Server | TlsServer;
 

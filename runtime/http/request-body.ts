@@ -1,12 +1,12 @@
 /** Reads a request body up to a limit. A larger body is refused before it is buffered. */
-import { refused } from '../../../runtime/base/errors.ts';
+import { refused } from '../base/errors.ts';
 
 /**
  * @param watch told of the bytes of each piece as it comes; what it throws ends the reading
  * @throws {OperationError} `requestTooLarge`
  */
 export async function readBody(
-  request: Request,
+  request: { readonly headers: { get(name: string): unknown }; readonly body: AsyncIterable<Uint8Array> | null },
   bytesMax: number,
   watch: (bytes: number) => void = () => undefined,
 ): Promise<Uint8Array<ArrayBuffer>> {

@@ -1,15 +1,13 @@
 /** `ringpost clock` and its endpoints. */
 import { z } from 'zod';
-import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
-import { clockPort, type ClockStatus, jumpWarning } from '../../../runtime/node/clock-status.ts';
-import { clusterWide } from '../access/access.ts';
-import { adminRow } from '../admin-context.ts';
+import type { CliRow } from '../cli/cli-row.ts';
+import { formatDuration, formatTime } from '../cli/units.ts';
+import { clockPort, type ClockStatus, jumpWarning } from '../node/clock-status.ts';
+import { adminRow } from './admin-row.ts';
 
 const clockStatus = adminRow({
   name: 'clock-status',
   permission: 'status.read',
-  access: clusterWide,
   summary: 'Show the time that this node uses, and whether it is confirmed',
   args: z.strictObject({}),
   run: ({ core }) => clockPort.status.call(core),
@@ -18,7 +16,6 @@ const clockStatus = adminRow({
 const clockConfirm = adminRow({
   name: 'clock-confirm',
   permission: 'clock.write',
-  access: clusterWide,
   summary: 'Confirm that the clock of this node is right after a jump or a long stop',
   args: z.strictObject({}),
   run: ({ core }) => clockPort.confirm.call(core),
@@ -56,7 +53,7 @@ export const clockCli: readonly CliRow[] = [
     permission: clockConfirm.permission,
     summary: clockConfirm.summary,
     details:
-      'Check the time with "ringpost clock status" first. The node then sends, bounces and removes everything that is due at that time.',
+      'Check the time with "ringpost clock status" first. The node then does all the work that is due at that time, including steps that cannot be undone.',
     examples: ['ringpost clock confirm'],
     needs: 'node',
     async run(cli) {

@@ -1,16 +1,16 @@
 /** `ringpost store compact` and its endpoints. The command asks the running node, or opens the store of a stopped one itself. */
 import { z } from 'zod';
-import { OperationError } from '../../../runtime/base/errors.ts';
-import { formatSize } from '../../../runtime/base/sizes.ts';
-import { sleep } from '../../../runtime/base/waiting.ts';
-import { type AdminRow, adminRow } from '../../../runtime/cli/admin-row.ts';
-import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
-import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import type { Input } from '../../../runtime/cli/input.ts';
-import { startProgress } from '../../../runtime/cli/progress.ts';
-import { storeApi } from '../../../runtime/node/store-api.ts';
-import type { CompactionPlan, CompactionState } from '../../../runtime/store/store-compactor.ts';
-import { compactionInterrupted, compactionNeedsSpace } from '../../../runtime/store/store-errors.ts';
+import { OperationError } from '../../base/errors.ts';
+import { formatSize } from '../../base/sizes.ts';
+import { sleep } from '../../base/waiting.ts';
+import { type AdminRow, adminRow } from '../admin-row.ts';
+import type { Cli, CliRow } from '../../cli/cli-row.ts';
+import { wrongUsage } from '../../cli/codes.ts';
+import type { Input } from '../../cli/input.ts';
+import { startProgress } from '../../cli/progress.ts';
+import { storeApi } from '../../node/store-api.ts';
+import type { CompactionPlan, CompactionState } from '../../store/store-compactor.ts';
+import { compactionInterrupted, compactionNeedsSpace } from '../../store/store-errors.ts';
 import { rotateKeyAdmin, rotateKeyRow } from './rotate-key.ts';
 import { storeStatus, storeStatusRow } from './store-status.ts';
 
@@ -99,7 +99,7 @@ async function compactAnywhere(cli: Cli, input: Input): Promise<void> {
     plan = await cli.node.call(compactPlan, {});
   } catch (error) {
     if (!hasCode(error, 'notRunning')) throw error;
-    const { withStoppedStore } = await import('../../../runtime/store/stopped-store.ts');
+    const { withStoppedStore } = await import('../../store/stopped-store.ts');
     const hasStore = await withStoppedStore(cli.dataDirectory, cli.clock, async (local) => {
       cli.note('The node is not running, and cannot be started until this command ends.');
       await compact(cli, input, await local.plan(), { start: () => local.start(), state: () => local.state });

@@ -1,9 +1,9 @@
 /** `ringpost store rotate-key` and its endpoints. */
 import { z } from 'zod';
-import { type AdminRow, adminRow } from '../../../runtime/cli/admin-row.ts';
-import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
-import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import { storeApi } from '../../../runtime/node/store-api.ts';
+import { type AdminRow, adminRow } from '../admin-row.ts';
+import type { Cli, CliRow } from '../../cli/cli-row.ts';
+import { wrongUsage } from '../../cli/codes.ts';
+import { storeApi } from '../../node/store-api.ts';
 
 const beginRotation = adminRow({
   name: 'store-key-add',
@@ -65,7 +65,7 @@ export const rotateKeyRow: CliRow = {
 
 /** The command reads the file, because the node's user may not be allowed to: a systemd credential belongs to root. */
 async function begin(cli: Cli, file: string): Promise<void> {
-  const { readStoreKeyFile } = await import('../../../runtime/store/sealing/key-source.ts');
+  const { readStoreKeyFile } = await import('../../store/sealing/key-source.ts');
   const { secret, fingerprint } = await readStoreKeyFile(file);
   const status = await cli.node.call(beginRotation, { secret: secret.export().toString('hex') });
   await cli.print(

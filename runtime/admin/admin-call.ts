@@ -1,14 +1,13 @@
-/** Runs one admin request that arrived over HTTP. The socket (`admin-api.ts`) and the remote API (`admin-v1/`) share it. */
-import type { Context } from 'hono';
-import { type ErrorData, type OperationError, refused } from '../../../runtime/base/errors.ts';
-import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+/** Runs one admin request that arrived over HTTP. The socket (`socket-server.ts`) and an application's remote API share it. */
+import { type ErrorData, type OperationError, refused } from '../base/errors.ts';
+import type { AdminRow } from './admin-row.ts';
 
 export type ReportBug = (what: string, error: unknown) => void;
 
 export interface AdminCall {
   readonly row: AdminRow;
   readonly body: Uint8Array;
-  /** Passes the request to `actors/admin/access/invoke.ts`. */
+  /** Runs the endpoint, with any checks of the application. */
   run(args: unknown, upload: Uint8Array): Promise<unknown>;
   readonly bug: ReportBug;
 }
@@ -20,17 +19,22 @@ export const uploadBytesMax = 300 * 1024 * 1024;
 export const bodyBytesMaxOf = (row: AdminRow): number =>
   row.transfer === 'upload' ? uploadBytesMax : argumentBytesMax;
 
-/** @throws {OperationError} `badArguments`, and what `run` throws before the first byte of the response */
-export async function answerCall(c: Context, call: AdminCall): Promise<Response> {
+/**
+ * @param uploadArguments the query parameter `arguments`, which an upload uses because its body holds the bytes
+ * @throws {OperationError} `badArguments`, and what `run` throws before the first byte of the response
+ */
+export async function runCall(
+  call: AdminCall,
+  uploadArguments = '{}',
+): Promise<{ json: unknown } | { bytes: AsyncIterable<Uint8Array> }> {
   const { row, body } = call;
   const isUpload = row.transfer === 'upload';
-  const text = isUpload ? (c.req.query('arguments') ?? '{}') : Buffer.from(body).toString('utf8');
+  const text = isUpload ? uploadArguments : Buffer.from(body).toString('utf8');
   const result = await call.run(parseJson(text), isUpload ? body : new Uint8Array(0));
-  if (row.transfer !== 'download') return c.json(result ?? null);
+  if (row.transfer !== 'download') return { json: result ?? null };
   const pieces = (result as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
   const first = await pieces.next();
-  const bytes = ReadableStream.from(reported(first, pieces, call));
-  return c.body(bytes, 200, { 'content-type': 'application/octet-stream' });
+  return { bytes: reported(first, pieces, call) };
 }
 
 /** A response that has begun cannot turn into an error. It ends early, and the log has the cause. */

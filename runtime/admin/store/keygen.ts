@@ -1,9 +1,9 @@
 /** `ringpost store keygen`. */
 import { resolve } from 'node:path';
-import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { createSecretFile } from '../../../runtime/cli/secret-file.ts';
-import { storeKeyExists } from '../../../runtime/store/sealing/errors.ts';
-import { formatStoreKey, generateStoreKey } from '../../../runtime/store/sealing/store-key.ts';
+import type { CliRow } from '../../cli/cli-row.ts';
+import { createSecretFile } from '../../cli/secret-file.ts';
+import { storeKeyExists } from '../../store/sealing/errors.ts';
+import { formatStoreKey, generateStoreKey } from '../../store/sealing/store-key.ts';
 
 export const storeKeygenCli: CliRow = {
   name: 'store keygen',

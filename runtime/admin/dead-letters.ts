@@ -1,10 +1,10 @@
 /** `ringpost dead-letters …`: notices between actors that failed permanently. They are kept until an operator retries or drops them. */
 import { z } from 'zod';
-import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import { formatTime } from '../../../runtime/cli/units.ts';
-import type { ErrorData } from '../../../runtime/base/errors.ts';
-import { type AdminContext, adminRow } from '../admin-context.ts';
+import type { CliRow } from '../cli/cli-row.ts';
+import { wrongUsage } from '../cli/codes.ts';
+import { formatTime } from '../cli/units.ts';
+import type { ErrorData } from '../base/errors.ts';
+import { adminRow } from './admin-row.ts';
 
 /** An element of what `core.inspect('deadLetters', { limit })` answers. */
 export interface InspectedDeadLetter {
@@ -55,7 +55,7 @@ const acting = (verb: 'retry' | 'drop', topic: string, summary: string) =>
     permission: 'deadLetters.write',
     summary,
     args: letterArgs,
-    async run(context: AdminContext, { id }) {
+    async run(context, { id }) {
       const [shard, index] = id.split('.').map(Number);
       await context.core.inspect(topic, { shard, index });
       return { id, done: true };
@@ -92,7 +92,7 @@ export const deadLettersCli: readonly CliRow[] = [
     name: 'dead-letters list',
     permission: deadLettersList.permission,
     summary: deadLettersList.summary,
-    details: `A dead letter is an internal notice, such as a delivery to a mailbox, that failed permanently. Lists at most ${listedMax}, by shard.`,
+    details: `A dead letter is a notice from one actor to another that failed permanently. Lists at most ${listedMax}, by shard.`,
     examples: ['ringpost dead-letters list'],
     needs: 'node',
     async run(cli) {

@@ -1,15 +1,14 @@
 /**
  * One endpoint of the admin API, with the permission that it needs.
  *
- * The same object serves both ends: the node runs it, and the command line takes the types of a call from it. Endpoints are declared in
- * `actors/admin/` and `cluster/admin/endpoints.ts`, and served by `actors/edge/http/admin-api.ts`.
+ * The same object serves both ends: the node runs it, and the command line takes the types of a call from it. `socket-server.ts` serves it.
  */
 import type { ZodType, input as InputOf, output as OutputOf } from 'zod';
 import type { Principal } from '../actor/actor.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { CoreApi } from '../threads/core-api.ts';
-import { badArguments } from './codes.ts';
+import { badArguments } from '../cli/codes.ts';
 
 /** noun.right. The descriptors in `app/features/` declare them. `run` is for what happens on the machine itself. */
 export type Permission = `${string}.${'read' | 'write' | 'run'}`;
@@ -40,7 +39,7 @@ export interface AdminRow<Input = unknown, Answer = unknown, Context extends End
   /** Runs the endpoint with the result of `parse`. */
   run(context: Context, parsed: unknown, upload: Uint8Array): Promise<Answer>;
   /**
-   * Calls `parse`, then `run`. It checks no permission: a request from outside goes through `actors/admin/access/invoke.ts`.
+   * Calls `parse`, then `run`. It checks no permission.
    * @throws {OperationError} `badArguments`, or the errors of the endpoint
    */
   handle(context: Context, args: unknown, upload: Uint8Array): Promise<Answer>;

@@ -1,0 +1,37 @@
+/** The admin socket of a library node. It runs on the thread of the node, and loads the endpoints when a request needs them. */
+import type { AdminRow, EndpointContext } from '../runtime/admin/admin-row.ts';
+import { adminSocketPath } from '../runtime/admin/admin-socket.ts';
+import { type AdminSocket, serveAdminSocket } from '../runtime/admin/socket-server.ts';
+import type { Logger } from '../runtime/observe/logger.ts';
+
+/** A request loads these in order, until one has its endpoint. `app/library-commands.ts` lists the commands that call them. */
+const endpointTables: readonly (() => Promise<readonly AdminRow[]>)[] = [
+  async () => (await import('../cluster/admin/endpoints.ts')).endpoints,
+  async () => (await import('../runtime/admin/dead-letters.ts')).deadLettersAdmin,
+  async () => (await import('../runtime/admin/clock.ts')).clockAdmin,
+  async () => (await import('../runtime/admin/store/store.ts')).storeAdmin,
+];
+
+export interface AdminOptions extends Omit<EndpointContext, 'principal'> {
+  /** An absolute path. */
+  readonly dataPath: string;
+  readonly log: Pick<Logger, 'error'>;
+}
+
+/** @throws {OperationError} `alreadyRunning`, `socketPathTooLong` */
+export function serveAdmin({ dataPath, log, core, clock, random }: AdminOptions): Promise<AdminSocket> {
+  const context: EndpointContext = { core, clock, random, principal: { kind: 'operator', id: 'local' } };
+  return serveAdminSocket({
+    socketPath: adminSocketPath(dataPath),
+    clock,
+    random,
+    bug: (what, err) => log.error({ err }, what),
+    async endpoint(name) {
+      for (const load of endpointTables) {
+        const row = (await load()).find((each) => each.name === name);
+        if (row !== undefined) return { row, run: (args, upload) => row.handle(context, args, upload) };
+      }
+      return undefined;
+    },
+  });
+}
