@@ -6,7 +6,12 @@ import { configSchema } from './config.ts';
 import { type Feature, taskHeadings } from './feature.ts';
 import { collect, featureList, merged } from './features.ts';
 
-export type CommandTable = Pick<CliSpec, 'rows' | 'nouns' | 'headings'>;
+export type CommandTable = Pick<CliSpec, 'rows' | 'nouns' | 'headings' | 'about'>;
+
+const about = {
+  description: 'A self-hosted, clustered mail server that never loses a message it has accepted.',
+  firstSteps: ['ringpost quickstart you@example.org', 'ringpost status'],
+};
 
 const declared = Object.entries(merged(featureList.map(({ words = {} }) => words)));
 const nouns = new Map(declared.flatMap(([word, { summary }]) => (summary === undefined ? [] : [[word, summary]])));
@@ -30,8 +35,12 @@ export const allCommands = (facts: ProgramFacts): Promise<CommandTable> => comma
 
 async function commandsOf(facts: ProgramFacts, isWanted: (feature: Feature) => boolean): Promise<CommandTable> {
   const context = { ...facts, configSchema, features: async () => (await import('./kinds.ts')).features };
-  const rows = await collect((feature) => (isWanted(feature) ? feature.commands?.(context) : undefined));
+  return tableOf(await collect((feature) => (isWanted(feature) ? feature.commands?.(context) : undefined)));
+}
+
+/** Sorts commands under the headings of the help. */
+export function tableOf(rows: CliRow[]): CommandTable {
   const order = [...headings.keys()];
   const placeOf = ({ name }: CliRow): number => order.indexOf(name.split(' ')[0]!);
-  return { rows: rows.sort((a, b) => placeOf(a) - placeOf(b)), nouns, headings };
+  return { rows: rows.sort((a, b) => placeOf(a) - placeOf(b)), nouns, headings, about };
 }

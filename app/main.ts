@@ -8,7 +8,8 @@ import { readFileSync } from 'node:fs';
 import { systemClock } from '../runtime/base/clock.ts';
 import { systemRandom } from '../runtime/base/random.ts';
 import { systemIo } from '../runtime/cli/io.ts';
-import { runCli } from '../runtime/cli/run.ts';
+import { dataDirectoryIn, runCli } from '../runtime/cli/run.ts';
+import { applicationOf } from '../runtime/store/data-header-file.ts';
 import { commandsFor } from './commands.ts';
 import { configSchema } from './config.ts';
 import { isInstalledProgram } from '../runtime/config/installation.ts';
@@ -22,7 +23,12 @@ const program = process.env['_RINGPOST_PROGRAM'] ?? 'ringpost';
 
 const io = systemIo();
 const words = process.argv.slice(2);
-const commands = await commandsFor(words, { version, program, io });
+const facts = { version, program, io };
+const data = dataDirectoryIn(words, io.environment);
+const commands =
+  data !== null && applicationOf(data) === 'library'
+    ? await (await import('./library-commands.ts')).libraryCommandsFor(words, facts, data)
+    : await commandsFor(words, facts);
 process.exitCode = await runCli(words, {
   ...commands,
   configSchema,

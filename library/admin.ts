@@ -2,14 +2,19 @@
 import type { AdminRow, EndpointContext } from '../runtime/admin/admin-row.ts';
 import { adminSocketPath } from '../runtime/admin/admin-socket.ts';
 import { type AdminSocket, serveAdminSocket } from '../runtime/admin/socket-server.ts';
+import { markEmbedded } from '../runtime/base/embedding.ts';
 import type { Logger } from '../runtime/observe/logger.ts';
+
+markEmbedded();
 
 /** A request loads these in order, until one has its endpoint. `app/library-commands.ts` lists the commands that call them. */
 const endpointTables: readonly (() => Promise<readonly AdminRow[]>)[] = [
   async () => (await import('../cluster/admin/endpoints.ts')).endpoints,
+  async () => [(await import('../runtime/admin/status.ts')).runtimeStatus],
   async () => (await import('../runtime/admin/dead-letters.ts')).deadLettersAdmin,
   async () => (await import('../runtime/admin/clock.ts')).clockAdmin,
   async () => (await import('../runtime/admin/store/store.ts')).storeAdmin,
+  async () => (await import('../runtime/admin/store/verify.ts')).runtimeVerifyAdmin,
 ];
 
 export interface AdminOptions extends Omit<EndpointContext, 'principal'> {

@@ -1,6 +1,8 @@
 /** Errors of the command line itself, and the exit status for each error code. */
+import { isStandalone } from '../base/embedding.ts';
 import { type ErrorData, type Explanation, type OperationError, refused, tryLater } from '../base/errors.ts';
 import { isInstalledData, startCommandFor } from '../config/installation.ts';
+import { shellQuoted } from './advice.ts';
 
 /** Scripts rely on these values. */
 export const exitStatus = { done: 0, refused: 1, wrongUsage: 2 } as const;
@@ -24,7 +26,9 @@ export const notRunning = (dataDirectory: string, holdsNode: boolean): Operation
     holdsNode
       ? {
           problem: `The node in ${dataDirectory} is not running.`,
-          fix: `run "${startCommandFor(dataDirectory)}", or name another data directory with --data DIR.`,
+          fix: isStandalone()
+            ? `run "${startCommandFor(dataDirectory)}", or name another data directory with --data DIR.`
+            : 'start your program, or name another data directory with --data DIR.',
         }
       : {
           problem: `There is no node in ${dataDirectory}.`,
@@ -33,6 +37,12 @@ export const notRunning = (dataDirectory: string, holdsNode: boolean): Operation
             : 'name the data directory with --data DIR, or set RINGPOST_DATA.',
         },
   );
+
+export const notForLibrary = (command: string, dataDirectory: string): OperationError =>
+  refused('dataOfLibrary', {
+    problem: `${command} does not apply to ${dataDirectory}: that node belongs to a program that starts and configures it with startNode.`,
+    fix: `list the commands that apply with "ringpost --help --data ${shellQuoted(dataDirectory)}", or name another data directory with --data DIR.`,
+  });
 
 export const notPermitted = (socketPath: string): OperationError =>
   refused('notPermitted', {

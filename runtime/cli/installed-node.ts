@@ -42,6 +42,9 @@ const serviceUserCommands: readonly string[] = [
   'token create',
 ];
 
+export const takesData = (row: CliRow): boolean =>
+  row.needs === 'node' || (row.options ?? []).some(({ flags }) => flags.startsWith('--data '));
+
 /** @throws {OperationError} `badConfigFile`, `notPermitted`, `notSetUp` */
 export function directCommand(
   row: CliRow,
@@ -49,9 +52,8 @@ export function directCommand(
   environment: CliIo['environment'],
   readInstallation: () => Installation,
 ): DirectedCommand {
-  // The other commands, such as sendmail, must not depend on the operator's file being valid.
-  const takesData = row.needs === 'node' || (row.options ?? []).some(({ flags }) => flags.startsWith('--data '));
-  if (!takesData) return { input, userNote: null };
+  // The other commands must not depend on the operator's file being valid.
+  if (!takesData(row)) return { input, userNote: null };
   const installation = readInstallation();
   const needsServiceUser = row.permission === 'node.run' || serviceUserCommands.includes(row.name);
   if (!meansInstalledNode(row, input, environment, installation)) {
@@ -84,7 +86,7 @@ function asServiceUser(row: CliRow, input: Input, installation: Installation): D
 }
 
 /** Returns the data directory that an option or the environment names. */
-function namedData(input: Input, environment: CliIo['environment']): string | null {
+export function namedData(input: Input, environment: CliIo['environment']): string | null {
   const inSets = input.options('set').flatMap((set) => /^\s*data\s*=(.*)/s.exec(set)?.[1]?.trim() ?? []);
   return input.option('data') ?? inSets.at(-1) ?? (environment.RINGPOST_DATA || null);
 }

@@ -30,6 +30,8 @@ export interface ProgramSpec {
   readonly nouns: ReadonlyMap<string, string>;
   /** First word -> the heading under which the top-level help lists it. */
   readonly headings?: ReadonlyMap<string, string>;
+  /** The first sentence and the closing examples of the top-level help. */
+  readonly about?: { readonly description: string; readonly firstSteps: readonly string[] };
   readonly version: string;
   readonly io: CliIo;
   run(row: CliRow, input: Input): Promise<void>;
@@ -65,15 +67,17 @@ const helpHint = '(add --help to any command for its usage)';
 export function buildProgram(spec: ProgramSpec): Program {
   const root = new Command('ringpost');
   root
-    .description('A self-hosted, clustered mail server that never loses a message it has accepted.')
     .version(spec.version, '--version', 'print the version')
     .helpOption('-h, --help', 'show help for a command')
     .exitOverride()
     .showSuggestionAfterError(true)
     .showHelpAfterError(helpHint)
     .configureHelp({ showGlobalOptions: false })
-    .configureOutput({ writeErr: (text) => spec.io.err(text), writeOut: (text) => void spec.io.out(text) })
-    .addHelpText('after', '\nFirst steps:\n  $ ringpost quickstart you@example.org\n  $ ringpost status\n');
+    .configureOutput({ writeErr: (text) => spec.io.err(text), writeOut: (text) => void spec.io.out(text) });
+  if (spec.about !== undefined) {
+    const steps = spec.about.firstSteps.map((step) => `  $ ${step}\n`).join('');
+    root.description(spec.about.description).addHelpText('after', `\nFirst steps:\n${steps}`);
+  }
 
   const nouns = new Map<string, Command>();
   for (const row of spec.rows) {

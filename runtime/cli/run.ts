@@ -9,20 +9,21 @@ import type { Clock } from '../base/clock.ts';
 import { type ErrorData, errorData, OperationError, problemOf } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import { nearest } from '../base/suggest.ts';
+import { applicationOf } from '../store/data-header-file.ts';
 import { AdminClient } from './admin-client.ts';
 import { withProgram } from './advice.ts';
 import type { Cli, CliRow, PrintedList } from './cli-row.ts';
-import { exitStatus, exitStatusOf } from './codes.ts';
+import { exitStatus, exitStatusOf, notForLibrary } from './codes.ts';
 import { explainFileError } from './file-errors.ts';
 import { Input } from './input.ts';
-import { directCommand, type Installation } from './installed-node.ts';
+import { directCommand, type Installation, namedData } from './installed-node.ts';
 import { type CliIo, safeIo } from './io.ts';
-import { buildProgram, CommandLineError, optionsOf } from './program.ts';
+import { buildProgram, CommandLineError, optionsOf, type ProgramSpec } from './program.ts';
 import { localOnly } from './remote-codes.ts';
 import { givenUrl, type RemoteNode, remoteNodeOf } from './remote-node.ts';
 import { tableLines } from './table.ts';
 
-export interface CliSpec {
+export interface CliSpec extends Pick<ProgramSpec, 'about'> {
   readonly rows: readonly CliRow[];
   readonly nouns: ReadonlyMap<string, string>;
   readonly headings?: ReadonlyMap<string, string>;
@@ -125,10 +126,28 @@ function dataDirectoryOf(input: Input, { io: { environment }, configSchema }: Cl
   const file = input.option('config');
   // Without a file the rest of the environment is not looked at: a slip in it is the node's business, not ours.
   if (file === null) return environment.RINGPOST_DATA || defaultDataDirectory;
-  return configSchema.load({ file, env: environment }).config.data;
+  const named = configSchema.load({ file, env: environment }).config.data;
+  if (applicationOf(named) === 'library') throw notForLibrary('--config', named);
+  return named;
 }
 
 const defaultDataDirectory = './data';
+
+/**
+ * Returns the data directory that a command line means, before it is parsed, so that the directory can choose the command table.
+ * Returns null for a remote node, and if a configuration file decides: that may be a pipe, which can be read only once.
+ */
+export function dataDirectoryIn(words: readonly string[], environment: CliIo['environment']): string | null {
+  const valuesOf = (flag: string): string[] =>
+    words.flatMap((word, at) => {
+      if (word === flag) return words.slice(at + 1, at + 2);
+      return word.startsWith(`${flag}=`) ? [word.slice(flag.length + 1)] : [];
+    });
+  const [data, file, url] = ['--data', '--config', '--url'].map((flag) => valuesOf(flag).at(-1));
+  if (url !== undefined) return null;
+  const named = namedData(new Input(new Map(), { data, set: valuesOf('--set') }), environment);
+  return named ?? (file !== undefined || environment.RINGPOST_URL ? null : defaultDataDirectory);
+}
 
 function cliOf(spec: CliSpec, advise: Advise, input: Input, opened: AdminClient[], remote: RemoteNode | null): Cli {
   const { io, clock, random, configSchema, version } = spec;

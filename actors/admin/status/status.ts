@@ -1,14 +1,12 @@
 /** `ringpost status`: one screen with the health of the node, its problems and their fixes. */
 import { z } from 'zod';
-import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
-import { errorData } from '../../../runtime/base/errors.ts';
-import { formatSize } from '../../../runtime/base/sizes.ts';
+import { ifKnown, type OwnStatus, overviewOf, runtimeFacts, statusLines } from '../../../runtime/admin/status.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { formatCount, formatDuration, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { CertificateSummary } from '../../../runtime/lifecycle/certificate.ts';
 import { backupPort } from '../../../runtime/node/backup-port.ts';
 import { certificatesPort } from '../../../runtime/node/certificates-port.ts';
-import { clusterPort, type ClusterSummary } from '../../../runtime/node/cluster-port.ts';
+import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import {
   type DestinationReport,
   formatDestination,
@@ -24,36 +22,14 @@ import { objectsLine, type ObjectsSummary, objectsSummary } from '../objects/obj
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { suggestionsOf } from './suggestions.ts';
-import { isRehearsal, rehearsalNotice } from '../../../runtime/node/rehearsal.ts';
-
-export interface StatusProblem {
-  /** Stable, for scripts. */
-  readonly code: string;
-  readonly what: string;
-  /** The fix. `cure` is its public name in JSON. */
-  readonly cure: string;
-}
 
 /** The result of `core.inspect('status')`. */
-export interface NodeStatus {
-  readonly node: string;
-  readonly version: string;
-  readonly dataDirectory: string;
-  readonly startedAtMs: number;
-  readonly shards: number;
-  /** Facts of the store by name; names in `…Bytes` are shown as sizes. */
-  readonly store: Readonly<Record<string, string | number | boolean | null>>;
+export interface NodeStatus extends OwnStatus {
   /** The TLS certificate that clients see. Null on a node without listeners, and absent in the first release. */
   readonly certificate?: CertificateSummary | null;
   readonly sessions: number;
   readonly accepted: number;
   readonly refused: number;
-  readonly pending: number;
-  /** Of the shards that this node holds; in the admin API's answer of all, where all have a leader. */
-  readonly deadLetters: number;
-  readonly problems: readonly StatusProblem[];
-  /** Absent in the first release. */
-  readonly warnings?: readonly StatusProblem[];
 }
 
 /** Mail that waits for other servers, of the first `queuesSummedMax` domains that have a queue. */
@@ -85,70 +61,29 @@ async function queueNumbers(context: AdminContext): Promise<QueueNumbers> {
   };
 }
 
-/** Null: shards that nobody leads now have some of it. How the node is has to be said then more than ever. */
-async function ifKnown<T>(gathered: Promise<T>): Promise<T | null> {
-  try {
-    return await gathered;
-  } catch (error) {
-    // What is no passing trouble is a bug, and not to be hidden.
-    if (errorData(error).transient && errorData(error).code !== 'internal') return null;
-    throw error;
-  }
-}
-
-async function clusterSummary({ core }: AdminContext): Promise<ClusterSummary> {
-  const summary = await clusterPort.summary.call(core).catch(ifUnknown);
-  return summary ?? { lines: [], problems: [] };
-}
-
-function deadLetterProblems(count: number): NodeStatus['problems'] {
-  if (count === 0) return [];
-  const what = `${count >= deadLettersCountedMax ? 'at least ' : ''}${formatPlural(count, 'dead letter')} to retry or drop`;
-  return [{ code: 'deadLetters', what, cure: 'ringpost dead-letters list' }];
-}
-
 export const nodeStatus = adminRow({
   name: 'status',
   permission: 'status.read',
   summary: 'Show node health, problems and their fixes',
   args: z.strictObject({}),
   async run(context) {
-    const [status, cluster, queue, letters, backup, acme, shipping, objects, suggestions] = await Promise.all([
-      context.core.inspect('status') as Promise<NodeStatus>,
-      clusterSummary(context),
+    const shipping = shippingApi.report
+      .call(context.core)
+      .catch(ifUnknown)
+      .then((report) => report ?? []);
+    const [overview, queue, backup, acme, logShipping, objects, suggestions] = await Promise.all([
+      overviewOf<NodeStatus>(context, shipping.then(shippingWarnings)),
       ifKnown(queueNumbers(context)),
-      ifKnown(context.core.inspect('deadLetters', { limit: deadLettersCountedMax }) as Promise<readonly unknown[]>),
       backupPort.status.call(context.core).catch(ifUnknown),
       certificatesPort.status.call(context.core).catch(ifUnknown),
-      shippingApi.report.call(context.core).catch(ifUnknown),
+      shipping,
       objectsSummary(context),
       suggestionsOf(context),
     ]);
-    const deadLetters = letters?.length ?? status.deadLetters;
-    const logShipping = shipping ?? [];
-    const ownWarnings = [...(status.warnings ?? []), ...shippingWarnings(logShipping)].map((each) => ({
-      ...each,
-      nodes: [status.node],
-      shards: [],
-    }));
-    const warnings = [...ownWarnings, ...(cluster.warnings ?? [])];
-    // The cluster reports the problems of every node by name, including those of this one.
-    const isListed = ({ code }: StatusProblem): boolean =>
-      [...cluster.problems, ...warnings].some(
-        (other) => other.code === code && (code === 'deadLetters' || other.nodes.includes(status.node)),
-      );
-    const own = [...status.problems, ...deadLetterProblems(deadLetters)];
-    const problems = [...own.filter((problem) => !isListed(problem)), ...cluster.problems];
     return {
-      ...status,
-      isRehearsal: isRehearsal(),
-      deadLetters,
-      problems,
-      warnings,
+      ...overview,
       suggestions,
       alerts: await firingAlerts(context),
-      cluster: cluster.lines,
-      clusterHealth: cluster.health ?? null,
       queue,
       backup: backup?.summary ?? null,
       backupLine: backup?.line ?? null,
@@ -158,7 +93,6 @@ export const nodeStatus = adminRow({
       acmeLine: acme?.line ?? null,
       objects,
       logShipping,
-      nowMs: context.clock.nowMs(),
     };
   },
 });
@@ -180,7 +114,7 @@ export interface StatusScreen extends NodeStatus {
   /** Null while ACME is off, and absent in the first release. */
   readonly acmeLine?: string | null;
   /** Absent in the first release. */
-  readonly suggestions?: readonly StatusProblem[];
+  readonly suggestions?: readonly NodeProblem[];
   /** The firing alerts. Absent in the first release. */
   readonly alerts?: readonly ShownAlert[];
   /** Absent in the first release. */
@@ -188,7 +122,7 @@ export interface StatusScreen extends NodeStatus {
 }
 
 export function formatStatus(status: StatusScreen): string {
-  const { problems, warnings = [], suggestions = [], backupLine = null, acmeLine = null } = status;
+  const { problems, suggestions = [], backupLine = null, acmeLine = null } = status;
   const { alerts = [], objects = null } = status;
   const facts: [string, string][] = [
     ...(alerts.length === 0 ? [] : [['alerts', alertsLine(alerts)] as [string, string]]),
@@ -198,16 +132,7 @@ export function formatStatus(status: StatusScreen): string {
     ],
     ['queue', status.queue === null ? 'unknown: some shards have no leader' : queueText(status.queue)],
     ['sessions', formatCount(status.sessions)],
-    ['dead letters', formatCount(status.deadLetters)],
-    ...(status.cluster.length === 0
-      ? [['shards', formatCount(status.shards)] as [string, string]]
-      : status.cluster.map((line, i): [string, string] => [i === 0 ? 'cluster' : '', line])),
-    [
-      'store',
-      Object.entries(status.store)
-        .map(([name, value]) => storeFact(name, value))
-        .join(' · '),
-    ],
+    ...runtimeFacts(status),
     ...(objects === null ? [] : [['objects', safeText(objectsLine(objects))] as [string, string]]),
     ...(backupLine === null ? [] : [['backup', safeText(backupLine)] as [string, string]]),
     ...(status.secondBackupLine ? [['backup 2', safeText(status.secondBackupLine)] as [string, string]] : []),
@@ -217,18 +142,10 @@ export function formatStatus(status: StatusScreen): string {
       i === 0 ? 'log shipping' : '',
       formatDestination(each),
     ]),
-    ['data', status.dataDirectory],
-    ['since', `${formatTime(status.startedAtMs)} (${formatDuration(status.nowMs - status.startedAtMs)})`],
   ];
-  const width = Math.max(...facts.map(([name]) => name.length)) + 2;
   const withoutProblems = alerts.length === 0 ? 'healthy' : `${formatPlural(alerts.length, 'alert')} firing`;
-  const verdict = problems.length === 0 ? withoutProblems : formatPlural(problems.length, 'problem');
   return [
-    `${status.node} · Ringpost ${status.version} · ${verdict}`,
-    ...(status.isRehearsal === true ? [`REHEARSAL: ${rehearsalNotice}`] : []),
-    ...facts.map(([name, value]) => `  ${name.padEnd(width)}${value}`),
-    ...problems.flatMap(({ what, cure }) => ['', `! ${what}`, `  fix: ${cure}`]),
-    ...warnings.flatMap(({ what, cure }) => ['', `warning: ${what}`, `  fix: ${cure}`]),
+    ...statusLines(status, facts, withoutProblems),
     // A suggestion must not distract from a problem.
     ...(problems.length === 0 ? suggestions : []).flatMap(({ what, cure }) => [
       '',
@@ -255,12 +172,6 @@ function queueText(queue: QueueNumbers): string {
   ];
   const more = isPartial ? ` (first ${queuesSummedMax} domains only; see "ringpost queue domains")` : '';
   return `${facts.join(' · ')}${more}`;
-}
-
-function storeFact(name: string, value: string | number | boolean | null): string {
-  const isSize = typeof value === 'number' && name.endsWith('Bytes');
-  const words = name.replace(/Bytes$/, '').replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-  return `${words} ${isSize ? formatSize(value) : typeof value === 'number' ? formatCount(value) : String(value)}`;
 }
 
 export const statusCli: readonly CliRow[] = [

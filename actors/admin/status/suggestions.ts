@@ -3,18 +3,18 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { requireFeature } from '../require-feature.ts';
-import type { StatusProblem } from './status.ts';
+import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 
 /** `status` must stay fast when the shard of the settings has no leader. */
 const timeoutMs = 1_000;
 
-const enforcementOff: StatusProblem = {
+const enforcementOff: NodeProblem = {
   code: 'inboundNotEnforced',
   what: 'forged mail and spam are only marked, because inbound.enforce is false',
   cure: 'check some verdicts with "ringpost trace ADDRESS", then run "ringpost set inbound.enforce true"',
 };
 
-export async function suggestionsOf(context: AdminContext): Promise<readonly StatusProblem[]> {
+export async function suggestionsOf(context: AdminContext): Promise<readonly NodeProblem[]> {
   try {
     await requireFeature(context, 'inboundChecks');
     const options = { principal: context.principal, timeoutMs };

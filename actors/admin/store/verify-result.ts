@@ -1,9 +1,8 @@
 /** Turns the findings of the scrub into the result of `ringpost store verify`: what is affected, and what to do. */
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { keyspace } from '../../../runtime/store/keys.ts';
+import { type CheckResult, checkResultOf, restoreAll } from '../../../runtime/admin/store/verify.ts';
 import type { ScrubReport } from '../../../runtime/store/scrub/api.ts';
-import type { Damage, Finding, Owner, RepairOutcome } from '../../../runtime/store/scrub/damage.ts';
-import { unrepairedCount } from '../../../runtime/store/scrub/state.ts';
+import type { Finding, Owner } from '../../../runtime/store/scrub/damage.ts';
 import { type Folder, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
@@ -22,32 +21,7 @@ export interface Affected {
   readonly isDeleted: boolean;
 }
 
-export interface VerifyFinding {
-  readonly kind: Damage['kind'];
-  readonly hash: string | null;
-  /** The letter of the keyspace, for a row or a range. */
-  readonly keyspace: string | null;
-  readonly problem: string;
-  readonly foundMs: number;
-  readonly outcome: RepairOutcome;
-  readonly affects: readonly Affected[];
-  readonly fix: string | null;
-}
-
-export interface VerifyResult {
-  readonly node: string;
-  /** Null before the first check. */
-  readonly startedMs: number | null;
-  /** Null while the check is running. */
-  readonly endedMs: number | null;
-  readonly rows: number;
-  readonly bodies: number;
-  readonly bytes: number;
-  readonly repaired: number;
-  readonly unrepaired: number;
-  /** Unrepaired ones first. The counts include those that do not fit into the list. */
-  readonly findings: readonly VerifyFinding[];
-}
+export type VerifyResult = CheckResult<Affected>;
 
 interface MailboxNames {
   readonly addresses: readonly string[];
@@ -56,29 +30,16 @@ interface MailboxNames {
 
 const lookupsAtOnce = 16;
 
-export async function resultOf(context: AdminContext, { node, state }: ScrubReport): Promise<VerifyResult> {
-  const { startedMs = null, endedMs = null, rows = 0, bodies = 0, bytes = 0 } = state.pass ?? {};
-  const { repaired = [], repairedCount = 0 } = state.pass ?? {};
-  const found = [...state.unrepaired, ...repaired];
-  const affectedBy = await lookUpOwners(
-    context,
-    found.flatMap(({ owners }) => owners),
-  );
-  const findings = found.map((finding): VerifyFinding => {
-    const { damage, problem, foundMs, outcome, owners } = finding;
-    return {
-      kind: damage.kind,
-      hash: damage.kind === 'body' ? damage.hash : null,
-      keyspace: damage.kind === 'body' ? null : damage.key.charAt(0),
-      problem,
-      foundMs,
-      outcome,
-      affects: owners.map(affectedBy),
-      fix: fixOf(finding),
-    };
-  });
-  const counts = { rows, bodies, bytes, repaired: repairedCount, unrepaired: unrepairedCount(state) };
-  return { node, startedMs, endedMs, ...counts, findings };
+export async function resultOf(context: AdminContext, report: ScrubReport): Promise<VerifyResult> {
+  const { unrepaired, pass } = report.state;
+  const owners = [...unrepaired, ...(pass?.repaired ?? [])].flatMap((finding) => finding.owners);
+  return checkResultOf(report, await lookUpOwners(context, owners), lastResort);
+}
+
+function lastResort({ damage, owners }: Finding): string {
+  if (damage.kind === 'body') return 'run "ringpost store verify --last --from <backup target>", or delete the message';
+  if (!owners.some((owner) => mailboxIdOf(owner) !== null)) return restoreAll;
+  return `export what is readable with "ringpost mailbox export", then ${restoreAll}, and import the newer mail`;
 }
 
 /** Returns a function that gives the addresses, folder and UID for each of the owners. */
@@ -128,25 +89,4 @@ function affectedOf({ shard, kind, key, tag }: Owner, names: MailboxNames | unde
     uid: place === null ? null : Number(place[3]),
     isDeleted: place?.[1] !== undefined,
   };
-}
-
-const restoreAll = 'restore a backup into a new data directory with "ringpost restore"';
-const replaceNode = `replace this node with a new one that joins the cluster; for a single node, back it up if you can and ${restoreAll}`;
-const expiring: readonly string[] = [keyspace.event, keyspace.dedup];
-
-function fixOf({ damage, outcome, owners }: Finding): string | null {
-  if (outcome === 'repaired') return null;
-  if (outcome === 'rebuilding') return 'wait for the replica to be rebuilt; "ringpost cluster status" shows it';
-  const space = damage.kind === 'row' ? damage.key.charAt(0) : null;
-  if (space === keyspace.log)
-    return 'bring all nodes up, and run "ringpost store verify" again before you restart this one';
-  if (outcome === 'localOnly') return replaceNode;
-  const wait =
-    outcome === 'noIntactCopy' ? 'bring all nodes up and upgrade them, because the repair is retried; otherwise ' : '';
-  if (damage.kind === 'body') {
-    return `${wait}run "ringpost store verify --last --from <backup target>", or delete the message`;
-  }
-  if (expiring.includes(space ?? '')) return `${wait}ignore it: the row records past activity, and holds no mail`;
-  if (!owners.some((owner) => mailboxIdOf(owner) !== null)) return `${wait}${restoreAll}`;
-  return `${wait}export what is readable with "ringpost mailbox export", then ${restoreAll}, and import the newer mail`;
 }

@@ -1,33 +1,12 @@
 /** `ringpost store verify` and its endpoints. */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { verifyProgress, verifyStart } from '../../../runtime/admin/store/verify.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { scrubApi } from '../../../runtime/store/scrub/api.ts';
 import { clusterWide } from '../access/access.ts';
 import { adminRow } from '../admin-context.ts';
 import { fromOptions } from '../backup/target-options.ts';
-
-export const verifyStart = adminRow({
-  name: 'store-verify-start',
-  permission: 'store.write',
-  access: clusterWide,
-  summary: 'Start a check of all rows and messages on this node, which repairs damage from other replicas',
-  args: z.strictObject({}),
-  run: async ({ core }) => ({ isRunning: (await scrubApi.verify.call(core)).isVerifying }),
-});
-
-export const verifyProgress = adminRow({
-  name: 'store-verify-progress',
-  permission: 'store.read',
-  access: clusterWide,
-  summary: 'Report the progress of the check of this node',
-  args: z.strictObject({}),
-  async run({ core }) {
-    const { isVerifying, state } = await scrubApi.report.call(core);
-    const { bytes = 0, share = 0, endedMs = null } = state.pass ?? {};
-    return { isRunning: isVerifying, isComplete: endedMs !== null, bytes, share };
-  },
-});
 
 export const verifyResult = adminRow({
   name: 'store-verify-result',

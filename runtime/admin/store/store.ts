@@ -55,7 +55,7 @@ export const storeCli: readonly CliRow[] = [
   {
     name: 'store compact',
     permission: 'store.write',
-    summary: 'Return the space of deleted mail to the file system',
+    summary: 'Return the space of deleted data to the file system',
     details:
       'Copies the data of this node to a new file and replaces the old one, so it needs free space for the copy. The node keeps ' +
       'serving, and continues the compaction if you interrupt the command. A crash at any point loses nothing. It also works on ' +
@@ -139,7 +139,7 @@ async function follow(cli: Cli, input: Input, first: CompactionState, compactor:
       // The node has restarted.
       if (next === null) throw compactionInterrupted();
       state = next;
-      // New mail can make the copy larger than planned.
+      // New data can make the copy larger than planned.
       const share = state.result === null ? Math.min(0.99, state.copiedBytes / state.plan.liveBytes) : 1;
       progress.report(Math.round(state.copiedBytes / mebibyte), share);
     }

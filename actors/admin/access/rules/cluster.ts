@@ -8,6 +8,7 @@ const doctor = ['doctor-process', 'doctor-cluster', 'doctor-clients', 'doctor-fi
 const certificates = ['certificate-list', 'certificate-renew'];
 const deadLetters = ['dead-letters-list', 'dead-letters-retry', 'dead-letters-drop'];
 const store = ['store-compact-plan', 'store-compact-start', 'store-compact-state'];
+const verify = ['store-verify-start', 'store-verify-progress'];
 const storeKeys = ['store-status', 'store-key-add', 'store-key-keep', 'store-reencrypt'];
 const backupCut = ['backup-begin', 'backup-renew', 'backup-rows', 'backup-bodies', 'backup-release', 'backup-end'];
 const backup = ['backup-settings', 'backup-facts', 'backup-record', 'backup-record-verify', ...backupCut];
@@ -21,7 +22,7 @@ const spam = ['spam-train', 'spam-status', 'spam-check', 'spam-reset'];
 export const isSignInSetting = (key: string): boolean => /^(?:oidc|auth|clients)\./i.test(key.trim());
 
 export const clusterRules: Rules = {
-  ...rule([monitoring, settings, doctor, certificates, deadLetters, storeKeys, store].flat(), clusterWide),
+  ...rule([monitoring, settings, doctor, certificates, deadLetters, storeKeys, store, verify].flat(), clusterWide),
   ...rule([backup, members, nodes, recovery, spam, 'reports-import'].flat(), clusterWide),
   ...rule<{ key: string }>('settings-set', {
     scope: 'cluster',
