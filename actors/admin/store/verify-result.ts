@@ -1,6 +1,6 @@
-/** Turns the findings of the scrub into the result of `ringpost store verify`: what is affected, and what to do. */
+/** Names the mailboxes and messages that the findings of `ringpost store verify` affect, and how to get them back. */
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { type CheckResult, checkResultOf, restoreAll } from '../../../runtime/admin/store/verify.ts';
+import { type CheckResult, checkResultOf, restoreAll } from '../../../runtime/admin/store/verify-result.ts';
 import type { ScrubReport } from '../../../runtime/store/scrub/api.ts';
 import type { Finding, Owner } from '../../../runtime/store/scrub/damage.ts';
 import { type Folder, mailboxes } from '../../user-data/mailbox/protocol.ts';

@@ -11,38 +11,9 @@ import type { Input } from '../../cli/input.ts';
 import { startProgress } from '../../cli/progress.ts';
 import { formatPlural, formatTime, safeText } from '../../cli/units.ts';
 import { mebibyte } from '../../config/fields.ts';
-import { keyspace as keyspaces } from '../../store/keys.ts';
-import { scrubApi, type ScrubReport } from '../../store/scrub/api.ts';
-import type { Damage, Finding, Owner, RepairOutcome } from '../../store/scrub/damage.ts';
-import { unrepairedCount } from '../../store/scrub/state.ts';
+import { scrubApi } from '../../store/scrub/api.ts';
 import { adminRow } from '../admin-row.ts';
-
-interface VerifyFinding<Affected = unknown> {
-  readonly kind: Damage['kind'];
-  readonly hash: string | null;
-  /** The letter of the keyspace, for a row or a range. */
-  readonly keyspace: string | null;
-  readonly problem: string;
-  readonly foundMs: number;
-  readonly outcome: RepairOutcome;
-  readonly affects: readonly Affected[];
-  readonly fix: string | null;
-}
-
-export interface CheckResult<Affected> {
-  readonly node: string;
-  /** Null before the first check. */
-  readonly startedMs: number | null;
-  /** Null while the check is running. */
-  readonly endedMs: number | null;
-  readonly rows: number;
-  readonly bodies: number;
-  readonly bytes: number;
-  readonly repaired: number;
-  readonly unrepaired: number;
-  /** Unrepaired ones first. The counts include those that do not fit into the list. */
-  readonly findings: readonly VerifyFinding<Affected>[];
-}
+import type { CheckResult, VerifyFinding } from './verify-result.ts';
 
 interface CheckWords<Affected> {
   /** For example `12 rows`. */
@@ -91,8 +62,10 @@ const verifyResult = adminRow({
   permission: 'store.write',
   summary: 'Report what the latest check of this node has found, with the affected actors',
   args: z.strictObject({}),
-  run: async ({ core }) =>
-    checkResultOf(await scrubApi.report.call(core), ({ shard, kind, key }) => ({ shard, kind, key })),
+  async run({ core }) {
+    const { checkResultOf } = await import('./verify-result.ts');
+    return checkResultOf(await scrubApi.report.call(core), ({ shard, kind, key }) => ({ shard, kind, key }));
+  },
 });
 
 export const runtimeVerifyAdmin = [verifyStart, verifyProgress, verifyResult];
@@ -120,50 +93,6 @@ export const runtimeVerifyCli: CliRow = {
     });
   },
 };
-
-/** @param lastResort returns the fix for damaged data of an actor that no replica can repair */
-export function checkResultOf<Affected>(
-  { node, state }: ScrubReport,
-  affectedBy: (owner: Owner) => Affected,
-  lastResort: (finding: Finding) => string = () => restoreAll,
-): CheckResult<Affected> {
-  const { startedMs = null, endedMs = null, rows = 0, bodies = 0, bytes = 0 } = state.pass ?? {};
-  const { repaired = [], repairedCount = 0 } = state.pass ?? {};
-  const found = [...state.unrepaired, ...repaired];
-  const findings = found.map((finding): VerifyFinding<Affected> => {
-    const { damage, problem, foundMs, outcome, owners } = finding;
-    return {
-      kind: damage.kind,
-      hash: damage.kind === 'body' ? damage.hash : null,
-      keyspace: damage.kind === 'body' ? null : damage.key.charAt(0),
-      problem,
-      foundMs,
-      outcome,
-      affects: owners.map(affectedBy),
-      fix: fixOf(finding, lastResort),
-    };
-  });
-  const counts = { rows, bodies, bytes, repaired: repairedCount, unrepaired: unrepairedCount(state) };
-  return { node, startedMs, endedMs, ...counts, findings };
-}
-
-export const restoreAll = 'restore a backup into a new data directory with "ringpost restore"';
-const replaceNode = `replace this node with a new one that joins the cluster; for a single node, back it up if you can and ${restoreAll}`;
-const expiring: readonly string[] = [keyspaces.event, keyspaces.dedup];
-
-function fixOf(finding: Finding, lastResort: (finding: Finding) => string): string | null {
-  const { damage, outcome } = finding;
-  if (outcome === 'repaired') return null;
-  if (outcome === 'rebuilding') return 'wait for the replica to be rebuilt; "ringpost cluster status" shows it';
-  const space = damage.kind === 'row' ? damage.key.charAt(0) : null;
-  if (space === keyspaces.log)
-    return 'bring all nodes up, and run "ringpost store verify" again before you restart this one';
-  if (outcome === 'localOnly') return replaceNode;
-  const wait =
-    outcome === 'noIntactCopy' ? 'bring all nodes up and upgrade them, because the repair is retried; otherwise ' : '';
-  if (expiring.includes(space ?? '')) return `${wait}ignore it: the row only records past activity`;
-  return wait + lastResort(finding);
-}
 
 export async function checkStore(cli: Cli, input: Input): Promise<void> {
   await cli.node.call(verifyStart, {});
