@@ -39,6 +39,7 @@ export default {
   endpoints: async () => (await import('../../cluster/admin/endpoints.ts')).endpoints,
   async commands({ configSchema, version, features }) {
     const { clusterCliRows } = await import('../../cluster/admin/cli/cli-rows.ts');
+    const { clusterWording } = await import('../../actors/admin/cluster-wording.ts');
     const { keepFirstSettings } = await import('../../runtime/config/first-settings.ts');
     const { newClusterSettings, splitSets } = await import('../../actors/base/settings/seeds.ts');
     const { settingCatalogue } = await import('../catalogues.ts');
@@ -46,15 +47,18 @@ export default {
     const { drillRow } = await import('../../actors/admin/drill-row.ts');
     const { joinDefaults } = await import('../../actors/base/config/production.ts');
     const { clusterListeners } = await import('../../cluster/admin/endpoints.ts');
-    const rows = clusterCliRows({
-      version,
-      configSchema,
-      features,
-      splitSets: (sets) => splitSets(settingCatalogue, sets),
-      settingNames: settingCatalogue.names,
-      keepFirstSettings: (data, sets) => keepFirstSettings(data, [...newClusterSettings, ...sets]),
-      joinDefaults,
-    });
+    const rows = clusterCliRows(
+      {
+        version,
+        configSchema,
+        features,
+        splitSets: (sets) => splitSets(settingCatalogue, sets),
+        settingNames: settingCatalogue.names,
+        keepFirstSettings: (data, sets) => keepFirstSettings(data, [...newClusterSettings, ...sets]),
+        joinDefaults,
+      },
+      clusterWording,
+    );
     const drill = drillRow(async (words) => (await import('../local-cluster/programs.ts')).runDrill(words));
     return [...rows, haproxyRow(clusterListeners), drill];
   },

@@ -97,7 +97,7 @@ export const drainStatus = adminRow({
 export const clusterPromote = adminRow({
   name: 'cluster-promote',
   permission: 'cluster.write',
-  summary: 'Recover from permanent loss of quorum (may lose mail)',
+  summary: 'Recover from permanent loss of quorum (may lose data)',
   args: z.strictObject({
     isDryRun: z.boolean(),
     fellows: z.array(node).max(1_000).optional(),

@@ -9,7 +9,7 @@ const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.me
 
 /** Other nodes reject a disk that has forgotten what it told them, and a start on an empty directory founds a new cluster. */
 const rejoin =
-  'if other nodes hold replicas, move the data directory aside and run "ringpost join" with a new node name. ' +
+  'if other nodes hold replicas, move the data directory aside and join with a new node name ("ringpost token create" shows how). ' +
   'Otherwise restore a backup into an empty directory with "ringpost restore".';
 
 const sameVersion = 'check that both nodes run the same version.';

@@ -1,4 +1,5 @@
 /** Operating errors of cluster membership. */
+import { isStandalone, joinByOptions } from '../../runtime/base/embedding.ts';
 import { explained, type OperationError, refused } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { LinkRefusal } from '../mesh/codes.ts';
@@ -8,7 +9,7 @@ export const removedHere = (node: NodeId): OperationError =>
     problem: `Node ${node} was removed from the cluster and is stopping.`,
     fix:
       'to reuse this machine, join with a new name and an empty data directory: ' +
-      '"ringpost join <host:port> --token <token> --data DIR --node NAME".',
+      (!isStandalone() ? `${joinByOptions}.` : '"ringpost join <host:port> --token <token> --data DIR --node NAME".'),
   });
 
 export const frameRefused = (what: string): LinkRefusal => ({

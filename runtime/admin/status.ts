@@ -45,9 +45,11 @@ export async function ifKnown<T>(gathered: Promise<T>): Promise<T | null> {
   }
 }
 
-function withoutCluster(error: unknown): ClusterSummary {
-  if (errorData(error).code !== 'unknownTopic') throw error;
-  return { lines: [], problems: [] };
+async function clusterSummary(core: EndpointContext['core']): Promise<ClusterSummary> {
+  const summary = await clusterPort.summary.call(core).catch((error: unknown) => {
+    if (errorData(error).code !== 'unknownTopic') throw error;
+  });
+  return summary ?? { lines: [], problems: [] };
 }
 
 function deadLetterProblems(count: number): NodeProblem[] {
@@ -63,7 +65,7 @@ export async function overviewOf<Own extends OwnStatus>(
 ) {
   const [status, cluster, letters, further = []] = await Promise.all([
     core.inspect('status') as Promise<Own>,
-    clusterPort.summary.call(core).catch(withoutCluster),
+    clusterSummary(core),
     ifKnown(core.inspect('deadLetters', { limit: deadLettersCountedMax }) as Promise<readonly unknown[]>),
     furtherWarnings,
   ]);

@@ -56,6 +56,6 @@ export const keepKeyCopy = (path: string): string =>
 function storeKeyNotCreated(path: string, reason: string): OperationError {
   return refused('storeKeyNotCreated', {
     problem: `Cannot create the store key ${path}: ${reason}. Nothing was changed.`,
-    fix: 'run "ringpost store keygen FILE" for a lasting place outside the data directory, and add --set store.keyFile=FILE. To store mail unencrypted, add --set store.keyFile= with no value.',
+    fix: 'run "ringpost store keygen FILE" for a lasting place outside the data directory, and add --set store.keyFile=FILE. To store data unencrypted, add --set store.keyFile= with no value.',
   });
 }

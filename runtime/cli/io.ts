@@ -6,7 +6,7 @@ import { systemTerminal, type Terminal } from './terminal.ts';
 import { decodeText } from './text-encoding.ts';
 
 export interface CliIo {
-  /** Results. Settles once the reader has taken it, so that a pipe never makes us hold a whole mailbox. */
+  /** Results. Settles once the reader has taken it, so that a pipe never makes us hold a whole result. */
   out(chunk: string | Uint8Array): Promise<void>;
   /** Everything that is not a result: errors, notes, progress. */
   err(text: string): void;
@@ -20,7 +20,7 @@ export interface CliIo {
 }
 
 export function systemIo(): CliIo {
-  // `ringpost mailbox list … | head` closes our pipe: that is an end, not an error.
+  // `ringpost cluster shards | head` closes our pipe: that is an end, not an error.
   process.stdout.once('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
   return {
     out: (chunk) => write(process.stdout, chunk),

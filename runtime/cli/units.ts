@@ -3,7 +3,7 @@
 /** `12,345` */
 export const formatCount = (count: number): string => count.toLocaleString('en-US');
 
-/** `1 mail`, `2 mails` */
+/** `1 row`, `2 rows` */
 export const formatPlural = (count: number, one: string, many = `${one}s`): string =>
   `${formatCount(count)} ${count === 1 ? one : many}`;
 

@@ -64,7 +64,7 @@ export function restoreUnfinished(path: string): OperationError {
 
 /** Peers reject a node that has lost writes it acknowledged, so a cluster member cannot be restored from a backup. */
 const rebuild =
-  'if other nodes hold replicas, move the data directory aside and run "ringpost join" with a new node name. ' +
+  'if other nodes hold replicas, move the data directory aside and join with a new node name ("ringpost token create" shows how). ' +
   'Otherwise restore a backup into an empty directory with "ringpost restore".';
 
 /** Part of the node's data is missing. */

@@ -4,7 +4,7 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { formatHostPort, parseHostPort } from '../../../runtime/config/host-ports.ts';
-import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import type { NodeListeners } from '../../../runtime/node/cluster-port.ts';
 import { type BalancerPlan, planBalancer } from './balancer-plan.ts';
 import { type Frontends, haproxyConfig } from './haproxy-config.ts';

@@ -1,4 +1,5 @@
 /** Errors of the cluster commands. */
+import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
 import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 
 export const nodeExists = (directory: string, node: string): OperationError =>
@@ -43,25 +44,33 @@ export const badJoinTarget = (address: string): OperationError =>
 export const meshOff = (): OperationError =>
   refused('meshOff', {
     problem: 'mesh.listen is off, so the other nodes could not reach this node.',
-    fix: 'add --set mesh.listen=:2580, or another address.',
+    fix: isStandalone()
+      ? 'add --set mesh.listen=:2580, or another address.'
+      : 'pass listen to startNode, for example ":2580".',
   });
 
 export const meshAddressShared = (address: string): OperationError =>
   refused('meshAddressShared', {
     problem: `This node would listen on ${address}, which is the address of the node it is joining.`,
-    fix: 'give it its own address, for example --set mesh.listen=127.0.0.1:2581.',
+    fix: isStandalone()
+      ? 'give it its own address, for example --set mesh.listen=127.0.0.1:2581.'
+      : 'give it its own address in listen, for example "127.0.0.1:2581".',
   });
 
 export const meshOnLoopback = (own: string, joined: string): OperationError =>
   refused('meshOnLoopback', {
     problem: `This node would advertise the loopback address ${own}, which ${joined} cannot reach.`,
-    fix: 'add --set mesh.listen=:2580. If other nodes reach it at a different address, also add --set mesh.advertise=HOST:PORT.',
+    fix: isStandalone()
+      ? 'add --set mesh.listen=:2580. If other nodes reach it at a different address, also add --set mesh.advertise=HOST:PORT.'
+      : 'pass an address that they can reach as listen. If they reach it at a different one, also set mesh.advertise in config.',
   });
 
 export const startFirst = (directory: string): OperationError =>
   refused('startFirst', {
     problem: `The node in ${directory} has not created a cluster yet.`,
-    fix: `start it once with "ringpost start --data ${directory}", then try again.`,
+    fix: isStandalone()
+      ? `start it once with "ringpost start --data ${directory}", then try again.`
+      : 'start your program once, then try again.',
   });
 
 export const nodeStarting = (directory: string): OperationError =>
@@ -79,13 +88,17 @@ export const pendingTokensDamaged = (path: string): OperationError =>
 export const joinUnfinished = (directory: string): OperationError =>
   refused('joinUnfinished', {
     problem: `${directory} contains an unfinished join.`,
-    fix: 'run "ringpost join" again, start with RINGPOST_JOIN_TOKEN, or choose another directory.',
+    fix: isStandalone()
+      ? 'run "ringpost join" again, start with RINGPOST_JOIN_TOKEN, or choose another directory.'
+      : `${joinByOptions} again, or choose another directory.`,
   });
 
 export const leaveUnfinished = (directory: string): OperationError =>
   tryLater('leaveUnfinished', {
     problem: 'The node stopped before it finished leaving.',
-    fix: `run "ringpost start --data ${directory}". The node resumes leaving and exits when it is done.`,
+    fix: isStandalone()
+      ? `run "ringpost start --data ${directory}". The node resumes leaving and exits when it is done.`
+      : 'start your program. The node resumes leaving and closes when it is done.',
   });
 
 export const promotionSlow = (): OperationError =>

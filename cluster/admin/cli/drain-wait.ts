@@ -27,7 +27,7 @@ export async function waitForClients(cli: Cli): Promise<void> {
   let { clients } = await progressOf(cli);
   if (clients === undefined || clients.isDone) return;
   if (!cli.isJson) cli.note('Waiting for clients to move to other nodes.');
-  const progress = startProgress(cli.io, cli.clock, 'IMAP sessions closed', false);
+  const progress = startProgress(cli.io, cli.clock, 'sessions closed', false);
   let most = 0;
   try {
     while (clients?.isDone === false) {

@@ -1,4 +1,5 @@
 /** `ringpost leave`, `drain`, `remove` …: what an operator does with the nodes of a cluster. */
+import { isStandalone } from '../../../runtime/base/embedding.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
@@ -119,7 +120,7 @@ export const memberRows: readonly CliRow[] = [
     name: 'leave',
     permission,
     summary: 'Move all replicas off this node and remove it permanently',
-    details: `The node exits when it is done, and its name cannot be reused. ${resumable} With --url, the command does not wait. For a node that is down, use "ringpost remove".`,
+    details: `The node stops when it is done, and its name cannot be reused. ${resumable} With --url, the command does not wait. For a node that is down, use "ringpost remove".`,
     options: [dryRun, detach, { flags: '--cancel', summary: 'cancel a leave that has not finished' }],
     examples: ['ringpost leave --dry-run', 'ringpost leave --data /var/lib/ringpost'],
     needs: 'node',
@@ -145,23 +146,19 @@ export const memberRows: readonly CliRow[] = [
   {
     name: 'drain',
     permission,
-    summary: 'Move leadership away and refuse new connections',
+    summary: 'Move leadership away from this node',
     details:
-      'New SMTP sessions get 421 and /readyz returns 503. The clients of a load balancer are admitted for balancer.drainDelayMs ' +
-      'more. IMAP sessions are then closed over imap.drainMs, and the command waits for that. Other sessions continue, and ' +
-      'replicas stay in place. The node starts no ' +
-      'outbound attempts, and the command waits up to shutdown.graceMs for replies to messages already sent. The drain lasts until ' +
-      '"ringpost undrain" or a restart. Until then the node does not become a leader, even if all other nodes fail. SIGTERM drains a ' +
-      'node automatically.',
+      'Replicas stay in place, and the node passes the calls of your program to the new leaders. The drain lasts until "ringpost undrain" or a ' +
+      'restart. Until then the node does not become a leader, even if all other nodes fail.',
     options: [dryRun, detach],
-    examples: ['ringpost drain', 'ringpost drain --data /var/lib/ringpost && systemctl stop ringpost'],
+    examples: ['ringpost drain', 'ringpost drain --dry-run'],
     needs: 'node',
     run: (cli, input) => give(cli, input, { kind: 'drain' }, { begun: 'Draining this node', done: drainedWords }),
   },
   {
     name: 'undrain',
     permission,
-    summary: 'Accept connections and lead shards again after a drain',
+    summary: 'Lead shards again after a drain',
     options: [dryRun],
     examples: ['ringpost undrain'],
     needs: 'node',
@@ -172,7 +169,10 @@ export const memberRows: readonly CliRow[] = [
         { kind: 'undrain' },
         {
           begun: 'Ending the drain',
-          done: (node) => `${node} accepts connections again. Leadership returns within a few seconds.`,
+          done: (node) =>
+            isStandalone()
+              ? `${node} accepts connections again. Leadership returns within a few seconds.`
+              : `${node} can lead shards again. Leadership returns within a few seconds.`,
         },
       ),
   },
@@ -199,7 +199,7 @@ export const memberRows: readonly CliRow[] = [
     name: 'replace',
     permission,
     summary: 'Permanently remove a failed node and rebuild its replicas on a new node',
-    details: `The new node must have joined and be running ("ringpost token create", "ringpost join", "ringpost start"). ${resumable}`,
+    details: `The new node must have joined and be running; "ringpost token create" shows how. ${resumable}`,
     args: [{ name: '<dead>', summary: 'name of the failed node' }],
     options: [{ flags: '--with <node>', summary: 'name of the replacement node' }, dryRun, detach, force],
     examples: ['ringpost replace n3 --with n4'],
@@ -286,4 +286,4 @@ const unconfirmedWords = (node: string, unconfirmed: number): string =>
 const drainedWords = (node: string, left: number): string =>
   left === 0
     ? `${node} is drained and can be stopped. To undo this, run "ringpost undrain".`
-    : `${node} refuses new connections, but still leads ${formatPlural(left, 'shard')} that no other node can take over.`;
+    : `${node} ${isStandalone() ? 'refuses new connections' : 'is drained'}, but still leads ${formatPlural(left, 'shard')} that no other node can take over.`;

@@ -1,4 +1,5 @@
 /** `ringpost promote`: recovery from permanent loss of quorum. Shows the plan, asks for confirmation and waits for the result. */
+import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -23,14 +24,29 @@ const servedMsMax = 120_000;
 /** For so long after a promotion, the command is taken for a repetition of the one that ordered it. */
 const repeatedMsMax = 3_600_000;
 
-export const promoteRow: CliRow = {
+/** What a promotion means for the data of the application. The plan shows these lines. */
+export interface PromotionRisks {
+  /** Shown if several nodes survive, after the sentence that only the best replica is kept. */
+  readonly ofSeveral: readonly string[];
+  /** Shown if a shard has no complete replica. */
+  readonly ofLoss: readonly string[];
+}
+
+const actorRisks: PromotionRisks = {
+  ofSeveral: ['If that replica is behind, acknowledged commands are lost, and timers that have fired may fire again.'],
+  ofLoss: [
+    'The actors of those shards lose their newer rows, timers and notices, and may disagree with the actors of other shards.',
+  ],
+};
+
+export const promoteRow = (risks = actorRisks): CliRow => ({
   name: 'promote',
   permission: 'cluster.write',
-  summary: 'Recover from permanent loss of quorum (may lose mail)',
+  summary: 'Recover from permanent loss of quorum (may lose data)',
   details:
-    'Mail that only the lost nodes stored is lost, and those nodes must never start again with their data. Start all surviving nodes ' +
+    'Data that only the lost nodes stored is lost, and those nodes must never start again with their data. Start all surviving nodes ' +
     'and run this on one of them. It first shows, per shard, what remains and what may be missing. It is refused while every shard ' +
-    'has a quorum. Each shard continues from its best replica in a new generation of the cluster, which accepts mail and new nodes ' +
+    'has a quorum. Each shard continues from its best replica in a new generation of the cluster, which accepts changes and new nodes ' +
     'at once. Surviving standby nodes become voters, and the command reports their recovery point. If the command is interrupted, ' +
     'run it again.',
   options: [
@@ -55,16 +71,16 @@ export const promoteRow: CliRow = {
       cli.note(done);
       return finish(cli, { ...plan, toGeneration: plan.generation });
     }
-    if (input.flag('dry-run')) return cli.print(plan, () => `${planScreen(plan)}\n${positionsOf(plan)}`);
+    if (input.flag('dry-run')) return cli.print(plan, () => `${planScreen(plan, risks)}\n${positionsOf(plan)}`);
     const isShown = plan.refusal === null || isRefusedOverLoss(plan, wish.lacking ?? 0);
-    if (isShown && !cli.isJson) await cli.io.out(`${cli.advice(planScreen({ ...plan, refusal: null }))}\n`);
+    if (isShown && !cli.isJson) await cli.io.out(`${cli.advice(planScreen({ ...plan, refusal: null }, risks))}\n`);
     if (plan.refusal !== null) throw new OperationError({ ...plan.refusal, transient: false });
     await requireConsent(cli, plan, input.flag('yes'));
     const ordered = await cli.node.call(clusterPromote, { isDryRun: false, fellows: [...plan.fellows], ...wish });
     const { recoveryPointMs } = 'toGeneration' in ordered ? plan : ordered;
     await finish(cli, { ...plan, toGeneration: plan.generation + 1 }, recoveryPointMs);
   },
-};
+});
 
 const namesOf = ({ node, fellows }: Pick<PromotionPlan, 'node' | 'fellows'>): string =>
   safeText([node, ...fellows].join(', '));
@@ -95,12 +111,14 @@ async function finish(cli: Cli, promotion: PromotionUnderWay, recoveryPointMs?: 
     return [
       `${who} as generation ${ordinalOf(generation)} of the cluster. ${formatCount(shards)} shards are served.`,
       ...recoveryPointLines(recoveryPointMs),
-      'To add nodes, run "ringpost token create" here and "ringpost join" on each machine, with an empty data directory and a new name.',
+      isStandalone()
+        ? 'To add nodes, run "ringpost token create" here and "ringpost join" on each machine, with an empty data directory and a new name.'
+        : `To add nodes, run "ringpost token create" here. On each machine, ${joinByOptions}, with an empty data directory and a new name.`,
     ].join('\n');
   });
   if (map?.durability === 'regions' && storingRegions(map).length < 2) {
     cli.note(
-      'New mail is still refused, because copies.durability is regions and only one region stores mail. ' +
+      'Changes are still refused, because copies.durability is regions and only one region stores data. ' +
         'Run "ringpost set copies.durability majority", or add a node in a second region.',
     );
   }
@@ -109,7 +127,7 @@ async function finish(cli: Cli, promotion: PromotionUnderWay, recoveryPointMs?: 
 function recoveryPointLines(recoveryPointMs: number | null | undefined): string[] {
   if (recoveryPointMs === undefined) return [];
   if (recoveryPointMs === null) return ['Recovery point: unknown. The standby nodes have not confirmed every shard.'];
-  return [`Recovery point: ${formatTime(recoveryPointMs)}. Every message acknowledged before that time is kept.`];
+  return [`Recovery point: ${formatTime(recoveryPointMs)}. Everything acknowledged before that time is kept.`];
 }
 
 async function requireConsent({ io }: Cli, { node }: PromotionPlan, isGiven: boolean): Promise<void> {
@@ -161,19 +179,11 @@ const keptWords: Readonly<Record<Kept, string>> = {
   none: 'no usable replica; would start EMPTY',
 };
 
-const risksOfSeveral = [
-  'Only the best replica of each shard is kept, on one disk until it is replicated again. Back up the data directories first.',
-  'If that replica is behind, outbound mail that was already delivered may be delivered again.',
-];
-
-const risksOfLoss = [
-  'Mail for a lost domain, address or mailbox is rejected permanently (5xx). Lost settings return to their defaults.',
-  'Block port 25 until you have repeated every "ringpost set", "domain add", "account add" and "address add".',
-  'Do not remove accounts first: "account add" finds the remaining mail, unless both the domain and the address were lost.',
-];
+const oneReplicaKept =
+  'Only the best replica of each shard is kept, on one disk until it is replicated again. Back up the data directories first.';
 
 /** Positions by shard are many; those that are alike stand in one line, and `--json` has each. */
-export function planScreen(plan: PromotionPlan): string {
+export function planScreen(plan: PromotionPlan, risks = actorRisks): string {
   const { fellows, generation, others, shards, refusal, standbys = [] } = plan;
   const how = fellows.length === 0 ? 'alone' : 'together';
   const removed = others.map(({ id, isWitness, lostMs }) => {
@@ -186,8 +196,8 @@ export function planScreen(plan: PromotionPlan): string {
     ...keptKinds.flatMap((kept) => linesOf(shards.filter((shard) => shard.kept === kept))),
     ...(standbys.length === 0 ? [] : [`These standby nodes would become voters: ${standbys.join(', ')}`]),
     ...recoveryPointLines(plan.recoveryPointMs),
-    ...(fellows.length === 0 ? [] : risksOfSeveral),
-    ...(shards.some(isLacking) ? risksOfLoss : []),
+    ...(fellows.length === 0 ? [] : [oneReplicaKept, ...risks.ofSeveral]),
+    ...(shards.some(isLacking) ? risks.ofLoss : []),
     ...(refusal === null ? [] : ['', `! The promotion would be refused: ${refusal.text}`]),
   ]
     .map((line) => safeText(line))

@@ -1,4 +1,5 @@
 /** Errors of the membership operations. */
+import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
 import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 
 export const mapUnknown = (): OperationError =>
@@ -74,7 +75,9 @@ export const nodeStarting = (node: string): OperationError =>
 export const hasLeft = (directory: string, node: string, at: string): OperationError =>
   refused('nodeLeft', {
     problem: `Node ${node} left its cluster at ${at}. Its replicas moved to the other nodes, and its name cannot be reused.`,
-    fix: `to reuse this machine, move ${directory} away and join under a new name with "ringpost join <host:port> --token <token>".`,
+    fix: isStandalone()
+      ? `to reuse this machine, move ${directory} away and join under a new name with "ringpost join <host:port> --token <token>".`
+      : `to reuse this machine, move ${directory} away, and ${joinByOptions} with a new nodeId.`,
   });
 
 export const noNodeToDrain = (node: string, members: readonly string[]): OperationError =>

@@ -1,4 +1,5 @@
 /** Errors of quorum recovery. */
+import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
 import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
@@ -94,5 +95,5 @@ export const generationOver = (node: NodeId, by: string): OperationError =>
       'because continuing would duplicate or lose mail.',
     fix:
       'keep its data directory if it may contain mail that the other nodes lack. Join with an empty directory and a new name: ' +
-      '"ringpost join <host:port> --token <token>".',
+      (!isStandalone() ? `${joinByOptions}.` : '"ringpost join <host:port> --token <token>".'),
   });

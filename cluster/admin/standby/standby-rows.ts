@@ -1,4 +1,5 @@
 /** `ringpost standby …`: shows the lag of the standby nodes, and turns a node into a standby or back. */
+import { isStandalone } from '../../../runtime/base/embedding.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, safeText } from '../../../runtime/cli/units.ts';
@@ -33,7 +34,7 @@ export const standbyRows: readonly CliRow[] = [
     name: 'standby enable',
     permission: memberOrder.permission,
     summary: 'Turn a node into a standby, which stores mail but does not vote',
-    details: `Its votes and leaders move to the other nodes, and it then receives its share of all shards. For a new node, use "ringpost join --standby". ${resumable}`,
+    details: `Its votes and leaders move to the other nodes, and it then receives its share of all shards.${isStandalone() ? ' For a new node, use "ringpost join --standby".' : ''} ${resumable}`,
     args: [nodeArgument],
     options: [dryRun, detach],
     examples: ['ringpost standby enable n4 --dry-run', 'ringpost standby enable n4'],
@@ -64,7 +65,10 @@ export const standbyRows: readonly CliRow[] = [
 ];
 
 function standbyScreen(status: StandbyStatus): string {
-  if (status.nodes.length === 0) return 'The cluster has no standby. To add one, run "ringpost join --standby".';
+  if (status.nodes.length === 0)
+    return isStandalone()
+      ? 'The cluster has no standby. To add one, run "ringpost join --standby".'
+      : 'The cluster has no standby. To get one, add a node and run "ringpost standby enable NODE".';
   const width = Math.max(...status.nodes.map(({ id }) => id.length));
   const nodes = status.nodes.map((node) => `  ${node.id.padEnd(width)}  ${nodeText(node)}`);
   return [recoveryPointText(status), ...nodes].map((line) => safeText(line)).join('\n');

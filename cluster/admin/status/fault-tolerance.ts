@@ -1,4 +1,5 @@
 /** How many node failures the cluster survives, as a number for scripts and as sentences for the status screen. */
+import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { isLoopbackAddress } from '../../../runtime/config/loopback.ts';
 import { isDiskFull } from '../../membership/metadata/protocol.ts';
@@ -55,7 +56,9 @@ export function toleranceLines(facts: ClusterFacts): string[] {
     return [
       'Single node: accepted mail survives restarts and crashes, but not the loss of this machine.',
       meshProblem === null
-        ? `To add nodes, ${first}run "ringpost token create" here and "ringpost join" on two other machines.`
+        ? isStandalone()
+          ? `To add nodes, ${first}run "ringpost token create" here and "ringpost join" on two other machines.`
+          : `To add nodes, give this one a listen address that they can reach, run "ringpost token create", and ${joinByOptions} on two other machines.`
         : `Other nodes cannot join: ${meshProblem}`,
     ];
   }
@@ -72,7 +75,9 @@ export function toleranceLines(facts: ClusterFacts): string[] {
   if (nodes.length === 2) {
     return [
       'Two nodes: no automatic failover. Both store all mail. If one fails, the other defers mail (451) until it returns.',
-      'To tolerate a failure, run "ringpost token create" here and "ringpost join" on a third machine (--witness for a small one).',
+      isStandalone()
+        ? 'To tolerate a failure, run "ringpost token create" here and "ringpost join" on a third machine (--witness for a small one).'
+        : `To tolerate a failure, run "ringpost token create" here, and ${joinByOptions} on a third machine.`,
     ];
   }
   const wanted = goal ?? 0;

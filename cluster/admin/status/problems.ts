@@ -3,6 +3,7 @@
  *
  * The facts come from `facts.ts`; `screens.ts` renders the result.
  */
+import { isStandalone } from '../../../runtime/base/embedding.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { livenessSettings } from '../../membership/liveness/settings.ts';
@@ -61,15 +62,23 @@ function ownProblems({ report, members, sum }: ClusterFacts): Problem[] {
   // A single node needs no mesh until another node joins. `toleranceLines` mentions it.
   if (self.meshProblem !== null && members.length > 1) {
     const text = `other nodes cannot reach this node: ${clauseOf(self.meshProblem, self.meshFix)}`;
-    add('meshUnavailable', text, self.meshFix ?? 'set mesh.listen to a free address in ringpost.toml, then restart');
+    add(
+      'meshUnavailable',
+      text,
+      self.meshFix ??
+        (isStandalone()
+          ? 'set mesh.listen to a free address in ringpost.toml, then restart'
+          : 'restart with a free address in listen'),
+    );
   }
   if (self.unfitReason !== null) {
     const text = `${self.id} does not lead shards: ${clauseOf(self.unfitReason, self.unfitFix)}`;
     add('nodeUnfit', text, self.unfitFix ?? 'check the log of this node');
   }
   if (map === null) {
-    const fix =
-      'wait a moment; if this persists, start the other nodes, or give the new address of one with --set mesh.seeds=HOST:PORT';
+    const fix = isStandalone()
+      ? 'wait a moment; if this persists, start the other nodes, or give the new address of one with --set mesh.seeds=HOST:PORT'
+      : 'wait a moment; if this persists, start the other nodes, or pass the new address of one in seeds';
     add('mapUnknown', 'this node has not received the cluster map yet', fix);
   }
   const others = members.filter((member) => isInCluster(member) && !member.isSelf && member.state !== 'admitted');
@@ -86,7 +95,7 @@ function ownProblems({ report, members, sum }: ClusterFacts): Problem[] {
 function peerProblems(member: MemberFact, facts: ClusterFacts): Problem[] {
   const { id, address, lastRefusal } = member;
   if (member.isSelf || !isInCluster(member)) return [];
-  const start = `run "ringpost start --data DIR" on ${id}`;
+  const start = isStandalone() ? `run "ringpost start --data DIR" on ${id}` : `start your program on ${id}`;
   if (member.state === 'admitted') {
     return [nodeProblem('nodeNotStarted', id, `${id} has joined but has not been started`, start)];
   }

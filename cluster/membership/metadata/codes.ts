@@ -1,4 +1,5 @@
 /** Operating errors of the metadata actor. */
+import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
 import { type Explanation, type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 
 export const notFounded = (): OperationError =>
@@ -10,7 +11,9 @@ export const notFounded = (): OperationError =>
 export const clusterFounded = (clusterId: string): OperationError =>
   refused('clusterFounded', {
     problem: `Cluster ${clusterId} was already founded by another node.`,
-    fix: 'to add this node, run "ringpost join <host:port> --token <token>".',
+    fix: isStandalone()
+      ? 'to add this node, run "ringpost join <host:port> --token <token>".'
+      : `to add this node, ${joinByOptions}.`,
   });
 
 export const notAllowed = (what: string): OperationError =>
@@ -53,7 +56,7 @@ export const tooManyTokens = (max: number): OperationError =>
 export const nodeIdTaken = (node: string): OperationError =>
   refused('nodeIdTaken', {
     problem: `The name ${node} belongs to a node with a different key or disk, and node names are never reused.`,
-    fix: 'choose another name with --node NAME.',
+    fix: isStandalone() ? 'choose another name with --node NAME.' : 'pass another nodeId to startNode.',
   });
 
 export const keyTaken = (node: string): OperationError =>
@@ -65,7 +68,9 @@ export const keyTaken = (node: string): OperationError =>
 export const nodeUnknown = (node: string): OperationError =>
   refused('nodeUnknown', {
     problem: `Node ${node} has never joined this cluster.`,
-    fix: 'check the name, or add the node with "ringpost join <host:port> --token <token>".',
+    fix: isStandalone()
+      ? 'check the name, or add the node with "ringpost join <host:port> --token <token>".'
+      : `check the name. To add the node, ${joinByOptions}.`,
   });
 
 export const nodeRemoved = (node: string): OperationError =>
@@ -97,7 +102,7 @@ export const lastMember = (node: string): OperationError =>
 export const notStarted = (node: string): OperationError =>
   refused('notStarted', {
     problem: `Node ${node} cannot receive replicas: it is not a member, or it has never started.`,
-    fix: 'run "ringpost start --data DIR" on its machine.',
+    fix: isStandalone() ? 'run "ringpost start --data DIR" on its machine.' : 'start your program on its machine.',
   });
 
 export const keepsNoMail = (node: string): OperationError =>

@@ -1,6 +1,7 @@
 /** `ringpost promote`: says what would be, asks, and waits until the node serves alone. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterWording } from '../../../../actors/admin/cluster-wording.ts';
 import { planScreen } from '../../../../cluster/admin/cli/promote-row.ts';
 import type { ClusterMap } from '../../../../cluster/membership/metadata/protocol.ts';
 import type { PromotionPlan } from '../../../../cluster/admin/quorum-recovery/plan.ts';
@@ -50,9 +51,9 @@ void test('promote --dry-run: who is given up, what may be lost, and where each 
 
 void test('promote: the plan says beforehand what senders will be told, and the cure', () => {
   const shards = plan.shards.with(0, { ...plan.shards[0]!, kept: 'none' });
-  assert.match(planScreen({ ...plan, shards }), /\(5xx\).*\nBlock port 25.*account add/);
+  assert.match(planScreen({ ...plan, shards }, clusterWording.promotionRisks), /\(5xx\).*\nBlock port 25.*account add/);
   assert.match(planScreen({ ...plan, fellows: [nodeId('n3')] }), /on one disk/);
-  assert.doesNotMatch(planScreen(plan), /5xx|on one disk/);
+  assert.doesNotMatch(planScreen(plan, clusterWording.promotionRisks), /5xx|on one disk/);
 });
 
 void test('promote: nothing is done without a word, nor where it is refused', async (t) => {
