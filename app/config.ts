@@ -12,6 +12,7 @@ import { pop3Config } from '../actors/base/config/pop3.ts';
 import { smtpConfig, submissionConfig } from '../actors/base/config/smtp.ts';
 import { discoveryConfig } from '../cluster/discovery/config.ts';
 import { memberConfig } from '../cluster/membership/config.ts';
+import type { AnnouncedListeners } from '../cluster/membership/node-description.ts';
 import { meshConfig } from '../cluster/mesh/config.ts';
 import { type ConfigSchema, schemaOfParts } from '../runtime/config/load.ts';
 import type { ConfigOf } from '../runtime/config/schema.ts';
@@ -53,3 +54,7 @@ const parts = [
 export type Config = ConfigOf<typeof parts>;
 
 export const configSchema: ConfigSchema<Config> = schemaOfParts(parts);
+
+export function announcedListeners({ smtp, http, https }: Config): AnnouncedListeners {
+  return { inbound: smtp.listen, http: http.listen, https: https.listen };
+}

@@ -24,7 +24,7 @@ import type { Config } from './config.ts';
 import { composeLogs, needsLogThread } from './logs.ts';
 import { metrics } from './metrics.ts';
 import { enterRehearsal, isRehearsal, rehearsalNotice } from '../runtime/node/rehearsal.ts';
-import { holdsRehearsal } from '../runtime/store/data-directory.ts';
+import { holdsRehearsal, requireApplication } from '../runtime/store/data-directory.ts';
 
 /** A witness must fit in 256 MB, and no mail waits for its worker. So the worker frees the garbage of its start at once. */
 const witnessWorkerHeap = { workingBytesMax: 0 };
@@ -44,6 +44,7 @@ export async function runNode(
   hooks: NodeHooks,
   { version, io }: ProgramFacts,
 ): Promise<void> {
+  requireApplication(loaded.config.data, 'server');
   // First, so that a missing or wrong key changes nothing.
   const storeKey = await unlockDirectory(loaded.config, {
     clock: systemClock,
@@ -81,7 +82,7 @@ export async function runNode(
   const tracing = options && (await import('../runtime/observe/tracing/node-tracing.ts')).openTracing(options, traced);
   edges.load();
 
-  const { composeNode } = await import('./node.ts');
+  const { composeMailNode } = await import('./node.ts');
   const logs = composeLogs(
     config,
     version,
@@ -93,7 +94,7 @@ export async function runNode(
     tracing?.start(core);
     return hooks.setUp(core);
   };
-  const composed = await composeNode({
+  const composed = await composeMailNode({
     loaded: { ...loaded, config },
     storeKey,
     version,

@@ -1,7 +1,6 @@
 /** Configuration keys that describe a node and bound its failure detection, and the type of all configuration that the cluster reads. */
 import { badConfigValue } from '../../runtime/config/codes.ts';
 import { flag, milliseconds, oneOf, text, trimmed } from '../../runtime/config/fields.ts';
-import type { Listener } from '../../runtime/config/listeners.ts';
 import { type ConfigOf, configPart } from '../../runtime/config/schema.ts';
 import type { RuntimeConfig } from '../../runtime/node/config.ts';
 import type { discoveryConfig } from '../discovery/config.ts';
@@ -96,13 +95,7 @@ export function livenessSettingsOf({ failureDetection }: Pick<ClusterConfig, 'fa
   return { ...livenessSettings, silenceMs: failureDetection.timeoutMsMin, silenceMsMax: failureDetection.timeoutMsMax };
 }
 
-export type ClusterConfig = RuntimeConfig &
+export type ClusterConfig = Omit<RuntimeConfig, 'tls' | 'log'> &
   MeshConfig &
   ConfigOf<typeof discoveryConfig> &
-  ConfigOf<typeof memberConfig> & {
-    /** A node tells the cluster whether it accepts inbound mail. */
-    readonly smtp: { readonly listen: readonly Listener[] };
-    /** It also reports where it serves metrics. */
-    readonly http: { readonly listen: readonly Listener[] };
-    readonly https: { readonly listen: readonly Listener[] };
-  };
+  ConfigOf<typeof memberConfig>;

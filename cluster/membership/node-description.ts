@@ -19,23 +19,30 @@ export interface AboutNode {
   readonly duties: Duties;
 }
 
+/** The listeners of the application that the cluster map records. */
+export interface AnnouncedListeners {
+  /** Those that public DNS records should lead to. */
+  readonly inbound: readonly Listener[];
+  /** Those that serve metrics, without and with TLS. */
+  readonly http: readonly Listener[];
+  readonly https: readonly Listener[];
+}
+
 export function aboutNode(
+  { node, mesh, hostname }: Pick<ClusterConfig, 'mesh' | 'node' | 'hostname'>,
   {
-    node,
-    mesh,
-    smtp,
-    http,
-    https,
-    hostname,
-  }: Pick<ClusterConfig, 'mesh' | 'node' | 'smtp' | 'http' | 'https' | 'hostname'>,
-  program: Pick<AboutNode, 'version' | 'features'>,
+    version,
+    features,
+    announced,
+  }: Pick<AboutNode, 'version' | 'features'> & { readonly announced?: AnnouncedListeners },
   ownAddress?: () => string,
 ): AboutNode {
+  const { inbound = [], http = [], https = [] } = announced ?? {};
   const duties = {
     keepsMail: node.keepsMail,
-    takesMail: smtp.listen.length > 0,
+    takesMail: inbound.length > 0,
     hostname: hostname.toLowerCase(),
-    metricsListeners: { http: scrapedListener(http.listen), https: scrapedListener(https.listen) },
+    metricsListeners: { http: scrapedListener(http), https: scrapedListener(https) },
   };
   return {
     get address() {
@@ -44,7 +51,8 @@ export function aboutNode(
     ...(node.region === '' ? {} : { region: node.region }),
     zone: node.zone,
     host: node.host,
-    ...program,
+    version,
+    features,
     duties,
   };
 }

@@ -11,12 +11,14 @@
  * routes requests in the meantime.
  */
 import { type Explanation, explained } from '../../runtime/base/errors.ts';
+import { unlessAborted } from '../../runtime/base/waiting.ts';
 import { formatTime } from '../../runtime/cli/units.ts';
 import { meshAddress } from '../mesh/advertised-address.ts';
 import type { CoreParts } from '../../runtime/node/core.ts';
 import type { Inspection } from '../../runtime/node/core-target.ts';
+import type { FeatureFlag } from '../../runtime/node/feature-flags.ts';
 import type { Readings } from '../../runtime/observe/metric-table.ts';
-import { type AboutNode, aboutNode } from '../membership/node-description.ts';
+import { type AboutNode, type AnnouncedListeners, aboutNode } from '../membership/node-description.ts';
 import { Cluster } from '../cluster.ts';
 import { EvictionDetector } from './eviction-detector.ts';
 import { loadEveryMs, openLoadMeter } from '../membership/gossip/load.ts';
@@ -58,12 +60,10 @@ import type { SharedListeners } from '../identity/join-protocol.ts';
 import { commitsLost } from '../replication/codes.ts';
 
 export interface NodeClusterOptions {
-  readonly config: Pick<
-    ClusterConfig,
-    'mesh' | 'node' | 'failureDetection' | 'dns' | 'discovery' | 'smtp' | 'http' | 'https' | 'hostname'
-  >;
+  readonly config: Pick<ClusterConfig, 'mesh' | 'node' | 'failureDetection' | 'dns' | 'discovery' | 'hostname'>;
+  readonly announced?: AnnouncedListeners;
   /** The listeners that a joining node may copy. */
-  readonly sharedListeners: SharedListeners;
+  readonly sharedListeners?: SharedListeners;
   /** True if `mesh.listen` is the default. The node then starts even if the port is taken. */
   readonly isDefaultListen: boolean;
   readonly version: string;
@@ -114,6 +114,7 @@ export class NodeCluster {
   readonly #promotions: PromotionCoordinator;
   readonly #lag: LagMonitor;
   readonly #eviction: EvictionDetector;
+  #transportClosed: Promise<void> | undefined;
   #copySettings: CopySettings = { repairAfterMs: repairAfterMsDefault, copyBytesPerSecond: 0 };
 
   private constructor(
@@ -127,7 +128,7 @@ export class NodeCluster {
     this.#parts = parts;
     this.#state = new MemberState(parts, identity, o.log, () => this.#mesh.transport.identityChanged());
     this.#marks = marks;
-    this.#about = aboutNode(o.config, { version: o.version, features: o.features });
+    this.#about = aboutNode(o.config, o);
     const address = (): string | null => this.#about.address || null;
     const { clock, self, shardCount, directory } = parts;
     const own = { clock, self, version: o.version, incarnation: marks.incarnation, meshAddress: address };
@@ -212,15 +213,17 @@ export class NodeCluster {
     if (unfit !== null) throw unfit;
     const node = new NodeCluster(o, parts, identity, await openMarks(tree, random), promotion);
     try {
-      await node.#promotions.carryOut();
+      await unlessAborted(parts.failed, node.#promotions.carryOut());
       await node.#mesh.listen();
+      // A node with bad state must send nothing more.
+      parts.failed?.addEventListener('abort', () => void node.#closeTransport());
+      node.#mesh.start();
+      await unlessAborted(parts.failed, untilServedAlone(node.cluster.host, parts));
     } catch (error) {
       // Its timers would keep alive a process that serves nobody, and whoever watches over it would see no end of it.
       await node.cluster.stop();
       throw error;
     }
-    node.#mesh.start();
-    await untilServedAlone(node.cluster.host, parts);
     return node;
   }
 
@@ -249,8 +252,8 @@ export class NodeCluster {
   }
 
   /** Uses the remembered features until the cluster map is readable. */
-  get keepsDeletedMail(): boolean {
-    return isOn(this.#state.map ?? this.#state.identity, 'keepDeleted');
+  hasFeature(name: FeatureFlag): boolean {
+    return isOn(this.#state.map ?? this.#state.identity, name);
   }
 
   set copySettings(settings: CopySettings) {
@@ -302,8 +305,12 @@ export class NodeCluster {
     const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#mesh];
     for (const part of parts) part.stop();
     await this.#lag.stop();
-    await this.#mesh.transport.close();
+    await this.#closeTransport();
     await this.#state.written;
+  }
+
+  #closeTransport(): Promise<void> {
+    return (this.#transportClosed ??= this.#mesh.transport.close());
   }
 
   /** Again and again; what fails is tried again the next time. */
@@ -346,7 +353,7 @@ export class NodeCluster {
   }
 
   #newCluster(transport: Transport): Cluster {
-    const { directory: _directory, ...parts } = this.#parts;
+    const { directory: _directory, failed: _failed, ...parts } = this.#parts;
     const { log, hintedKinds } = this.#o;
     const { role, isWitness = false, nodes } = this.#state.identity;
     return new Cluster({

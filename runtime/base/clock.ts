@@ -85,3 +85,39 @@ const machineClock: Clock = {
 };
 
 export const systemClock: Clock = checkedClock(machineClock, sharedByThreads());
+
+/**
+ * Returns a clock for a node that shares its process. It has its own confirmed time, passes the errors of its callbacks to `failed`,
+ * and runs no callback after `stop`, so that no timer of the node keeps the process alive.
+ */
+export function stoppableClock(failed: (error: unknown) => void): Clock & { stop(): void } {
+  const cancels = new Set<() => void>();
+  let isStopped = false;
+  const run = (wake: () => void): void => {
+    try {
+      if (!isStopped) wake();
+    } catch (error) {
+      failed(error);
+    }
+  };
+  return {
+    ...checkedClock(machineClock),
+    after(delayMs, wake) {
+      if (isStopped) return () => undefined;
+      const cancel = machineClock.after(delayMs, () => {
+        cancels.delete(cancel);
+        run(wake);
+      });
+      cancels.add(cancel);
+      return () => {
+        cancels.delete(cancel);
+        cancel();
+      };
+    },
+    soon: (wake) => void setImmediate(run, wake),
+    stop() {
+      isStopped = true;
+      for (const cancel of cancels) cancel();
+    },
+  };
+}

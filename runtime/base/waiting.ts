@@ -56,6 +56,15 @@ export function waitAtMost<Value>(clock: Clock, msMax: number, work: Promise<Val
   return Promise.race([work, late.promise]).finally(clock.after(msMax, () => late.resolve(null)));
 }
 
+/** Settles as `work` does, or rejects with the reason of `signal` as soon as that is aborted. The work is not cancelled. */
+export function unlessAborted<Value>(signal: AbortSignal | undefined, work: Promise<Value>): Promise<Value> {
+  const aborted = Promise.withResolvers<never>();
+  const abort = (): void => aborted.reject(signal?.reason);
+  if (signal?.aborted === true) abort();
+  signal?.addEventListener('abort', abort);
+  return Promise.race([aborted.promise, work]).finally(() => signal?.removeEventListener('abort', abort));
+}
+
 /** Settles as `work` does, or rejects with `lateError()` after `msMax`. The work is not cancelled. */
 export function withDeadline<Value>(
   clock: Clock,

@@ -28,6 +28,8 @@ export interface ConfigSources {
   readonly installed?: InstalledNode;
   /** `key=value`, from --set. */
   readonly sets?: readonly string[];
+  /** Values that a program passes, by key. They override all other sources. */
+  readonly values?: ReadonlyMap<string, Given>;
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Names of cluster-wide settings, which the caller has removed from `sets`. They are used only in error messages. */
   readonly alsoKnown?: readonly string[];
@@ -81,6 +83,7 @@ function loadConfig(parts: readonly ConfigPart[], from: ConfigSources): LoadedCo
   if (from.file !== undefined) takeFile(from.file, names, given);
   takeEnvironment(from.env ?? {}, keys, given, warnings);
   for (const set of from.sets ?? []) takeSet(set, keys, given, names.settings);
+  for (const [key, each] of from.values ?? []) given.set(known(key, each.source, keys), each);
   if (from.file === undefined && from.withNodeFile === true)
     takeNodeFiles(names, from.installed ?? installedNode(), beforeFile, given);
   const config = parsed(keys, given);

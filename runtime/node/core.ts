@@ -19,7 +19,7 @@ import { decodeRow, encodeRow } from '../codec/row.ts';
 import { keepFirstSettings } from '../config/first-settings.ts';
 import { BodyTracker } from '../store/bodies.ts';
 import { StoreConverter } from '../store/conversion/store-converter.ts';
-import { type DataDirectory, openDataDirectory } from '../store/data-directory.ts';
+import { type Application, type DataDirectory, openDataDirectory } from '../store/data-directory.ts';
 import type { StoreCompactor } from '../store/store-compactor.ts';
 import { keyspace, rowKey } from '../store/keys.ts';
 import { LayeredStore, type ReadableStore } from '../store/layered-store.ts';
@@ -32,6 +32,7 @@ import { SpaceGuard } from '../store/space-guard.ts';
 import type { Store } from '../store/store.ts';
 import { dataForeign } from '../store/store-errors.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
+import { CoreCloser } from './core-closer.ts';
 import { readSavedTime, savedTimeRow, TimeKeeper } from './time-keeper.ts';
 
 /** Fixed when a cluster is created, because the shard of an actor is derived from its key and this count. */
@@ -40,6 +41,8 @@ export const shardCountOfNewCluster = 256;
 /** The parts from which `openLog` builds the log. */
 export interface CoreParts extends LogParts {
   readonly directory: DataDirectory;
+  /** Aborted with the first fatal error, if the process survives it. */
+  readonly failed?: AbortSignal;
 }
 
 /** The log of a node, and the other nodes where there are any. */
@@ -72,6 +75,8 @@ export interface CoreCluster {
 
 export interface CoreOptions {
   readonly dataPath: string;
+  /** Default: the server. */
+  readonly application?: Application | undefined;
   readonly nodeId: NodeId;
   /** Makes a new cluster of one when the directory is empty; else an empty one is refused. */
   readonly mayCreate: boolean;
@@ -92,6 +97,8 @@ export interface CoreOptions {
   readonly observe: (commit: GroupCommit) => void;
   /** The node must stop at once: a failed commit or a broken invariant. */
   readonly fatal: (error: unknown) => void;
+  /** Brings a fatal error from outside the core, as its reason. */
+  readonly failed?: AbortSignal | undefined;
 }
 
 export interface Core {
@@ -113,21 +120,21 @@ export interface Core {
   compactor(): Promise<StoreCompactor>;
   /** Rejects new commands, waits until the accepted ones are durable, closes the store and unlocks the directory. */
   close(): Promise<void>;
+  /** True if the store was halted instead of finishing its writes (`core-closer.ts`). */
+  isHalted(): boolean;
 }
 
 /** @throws {OperationError} what keeps the data directory or its store from being opened */
-export async function openCore(options: CoreOptions): Promise<Core> {
+export async function openCore(given: CoreOptions): Promise<Core> {
+  const closer = new CoreCloser(given);
+  const options = { ...given, fatal: closer.fatal };
   const { clock, random, limits, kinds, fatal, nodeId, freeBytesMin } = options;
   // A wrong key must be found before the directory is locked, because locking writes to it.
   requireKeyOpens(options.dataPath, options.storeKey, random);
   const directory = openDirectory(options);
-  const opened: { close(): void | Promise<void> }[] = [directory];
-  const closeAll = async (): Promise<void> => {
-    for (const part of opened.toReversed()) await part.close();
-  };
+  closer.add(() => (closer.isStoreStuck ? undefined : directory.close()));
   try {
-    const { lmdb, reserving, ring, framed, tree } = await openNodeStore(directory, options);
-    opened.push(tree);
+    const { lmdb, reserving, ring, framed, tree } = closer.addStore(await openNodeStore(directory, options));
     await confirmStore(directory, tree);
     const store = new LayeredStore(tree, random);
     const { shardCount } = directory.header;
@@ -162,12 +169,13 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       isExhausted: () => guard.isExhausted(),
       shrinkStore: async () => await (await compactor()).shrink(),
       observe: options.observe,
+      failed: closer.failed,
       fatal,
     });
-    opened.push({ close: () => cluster.stop() });
+    closer.add(() => cluster.stop());
     const { log, route } = cluster;
     const { time, isRestored } = openTime(options, tree, guard, cluster);
-    opened.push({ close: () => time.stop() });
+    closer.add(() => time.stop());
     const engine = new Engine({
       isRestored,
       kinds,
@@ -188,25 +196,24 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       mayTier: () => cluster.mayTier?.() ?? true,
       fatal,
     });
+    closer.add(() => engine.stop());
     cluster.connect?.(engine);
     engine.start();
     const isAllowed = (): boolean => cluster.mayConvertStore?.() ?? true;
     const converter = new StoreConverter({ directory, lmdb, framed, ring, tree, guard, compactor, isAllowed, clock });
-    const close = async (): Promise<void> => {
-      await Promise.all([converter.stop(), loaded?.then((each) => each.stop())]);
-      await cluster.handOver?.();
-      engine.stop();
-      await drained(engine, log, clock);
-      await closeAll();
-    };
+    const stopUpkeep = async () => void (await Promise.all([converter.stop(), loaded?.then((each) => each.stop())]));
+    closer.add(stopUpkeep);
+    const isHalted = (): boolean => closer.isHalted;
+    const close = () =>
+      closer.close([stopUpkeep, () => cluster.handOver?.(), () => drain(engine, log, clock, isHalted)]);
     const refillReserves = (): void => {
       keepSpare(directory.path, directory.journalPath);
       reserving.refill();
     };
     const storage = { directory, store, framed, ring, converter, guard, refillReserves, compactor };
-    return { ...storage, engine, log, cluster, time, close };
+    return { ...storage, engine, log, cluster, time, close, isHalted };
   } catch (error) {
-    await closeAll();
+    await closer.close();
     throw error;
   }
 }
@@ -229,13 +236,20 @@ function openTime(
   return { time: new TimeKeeper({ clock, savedMs: saved?.confirmedMs, peerOffsets, save }), isRestored };
 }
 
-function openDirectory({ dataPath, clock, random, nodeId, mayCreate, newClusterSettings }: CoreOptions): DataDirectory {
+function openDirectory(options: CoreOptions): DataDirectory {
+  const { dataPath, application = 'server', clock, random, nodeId, mayCreate, newClusterSettings } = options;
   const create = () => {
     // Saved before the node exists, so that they survive a first start that fails.
     if (newClusterSettings !== undefined) keepFirstSettings(dataPath, newClusterSettings);
     return { clusterId: randomText(random, 26), nodeId, shardCount: shardCountOfNewCluster };
   };
-  return openDataDirectory({ path: dataPath, clock, expect: { nodeId }, ...(mayCreate ? { create } : {}) });
+  return openDataDirectory({
+    path: dataPath,
+    application,
+    clock,
+    expect: { nodeId },
+    ...(mayCreate ? { create } : {}),
+  });
 }
 
 const identityKey = rowKey([keyspace.meta, 'identity']);
@@ -261,7 +275,8 @@ export async function confirmStore(directory: DataDirectory, store: Store): Prom
 
 const drainStepMs = 5;
 
-async function drained(engine: Engine, log: NodeLog, clock: Clock): Promise<void> {
-  while (!engine.isDrained) await sleep(clock, drainStepMs);
-  await log.drained();
+async function drain(engine: Engine, log: NodeLog, clock: Clock, isHalted: () => boolean): Promise<void> {
+  engine.stop();
+  while (!engine.isDrained && !isHalted()) await sleep(clock, drainStepMs);
+  if (!isHalted()) await log.drained();
 }

@@ -27,11 +27,11 @@ export interface NodeFacts {
   readonly health: Health;
   readonly counts: NodeCounts;
   readonly loopDelay: LoopDelay;
-  readonly edges: Edges;
+  readonly edges: Edges | undefined;
   /** Undefined before it is loaded, and on a node without listeners, such as a witness. */
   readonly certificate: () => ServedCertificates | undefined;
   /** Returns further fields of the status. */
-  readonly traffic: (edges: Edges) => Promise<object>;
+  readonly traffic: (() => Promise<object>) | undefined;
   /** Not sent to other nodes, because those of an older release would count them as problems. */
   readonly warnings: () => readonly NodeProblem[];
   /** Returns the problems of the subsystems. */
@@ -65,7 +65,7 @@ export async function nodeReadings({
   readings: others,
 }: NodeFacts): Promise<Readings> {
   const [workers, subsystems, host] = await Promise.all([
-    edges.stats(''),
+    edges?.stats('') ?? {},
     others?.() ?? {},
     readHostUse(core.directory.path),
   ]);
@@ -91,7 +91,7 @@ export async function nodeReadings({
 
 async function status(facts: NodeFacts, startedAtMs: number) {
   const { core, node, version } = facts;
-  const traffic = await facts.traffic(facts.edges);
+  const traffic = await facts.traffic?.();
   const { sizeBytes, freeBytes } = core.store.stats();
   const stored = storeStatusOf(core);
   const deadLetters = listDeadLetters(core.store, deadLettersCountedMax).length;
@@ -121,6 +121,7 @@ function problems({ core, edges, certificate, problems: others }: NodeFacts): No
   if (inMemory !== null) found.push({ code: 'dataInMemory', what: inMemory.problem, cure: inMemory.fix });
   found.push(...storeProblems(storeStatusOf(core)));
   found.push(...(certificate()?.problems() ?? []), ...(others?.() ?? []));
+  if (edges === undefined) return found;
   // Without a crash, workers are down only before their start and after their stop.
   if (edges.down.length > 0 && edges.crashCount === 0) {
     const cure = 'check the log if this lasts longer than a minute';

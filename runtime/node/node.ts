@@ -1,11 +1,11 @@
 /**
  * A running node: its core, edge workers, health, metrics and certificate. They start in stages and stop in reverse order.
- * The composition root passes in everything that concerns mail or the cluster.
+ * The composition root passes in everything that concerns the application or the cluster.
  */
 import type { ActorKind } from '../actor/actor.ts';
 import type { EngineReports } from '../actor/engine.ts';
 import type { GroupCommit } from '../actor/log.ts';
-import { systemClock } from '../base/clock.ts';
+import type { Clock } from '../base/clock.ts';
 import { explained } from '../base/errors.ts';
 import { nodeId } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
@@ -14,8 +14,8 @@ import { systemRandom } from '../base/random.ts';
 import { CorruptRowError } from '../codec/row.ts';
 import type { Listener } from '../config/listeners.ts';
 import type { AcmeCertificate } from '../lifecycle/acme-certificates.ts';
-import { certificateUseOf } from '../lifecycle/certificate-problems.ts';
-import { ServedCertificates } from '../lifecycle/served-certificates.ts';
+import type { CertificateUse } from '../lifecycle/certificate-problems.ts';
+import type { ServedCertificates } from '../lifecycle/served-certificates.ts';
 import { Stages } from '../lifecycle/stages.ts';
 import { type LoopDelay, watchLoopDelay } from '../observe/event-loop.ts';
 import { Health, type HealthReport } from '../observe/health.ts';
@@ -33,7 +33,6 @@ import { sealSecretFiles } from './seal-files.ts';
 import { type Core, type CoreOptions, openCore } from './core.ts';
 import { coreTarget, type Inspection, type Topic } from './core-target.ts';
 import type { Edges } from './edges.ts';
-import { RestingHeap, type RestingHeapOptions } from '../threads/resting-heap.ts';
 import { type NodeFacts, nodeInspections, nodeReadings } from './inspections.ts';
 import { requireFreeAddresses } from './listening.ts';
 import type { RuntimeMetrics } from './metrics.ts';
@@ -49,11 +48,15 @@ export interface ReadingSource {
 }
 
 export interface NodeOptions {
-  readonly config: RuntimeConfig;
+  readonly config: Pick<RuntimeConfig, 'data' | 'node' | 'store'>;
+  readonly application?: CoreOptions['application'];
+  readonly clock: Clock;
   /** The key that the configuration names, if any. */
   readonly storeKey: StoreKey | undefined;
   /** The addresses that the edges will listen on, by configuration key. */
-  readonly listeners: ReadonlyMap<string, readonly Listener[]>;
+  readonly listeners?: ReadonlyMap<string, readonly Listener[]>;
+  /** The certificates that the edges present. Absent for a node without TLS clients. */
+  readonly certificateUse?: CertificateUse;
   readonly version: string;
   /** Applies if the data directory is empty, as `key=value`. */
   readonly newClusterSettings?: readonly string[];
@@ -63,7 +66,7 @@ export interface NodeOptions {
   /** Absent for a node that records no KPIs. */
   readonly kpisOf?: KpisOf;
   /** Summarises the client traffic for `ringpost status`. */
-  readonly traffic: NodeFacts['traffic'];
+  readonly traffic?: NodeFacts['traffic'];
   /** Returns the warnings of the subsystems, for `ringpost status`. */
   readonly warnings?: NodeFacts['warnings'];
   /** Problems beside those that the node finds itself, for `ringpost status`. */
@@ -72,13 +75,13 @@ export interface NodeOptions {
   /** Wraps the target that the edges call, to amend their requests. */
   readonly wrapTarget?: (target: CoreTarget) => CoreTarget;
   readonly openLog: CoreOptions['openLog'];
-  /** Not started yet; they may load already. */
-  readonly edges: Edges;
+  /** Not started yet; they may load already. Absent for a node without worker threads. */
+  readonly edges?: Edges;
   /** Settles when what edges ask would find its way. Left out: as soon as the core is up. */
   readonly beforeEdges?: () => Promise<void>;
   /** Tells why what edges ask finds no way any more, and null when it does again; returns its end. Left out: it always does. */
   readonly watchCutOff?: (tell: (why: string | null) => void) => () => void;
-  readonly topics: (core: Core) => ReadonlyMap<string, Topic>;
+  readonly topics?: (core: Core) => ReadonlyMap<string, Topic>;
   /** Publishes the list of `AcmeCertificate` to serve. */
   readonly acmeCertificates?: (core: Core) => Topic;
   /** What is asked of the core beside what the node itself answers. Left out: nothing. */
@@ -86,11 +89,10 @@ export interface NodeOptions {
   /** What the metrics show beside the node's own. Left out: nothing. */
   readonly readings?: (core: Core, counts: NodeCounts) => ReadingSource;
   /** What has to be there before the node says that it is ready; it serves already. Left out: nothing. */
-  readonly setUp?: (core: CoreApi) => Promise<void>;
-  /** Of the core's thread. Left out: it is collected at rest only. */
-  readonly heap?: Pick<RestingHeapOptions, 'workingBytesMax'>;
+  readonly setUp?: (core: CoreApi, target: CoreTarget) => Promise<void>;
   /** The node must stop at once. */
   readonly fatal: (error: unknown) => void;
+  readonly failed?: CoreOptions['failed'];
 }
 
 const conditions = {
@@ -116,7 +118,6 @@ export class Node {
   #unfollowAcme: (() => void) | undefined;
   #target: CoreTarget | undefined;
   #loopDelay: LoopDelay | undefined;
-  #restingHeap: RestingHeap | undefined;
   #readings: ReadingSource | undefined;
   #kpis: NodeKpis | undefined;
   /** Open as long as the node: some of it may have to wait for others. */
@@ -134,12 +135,12 @@ export class Node {
       this.#counts.counter('ringpost_dead_letters_total', kind);
       this.#counts.counter('ringpost_turns_slow_total', kind);
     }
-    const { log } = options;
+    const { log, clock } = options;
     this.#health = new Health(Object.values(conditions), ({ isReady }) => log.info({ isReady }, 'readiness changed'));
     this.#health.met(conditions.open);
     this.#health.met(conditions.reach);
     this.#stages = new Stages({
-      clock: systemClock,
+      clock,
       log,
       stages: [
         // A large store after a crash is looked through by LMDB, and a promotion goes through all mailboxes, from the first one
@@ -148,7 +149,12 @@ export class Node {
           number: 200,
           name: 'core',
           startMsMax: 6 * 3_600_000,
-          start: () => this.#startCore(),
+          start: () =>
+            this.#startCore().catch(async (error: unknown) => {
+              // A stage that failed is not stopped.
+              await this.#stopCore();
+              throw error;
+            }),
           stop: () => this.#stopCore(),
         },
         {
@@ -176,7 +182,7 @@ export class Node {
       await this.#stages.start();
     } catch (error) {
       // Their stage may not have come.
-      await this.#o.edges.stop(0);
+      await this.#o.edges?.stop(0);
       throw error;
     }
   }
@@ -210,10 +216,11 @@ export class Node {
   }
 
   async #startCore(): Promise<void> {
-    const { config, log, kinds, fatal, topics, openLog } = this.#o;
+    const { config, clock, log, kinds, fatal, topics, openLog } = this.#o;
     this.#loopDelay = watchLoopDelay();
     const core = await openCore({
       dataPath: config.data,
+      application: this.#o.application,
       nodeId: nodeId(config.node.id),
       mayCreate: true,
       newClusterSettings: this.#o.newClusterSettings,
@@ -223,12 +230,13 @@ export class Node {
       mapBytesMax: config.store.mapBytesMax,
       compresses: config.store.compression,
       freeBytesMin: config.store.freeBytesMin,
-      clock: systemClock,
+      clock,
       random: systemRandom,
       limits,
       reports: reportsTo(log, this.#counts),
       observe: commitsTo(this.#counts),
       fatal,
+      failed: this.#o.failed,
     });
     this.#core = core;
     const isStarting = core.ring.filesKey !== undefined;
@@ -237,7 +245,7 @@ export class Node {
     if (inMemory !== null) log.warn({}, explained(inMemory).text);
     const space = watchSpace({
       guard: core.guard,
-      clock: systemClock,
+      clock,
       log,
       refill: core.refillReserves,
       report: (problem) =>
@@ -248,8 +256,8 @@ export class Node {
     this.#readings = readings;
     const local = coreTarget({
       core,
-      clock: systemClock,
-      topics: new Map([['storageLow', space.topic], ['closed', this.#closedTopic], ...topics(core)]),
+      clock,
+      topics: new Map([['storageLow', space.topic], ['closed', this.#closedTopic], ...(topics?.(core) ?? [])]),
       inspections: this.#inspections(core),
       counts: this.#counts,
       unknownMetric: (name) => log.warn({ name }, 'a worker reported an undeclared metric'),
@@ -257,8 +265,6 @@ export class Node {
     const target = core.cluster.wholeTarget?.(local) ?? local;
     this.#target = this.#o.wrapTarget?.(target) ?? target;
     void core.converter.run({ bytesPerSecond: config.store.conversionBytesPerSecond, log });
-    // Last: its timer keeps the process alive, and a stage that failed is not stopped.
-    this.#restingHeap = new RestingHeap(systemClock, { ...this.#o.heap, isCore: true });
     this.#health.met(conditions.core);
   }
 
@@ -269,11 +275,11 @@ export class Node {
   };
 
   get #hasListeners(): boolean {
-    return [...this.#o.listeners.values()].some((addresses) => addresses.length > 0);
+    return [...(this.#o.listeners?.values() ?? [])].some((addresses) => addresses.length > 0);
   }
 
   #inspections(core: Core): ReadonlyMap<string, Inspection> {
-    const { config, version, inspections, log, kpisOf } = this.#o;
+    const { config, clock, version, inspections, log, kpisOf } = this.#o;
     const facts: NodeFacts = {
       node: config.node.id,
       version,
@@ -292,7 +298,7 @@ export class Node {
       kpisOf &&
       new NodeKpis({
         core,
-        clock: systemClock,
+        clock,
         log,
         counts: this.#counts,
         kpisOf,
@@ -300,7 +306,7 @@ export class Node {
       });
     return new Map([
       ...nodeInspections(facts),
-      ...storeKeyInspections(core, () => loadStoreKey(config.store, { clock: systemClock, environment: process.env })),
+      ...storeKeyInspections(core, () => loadStoreKey(config.store, { clock, environment: process.env })),
       ...(this.#kpis?.inspections ?? []),
       ...(inspections?.(core) ?? []),
     ]);
@@ -310,21 +316,27 @@ export class Node {
     this.#endCutOffWatch?.();
     this.#endSpaceWatch?.();
     await this.#readings?.close();
-    await this.#core?.close();
     this.#loopDelay?.stop();
-    this.#restingHeap?.stop();
+    await this.#core?.close();
+    if (this.#core?.isHalted() === true)
+      this.#o.log.warn(
+        {},
+        'the node stopped before its last writes; the next start recovers all acknowledged data from the journal',
+      );
   }
 
   async #startCertificate(): Promise<void> {
-    const { config, log } = this.#o;
+    const { certificateUse, clock, log } = this.#o;
+    if (certificateUse === undefined) return;
+    const { ServedCertificates } = await import('../lifecycle/served-certificates.ts');
     const served = await ServedCertificates.open({
-      ...certificateUseOf(config),
+      ...certificateUse,
       dataPath: this.#core!.directory.path,
-      clock: systemClock,
+      clock,
       random: systemRandom,
       log,
       changed: (pem) => {
-        this.#o.edges.reloadCertificate(pem).catch((error: unknown) => {
+        this.#o.edges?.reloadCertificate(pem).catch((error: unknown) => {
           log.error({ err: error }, 'the workers failed to load the new certificate');
         });
       },
@@ -340,10 +352,10 @@ export class Node {
   }
 
   async #startEdges(): Promise<void> {
-    await requireFreeAddresses(this.#o.listeners);
+    await requireFreeAddresses(this.#o.listeners ?? new Map());
     await this.#o.beforeEdges?.();
     const crashes = this.#counts.counter('ringpost_worker_crashes_total', 'edge');
-    await this.#o.edges.start({ target: this.#target!, onCrash: () => crashes.add() });
+    await this.#o.edges?.start({ target: this.#target!, onCrash: () => crashes.add() });
     this.#endCutOffWatch = this.#o.watchCutOff?.((why) => {
       if (why === null) this.#health.met(conditions.reach);
       else this.#health.unmet(conditions.reach, why);
@@ -353,21 +365,21 @@ export class Node {
 
   async #stopEdges(): Promise<void> {
     this.#health.unmet(conditions.edges, 'this node is stopping');
-    await this.#o.edges.stop(edgesGraceMs);
+    await this.#o.edges?.stop(edgesGraceMs);
   }
 
   async #setUp(): Promise<void> {
-    const { setUp } = this.#o;
+    const { setUp, clock } = this.#o;
     invariant(this.#target, 'the core starts before the setup stage');
     if (setUp !== undefined) {
       const core = new LocalCore({
         target: this.#target,
-        clock: systemClock,
+        clock,
         random: systemRandom,
         timeoutMs: setUpMs.call,
       });
       this.#setUpCore = core;
-      await setUp(core).catch((error: unknown) => {
+      await setUp(core, this.#target).catch((error: unknown) => {
         core.close();
         throw error;
       });

@@ -38,6 +38,13 @@ export const otherPart = (part: JournalPart): JournalPart => (part === 0 ? 1 : 0
 export class JournalFiles {
   readonly #files: readonly [number, number];
   readonly #clock: Clock;
+  /** Set while an append waits for free space. */
+  #cancelRetry: (() => void) | undefined;
+  /** The appends and erasures that use a descriptor. */
+  #busyCount = 0;
+  #whenIdle: (() => void) | undefined;
+  #closed: Promise<void> | undefined;
+  #isHalted = false;
 
   constructor(files: readonly [number, number], clock: Clock) {
     this.#files = files;
@@ -47,12 +54,29 @@ export class JournalFiles {
   append(part: JournalPart, at: number, bytes: Buffer, done: (error: Error | null) => void): void {
     const file = this.#files[part];
     const write = bytes.length <= writtenHereBytesMax ? writeHere : writeFully;
+    const end = (error: Error | null): void => {
+      this.#release();
+      if (!this.#isHalted) done(error);
+    };
+    this.#cancelRetry = undefined;
+    this.#busyCount++;
     write(file, bytes, at, (error) => {
+      if (error === null) return fdatasync(file, end);
+      if (!isOutOfSpace(error) || this.#isHalted) return end(error);
       // Nothing was synced or acknowledged, so the record can be written again. A failed sync is never retried.
-      if (isOutOfSpace(error)) this.#clock.after(fullDiskRetryMs, () => this.append(part, at, bytes, done));
-      else if (error !== null) done(error);
-      else fdatasync(file, done);
+      this.#release();
+      this.#cancelRetry = this.#clock.after(fullDiskRetryMs, () => this.append(part, at, bytes, done));
     });
+  }
+
+  get isBlocked(): boolean {
+    return this.#cancelRetry !== undefined;
+  }
+
+  /** Abandons the append in progress. Its callback is never called. */
+  halt(): void {
+    this.#isHalted = true;
+    this.#cancelRetry?.();
   }
 
   /** Writes the file header. It survives a process crash immediately, and a power loss only after the next append to this file. */
@@ -64,14 +88,28 @@ export class JournalFiles {
   async erase(part: JournalPart): Promise<void> {
     const file = this.#files[part];
     const { size } = fstatSync(file);
-    for (let at = firstRecordAt; at < size; at += zeros.length) {
-      await promisify(writeFully)(file, zeros.subarray(0, size - at), at);
+    this.#busyCount++;
+    try {
+      for (let at = firstRecordAt; at < size; at += zeros.length) {
+        await promisify(writeFully)(file, zeros.subarray(0, size - at), at);
+      }
+      await promisify(fdatasync)(file);
+    } finally {
+      this.#release();
     }
-    await promisify(fdatasync)(file);
   }
 
-  close(): void {
-    for (const file of this.#files) closeSync(file);
+  /** Waits for the calls in progress, which could otherwise write to a descriptor that another file has taken. */
+  close(): Promise<void> {
+    this.#closed ??= new Promise<void>((resolve) => {
+      this.#whenIdle = resolve;
+      if (this.#busyCount === 0) resolve();
+    }).then(() => this.#files.forEach((file) => closeSync(file)));
+    return this.#closed;
+  }
+
+  #release(): void {
+    if (--this.#busyCount === 0) this.#whenIdle?.();
   }
 }
 

@@ -132,7 +132,7 @@ async function writeLastAgain(files: JournalFiles, { last, part, at }: FoundReco
   try {
     await promise;
   } catch (error) {
-    files.close();
+    await files.close();
     throw error;
   }
 }
@@ -283,6 +283,18 @@ export class JournaledStore implements Store {
     return { ...stats, sizeBytes: stats.sizeBytes + this.#sealedBytes + this.#waitingBytes };
   }
 
+  /** True while a record waits for free space. */
+  get isBlocked(): boolean {
+    return this.#files.isBlocked;
+  }
+
+  /** Rejects all pending and later writes, without calling `fatal`. `close` then makes no checkpoint. */
+  halt(): void {
+    this.#cancelIdle?.();
+    this.#files.halt();
+    this.#fail(undefined, () => undefined);
+  }
+
   async close(): Promise<void> {
     if (this.#state === 'open') {
       this.#state = 'closed';
@@ -292,8 +304,8 @@ export class JournaledStore implements Store {
       // The end of one checkpoint may start another.
       while (this.#checkpoint !== undefined && !this.#hasFailed) await this.#checkpoint;
       if (this.#waitingBytes > 0 && !this.#hasFailed) await this.#bringIn();
-      this.#files.close();
     }
+    await this.#files.close();
     await this.#o.tree.close();
   }
 
@@ -401,7 +413,7 @@ export class JournaledStore implements Store {
 
   /** Runs as the last step of a checkpoint: the tree has all records of the file, and appends cannot switch to it yet. */
   async #eraseIfDue(part: JournalPart): Promise<void> {
-    if (!this.#partsToErase.has(part)) return;
+    if (!this.#partsToErase.has(part) || this.#hasFailed) return;
     try {
       await this.#files.erase(part);
     } catch (error) {

@@ -180,6 +180,10 @@ export class LmdbStore implements Store {
     };
   }
 
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
   get rowCount(): number {
     return (this.#db.getStats() as unknown as TreeStats).entryCount;
   }

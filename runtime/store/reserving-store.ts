@@ -88,19 +88,28 @@ export class ReservingStore implements Store {
 
   stats(): StoreStats {
     const { tree, space } = this.#o;
-    const reserve = { leftBytes: space.reservedBytes(), targetBytes: reserveBytes, isBlocked: this.#held.length > 0 };
+    const reserve = { leftBytes: space.reservedBytes(), targetBytes: reserveBytes, isBlocked: this.isBlocked };
     return { ...tree.stats(), freeBytes: space.freeBytes(), reserve };
   }
 
-  async close(): Promise<void> {
+  get isBlocked(): boolean {
+    return this.#held.length > 0;
+  }
+
+  /** Rejects the writes that wait for space, and all later ones. Reads continue. */
+  halt(): void {
     this.#isClosed = true;
     this.#cancelRetry?.();
     for (const { reject } of this.#held.splice(0)) reject(storeClosed());
+  }
+
+  async close(): Promise<void> {
+    this.halt();
     await this.#o.tree.close();
   }
 
   #whenRoom(ops: readonly StoreOp[], write: () => Promise<void>): Promise<void> {
-    if (this.#isClosed) return write();
+    if (this.#isClosed) return Promise.reject(storeClosed());
     const needBytes = growthOf(ops);
     if (this.#held.length === 0 && this.#hasRoomFor(needBytes)) return this.#start(needBytes, write);
     return new Promise((resolve, reject) => {

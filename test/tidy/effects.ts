@@ -192,6 +192,7 @@ export const allowances: readonly Allowance[] = [
     effects: ['files', 'threads'],
     because: 'the owner of a file proves the local user, and a secret that its threads share proves the node',
   },
+  { place: 'library/start-node.ts', effects: ['files'], because: 'it reads the version out of package.json' },
   { place: 'app/main.ts', effects: ['files'], because: 'it reads the version out of package.json' },
   {
     place: 'actors/admin/mailbox/mail-files/',

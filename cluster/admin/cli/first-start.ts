@@ -120,7 +120,7 @@ async function readTokenFile(path: string): Promise<string> {
 }
 
 /** A store that has lost its header is refused here, before the join replaces its certificates. */
-function requireNoRemains(path: string, clock: Clock): void {
+export function requireNoRemains(path: string, clock: Clock): void {
   try {
     openDataDirectory({ path, clock }).close();
   } catch (error) {

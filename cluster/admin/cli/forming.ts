@@ -20,7 +20,12 @@ import { meshAddress } from '../../mesh/advertised-address.ts';
 import { keepInNodeFile } from '../../../runtime/config/node-file.ts';
 import type { ClusterConfig } from '../../membership/config.ts';
 import { shardCountOfNewCluster } from '../../../runtime/node/core.ts';
-import { holdsNode, openDataDirectory } from '../../../runtime/store/data-directory.ts';
+import {
+  type Application,
+  holdsNode,
+  openDataDirectory,
+  requireApplication,
+} from '../../../runtime/store/data-directory.ts';
 import { unlockDirectory } from '../../../runtime/store/sealing/key-source.ts';
 import { prepareFounding } from '../../identity/founding.ts';
 import { readMembership } from '../../identity/identity-files.ts';
@@ -53,6 +58,8 @@ export interface FormingOrder {
 }
 
 export interface JoinOrder extends FormingOrder {
+  /** Default: the server. */
+  readonly application?: Application;
   readonly address: string;
   readonly token: string;
   readonly role: NodeRole;
@@ -81,6 +88,7 @@ export async function formCluster(order: FormingOrder): Promise<Formed> {
   const { clock, random } = order;
   const config = configOf(order);
   const { data: path, node } = config;
+  requireApplication(path, 'server');
   await requireNoNode(path, clock);
   await requireStoreKey(order, config);
   if ((await readMembership(path))?.role === 'joined') throw joinUnfinished(path);
@@ -133,9 +141,12 @@ export async function planJoining(order: JoinOrder): Promise<{ readonly node: st
 }
 
 /** All that can be refused without a member, before anything is written. */
-function checkJoin({ address, token, role, isStandby, version, features, clock }: JoinOrder, config: ClusterConfig) {
+function checkJoin(order: JoinOrder, config: ClusterConfig) {
+  const { application = 'server', address, token, role, isStandby, version, features, clock } = order;
+  requireApplication(config.data, application);
   const { id: node, region, zone, host, keepsMail } = config.node;
   const options: JoinOptions = {
+    application,
     address,
     token,
     role,

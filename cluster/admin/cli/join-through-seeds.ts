@@ -10,6 +10,8 @@ export interface SeedJoinOptions<Joined> {
   readonly join: (address: string) => Promise<Joined>;
   readonly clock: Clock;
   readonly tell: (text: string) => void;
+  /** Ends the attempts after this time. The error gets the latest reasons. */
+  readonly deadline?: { readonly afterMs: number; readonly error: (reasons: string) => OperationError };
 }
 
 const retryMsMin = 250;
@@ -21,10 +23,11 @@ const unknownTokenMsMax = 30_000;
 /** These errors concern one address. Seeds can be stale, and usually include the joining node itself. */
 const addressCodes: ReadonlySet<string> = new Set(['notAMember', 'otherCluster', 'meshAddressShared']);
 
-/** Has no time limit, because the other nodes may start much later. @throws {OperationError} a permanent refusal */
+/** Has no time limit by default, because the other nodes may start much later. @throws {OperationError} a permanent refusal */
 export async function joinThroughSeeds<Joined>(options: SeedJoinOptions<Joined>): Promise<Joined> {
-  const { join, clock } = options;
-  const report = reporter(options);
+  const { join, clock, deadline } = options;
+  const tellOnce = reporter(options);
+  const startedMs = clock.monotonicMs();
   let tokenUnknownSinceMs: number | undefined;
   const isWorthRetrying = ({ code, transient }: OperationError): boolean => {
     if (code !== 'tokenUnknown') return transient || addressCodes.has(code);
@@ -32,6 +35,11 @@ export async function joinThroughSeeds<Joined>(options: SeedJoinOptions<Joined>)
     return clock.monotonicMs() - tokenUnknownSinceMs < unknownTokenMsMax;
   };
   for (let delayMs = retryMsMin; ; delayMs = backoffMs(delayMs, 1, retryMsMax)) {
+    const reasons: string[] = [];
+    const report = (reason: string): void => {
+      reasons.push(reason);
+      tellOnce(reason);
+    };
     for (const address of await addressesOf(options, report)) {
       try {
         return await join(address);
@@ -40,6 +48,8 @@ export async function joinThroughSeeds<Joined>(options: SeedJoinOptions<Joined>)
         report(error.code === 'meshAddressShared' ? `${address} is this node.` : error.data.text);
       }
     }
+    if (deadline !== undefined && clock.monotonicMs() - startedMs >= deadline.afterMs)
+      throw deadline.error(reasons.join(' '));
     await sleep(clock, delayMs);
   }
 }

@@ -3,12 +3,13 @@ import { test } from 'node:test';
 import type { ClusterMap, NodeRecord } from '../../../cluster/membership/metadata/protocol.ts';
 import { aboutNode } from '../../../cluster/membership/node-description.ts';
 import { scrapeTargetsOf } from '../../../cluster/node/scrape-targets.ts';
-import { configSchema } from '../../../app/config.ts';
+import { announcedListeners, configSchema } from '../../../app/config.ts';
 import type { ScrapeQuery } from '../../../runtime/node/scrape-port.ts';
 
 function node(number: number, sets: readonly string[], more: Partial<NodeRecord> = {}): NodeRecord {
   const own = [`hostname=mx${number}.example.org`, `mesh.listen=192.0.2.${number}:2580`, ...sets];
-  const about = aboutNode(configSchema.load({ sets: own }).config, { version: '1', features: [] });
+  const { config } = configSchema.load({ sets: own });
+  const about = aboutNode(config, { version: '1', features: [], announced: announcedListeners(config) });
   return { ...about, id: `n${number}`, state: 'member', started: { version: '1' }, ...more } as unknown as NodeRecord;
 }
 

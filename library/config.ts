@@ -1,0 +1,14 @@
+/** The configuration keys of a node that an application starts with `startNode`. */
+import { discoveryConfig } from '../cluster/discovery/config.ts';
+import { memberConfig } from '../cluster/membership/config.ts';
+import { meshConfig } from '../cluster/mesh/config.ts';
+import { type ConfigSchema, schemaOfParts } from '../runtime/config/load.ts';
+import type { ConfigOf } from '../runtime/config/schema.ts';
+import { dnsConfig, nodeConfig, storeConfig } from '../runtime/node/config.ts';
+import { scrubConfig } from '../runtime/store/scrub/config.ts';
+
+const parts = [nodeConfig, memberConfig, dnsConfig, meshConfig, discoveryConfig, storeConfig, scrubConfig] as const;
+
+export type LibraryConfig = ConfigOf<typeof parts>;
+
+export const configSchema: ConfigSchema<LibraryConfig> = schemaOfParts(parts);

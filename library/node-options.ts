@@ -1,0 +1,139 @@
+/** Checks the options of `startNode`, and turns them into a configuration and a logger. It writes nothing. */
+import { resolve } from 'node:path';
+import { inspect } from 'node:util';
+import { meshAddress } from '../cluster/mesh/advertised-address.ts';
+import { OperationError, refused } from '../runtime/base/errors.ts';
+import { safeText } from '../runtime/base/safe-text.ts';
+import { nearest } from '../runtime/base/suggest.ts';
+import { parseHostPort } from '../runtime/config/host-ports.ts';
+import type { ConfigSources } from '../runtime/config/load.ts';
+import type { LogFields, Logger, LogLine } from '../runtime/observe/logger.ts';
+import { holdsNode, readDataHeader, requireApplication } from '../runtime/store/data-directory.ts';
+import { configSchema, type LibraryConfig } from './config.ts';
+import type { LogEntry, NodeOptions } from './node-types.ts';
+
+export const badNodeOption = (problem: string, fix: string): OperationError =>
+  refused('badNodeOption', { problem: `startNode: ${problem}.`, fix: `${fix}.` });
+
+interface OptionRule {
+  readonly form: string;
+  readonly isValid: (value: unknown) => boolean;
+  readonly isRequired?: true;
+  /** The configuration key that the option sets. */
+  readonly key?: string;
+}
+
+const isText = (value: unknown): value is string => typeof value === 'string';
+const isFunction = (value: unknown): boolean => typeof value === 'function';
+const isRecord = (value: unknown): boolean => Object.prototype.toString.call(value) === '[object Object]';
+
+const rules: Readonly<Record<keyof NodeOptions, OptionRule>> = {
+  kinds: { form: 'an array with the results of defineActor', isValid: Array.isArray, isRequired: true },
+  data: {
+    form: "the path of a directory, such as './data'",
+    isValid: (path) => isText(path) && path !== '',
+    isRequired: true,
+    key: 'data',
+  },
+  listen: { form: "an address such as '10.0.0.1:2580'", isValid: isText, key: 'mesh.listen' },
+  seeds: { form: "an array of addresses such as ['10.0.0.1:2580']", isValid: Array.isArray, key: 'mesh.seeds' },
+  token: { form: 'the string that "ringpost token create" prints', isValid: isText },
+  nodeId: { form: "a name such as 'n2'", isValid: isText, key: 'node.id' },
+  config: { form: "an object such as { 'node.zone': 'a' }", isValid: isRecord },
+  log: { form: 'a function', isValid: isFunction },
+  onFatal: { form: 'a function', isValid: isFunction },
+};
+
+const optionNames = Object.keys(rules) as (keyof NodeOptions)[];
+
+/** @throws {OperationError} `badNodeOption` */
+export function checkOptions(options: NodeOptions): void {
+  if (!isRecord(options))
+    throw badNodeOption('the options are not an object', "call startNode({ kinds, data: './data' })");
+  for (const name of Object.keys(options)) {
+    if (!Object.hasOwn(rules, name))
+      throw badNodeOption(`unknown option ${name}`, `use ${nearest(name, optionNames) ?? optionNames.join(', ')}`);
+  }
+  for (const name of optionNames) {
+    const [value, { form, isValid, isRequired }] = [options[name], rules[name]];
+    if (value === undefined ? isRequired : !isValid(value))
+      throw badNodeOption(`the option ${name} is ${value === undefined ? 'missing' : 'invalid'}`, `pass ${form}`);
+  }
+  for (const [key, value] of Object.entries(options.config ?? {})) {
+    const name = optionNames.find((each) => rules[each].key === key);
+    if (name !== undefined) throw badNodeOption(`config cannot set ${key}`, `use the option ${name}`);
+    if (isRecord(value))
+      throw badNodeOption(`config.${key} is an object`, "write each key in full, as in { 'node.zone': 'a' }");
+    if (key === 'join.clusterDefaults')
+      throw badNodeOption(`${key} applies only to "ringpost start"`, 'remove the key');
+  }
+}
+
+/**
+ * Returns the sources of the configuration. They include no file and no environment variable, so that several nodes can share a process.
+ * @throws {OperationError} `badNodeOption`, `badConfigValue`, `unknownConfigKey`, `dataForeign`
+ */
+export function configSourcesOf(options: NodeOptions): ConfigSources {
+  const values = new Map<string, { value: unknown; source: string }>();
+  const set = (key: string | undefined, value: unknown, option: string): void => {
+    if (key !== undefined && value !== undefined) values.set(key, { value, source: `startNode, option ${option}` });
+  };
+  for (const [key, value] of Object.entries(options.config ?? {})) set(key, value, 'config');
+  for (const name of optionNames) set(rules[name].key, options[name], name);
+  // The application may change its working directory.
+  set('data', resolve(options.data), 'data');
+  const sources = { values, defaults: { 'mesh.listen': 'off' } };
+  const { config } = configSchema.load(sources);
+  if (config.store.keyFile !== '') set('store.keyFile', resolve(config.store.keyFile), 'config');
+  if (config.mesh.listen.some(({ port }) => port === 0))
+    throw badNodeOption('listen has the port 0, but other nodes must know the port', 'choose a fixed port');
+  requireApplication(config.data, 'library');
+  const storedId = holdsNode(config.data) ? readDataHeader(config.data).nodeId : undefined;
+  if (storedId !== undefined && options.nodeId !== undefined && config.node.id !== storedId)
+    throw badNodeOption(
+      `nodeId is ${config.node.id}, but ${config.data} holds the node ${storedId}`,
+      'omit nodeId, or give each node its own directory',
+    );
+  set('node.id', options.nodeId ?? storedId ?? defaultNodeId(config), 'nodeId');
+  return sources;
+}
+
+/** The name must be the same when an interrupted join is repeated. Generated host names differ at their end, so that part is kept. */
+function defaultNodeId(config: LibraryConfig): string {
+  const address = parseHostPort(meshAddress(config) ?? '');
+  if (config.mesh.seeds.length === 0 || address === null) return config.node.id;
+  return `${config.hostname.toLowerCase().replace(/\..*/, '')}-${address.port}`.slice(-32).replace(/^-+/, '');
+}
+
+export function loggerOf(
+  base: LogFields & { readonly node: string },
+  sink: NodeOptions['log'] = printProblems,
+): Logger {
+  const lineOf =
+    (level: LogEntry['level']): LogLine =>
+    (fields, text) => {
+      const entry = { ...fields, ...base, level, text };
+      try {
+        sink(entry);
+      } catch (err) {
+        // The caller may be in the middle of a commit.
+        printProblems({ ...entry, level: 'error', text: `the log function failed for: ${text}`, err });
+      }
+    };
+  return {
+    debug: () => undefined,
+    info: lineOf('info'),
+    warn: lineOf('warn'),
+    error: lineOf('error'),
+    fatal: lineOf('fatal'),
+    child: (fields) => loggerOf({ ...base, ...fields }, sink),
+    flush: () => undefined,
+  };
+}
+
+function printProblems({ level, node, text, err }: LogEntry): void {
+  if (level === 'info') return;
+  const detail = err === undefined ? '' : `\n${err instanceof OperationError ? err.message : inspect(err)}`;
+  // Unlike the stream, the console survives a closed pipe.
+  console.error(safeText(`ringpost ${node} ${level}: ${text}${detail}`, '\n'));
+}

@@ -1,0 +1,111 @@
+/** One run of a library node, from its start to its stop. A restart within the process is a new run. */
+import type { Cluster } from '../cluster/cluster.ts';
+import { discoveryMetrics } from '../cluster/discovery/metrics.ts';
+import { clusterActor } from '../cluster/membership/metadata/cluster-actor.ts';
+import { type ComposedNode, composeNode } from '../cluster/node/compose-node.ts';
+import { clusterMetrics } from '../cluster/node/metrics.ts';
+import type { ActorKind } from '../runtime/actor/actor.ts';
+import { type Clock, stoppableClock } from '../runtime/base/clock.ts';
+import { systemRandom as random } from '../runtime/base/random.ts';
+import { sleep, waitAtMost } from '../runtime/base/waiting.ts';
+import { clockMetrics, clockService } from '../runtime/node/clock-status.ts';
+import { type RuntimeMetrics, runtimeMetrics } from '../runtime/node/metrics.ts';
+import type { Logger } from '../runtime/observe/logger.ts';
+import { mergeMetrics } from '../runtime/observe/metric-table.ts';
+import { scrubMetrics } from '../runtime/store/scrub/metrics.ts';
+import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
+import type { LibraryConfig } from './config.ts';
+
+/** The facts that all runs of a node share. */
+export interface NodePlan {
+  readonly config: LibraryConfig;
+  readonly version: string;
+  /** The kinds of the application. */
+  readonly kinds: readonly ActorKind[];
+  readonly features: readonly string[];
+  readonly log: Logger;
+}
+
+export interface NodeRun {
+  readonly cluster: Cluster;
+  /** The cluster's request to stop or restart this node. */
+  readonly shutdown: ComposedNode['shutdown'];
+  /** Aborted with the first fatal error, which halts the node. */
+  readonly failed: AbortSignal;
+  /** Releases all that the run holds. Never rejects. */
+  stop(): Promise<void>;
+}
+
+export const systemKinds: readonly ActorKind[] = [clusterActor];
+
+const metrics = mergeMetrics([
+  runtimeMetrics,
+  clusterMetrics,
+  scrubMetrics,
+  clockMetrics,
+  discoveryMetrics,
+]) as RuntimeMetrics;
+
+/** A service may be waiting for a write to a full disk. */
+const servicesStopMsMax = 5_000;
+
+/** @throws what keeps the node from starting. Nothing stays open then. */
+export async function startRun(plan: NodePlan): Promise<NodeRun> {
+  const { config, kinds, log } = plan;
+  const failure = new AbortController();
+  const { signal: failed } = failure;
+  const fatal = (error: unknown): void => failure.abort(error);
+  const clock = stoppableClock(fatal);
+  const environment = process.env;
+  const storeKey = await unlockDirectory(config, { clock, random, environment });
+  const services = [clockService(clock, log)];
+  if (config.discovery.url.length > 0) {
+    const { discoveryService } = await import('../cluster/node/node-discovery.ts');
+    services.push(discoveryService({ ...plan, listeners: new Map(), clock, environment, node: () => composed.node }));
+  }
+  const composed: ComposedNode = composeNode({
+    ...plan,
+    application: 'library',
+    kinds: new Map([...systemKinds, ...kinds].map((kind) => [kind.kind, kind])),
+    hintedKinds: [],
+    isDefaultListen: false,
+    clock,
+    storeKey,
+    metrics,
+    services,
+    fatal,
+    failed,
+  });
+  const stop = async (): Promise<void> => {
+    await waitAtMost(clock, failed.aborted ? 0 : servicesStopMsMax, composed.beforeStop()).catch(fatal);
+    await composed.node.stop();
+    composed.afterStop();
+    clock.stop();
+  };
+  try {
+    await composed.node.start();
+    const { cluster } = composed.member()!;
+    await untilAccepted(cluster, clock, failed);
+    failed.throwIfAborted();
+    return { cluster, shutdown: composed.shutdown, failed, stop };
+  } catch (error) {
+    const cause: unknown = failed.aborted ? failed.reason : error;
+    await stop();
+    throw cause;
+  }
+}
+
+const acceptance = { checkMs: 5, msMax: 10_000 } as const;
+
+/**
+ * Waits until the cluster has recorded this start, so that a refusal fails the start. A node that reaches no majority does not wait:
+ * after a full stop, the other nodes may be started only when this one is up.
+ */
+async function untilAccepted({ membership, liveness }: Cluster, clock: Clock, failed: AbortSignal): Promise<void> {
+  const endMs = clock.monotonicMs() + acceptance.msMax;
+  while (!membership.isAccepted && clock.monotonicMs() < endMs) {
+    const peers = liveness.peers();
+    if (membership.map !== null && 2 * peers.filter(({ status }) => status === 'alive').length < peers.length) return;
+    await sleep(clock, acceptance.checkMs, failed);
+  }
+}

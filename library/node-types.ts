@@ -1,0 +1,40 @@
+/** The public types of `startNode`. Every name here is a promise for all later releases. */
+import type { ActorKind, Actors } from './actor-types.ts';
+
+export interface NodeOptions {
+  /** The results of `defineActor`. */
+  readonly kinds: readonly ActorKind[];
+  /** The data directory of this node, on a local disk. It is created if it does not exist. */
+  readonly data: string;
+  /** The address for other nodes, such as `10.0.0.1:2580` or `:2580`. Without it, the node opens no TCP port. */
+  readonly listen?: string | undefined;
+  /** Addresses of other nodes. A new node joins their cluster. A new node without seeds founds a cluster. */
+  readonly seeds?: readonly string[] | undefined;
+  /** The token from `ringpost token create`, with which a new node joins. Later starts do not need it. */
+  readonly token?: string | undefined;
+  /** The permanent name of the node. Default: `n1` for the first node, and the host name with the port for the others. */
+  readonly nodeId?: string | undefined;
+  /** Further configuration keys, such as `{ 'store.keyFile': '/etc/app/store.key' }`. */
+  readonly config?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>> | undefined;
+  /** Receives the log of the node. By default, warnings and errors go to standard error. */
+  readonly log?: ((entry: LogEntry) => void) | undefined;
+  /** Called when a fatal error has stopped the node. Without it, the rejection of `closed` ends the process unless it is handled. */
+  readonly onFatal?: ((error: Error & { readonly code: string }) => void) | undefined;
+}
+
+export interface LogEntry {
+  readonly level: 'info' | 'warn' | 'error' | 'fatal';
+  readonly node: string;
+  readonly text: string;
+  /** The value that was thrown, if any. */
+  readonly err?: unknown;
+  readonly [field: string]: unknown;
+}
+
+export interface ActorNode extends Actors {
+  readonly nodeId: string;
+  /** Resolves when the node has stopped after `close` or `ringpost leave`. Rejects when a fatal error has stopped it. */
+  readonly closed: Promise<void>;
+  /** Hands leadership to other nodes, and releases the directory, the port and all timers. It may be repeated, and never rejects. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,93 @@
+/**
+ * Starts a node inside an application's process, and follows it until it has stopped.
+ *
+ *     options -> join, if new -> run -+-> close() or "ringpost leave" -> `closed` resolves
+ *                                 ^   +-> fatal error, halt           -> `closed` rejects
+ *                                 +---+   "ringpost promote"
+ *
+ * Guarantees: the process belongs to the application. No signal handler, listener or flag is set, and nothing calls `exit`.
+ */
+import { readFileSync } from 'node:fs';
+import { featuresOfProgram, kindFeatures } from '../cluster/membership/metadata/features.ts';
+import { systemClock } from '../runtime/base/clock.ts';
+import { systemRandom } from '../runtime/base/random.ts';
+import { unlessAborted, waitAtMost } from '../runtime/base/waiting.ts';
+import { ActorClient } from './client.ts';
+import { configSchema } from './config.ts';
+import { engineKindsOf } from './engine-kind.ts';
+import { type ActorError, actorErrorOf } from './errors.ts';
+import { joinIfNew } from './node-joining.ts';
+import { checkOptions, configSourcesOf, loggerOf } from './node-options.ts';
+import { type NodePlan, type NodeRun, startRun, systemKinds } from './node-run.ts';
+import type { ActorNode, NodeOptions } from './node-types.ts';
+
+/** Calls that wait for a majority must not hold up `close` until their own timeout. */
+const drainMsMax = 5_000;
+
+/** Opens, founds or joins a cluster, and resolves when this node accepts calls. @throws {ActorError} Nothing stays open then. */
+export async function startNode(options: NodeOptions): Promise<ActorNode> {
+  try {
+    checkOptions(options);
+    const kinds = [...engineKindsOf(options.kinds).values()];
+    const sources = configSourcesOf(options);
+    const { config, warnings } = configSchema.load(sources);
+    const log = loggerOf({ node: config.node.id }, options.log);
+    for (const warning of warnings) log.warn({}, warning);
+    const features = [...featuresOfProgram(systemKinds), ...kindFeatures(options.kinds)];
+    const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
+      version: string;
+    };
+    const plan = { config, version, kinds, features, log };
+    await joinIfNew(plan, sources, options.token?.trim() ?? '');
+    return handleOf(plan, await startRun(plan), options);
+  } catch (error) {
+    throw actorErrorOf(error);
+  }
+}
+
+function handleOf(plan: NodePlan, run: NodeRun, { kinds, onFatal }: NodeOptions): ActorNode {
+  const client = new ActorClient({ kinds, cluster: null, clock: systemClock, random: systemRandom });
+  const closing = Promise.withResolvers<void>();
+  const ended = serve(plan, run, client, closing.promise).then(
+    () => null,
+    (err: unknown): ActorError => {
+      client.close(err);
+      plan.log.fatal({ err }, 'the node has stopped after a fatal error');
+      return actorErrorOf(err);
+    },
+  );
+  // `close` waits for `ended`, because waiting for this promise would mark its rejection as handled.
+  const closed = ended.then((error) => (error === null ? undefined : Promise.reject(error)));
+  if (onFatal !== undefined) void closed.catch(onFatal);
+  return {
+    nodeId: plan.config.node.id,
+    actor: client.actor,
+    closed,
+    async close() {
+      void client.drain();
+      closing.resolve();
+      await ended;
+    },
+  };
+}
+
+/** Settles when the last run has stopped. @throws its fatal error, or the error of a restart */
+async function serve(plan: NodePlan, run: NodeRun, client: ActorClient, closing: Promise<void>): Promise<void> {
+  const { cluster, shutdown, failed } = run;
+  let isRestart: boolean;
+  failed.addEventListener('abort', () => client.close(failed.reason));
+  client.use(cluster);
+  try {
+    const requests = [closing.then(() => false), shutdown.requested.then(() => shutdown.isRestart)];
+    isRestart = await unlessAborted(failed, Promise.race(requests));
+    if (isRestart) client.use(null);
+    else {
+      await waitAtMost(systemClock, drainMsMax, client.drain());
+      client.close();
+    }
+  } finally {
+    await run.stop();
+  }
+  failed.throwIfAborted();
+  if (isRestart) await serve(plan, await startRun(plan), client, closing);
+}
