@@ -14,6 +14,8 @@ import type { Logger } from '../runtime/observe/logger.ts';
 import { mergeMetrics } from '../runtime/observe/metric-table.ts';
 import { scrubMetrics } from '../runtime/store/scrub/metrics.ts';
 import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
+import { LocalCore } from '../runtime/threads/local-core.ts';
+import { serveAdmin } from './admin.ts';
 import type { LibraryConfig } from './config.ts';
 
 /** The facts that all runs of a node share. */
@@ -46,6 +48,7 @@ const metrics = mergeMetrics([
   discoveryMetrics,
 ]) as RuntimeMetrics;
 
+const adminGraceMs = 3_000;
 /** A service may be waiting for a write to a full disk. */
 const servicesStopMsMax = 5_000;
 
@@ -63,6 +66,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     const { discoveryService } = await import('../cluster/node/node-discovery.ts');
     services.push(discoveryService({ ...plan, listeners: new Map(), clock, environment, node: () => composed.node }));
   }
+  let admin: Awaited<ReturnType<typeof serveAdmin>> | undefined;
   const composed: ComposedNode = composeNode({
     ...plan,
     application: 'library',
@@ -75,9 +79,19 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     services,
     fatal,
     failed,
+    async setUp(_core, target) {
+      admin = await serveAdmin({
+        dataPath: config.data,
+        core: new LocalCore({ target, clock, random }),
+        clock,
+        random,
+        log,
+      });
+    },
   });
   const stop = async (): Promise<void> => {
     await waitAtMost(clock, failed.aborted ? 0 : servicesStopMsMax, composed.beforeStop()).catch(fatal);
+    await admin?.stop(failed.aborted ? 0 : adminGraceMs).catch(fatal);
     await composed.node.stop();
     composed.afterStop();
     clock.stop();
