@@ -82,6 +82,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard }: Opened
     needsFullNode: cluster.needsFullNode,
     mayReuseSlots: () => place.cluster.isMapless || cluster.mayReuseSlots(),
     mayTier: cluster.mayTier,
+    kindGate: cluster.kindGate,
     durability: cluster.durability,
     reports: engineReports(events),
   });
@@ -105,7 +106,6 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard }: Opened
     cluster,
     marks,
     target,
-    engine,
     tiering: engine.tiering,
     greeter: new Greeter({
       self: id,

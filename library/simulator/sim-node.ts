@@ -1,6 +1,6 @@
 /** One life of a node, as the simulator holds it, and what it gets from the world. */
 import type { HostOptions } from '../../cluster/replication/host-options.ts';
-import type { Engine, EngineStats } from '../../runtime/actor/engine.ts';
+import type { EngineStats } from '../../runtime/actor/engine.ts';
 import type { CommandRequest, QueryRequest, Settle } from '../../runtime/actor/request.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { GroupHost } from '../../cluster/replication/host.ts';
@@ -29,7 +29,6 @@ export interface SimNode {
   readonly log: ShardLog;
   readonly host: GroupHost;
   readonly cluster: Cluster;
-  readonly engine: Engine;
   readonly tiering: Tiering;
   readonly greeter: Greeter;
   readonly marks: Marks;
