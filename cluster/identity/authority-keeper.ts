@@ -17,7 +17,7 @@ import { type Authorities, type ClusterMap, theCluster } from '../membership/met
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import { bundleFor, issuerIn, splitBundle } from '../mesh/authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
-import { newCaBeside } from './certificate-thread.ts';
+import { newCa } from './certificates.ts';
 import { type Identity, writeAuthorities } from './identity-files.ts';
 import { renewIfDue } from './renewal.ts';
 
@@ -104,7 +104,7 @@ export class AuthorityKeeper {
   async change(map: ClusterMap | null): Promise<null> {
     if (map === null) throw notFounded();
     const { commands, clock } = this.#o;
-    const ca = await newCaBeside(map.clusterId, clock.nowMs());
+    const ca = await newCa(map.clusterId, clock.nowMs());
     const sealed = sealForNodes(ca.key, membersOf(map));
     await commands.ask(theCluster, { kind: 'changeCa', caCertificate: ca.certificate, sealed });
     return null;

@@ -1,24 +1,12 @@
 /**
- * Creates the cluster CA and node certificates. The only file in cluster/ that imports @peculiar/x509.
+ * Encodes the certificates of the cluster CA and of its nodes (RFC 5280 §4.1, in DER). Keys and signatures come from node:crypto.
  *
- * Leaves to others: parsing certificates and checking keys (`certificates.ts`).
+ * Both forms are fixed. @peculiar/x509 gives the same bytes, but loads 200 modules and changes the global `Reflect` of the process.
+ * Leaves to others: checking certificates and keys (`certificates.ts`).
  */
-import 'reflect-metadata';
-import { createPrivateKey, type KeyObject, webcrypto } from 'node:crypto';
-import {
-  AuthorityKeyIdentifierExtension,
-  BasicConstraintsExtension,
-  ExtendedKeyUsage,
-  ExtendedKeyUsageExtension,
-  KeyUsageFlags,
-  KeyUsagesExtension,
-  PemConverter,
-  SubjectAlternativeNameExtension,
-  SubjectKeyIdentifierExtension,
-  X509Certificate,
-  X509CertificateGenerator,
-} from '@peculiar/x509';
+import { createPublicKey, hash, type KeyObject, sign, X509Certificate } from 'node:crypto';
 import type { NodeId } from '../../runtime/base/ids.ts';
+import { systemRandom } from '../../runtime/base/random.ts';
 
 const caYears = 20;
 const dayMs = 24 * 3_600_000;
@@ -26,8 +14,41 @@ const yearMs = 365.25 * dayMs;
 /** Clocks of nodes may be behind that of the one which signs. */
 const backdatedMs = dayMs;
 
-/** ECDSA P-256: cheap in handshakes, and every TLS 1.3 has it. */
-const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+const tag = {
+  integer: 0x02,
+  bits: 0x03,
+  octets: 0x04,
+  oid: 0x06,
+  utf8: 0x0c,
+  printable: 0x13,
+  utcTime: 0x17,
+  generalizedTime: 0x18,
+  sequence: 0x30,
+  set: 0x31,
+  keyIdentifier: 0x80,
+  dnsName: 0x82,
+  version: 0xa0,
+  extensions: 0xa3,
+} as const;
+
+/** Object identifiers, already encoded. */
+const oids = {
+  ecdsaWithSha256: '2a8648ce3d040302',
+  commonName: '550403',
+  organization: '55040a',
+  subjectKeyIdentifier: '551d0e',
+  keyUsage: '551d0f',
+  subjectAltName: '551d11',
+  basicConstraints: '551d13',
+  authorityKeyIdentifier: '551d23',
+  extendedKeyUsage: '551d25',
+  serverAuth: '2b06010505070301',
+  clientAuth: '2b06010505070302',
+} as const;
+
+/** Each is the number of unused bits, then the bits. */
+const keyUsages = { digitalSignature: Buffer.of(7, 0x80), certificatesAndCrls: Buffer.of(1, 0x06) } as const;
+const booleanTrue = Buffer.of(0x01, 1, 0xff);
 
 /** PEM, both. */
 export interface CaPem {
@@ -46,27 +67,23 @@ export interface IssueOptions {
   readonly days?: number;
 }
 
-/** Chance is the library's: nothing that a simulator would have to repeat depends on a serial number. */
-export async function makeCa(clusterId: string, nowMs: number): Promise<CaPem> {
-  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
-  const certificate = await X509CertificateGenerator.createSelfSigned({
-    name: [{ CN: ['Ringpost CA'] }, { O: [clusterId] }],
-    notBefore: new Date(nowMs - backdatedMs),
-    notAfter: new Date(nowMs + caYears * yearMs),
-    keys,
-    signingAlgorithm: algorithm,
+export function makeCa(key: string, clusterId: string, nowMs: number): CaPem {
+  const publicKey = createPublicKey(key);
+  const name = sequence(attribute('commonName', 'Ringpost CA'), attribute('organization', clusterId));
+  const certificate = signed(key, {
+    issuer: name,
+    subject: name,
+    publicKey,
+    nowMs,
+    lifeMs: caYears * yearMs,
     extensions: [
       // Signs nodes, and nothing that could sign again.
-      new BasicConstraintsExtension(true, 0, true),
-      new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
-      await SubjectKeyIdentifierExtension.create(keys.publicKey),
+      criticalExtension('basicConstraints', sequence(booleanTrue, element(tag.integer, Buffer.of(0)))),
+      criticalExtension('keyUsage', element(tag.bits, keyUsages.certificatesAndCrls)),
+      extension('subjectKeyIdentifier', element(tag.octets, keyIdentifierOf(publicKey))),
     ],
   });
-  const key = await webcrypto.subtle.exportKey('pkcs8', keys.privateKey);
-  return {
-    certificate: `${certificate.toString('pem')}\n`,
-    key: `${PemConverter.encode(key, 'PRIVATE KEY')}\n`,
-  };
+  return { certificate, key };
 }
 
 interface MakeOptions extends Omit<IssueOptions, 'publicKeyPem'> {
@@ -74,29 +91,95 @@ interface MakeOptions extends Omit<IssueOptions, 'publicKeyPem'> {
   readonly days: number;
 }
 
-export async function makeNodeCertificate(options: MakeOptions): Promise<string> {
-  const { node, nowMs, days } = options;
-  const { subtle } = webcrypto;
-  const ca = new X509Certificate(options.ca);
-  const caKey = createPrivateKey(options.caKey).export({ type: 'pkcs8', format: 'der' });
-  const spki = options.publicKey.export({ type: 'spki', format: 'der' });
-  const publicKey = await subtle.importKey('spki', spki, algorithm, true, ['verify']);
-  const certificate = await X509CertificateGenerator.create({
-    subject: [{ CN: [node] }],
-    issuer: ca.subjectName,
-    notBefore: new Date(nowMs - backdatedMs),
-    notAfter: new Date(nowMs + days * dayMs),
+export function makeNodeCertificate({ ca, caKey, node, publicKey, nowMs, days }: MakeOptions): string {
+  const authority = new X509Certificate(ca);
+  // The subject follows the version, the serial number, the algorithm, the issuer and the validity.
+  const caSubject = contentAt(contentAt(contentAt(authority.raw, 0), 0), 5);
+  return signed(caKey, {
+    issuer: sequence(caSubject),
+    subject: sequence(attribute('commonName', node)),
     publicKey,
-    signingKey: await subtle.importKey('pkcs8', caKey, algorithm, false, ['sign']),
-    signingAlgorithm: algorithm,
+    nowMs,
+    lifeMs: days * dayMs,
     extensions: [
-      new BasicConstraintsExtension(false, undefined, true),
-      new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-      new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
-      new SubjectAlternativeNameExtension([{ type: 'dns', value: node }]),
-      await SubjectKeyIdentifierExtension.create(publicKey),
-      await AuthorityKeyIdentifierExtension.create(ca.publicKey),
+      criticalExtension('basicConstraints', sequence()),
+      criticalExtension('keyUsage', element(tag.bits, keyUsages.digitalSignature)),
+      extension('extendedKeyUsage', sequence(oid('serverAuth'), oid('clientAuth'))),
+      extension('subjectAltName', sequence(element(tag.dnsName, Buffer.from(node)))),
+      extension('subjectKeyIdentifier', element(tag.octets, keyIdentifierOf(publicKey))),
+      extension('authorityKeyIdentifier', sequence(element(tag.keyIdentifier, keyIdentifierOf(authority.publicKey)))),
     ],
   });
-  return `${certificate.toString('pem')}\n`;
+}
+
+interface CertificateFields {
+  readonly issuer: Buffer;
+  readonly subject: Buffer;
+  readonly publicKey: KeyObject;
+  readonly nowMs: number;
+  readonly lifeMs: number;
+  readonly extensions: readonly Buffer[];
+}
+
+/** Returns PEM. No simulation depends on a serial number, so its randomness is not injected. */
+function signed(
+  signingKey: string,
+  { issuer, subject, publicKey, nowMs, lifeMs, extensions }: CertificateFields,
+): string {
+  const algorithm = sequence(oid('ecdsaWithSha256'));
+  const body = sequence(
+    element(tag.version, element(tag.integer, Buffer.of(2))),
+    // The first byte makes the serial number positive, and its encoding minimal.
+    element(tag.integer, Buffer.of(1), systemRandom.bytes(15)),
+    algorithm,
+    issuer,
+    sequence(time(nowMs - backdatedMs), time(nowMs + lifeMs)),
+    subject,
+    publicKey.export({ type: 'spki', format: 'der' }),
+    element(tag.extensions, sequence(...extensions)),
+  );
+  const signature = element(tag.bits, Buffer.of(0), sign('sha256', body, signingKey));
+  return new X509Certificate(sequence(body, algorithm, signature)).toString();
+}
+
+/** RFC 5280 §4.2.1.2, method 1. */
+function keyIdentifierOf(publicKey: KeyObject): Buffer {
+  const bits = contentAt(contentAt(publicKey.export({ type: 'spki', format: 'der' }), 0), 1);
+  return hash('sha1', bits.subarray(1), 'buffer');
+}
+
+/** RFC 5280 §4.1.2.5: the years until 2049 have two digits. */
+function time(atMs: number): Buffer {
+  const text = new Date(atMs).toISOString().replace(/[-:T]|\.\d+/g, '');
+  return text < '2050'
+    ? element(tag.utcTime, Buffer.from(text.slice(2)))
+    : element(tag.generalizedTime, Buffer.from(text));
+}
+
+type OidName = keyof typeof oids;
+
+function attribute(name: OidName, value: string): Buffer {
+  const type = /^[a-z\d '()+,./:=?-]*$/i.test(value) ? tag.printable : tag.utf8;
+  return element(tag.set, sequence(oid(name), element(type, Buffer.from(value))));
+}
+
+const oid = (name: OidName): Buffer => element(tag.oid, Buffer.from(oids[name], 'hex'));
+const sequence = (...parts: Uint8Array[]): Buffer => element(tag.sequence, ...parts);
+const extension = (name: OidName, value: Buffer): Buffer => sequence(oid(name), element(tag.octets, value));
+const criticalExtension = (name: OidName, value: Buffer): Buffer =>
+  sequence(oid(name), booleanTrue, element(tag.octets, value));
+
+/** The content must be below 64 KiB. */
+function element(type: number, ...parts: Uint8Array[]): Buffer {
+  const size = parts.reduce((sum, { length }) => sum + length, 0);
+  const length = size < 0x80 ? [size] : size < 0x100 ? [0x81, size] : [0x82, size >> 8, size & 0xff];
+  return Buffer.concat([Buffer.of(type, ...length), ...parts]);
+}
+
+/** Returns the content of one of several consecutive elements. OpenSSL has encoded them, so they need no checks. */
+function contentAt(elements: Buffer, index: number): Buffer {
+  const lengthBytes = Math.max(0, elements[1]! - 0x80);
+  const start = 2 + lengthBytes;
+  const end = start + (lengthBytes === 0 ? elements[1]! : elements.readUIntBE(2, lengthBytes));
+  return index === 0 ? elements.subarray(start, end) : contentAt(elements.subarray(end), index - 1);
 }

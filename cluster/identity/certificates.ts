@@ -3,7 +3,7 @@
  *
  * Guarantees: names and keys are parsed strictly. A certificate is valid from one day before it is issued, to allow for clock
  * skew.
- * Leaves to others: encoding (`certificate-making.ts`, loaded on first use because it has about 200 modules), storage
+ * Leaves to others: encoding (`certificate-making.ts`), storage
  * (`identity-files.ts`), verification in a handshake (`../mesh/`).
  */
 import {
@@ -16,18 +16,16 @@ import {
 } from 'node:crypto';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { isNodeName } from '../membership/metadata/node-names.ts';
-import type { CaPem, IssueOptions } from './certificate-making.ts';
+import { type CaPem, type IssueOptions, makeCa, makeNodeCertificate } from './certificate-making.ts';
 import { badNodeCertificate, badNodeKey } from './codes.ts';
 
 export async function newCa(clusterId: string, nowMs: number): Promise<CaPem> {
-  const { makeCa } = await import('./certificate-making.ts');
-  return makeCa(clusterId, nowMs);
+  return makeCa(newNodeKey().key, clusterId, nowMs);
 }
 
 /** @throws {OperationError} `badNodeKey` */
 export async function issueNodeCertificate(options: IssueOptions): Promise<string> {
   const publicKey = nodePublicKey(options.publicKeyPem);
-  const { makeNodeCertificate } = await import('./certificate-making.ts');
   return makeNodeCertificate({ ...options, publicKey, days: options.days ?? 825 });
 }
 

@@ -20,8 +20,7 @@ import type { Newcomer, MemberPlan } from '../membership/member-plan.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import { bundleFor, keyHashOf } from '../mesh/authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
-import { issueBeside } from './certificate-thread.ts';
-import { nodePublicKey } from './certificates.ts';
+import { nodePublicKey, issueNodeCertificate } from './certificates.ts';
 import { joinBusy } from './codes.ts';
 import { judgeFitness } from './join-fitness.ts';
 import {
@@ -108,7 +107,7 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
   if (request.protocol === dryRunProtocol) return { plan };
   const issued =
     may.certificate ??
-    (await issueBeside({ ca: ca.certificate, caKey: ca.key, node, publicKeyPem, nowMs: clock.nowMs() }));
+    (await issueNodeCertificate({ ca: ca.certificate, caKey: ca.key, node, publicKeyPem, nowMs: clock.nowMs() }));
   const record = {
     id: node,
     ...(role === 'witness' ? { role } : {}),

@@ -12,8 +12,7 @@ import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts'
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import { issuerIn, keyHashOf } from '../mesh/authority-bundle.ts';
 import { openCa } from './ca-key.ts';
-import { issueBeside } from './certificate-thread.ts';
-import { publicKeyOf } from './certificates.ts';
+import { publicKeyOf, issueNodeCertificate } from './certificates.ts';
 import { type Identity, writeCertificate } from './identity-files.ts';
 
 export interface RenewalOptions {
@@ -48,7 +47,7 @@ export async function renewIfDue(options: RenewalOptions): Promise<Identity | nu
   if (isOfNow && !isRenewalDue(identity.certificate, nowMs)) return null;
   const ca = await openCa(commands, identity.key);
   const publicKeyPem = publicKeyOf(identity.key);
-  const certificate = await issueBeside({ ca: ca.certificate, caKey: ca.key, node, publicKeyPem, nowMs });
+  const certificate = await issueNodeCertificate({ ca: ca.certificate, caKey: ca.key, node, publicKeyPem, nowMs });
   const keyHash = keyHashOf(publicKeyPem);
   // Committed first: who comes for this name and key is given what the cluster knows.
   await commands.ask(theCluster, { kind: 'renew', node, keyHash, certificate });

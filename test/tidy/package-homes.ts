@@ -13,8 +13,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   '@opentelemetry/exporter-trace-otlp-proto': 'runtime/observe/tracing/otlp-exporter.ts',
   '@opentelemetry/resources': 'runtime/observe/tracing/otlp-exporter.ts',
   '@opentelemetry/sdk-trace': 'runtime/observe/tracing/otlp-exporter.ts',
-  // One for what mail clients see and nobody checks, one for the CA of the cluster: strangers to each other.
-  '@peculiar/x509': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
+  '@peculiar/x509': 'runtime/lifecycle/self-signed.ts',
   '@simplewebauthn/server': 'actors/edge/http/auth/passkeys.ts',
   bcryptjs: 'actors/directory/account/crypt-worker.ts',
   comlink: 'runtime/threads/',
@@ -43,7 +42,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   pino: 'runtime/observe/',
   preact: 'web/',
   'prom-client': 'runtime/observe/',
-  'reflect-metadata': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
+  'reflect-metadata': 'runtime/lifecycle/self-signed.ts',
   // The examples import this package by its name, as an application does.
   ringpost: 'docs/examples/',
   // The only XML parser. No HTTP client belongs in this table either: runtime/http/ uses node:http.

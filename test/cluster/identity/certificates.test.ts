@@ -8,7 +8,6 @@ import {
   X509Certificate as X509CertificateOfLibrary,
   X509CertificateGenerator,
 } from '@peculiar/x509';
-import { issueBeside, newCaBeside } from '../../../cluster/identity/certificate-thread.ts';
 import {
   caHash,
   issueNodeCertificate,
@@ -126,14 +125,4 @@ void test('a private key that is sent by mistake, another kind of key and nonsen
   }
   const edwards = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
   await assert.rejects(certify(edwards as string), { code: 'badNodeKey' });
-});
-
-void test('a thread of its own makes the same, and refuses the same', async () => {
-  const ca = await newCaBeside('a cluster', nowMs);
-  const { publicKey } = newNodeKey();
-  const options = { ca: ca.certificate, caKey: ca.key, node, nowMs };
-  const certificate = await issueBeside({ ...options, publicKeyPem: publicKey });
-  assert.equal(nodeOfCertificate(certificate), node);
-  assert.ok(isIssuedBy(new X509Certificate(certificate), new X509Certificate(ca.certificate)));
-  await assert.rejects(issueBeside({ ...options, publicKeyPem: 'none' }), { code: 'badNodeKey' });
 });
