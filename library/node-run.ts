@@ -54,7 +54,16 @@ const servicesStopMsMax = 5_000;
 
 /** @throws what keeps the node from starting. Nothing stays open then. */
 export async function startRun(plan: NodePlan): Promise<NodeRun> {
-  const { config, kinds, log } = plan;
+  const { config, kinds } = plan;
+  let isStopping = false;
+  const log: Logger = {
+    ...plan.log,
+    // Warnings are printed by default, and these two belong to a normal start and stop.
+    warn(fields, text) {
+      const isExpected = fields['kind'] === clusterActor.kind || (isStopping && fields['shouldLead'] === false);
+      plan.log[isExpected ? 'info' : 'warn'](fields, text);
+    },
+  };
   const failure = new AbortController();
   const { signal: failed } = failure;
   const fatal = (error: unknown): void => failure.abort(error);
@@ -73,6 +82,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     kinds: new Map([...systemKinds, ...kinds].map((kind) => [kind.kind, kind])),
     hintedKinds: [],
     isDefaultListen: false,
+    log,
     clock,
     storeKey,
     metrics,
@@ -90,6 +100,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     },
   });
   const stop = async (): Promise<void> => {
+    isStopping = true;
     await waitAtMost(clock, failed.aborted ? 0 : servicesStopMsMax, composed.beforeStop()).catch(fatal);
     await admin?.stop(failed.aborted ? 0 : adminGraceMs).catch(fatal);
     await composed.node.stop();

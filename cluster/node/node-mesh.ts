@@ -11,6 +11,7 @@ import { Seeds } from '../membership/gossip/seeds.ts';
 import type { MemberAddress } from '../identity/identity-files.ts';
 import type { Marks } from '../identity/boot-records.ts';
 import { channel } from '../mesh/channel-multiplexer.ts';
+import type { Transport } from '../mesh/transport.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import { isOfRows } from '../membership/metadata/features.ts';
 import type { StatusReporter } from '../admin/status/status-reporter.ts';
@@ -34,7 +35,7 @@ interface NodeMeshOptions {
   readonly joinEndpoint: NonNullable<TransportOptions['join']>;
   readonly refused: NonNullable<TransportOptions['refused']>;
   /** Creates the cluster, which runs over the transport and provides the channel for gossip. */
-  readonly clusterOver: (transport: WebSocketTransport) => Cluster;
+  readonly clusterOver: (transport: Transport) => Cluster;
 }
 
 export class NodeMesh {
@@ -48,7 +49,7 @@ export class NodeMesh {
     this.#o = options;
     this.#seeds = this.#newSeeds();
     this.transport = this.#newTransport();
-    this.cluster = options.clusterOver(this.transport);
+    this.cluster = options.clusterOver(reportingErrors(this.transport, options.parts.fatal));
     this.gossip = this.#newGossip();
   }
 
@@ -143,6 +144,31 @@ export class NodeMesh {
     transport.listen(gossip);
     return gossip;
   }
+}
+
+/** Passes the errors of the listener to `fatal`. Thrown into a socket, they would reach the process and leave the node running. */
+function reportingErrors(transport: Transport, fatal: (error: unknown) => void): Transport {
+  const guarded =
+    <Given extends unknown[]>(handle: (...given: Given) => void) =>
+    (...given: Given): void => {
+      try {
+        handle(...given);
+      } catch (error) {
+        fatal(error);
+      }
+    };
+  return {
+    listen: (events) =>
+      transport.listen({
+        received: guarded((from, lane, frame) => events.received(from, lane, frame)),
+        linked: guarded((peer) => events.linked(peer)),
+        unlinked: guarded((peer) => events.unlinked(peer)),
+        linkRefused: guarded((peer) => events.linkRefused?.(peer)),
+      }),
+    send: (to, lane, frame) => transport.send(to, lane, frame),
+    isLinked: (peer) => transport.isLinked(peer),
+    bytesInFlight: (peer, lane) => transport.bytesInFlight(peer, lane),
+  };
 }
 
 /** The addresses to dial for a peer: `mesh.dial` if it names the peer, else its known and gossiped addresses, then the seeds. */

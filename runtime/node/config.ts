@@ -5,7 +5,6 @@ import { certificatePairs } from '../config/certificate-pairs.ts';
 import { badConfigValue } from '../config/codes.ts';
 import { count, flag, gibibyte, mebibyte, milliseconds, oneOf, sizeBytes, text, trimmed } from '../config/fields.ts';
 import { type ConfigOf, configPart } from '../config/schema.ts';
-import { logLevels } from '../observe/logger.ts';
 
 /** Letters, digits and hyphens between dots (RFC 1123 §2.1), up to 253 characters. */
 const hostnamePattern = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/i;
@@ -102,7 +101,7 @@ export const logConfig = configPart({
     log: {
       level: oneOf({
         default: 'info',
-        values: logLevels,
+        values: ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'],
         does:
           'Minimum level of log lines, which are written to standard error as JSON. debug writes several lines per ' +
           'session.',

@@ -399,7 +399,7 @@ function reportsTo(log: Logger, counts: NodeCounts<RuntimeMetrics>): EngineRepor
     turn: (tookMs) => turnSeconds.observe(tookMs / 1_000),
     slow(kind, what, tookMs) {
       counts.counter('ringpost_turns_slow_total', kind).add();
-      log.warn({ tookMs }, `${kind} ${what}: slow turn`);
+      log.warn({ kind, tookMs }, `${kind} ${what}: slow turn`);
     },
     noticeFailed(kind, what, error, isDead) {
       if (isDead) counts.counter('ringpost_dead_letters_total', kind).add();

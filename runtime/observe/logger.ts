@@ -30,8 +30,6 @@ export interface LogFields {
 
 export type LogLine = (fields: LogFields, text: string) => void;
 
-export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
-
 export interface Logger {
   readonly debug: LogLine;
   readonly info: LogLine;

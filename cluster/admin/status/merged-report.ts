@@ -8,7 +8,6 @@ import type { NodeId } from '../../../runtime/base/ids.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
-import { clusterSummary } from './screens.ts';
 import { type LinkSlack, noSlack } from '../../mesh/link-slack.ts';
 import { isWitness } from '../../membership/metadata/protocol.ts';
 import { backupPort } from '../../../runtime/node/backup-port.ts';
@@ -48,7 +47,7 @@ export function withMergedReports(
   };
   const handlers = new Map([
     clusterApi.report.handledBy(merged),
-    clusterPort.summary.handledBy(async () => clusterSummary(await merged())),
+    clusterPort.summary.handledBy(async () => (await import('./screens.ts')).clusterSummary(await merged())),
     kpiPort.survey.handledBy(async (request) => surveyKpis(await clusterApi.report.call(target), request, asking)),
     // Only the leaders of a node's shards know whether the cluster can do without it.
     clusterApi.orderMembers.handledBy(async (order) => {
