@@ -6,7 +6,7 @@
  */
 import { isNativeError, isPromise } from 'node:util/types';
 import type { Turn as EngineTurn, View as EngineView } from '../runtime/actor/actor.ts';
-import { turnTooLarge } from '../runtime/actor/codes.ts';
+import { isRowDamaged, turnTooLarge } from '../runtime/actor/codes.ts';
 import { OperationError } from '../runtime/base/errors.ts';
 import { InvariantError } from '../runtime/base/invariant.ts';
 import { limits } from '../runtime/base/limits.ts';
@@ -59,14 +59,16 @@ let running: HandlerRun | null = null;
 
 /** A call from a handler would re-enter the engine, and would take effect even if the turn did not. */
 export function refuseInHandler(): void {
-  if (running !== null) throw running.fail(callInHandler());
+  running?.guard(() => {
+    throw callInHandler();
+  });
 }
 
 export class HandlerRun {
   readonly kind: ActorKind;
   readonly #role: string;
   readonly #name: string;
-  #failure: Error | undefined;
+  #failure: { readonly error: unknown } | undefined;
 
   constructor(kind: ActorKind, role: string, name: string) {
     this.kind = kind;
@@ -85,10 +87,10 @@ export class HandlerRun {
       const answer = handler();
       if (discardsPromise(answer)) throw asyncHandler(run.description);
       const encoded = run.#role === 'command' || run.#role === 'query' ? encodeValue(answer, 'answer') : '';
-      if (run.#failure !== undefined) throw run.#failure;
+      if (run.#failure !== undefined) throw run.#failure.error;
       return encoded;
     } catch (error) {
-      throw run.#failure ?? run.#refusal(error);
+      throw run.#refusal(run.#failure === undefined ? error : run.#failure.error);
     } finally {
       running = null;
     }
@@ -99,17 +101,16 @@ export class HandlerRun {
     try {
       return operation();
     } catch (error) {
-      throw this.fail(error);
+      // Before any call, because the error may be a stack overflow.
+      this.#failure ??= { error };
+      throw actorErrorOf(error);
     }
   }
 
-  /** Fails the turn, and returns the error for the handler. */
-  fail(error: unknown): ActorError {
-    this.#failure ??= this.#refusal(error);
-    return actorErrorOf(this.#failure);
-  }
-
-  #refusal(error: unknown): Error {
+  #refusal(thrown: unknown): Error {
+    // The engine reports a stack overflow during the decoding of an intact row as corruption, and would replace the replica.
+    const decoding = isRowDamaged(thrown) ? ((thrown as Error).cause as Error | undefined)?.cause : undefined;
+    const error = decoding instanceof RangeError ? decoding : thrown;
     if (error instanceof OperationError || error instanceof InvariantError) return error;
     if (!(error instanceof ActorError)) return handlerFailed(this.description, describeThrown(error), error);
     const { code, transient, message } = error;

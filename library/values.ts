@@ -125,6 +125,8 @@ class Encoder {
   }
 
   #requireSpace(moreBytes: number): void {
+    // A sorted value has been checked before, and its slice positions may have more digits.
+    if (this.#isSorted) return;
     if (this.#text.length + this.#chunkBytes + moreBytes > valueBytesMax) throw valueTooLarge(this.#what);
   }
 

@@ -10,6 +10,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'actors/',
     'app/',
     'cluster/',
+    'library/',
     'runtime/',
     'smoke/',
     'support/',

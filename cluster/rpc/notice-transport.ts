@@ -27,6 +27,7 @@ import { bodiesInMemory, bodiesInStore, noBodies, type OutgoingBodies, type Stor
 import { frameRefused } from './codes.ts';
 import { FrameFields } from './frame-fields.ts';
 import { type Ending, InFlightCalls } from './in-flight-calls.ts';
+import { isCongested } from './peer-calls.ts';
 import { requireFitting, type ValueBounds } from './plain-size.ts';
 import { LeaderLocator, type LeaderLocatorOptions } from './leader-locator.ts';
 import { decodePiece, pieceKind, piecesDroppedKind } from './wire-bodies.ts';
@@ -143,6 +144,8 @@ export class NoticeTransport implements NoticeRoute {
     done: (noticed: Noticed) => void,
   ): void {
     const { transport } = this.#o;
+    // The notice waits in its outbox. The engine retries this outcome within a second.
+    if (isCongested(transport, to)) return done('notLeader');
     // Large bodies would restart at each false suspicion, and on a slow link never arrive.
     const wait = { timeoutMs: this.#answerMs(to, sources), isPatient: sources.length > 0 };
     const id = this.#inFlight.add(to, wait, (ending) => done(noticedOf(ending)));

@@ -58,6 +58,20 @@ export type Serve = (call: ReceivedCall) => void;
 const roomBytes = 2 * 1024 * 1024;
 /** Nesting levels around a value: message, channel, frame, and one array in the frame. */
 const roomDepth = 4;
+/** A quarter of the send queue at which a link breaks. */
+const congestedBytes = 16 * 1024 * 1024;
+const congestionCheckMs = 5;
+
+/** True if answers and notices must wait until the peer has read more. */
+export const isCongested = (transport: Transport, peer: NodeId): boolean =>
+  transport.bytesInFlight(peer, 'log') > congestedBytes;
+
+interface Link {
+  /** The number of calls being served, including those with a held answer. */
+  serving: number;
+  /** Answers that wait for the end of a congestion. */
+  readonly held: Frame[];
+}
 
 export class PeerCalls {
   readonly sending: BodySender;
@@ -70,8 +84,8 @@ export class PeerCalls {
   readonly #serves = new Map<number, Serve>();
   readonly #told = new Map<number, (from: NodeId, fields: FrameFields) => void>();
   readonly #linked: ((peer: NodeId) => void)[] = [];
-  /** The number of calls being served for each peer. The object is replaced with each link, and so identifies the link. */
-  readonly #links = new Map<NodeId, { serving: number }>();
+  /** The object is replaced with each link, and so identifies the link. */
+  readonly #links = new Map<NodeId, Link>();
   #beforeAnswer: () => void = () => undefined;
   #isStopped = false;
 
@@ -209,13 +223,18 @@ export class PeerCalls {
 
   #serve(from: NodeId, id: number, fields: FrameFields, serve: Serve): void {
     let link = this.#links.get(from);
-    if (link === undefined) this.#links.set(from, (link = { serving: 0 }));
+    if (link === undefined) this.#links.set(from, (link = { serving: 0, held: [] }));
     const over = link;
     const reply = (answer: PeerAnswer, lane: Lane = 'log'): void => {
-      over.serving--;
       if (this.#links.get(from) !== over) return;
       this.#beforeAnswer();
-      this.send(from, lane, answerFrame(id, this.#fitting(answer)));
+      const frame = answerFrame(id, this.#fitting(answer));
+      if (lane === 'log' && answer.outcome.ok && (over.held.length > 0 || isCongested(this.#o.transport, from))) {
+        if (over.held.push(frame) === 1) this.#sendHeld(from, over);
+        return;
+      }
+      over.serving--;
+      this.send(from, lane, frame);
     };
     over.serving++;
     if (over.serving > this.#o.limits.callsInFlightMax) return reply(refusal(callsBusy()));
@@ -226,6 +245,15 @@ export class PeerCalls {
       // Answer with the error, or the caller would wait until its deadline.
       reply(refusal(error));
       if (error.code === 'frameRefused') this.#o.reports.refusedFrame(from, error);
+    }
+  }
+
+  #sendHeld(peer: NodeId, link: Link): void {
+    const { transport, clock } = this.#o;
+    while (link.held.length > 0 && this.#links.get(peer) === link) {
+      if (isCongested(transport, peer)) return void clock.after(congestionCheckMs, () => this.#sendHeld(peer, link));
+      link.serving--;
+      this.send(peer, 'log', link.held.shift());
     }
   }
 

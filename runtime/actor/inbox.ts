@@ -30,6 +30,10 @@ import { noticeSpan } from './turn-spans.ts';
 
 /** Notices of other nodes taken in one loop turn. */
 const burstMax = 64;
+/** With these codes, an actor reports that this node runs older code than another. A rolling deployment ends that. */
+const outdatedCodes = new Set(['handlerMissing', 'rowTooNew']);
+/** About five minutes, at the longest retry delay of a channel. */
+const outdatedAttemptsMax = 37;
 
 export interface InboxOptions {
   readonly log: ShardLog;
@@ -153,7 +157,7 @@ export class Inbox {
       if (isRowDamaged(error) && state.damaged(`a row of ${notice.kind} ${notice.key}`, error) !== 'gone')
         return undefined;
       const failures = (state.noticeFailures.get(source) ?? 0) + 1;
-      const isDead = failures >= this.#o.attemptsMax;
+      const isDead = failures >= (outdatedCodes.has(errorData(error).code) ? outdatedAttemptsMax : this.#o.attemptsMax);
       this.#o.failed(notice, error, isDead);
       state.noticeFailures.set(source, failures);
       if (!isDead) return undefined;

@@ -30,6 +30,8 @@ export class FakeMesh {
   readonly clock: FakeClock;
   /** Everything that was sent over a link, in order. */
   sent: SentFrame[] = [];
+  /** Reported as unread on every link. */
+  queuedBytes = 0;
   delayMs: () => number = () => 1;
   breakMs: () => number = () => 1;
   readonly #nodes = new Map<NodeId, TransportEvents>();
@@ -55,7 +57,7 @@ export class FakeMesh {
         if (life === this.#nodes.get(self)) this.#send(self, to, lane, frame);
       },
       isLinked: (peer) => this.#views.has(`${self} ${peer}`),
-      bytesInFlight: () => 0,
+      bytesInFlight: () => this.queuedBytes,
     };
   }
 

@@ -316,3 +316,11 @@ void test('a notice whose large body is on its way outlasts a suspicion, or it m
   world.pass();
   assert.deepEqual(outcomes, ['applied']);
 });
+
+void test('a notice is not added to a congested link', () => {
+  const world = new NoticeWorld(['n1', 'n2']);
+  world.leader = nodeId('n2');
+  world.mesh.queuedBytes = 32 * 1024 * 1024;
+  assert.deepEqual(world.deliver('n1'), ['notLeader']);
+  assert.deepEqual(world.mesh.sent, []);
+});

@@ -349,3 +349,17 @@ void test('what waits is counted', () => {
   assert.deepEqual({ calls, waiting, forwarded }, { calls: 2, waiting: 1, forwarded: 1 });
   assert.equal(world.node('n2').id, nodeId('n2'));
 });
+
+void test('answers wait while their link is congested', () => {
+  const world = new RoutingWorld(['n1', 'n2'], 2);
+  world.lead(0, 'n2');
+  for (let round = 0; round < 2; round++) {
+    world.mesh.queuedBytes = 32 * 1024 * 1024;
+    const calls = [world.ask('n1', 0), world.query('n1', 0)];
+    world.pass(50);
+    assert.deepEqual(calls.map(codeOf), ['none', 'none']);
+    world.mesh.queuedBytes = 0;
+    world.pass(50);
+    assert.deepEqual(calls.map(codeOf), ['ok', 'ok']);
+  }
+});
