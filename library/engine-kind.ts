@@ -1,4 +1,5 @@
 /** Adapts the actor kinds of an application to the engine, which runs them like its own. */
+import { kindsMax } from '../cluster/membership/metadata/features.ts';
 import type { ActorKind as EngineKind, Turn as EngineTurn, View as EngineView } from '../runtime/actor/actor.ts';
 import { type Role, tableOfRole } from './arguments.ts';
 import { cleanupTimer, removeOldIds, runOnce } from './caller-ids.ts';
@@ -11,8 +12,8 @@ import { decodeValue, type Encoded } from './values.ts';
 
 /** Checks the `kinds` option, and returns the engine's kinds by name. @throws {ActorError} */
 export function engineKindsOf(kinds: readonly ActorKind[]): ReadonlyMap<string, EngineKind> {
-  if (!Array.isArray(kinds) || kinds.length === 0) {
-    throw actorErrorOf(badArgument('kinds', kinds, 'an array with at least one result of defineActor'));
+  if (!Array.isArray(kinds) || kinds.length === 0 || kinds.length > kindsMax) {
+    throw actorErrorOf(badArgument('kinds', kinds, `an array with 1 to ${kindsMax} results of defineActor`));
   }
   const listed = new Map<string, EngineKind>();
   for (const given of kinds as readonly ActorKind[]) {

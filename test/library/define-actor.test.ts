@@ -26,7 +26,10 @@ void test('an invalid definition or list is refused', () => {
     );
   }
   assert.throws(() => engineKindsOf([{ name: 'a' }, { name: 'a' }]), { code: 'badActorDefinition' });
-  assert.throws(() => engineKindsOf([]), { code: 'badArgument' });
+  for (const length of [0, 201]) {
+    const kinds = Array.from({ length }, (_, at) => ({ name: `a${at}` }));
+    assert.throws(() => engineKindsOf(kinds), { code: 'badArgument' });
+  }
 });
 
 void test('an async handler is refused in every position', () => {

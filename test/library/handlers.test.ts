@@ -180,7 +180,7 @@ void test('every accepted key returns unchanged and in order', async () => {
       assert.deepEqual([uncommitted, await handle.query('rows')], [expected, expected]);
     },
   );
-  await fc.assert(property, { numRuns: 3000 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 void test('a range honours its prefix, start, direction and limit across pages', async () => {

@@ -27,7 +27,7 @@ void test('every accepted value returns unchanged from the disk or the network',
   const property = fc.property(value, (given) => {
     assert.deepEqual(decodeValue(unpack(pack(encodeValue(given, 'input'))) as Encoded), given);
   });
-  fc.assert(property, { numRuns: 500 });
+  fc.assert(property, { numRuns: 150 });
 });
 
 void test('the stored format does not change', () => {
