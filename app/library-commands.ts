@@ -41,7 +41,8 @@ export async function libraryCommandsFor(
   }
   const mailRow = /^\w/.test(first) ? (await commandsFor(words, facts)).rows.find(isMeant) : undefined;
   if (mailRow === undefined) return helpTable(rows, data);
-  const refuse = () => Promise.reject(notForLibrary(`The mail server's command "${mailRow.name}"`, data));
+  const typed = isAccountToken ? `${mailRow.name} ADDRESS` : mailRow.name;
+  const refuse = () => Promise.reject(notForLibrary(`The mail server's command "${typed}"`, data));
   return tableOf([takesData(mailRow) ? { ...mailRow, run: refuse } : mailRow]);
 }
 

@@ -45,8 +45,9 @@ async function progressOf(cli: Cli): Promise<DrainProgress> {
   try {
     return await cli.node.call(drainStatus, {});
   } catch (error) {
-    // During an upgrade, the running node is older than this command.
-    if (error instanceof OperationError && error.code === 'unknownCommand') return { unconfirmed: 0, graceMs: 0 };
+    // The running node is older than this command, or its application has nothing to wait for.
+    if (error instanceof OperationError && ['unknownCommand', 'unknownTopic'].includes(error.code))
+      return { unconfirmed: 0, graceMs: 0 };
     throw error;
   }
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import fc from 'fast-check';
+import { dataDirectoryIn } from '../../../runtime/cli/run.ts';
 import { tableLines } from '../../../runtime/cli/table.ts';
 import { formatDuration, safeText } from '../../../runtime/cli/units.ts';
 import { say } from '../../actors/admin/admin-world.ts';
@@ -68,4 +70,19 @@ void test('units: durations, text of strangers', () => {
   assert.equal(formatDuration(93_784_000), '1 d 2 h');
   assert.equal(formatDuration(0), '0 s');
   assert.equal(safeText('a\u202eb\n', '\n'), 'a\\u202eb\n');
+});
+
+void test('the data directory of a command line is known before it is parsed', () => {
+  const others = fc.array(fc.constantFrom('status', '--json', '--database', '--data=first', '--set=data=other'));
+  const lastWins = fc.property(others, fc.stringMatching(/^[\w./= ]+$/), fc.boolean(), (before, path, isJoined) => {
+    const words = [...before, ...(isJoined ? [`--data=${path}`] : ['--data', path]), '--json'];
+    assert.equal(dataDirectoryIn(words, { RINGPOST_DATA: 'variable' }), path);
+  });
+  fc.assert(lastWins, { seed: 1 });
+  assert.equal(dataDirectoryIn(['start', '--set', 'data=set'], { RINGPOST_DATA: 'variable' }), 'set');
+  assert.equal(dataDirectoryIn(['status'], { RINGPOST_DATA: 'variable' }), 'variable');
+  assert.equal(dataDirectoryIn(['status', '--data'], {}), './data');
+  assert.equal(dataDirectoryIn(['status', '--config', 'file'], {}), null);
+  assert.equal(dataDirectoryIn(['status', '--url', 'https://n1.test'], { RINGPOST_DATA: 'variable' }), null);
+  assert.equal(dataDirectoryIn(['status'], { RINGPOST_URL: 'https://n1.test' }), null);
 });
