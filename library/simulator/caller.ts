@@ -107,6 +107,7 @@ export class Caller {
     const lose = (): void => settle({ ok: false, error: lostError().data });
     const cancel = this.#after(timeoutMs + timeoutMarginMs, lose);
     this.callsInFlight++;
+    this.#world.faults.lastCalled = machine;
     this.#world.net.call(machine, send, (end) => {
       this.callsInFlight--;
       const hasTimedOut = !this.#timers.has(cancel);

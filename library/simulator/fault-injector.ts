@@ -21,12 +21,16 @@ const variants: Readonly<Record<FaultKind, readonly (keyof typeof machineFaults)
 export const faultKinds = Object.keys(variants) as readonly FaultKind[];
 
 /** The share of faults that outlast the default timeout of a call. */
-const longPart = 0.04;
+const longPart = 0.02;
 
 export class FaultInjector {
+  /** The machine that took the latest call. Its failure leaves the caller in doubt. */
+  lastCalled: Machine | undefined;
   readonly #world: World;
   readonly #kinds: readonly FaultKind[];
   readonly #dice: Dice;
+  /** Some seeds have many short faults, and others have few long ones. */
+  readonly #forMsMax: number;
   #number = 0;
   #turnsLeft = Number.POSITIVE_INFINITY;
   #cancel: (() => void) | undefined;
@@ -35,18 +39,19 @@ export class FaultInjector {
     this.#world = world;
     this.#kinds = kinds;
     this.#dice = world.dice.split('faults');
+    this.#forMsMax = this.#dice.pick([300, 1_500, 6_000]);
   }
 
   start(): void {
     if (this.#kinds.length === 0) return;
-    this.#next(this.#dice.spread(200, 5_000), () => this.#inject(this.#dice.pick(this.#world.machines)));
-    this.#turnsLeft = Math.floor(this.#dice.spread(1, 60));
+    this.#next(this.#dice.spread(1_000, 5_000), () => this.#inject(this.#dice.pick(this.#world.machines)));
+    this.#turnsLeft = Math.floor(this.#dice.spread(1, 30));
   }
 
   /** Must be called when a leader runs a handler. */
   turnRan(leader: Machine): void {
     if (--this.#turnsLeft > 0) return;
-    const machine = this.#dice.chance(0.5) ? leader : this.#dice.pick(this.#world.machines);
+    const machine = this.#dice.pick([leader, this.lastCalled ?? leader, this.#dice.pick(this.#world.machines)]);
     this.#next(this.#dice.spread(0.05, 15), () => this.#inject(machine));
   }
 
@@ -65,7 +70,7 @@ export class FaultInjector {
 
   #inject(machine: Machine): void {
     const dice = this.#dice;
-    const forMs = dice.chance(longPart) ? dice.between(30_000, 40_000) : dice.spread(50, 5_000);
+    const forMs = dice.chance(longPart) ? dice.between(30_000, 40_000) : dice.spread(50, this.#forMsMax);
     const variant = dice.pick(variants[dice.pick(this.#kinds)]);
     machineFaults[variant](this.#world, machine, { number: this.#number++, forMs, size: 0, isInWrite: false });
     // Some faults overlap. The other gaps let the cluster recover, so that the workload makes progress.
