@@ -7,9 +7,9 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { createRequire, Module } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isPackaged, userCache } from './cache-directory.mjs';
 import { isSupportedNode, nodeMajorMin, nodeMinorMin } from './node-version.mjs';
 
@@ -32,7 +32,7 @@ export function loadLibrary(entry) {
       fix: 'install a newer Node, or run your program with node_modules/.bin/node, which npm installs with Ringpost',
     });
   }
-  if (isPackaged || !home.includes('/node_modules/')) return require(join(home, entry));
+  if (isPackaged || !home.includes('/node_modules/')) return importSync(join(home, entry));
   try {
     built ??= findOrBuild();
   } catch (error) {
@@ -44,7 +44,14 @@ export function loadLibrary(entry) {
       fix: 'run "node --require ringpost/runtime --eval 0" once as the owner of the project, or set XDG_CACHE_HOME to a private directory with free space',
     });
   }
-  return require(join(built, entry.replace(/\.ts$/, '.js')));
+  return importSync(join(built, entry.replace(/\.ts$/, '.js')));
+}
+
+/** Avoids `require`, where tools such as tsx convert modules to CommonJS. A later `import()` would then load second instances. */
+function importSync(path) {
+  const importer = new Module(`${path}.importer.mjs`);
+  importer._compile(`export * from ${JSON.stringify(pathToFileURL(path))};`, importer.id, 'module');
+  return importer.exports;
 }
 
 /** Returns the directory of the copy. Its name depends only on the sources, so a project can be moved with its copy. */

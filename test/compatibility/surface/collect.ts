@@ -23,13 +23,18 @@ import {
 } from './json-output.ts';
 import { fieldPaths } from './names.ts';
 import { recordReports } from './report-output.ts';
-import { declaredNames } from './tables.ts';
+import { declaredNames, namesOfLibraryNode } from './tables.ts';
 import { recordWebhooks } from './webhook-output.ts';
 
 export async function collectNames(): Promise<string[]> {
   const scratch = mkdtempSync(join(tmpdir(), 'ringpost-surface-'));
   try {
-    return [...declaredNames(), ...(await exitNames(scratch)), ...(await namesOfNode(scratch))];
+    return [
+      ...declaredNames(),
+      ...(await exitNames(scratch)),
+      ...(await namesOfNode(scratch)),
+      ...(await namesOfLibraryNode()),
+    ];
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

@@ -6,12 +6,17 @@ import { mailEventFields, mailEventNames } from '../../../actors/operations/mail
 import { systemClock } from '../../../runtime/base/clock.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { exitStatusOf } from '../../../runtime/cli/codes.ts';
+import { systemIo } from '../../../runtime/cli/io.ts';
+import { configSchema as libraryConfig } from '../../../library/config.ts';
+import { libraryCommandsFor } from '../../../app/library-commands.ts';
 import { metrics } from '../../../app/metrics.ts';
 import { describeMetrics } from '../../../runtime/observe/metrics.ts';
 import { BenchCore } from '../../support/bench-core.ts';
 import { productFiles, readRepository } from '../../tidy/repository.ts';
 import { type Node, nodesOf } from '../../tidy/syntax.ts';
 import { commandRows } from './command-line.ts';
+import { generateDeclarations } from './declarations.ts';
+import { libraryNames } from './library.ts';
 import { settingNames } from '../../support/tables.ts';
 import { allEndpoints } from '../../support/endpoints.ts';
 
@@ -24,8 +29,16 @@ export function declaredNames(): string[] {
     ...describeMetrics(metrics).flatMap(({ name, labels }) => labels.map((label) => `metric ${name}{${label}}`)),
     ...mailEventNames.map((name) => `log event ${name}`),
     ...mailEventFields.map((name) => `log field ${name}`),
+    ...libraryNames(generateDeclarations()),
     ...errorCodes().flatMap(namesOfErrorCode),
   ];
+}
+
+/** The commands and keys of a library node. Call it last: it changes the wording of commands in this process. */
+export async function namesOfLibraryNode(): Promise<string[]> {
+  const { rows } = await libraryCommandsFor([], { version: '0.0.0', program: 'ringpost', io: systemIo() }, 'data');
+  const keys = libraryConfig.keys().map(({ key }) => `config ${key}`);
+  return [...rows.flatMap(namesOfCommand), ...keys].map((name) => `library ${name}`);
 }
 
 /** The routes that the console and the self-service pages call. `http.ts` has the pages themselves. */
@@ -60,7 +73,7 @@ function namesOfErrorCode(code: string): string[] {
   ];
 }
 
-const errorConstructors = new Set(['refused', 'tryLater', 'refusal']);
+const errorConstructors = new Set(['refused', 'tryLater', 'refusal', 'ActorError']);
 
 /** Error codes have no table, so they are read from the syntax trees of all product files. */
 function errorCodes(): string[] {
@@ -68,7 +81,7 @@ function errorCodes(): string[] {
 }
 
 function codesCreatedBy(node: Node): string[] {
-  if (node.type === 'CallExpression' && node.callee.type === 'Identifier') {
+  if ((node.type === 'CallExpression' || node.type === 'NewExpression') && node.callee.type === 'Identifier') {
     return errorConstructors.has(node.callee.name) ? literalsOf(node.arguments[0]) : [];
   }
   if (node.type !== 'ObjectExpression') return [];

@@ -40,6 +40,11 @@ class MessageReader {
       const [code, message] = node.arguments;
       return transient === undefined || message === undefined ? [] : this.#sites(code, transient, message);
     }
+    if (node.type === 'NewExpression' && node.callee.type === 'Identifier' && node.callee.name === 'ActorError') {
+      const [code, message, options] = node.arguments;
+      const flag = options && fieldOf(options, 'transient');
+      return message === undefined ? [] : this.#sites(code, flag?.type === 'Literal' && flag.value === true, message);
+    }
     const [code, flag] = [fieldOf(node, 'code'), fieldOf(node, 'transient')];
     if (code === undefined || node.type !== 'ObjectExpression') return [];
     const message = fieldOf(node, 'text') ?? fieldOf(node, 'problem') ?? node.properties.map(explainedBy).find(Boolean);

@@ -1,13 +1,14 @@
 /** Each way to install Ringpost, with the machine's own Node and npm, as an unprivileged user. Needs the package registry. */
 import assert from 'node:assert/strict';
 import { execFileSync, type SpawnOptions } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, delimiter, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { tempDir } from '../../support/process-place.ts';
 import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { requiresTool } from '../../../drill/harness/tools.ts';
+import { checkLibrary } from './installed-library.ts';
 import { root } from './launch.ts';
 import { assertRoundTrip, expectSuccess, type Installed, run } from './round-trip.ts';
 import { isLongRun, onlyInLongRun } from '../../support/long-run.ts';
@@ -77,10 +78,24 @@ async function installTarball(user: User, tarball: string, flag: string): Promis
   return user.program(prefix, join(prefix, 'bin/ringpost'));
 }
 
-async function installFromGit(user: User, clone: string, flag: string): Promise<Installed> {
-  const project = user.directory(`project${flag}`, (path) => writeFileSync(join(path, 'package.json'), '{}\n'));
-  await user.run(project, 'npm', 'install', flag, `git+${pathToFileURL(clone).href}`);
-  return user.program(project, join(project, 'node_modules/.bin/ringpost'));
+const projectManifest = '{ "type": "module" }';
+
+async function checkProjectInstall(t: TestContext, user: User, source: string, flag: string): Promise<void> {
+  const project = user.directory(`project-${basename(source)}${flag}`, (path) =>
+    writeFileSync(join(path, 'package.json'), projectManifest),
+  );
+  await user.run(project, 'npm', 'install', flag, source);
+  await checkLibrary(t, user.program(project, join(project, 'node_modules/.bin/node')));
+  await assertRoundTrip(user.program(project, join(project, 'node_modules/.bin/ringpost')));
+}
+
+/** Makes a project of the directory above a global install, which saves the quick run a second install. Returns its Node. */
+function projectAround(user: User, home: string): Installed {
+  const project = join(home, '../..');
+  writeFileSync(join(project, 'package.json'), projectManifest);
+  mkdirSync(join(project, 'node_modules/.bin'));
+  symlinkSync(join(home, 'bin/ringpost.mjs'), join(project, 'node_modules/.bin/ringpost'));
+  return user.program(project, join(home, 'node_modules/.bin/node'));
 }
 
 async function assertDrillPasses(installed: Installed): Promise<void> {
@@ -102,6 +117,7 @@ function onCore2(user: User, home: string): Installed {
 async function checkInstalledPackage(t: TestContext, user: User, installed: Installed): Promise<void> {
   const home = join(String(installed.options.cwd), 'lib/node_modules/ringpost');
   const needsEmulator = process.arch === 'x64' ? requiresTool('qemu-x86_64') : { skip: 'needs an x64 CPU' };
+  await checkLibrary(t, projectAround(user, home));
   await t.test('the drill passes', onlyInLongRun, () => assertDrillPasses(installed));
   await t.test('it runs on a CPU without SSE4.1', isLongRun ? needsEmulator : onlyInLongRun, () =>
     assertRoundTrip(onCore2(user, home)),
@@ -122,9 +138,12 @@ void test('install routes', async (t) => {
   const clone = await cloneWorkingTree(user);
   t.diagnostic(`the machine's Node is ${(await user.run(clone, 'node', '--version')).trim()}`);
   const tarball = join(clone, (await user.run(clone, 'npm', 'pack', '--silent')).trim());
+  await t.test('npm install TARBALL', onlyInLongRun, (step) =>
+    checkProjectInstall(step, user, tarball, '--no-ignore-scripts'),
+  );
   for (const flag of ['--no-ignore-scripts', '--ignore-scripts']) {
-    await t.test(`npm install ${flag} git+file://…`, onlyInLongRun, async () =>
-      assertRoundTrip(await installFromGit(user, clone, flag)),
+    await t.test(`npm install ${flag} git+file://…`, onlyInLongRun, (step) =>
+      checkProjectInstall(step, user, `git+${pathToFileURL(clone).href}`, flag),
     );
     await t.test(
       `npm install --global ${flag} TARBALL`,

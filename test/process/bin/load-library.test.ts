@@ -74,6 +74,13 @@ void test('library build: other files of the package still resolve by their path
   );
 });
 
+void test('library build: a require hook of the application never gets the modules of the library', async (t) => {
+  const script =
+    "require.extensions['.js'] = () => process.exit(3); import('ringpost/runtime').then((library) => library.startNode())";
+  const { project } = install(t, { 'library/runtime.ts': "export const startNode = () => console.log('started');" });
+  assert.equal(await expectSuccess(start(project, {}, ['--eval', script])), 'started\n');
+});
+
 const older = olderNode();
 
 void test('library build: an older Node is refused', {
