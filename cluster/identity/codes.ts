@@ -41,7 +41,7 @@ export const identityUnusable = (path: string, cause: unknown): OperationError =
   );
 
 export const identityLost = (directory: string): OperationError =>
-  identityDamaged(directory, 'holds the mail and log of a node but neither its key nor its certificate');
+  identityDamaged(directory, 'holds the data and log of a node but neither its key nor its certificate');
 
 export const keyReplaced = (directory: string): OperationError =>
   identityDamaged(`${directory}/mesh-key.pem`, 'is not the key that the cluster has on record');
@@ -118,7 +118,7 @@ export const memberUnreachable = (address: string, cause: unknown): OperationErr
 export const notAMember = (address: string, what: string): OperationError =>
   refused('notAMember', {
     problem: `${address} is not the mesh listener of a Ringpost node: ${what}.`,
-    fix: 'use the mesh.listen port of a member, not a mail or HTTP port.',
+    fix: 'use the mesh.listen port of a member, not a port for clients.',
   });
 
 export const otherCluster = (address: string): OperationError =>

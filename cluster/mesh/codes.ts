@@ -76,7 +76,7 @@ export const linkRefusals = {
     }),
   diskOlder: (node: string): LinkRefusal =>
     refusal('diskOlder', {
-      problem: `The disk of ${node} was restored from a backup or replaced, so it may lack mail that ${node} acknowledged.`,
+      problem: `The disk of ${node} was restored from a backup or replaced, so it may lack data that ${node} acknowledged.`,
       fix: 'join again with a new name and an empty data directory.',
     }),
   badHello: (node: string, what: string): LinkRefusal =>

@@ -8,8 +8,8 @@ export function durabilityProblems(closed: readonly ShardId[]): NodeProblem[] {
   return [
     {
       code: 'secondRegionMissing',
-      what: `new mail and other changes are refused in ${formatPlural(closed.length, 'shard')}: copies.durability is regions, and no second region can store them`,
-      cure: 'start or replace the nodes that are down, or restore the link between the regions; to accept mail with one region, run "ringpost set copies.durability majority"',
+      what: `writes are refused in ${formatPlural(closed.length, 'shard')}: copies.durability is regions, and no second region can store them`,
+      cure: 'start or replace the nodes that are down, or restore the link between the regions; to accept writes with one region, run "ringpost set copies.durability majority"',
     },
   ];
 }

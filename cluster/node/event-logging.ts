@@ -19,7 +19,7 @@ export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEven
       if (divergedReplicas.has(replica)) return;
       divergedReplicas.add(replica);
       const { text } = explained({
-        problem: `${peer} has committed entries of shard ${shard} that this leader lacks, so acknowledged mail may be missing.`,
+        problem: `${peer} has committed entries of shard ${shard} that this leader lacks, so acknowledged data may be missing.`,
         fix: `stop ${peer}, keep its data directory, and run "ringpost backup salvage" there.`,
       });
       log.error({ peer, shard, code: 'commitsLost' }, text);

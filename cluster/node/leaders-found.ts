@@ -34,7 +34,7 @@ function areFound(cluster: LeaderView, shards: readonly ShardId[]): boolean {
 const watchMs = 1_000;
 /** An election takes less, and so does a stall of this node's own. */
 const cutOffLooks = 3;
-const cutOffText = 'this node cannot reach any shard leader and cannot accept mail; run "ringpost cluster status"';
+const cutOffText = 'this node cannot reach any shard leader and cannot accept writes; run "ringpost cluster status"';
 
 /**
  * Tells why this node is of no use once it has reached no leader for some seconds, and null when it reaches one again.

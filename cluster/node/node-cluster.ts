@@ -31,7 +31,7 @@ import { isOn, judgeFeatures, requireFeature } from '../membership/metadata/feat
 import { JoinService } from './join-service.ts';
 import { scrapeTargetsOf } from './scrape-targets.ts';
 import { scrapeTargets } from '../../runtime/node/scrape-port.ts';
-import { mailHostsOf } from '../membership/metadata/duties.ts';
+import { publicHostsOf } from '../membership/metadata/duties.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { MemberOperations, type AskedOrder } from '../admin/operations/member-operations.ts';
 import { hasLeft } from '../admin/operations/codes.ts';
@@ -241,7 +241,7 @@ export class NodeCluster {
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
       ...regionSettingHandlers(this.#commands),
-      clusterPort.publicHosts.handledBy(() => (this.#state.map === null ? [] : mailHostsOf(this.#state.map))),
+      clusterPort.publicHosts.handledBy(() => (this.#state.map === null ? [] : publicHostsOf(this.#state.map))),
       scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#state.map, this.#o.config.node.id, query)),
       clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#state.map)),
       clusterPort.requireFeature.handledBy((name) => {

@@ -83,8 +83,8 @@ export class DesiredPlacement {
     const started = nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
     const holders = started.filter((node) => node.state === 'member' && !isWitness(node) && node.isStandby !== true);
     const layout = RegionLayout.of(map, started, holders);
-    const quotas = layout && { mail: layout.quota(replicas, false), metadata: layout.quota(metadataVotersMax, true) };
-    const quotaOf = (shard: number): Quota | undefined => quotas?.[shard === shardCount ? 'metadata' : 'mail'];
+    const quotas = layout && { data: layout.quota(replicas, false), metadata: layout.quota(metadataVotersMax, true) };
+    const quotaOf = (shard: number): Quota | undefined => quotas?.[shard === shardCount ? 'metadata' : 'data'];
     this.#ringOf = JSON.stringify([
       shardCount,
       layout && [replicas, map.leaderRegion, layout.witness, holders.map(({ region }) => region)],

@@ -66,9 +66,9 @@ function whyNotRemove(group: RaftGroup, node: NodeId): Refusal['reason'] | null 
   if (!isMember(group.configuration, node)) return 'noSuchNode';
   if (!group.isVoter(node)) return null;
   const next = changed(group.configuration, { kind: 'remove', node });
-  const holdsMail = next.voters.some((voter) => voter !== next.witness);
+  const holdsData = next.voters.some((voter) => voter !== next.witness);
   // A change that the nodes left could never commit would only stop the group.
-  if (!holdsMail || !hasLivingMajority(group, next.voters)) return 'lastVoter';
+  if (!holdsData || !hasLivingMajority(group, next.voters)) return 'lastVoter';
   return node === group.self && isWitnessAhead(group) ? 'notCaughtUp' : null;
 }
 

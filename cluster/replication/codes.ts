@@ -27,8 +27,8 @@ export const commitsLost = (evidence: string): OperationError =>
   refused('commitsLost', {
     problem:
       `The cluster has lost changes that this node still has (${evidence}). Another node was started from an older copy of ` +
-      'its disk. Acknowledged mail may now exist only here.',
-    fix: 'keep this data directory, and get the mail back with "ringpost backup salvage" (docs/operate/disaster-recovery.md).',
+      'its disk. Acknowledged data may now exist only here.',
+    fix: 'keep this data directory, and get the data back with "ringpost backup salvage" (docs/operate/disaster-recovery.md).',
   });
 
 /** The command was not started. SMTP clients see this text, so it names no node. */

@@ -35,7 +35,7 @@ export const nameTooLong = (): OperationError =>
 export const noticeDamaged = (place: string): OperationError =>
   refused(
     'noticeDamaged',
-    `Notice ${place} was corrupted on disk before delivery. It carried a message or an update for an actor of this shard.`,
+    `Notice ${place} was corrupted on disk before delivery. It was meant for an actor of this shard.`,
   );
 
 export const rowDamaged = (cause: unknown): OperationError =>

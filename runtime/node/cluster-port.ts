@@ -85,7 +85,7 @@ export const clusterPort = {
   summary: coreMethod<void, ClusterSummary>('clusterSummary'),
   /** The other direction: the runtime answers, and the cluster passes the problems on to other nodes. */
   nodeProblems: coreMethod<void, readonly NodeProblem[]>('nodeProblems'),
-  publicHosts: coreMethod<void, readonly PublicHost[]>('mailHosts'),
+  publicHosts: coreMethod<void, readonly PublicHost[]>('publicHosts'),
   /** Fails with `featureOff` until all nodes support backups. */
   backupFacts: coreMethod<void, ClusterFacts>('backupFacts'),
   /** Fails with `featureOff` until all nodes support the feature. */

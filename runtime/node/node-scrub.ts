@@ -76,7 +76,7 @@ export class NodeScrub implements Service {
     return [
       {
         code: 'storeDamaged',
-        what: `the store has ${formatPlural(count, 'damaged row or message body', 'damaged rows or message bodies')}`,
+        what: `the store has ${formatPlural(count, 'damaged row or body', 'damaged rows or bodies')}`,
         cure: 'check the disk, and run "ringpost store verify --last" to see what is affected and how to repair it',
       },
     ];

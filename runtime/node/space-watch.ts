@@ -20,13 +20,13 @@ const checkMs = 1_000;
 /** What a node does at each level, and what the operator should do. Also shown by `ringpost status`. */
 export const spaceProblems = {
   low: {
-    effect: 'the node rejects new mail and replicas',
+    effect: 'the node rejects new data and replicas',
     fix: 'free up space on the disk of the data directory, or lower store.freeBytesMin',
   },
   full: {
     effect:
       'the disk is full: the node accepts only deletions, and stops replicating while other nodes have a majority',
-    fix: 'free up space or enlarge the disk. If that is impossible in a cluster, delete mail and run "ringpost rebuild"',
+    fix: 'free up space or enlarge the disk. If that is impossible in a cluster, delete data and run "ringpost rebuild"',
   },
 } as const;
 

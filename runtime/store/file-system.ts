@@ -45,7 +45,7 @@ export function fragmentBytes(path: string): number | undefined {
 export function inMemoryWarning(path: string): Explanation | null {
   if (!isInMemory(resolve(path))) return null;
   return {
-    problem: `The data directory ${path} is on tmpfs, so this node loses all its mail when the machine restarts.`,
+    problem: `The data directory ${path} is on tmpfs, so this node loses all its data when the machine restarts.`,
     fix: 'move the data directory to a disk.',
   };
 }

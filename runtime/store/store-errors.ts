@@ -109,7 +109,7 @@ const addSpace = 'free up space on that file system or enlarge it, then run "rin
 export function compactionNeedsSpace(path: string, neededBytes: number, freeBytes: number): OperationError {
   return refused('compactionNeedsSpace', {
     problem: `Compacting ${path} needs ${formatSize(neededBytes)} of free space, but only ${formatSize(freeBytes)} is free.`,
-    fix: `delete more mail, or ${addSpace}`,
+    fix: `delete more data, or ${addSpace}`,
   });
 }
 

@@ -75,7 +75,7 @@ export const clusterRows: readonly CliRow[] = [
     permission,
     summary: 'List shards that are degraded, moving or unavailable',
     details:
-      'A shard is a fixed slice of all mailboxes, queues and settings, with its own leader and replicas. --json always lists all ' +
+      'A shard is a fixed slice of all stored data, with its own leader and replicas. --json always lists all ' +
       'shards, with the metadata shard last.',
     options: [{ flags: '--all', summary: 'list healthy shards too' }],
     examples: ['ringpost cluster shards', 'ringpost cluster shards --all', 'ringpost cluster shards --json'],

@@ -80,18 +80,18 @@ function joinRow(commands: FormingCommands): CliRow {
       { flags: '--token <token>', summary: 'token from "ringpost token create"; - reads it from standard input' },
       {
         flags: '--witness',
-        summary: 'join as a tie-breaker for two nodes: it votes, stores no mail and needs 256 MB of memory',
+        summary: 'join as a tie-breaker for two nodes: it votes, stores no data and needs 256 MB of memory',
       },
       {
         flags: '--standby',
-        summary: 'join as a standby for a second region: it stores mail, but never votes or leads',
+        summary: 'join as a standby for a second region: it stores data, but never votes or leads',
       },
       {
         flags: '--cluster-defaults',
         summary:
           "copy the member's listeners, listen for nodes on :2580, create a store key, and name this node after --hostname",
       },
-      { flags: '--hostname <name>', summary: 'public name of this node, e.g. mx2.example.org' },
+      { flags: '--hostname <name>', summary: 'public name of this node, e.g. node2.example.org' },
       dryRun,
       dataOption,
       nodeOption,
@@ -99,7 +99,7 @@ function joinRow(commands: FormingCommands): CliRow {
       jsonOption,
     ],
     examples: [
-      'ringpost join 192.0.2.1:2580 --token rp1.… --cluster-defaults --hostname mx2.example.org',
+      'ringpost join 192.0.2.1:2580 --token rp1.… --cluster-defaults --hostname node2.example.org',
       'ringpost join 192.0.2.1:2580 --token rp1.… --data /var/lib/ringpost --node n2 --set mesh.listen=:2580',
       'ringpost join 192.0.2.1:2580 --token rp1.… --witness --data /var/lib/ringpost --node w1 --set mesh.listen=:2580',
       'ringpost join 127.0.0.1:2580 --token - --data ./data/n2 --node n2 --set mesh.listen=127.0.0.1:2581',
@@ -118,7 +118,7 @@ function joinRow(commands: FormingCommands): CliRow {
       const isWitness = input.flag('witness');
       const isStandby = input.flag('standby');
       if (isWitness && isStandby)
-        throw wrongUsage('--witness and --standby cannot be combined: a witness stores no mail.');
+        throw wrongUsage('--witness and --standby cannot be combined: a witness stores no data.');
       const token = await tokenIn(cli, input);
       const { joinCluster, planJoining } = await import('./forming.ts');
       const given: JoinOrder = {

@@ -70,7 +70,7 @@ function againstNode(own: ProgramFacts, other: OtherNode): string[] {
   if (unread.length === 0) return [];
   const problem = `${id} runs version ${version}, which cannot read the rows that ${own.version} writes (${unread.join(', ')}).`;
   return [
-    explained({ problem, fix: 'stop all nodes, then start the new version on each. Senders retry in the meantime.' })
+    explained({ problem, fix: 'stop all nodes, then start the new version on each. Clients retry in the meantime.' })
       .text,
   ];
 }

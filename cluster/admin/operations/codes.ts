@@ -111,6 +111,6 @@ export const moveAcrossRegions = (shard: number, from: string, to: string): Oper
 
 export const lastOfRegion = (region: string): OperationError =>
   refused('lastOfRegion', {
-    problem: `This is the last node that stores mail in region ${region}, and copies.durability = regions needs two regions.`,
+    problem: `This is the last node that stores data in region ${region}, and copies.durability = regions needs two regions.`,
     fix: 'add a node in a second region first, or run "ringpost set copies.durability majority".',
   });

@@ -57,7 +57,7 @@ export function forecastJoin(map: ClusterMap, newcomer: Newcomer, asked: NodeId,
   const nodes = [...map.nodes.filter(({ id }) => id !== newcomer.id), asStarted(newcomer)];
   nodes.sort((a, b) => (a.id < b.id ? -1 : 1));
   const isEmpty = map.nodes.some((node) => node.id === asked && (isWitness(node) || !keepsMail(node)));
-  const warnings = isEmpty ? [`${asked} stores no mail, so its estimates of size and time are too low.`] : [];
+  const warnings = isEmpty ? [`${asked} stores no data, so its estimates of size and time are too low.`] : [];
   return { ...forecast(shards, asPlaced({ ...map, nodes }), measures), warnings };
 }
 

@@ -31,7 +31,7 @@ export function judgeRegions(order: MemberOrder, map: ClusterMap, next: ClusterM
     const isVoluntary = order.kind === 'leave' || order.kind === 'standby';
     if (isVoluntary) throw lastOfRegion(regions.find((region) => !regionsAfter.includes(region))!);
     warnings.push(
-      'Only one region will store mail, so new mail will be refused until you add a node in a second region or run ' +
+      'Only one region will store data, so writes will be refused until you add a node in a second region or run ' +
         '"ringpost set copies.durability majority".',
     );
   }

@@ -115,7 +115,7 @@ function ofStandby({ node, isStandby }: Extract<MemberOrder, { kind: 'standby' }
   if (!member.alive) throw nodeDead(node);
   return others.length > 2
     ? []
-    : [`Only ${formatPlural(others.length, 'voting node')} will store mail. A standby does not replace one.`];
+    : [`Only ${formatPlural(others.length, 'voting node')} will store data. A standby does not replace one.`];
 }
 
 const isStorageMember = ({ state, isWitness, isStandby, keepsMail }: MemberFact): boolean =>
@@ -123,9 +123,9 @@ const isStorageMember = ({ state, isWitness, isStandby, keepsMail }: MemberFact)
 
 /** @param left nodes that hold mail */
 function ofNumber(left: number, { members }: ClusterFacts): string[] {
-  if (left === 1) return ['Only one node will remain, so each message will be stored on one disk.'];
+  if (left === 1) return ['Only one node will remain, so all data will be stored on one disk.'];
   if (left > 2 || members.some(({ isWitness, state }) => isWitness && state === 'member')) return [];
-  return ['Only two nodes will remain. Both will store all mail, but neither can run without the other.'];
+  return ['Only two nodes will remain. Both will store all data, but neither can run without the other.'];
 }
 
 type Removal = Extract<MemberOrder, { kind: 'remove' | 'replace' }>;

@@ -20,13 +20,13 @@ export const alreadySingleNode = (node: NodeId): OperationError =>
 
 export const witnessCannotPromote = (node: NodeId): OperationError =>
   refused('promotionRefused', {
-    problem: `${node} is a witness and stores no mail.`,
-    fix: 'run "ringpost promote" on a node that stores mail.',
+    problem: `${node} is a witness and stores no data.`,
+    fix: 'run "ringpost promote" on a node that stores data.',
   });
 
 export const quorumIntact = (alive: number, all: number): OperationError =>
   refused('promotionRefused', {
-    problem: `${alive} of ${all} nodes are up, which is a majority. The cluster is accepting mail or will be shortly, so it needs no recovery.`,
+    problem: `${alive} of ${all} nodes are up, which is a majority. The cluster is accepting writes or will be shortly, so it needs no recovery.`,
     fix:
       'run "ringpost cluster status". If shards stay unavailable, a node with a corrupt log may be unable to vote: stop that node ' +
       'and try again.',
@@ -35,7 +35,7 @@ export const quorumIntact = (alive: number, all: number): OperationError =>
 export const quorumIntactWithWitness = (alive: number, all: number, witnesses: readonly NodeId[]): OperationError =>
   refused('promotionRefused', {
     problem:
-      `${alive} of ${all} nodes are up, which is a majority with the witness. All shards accept mail, except those whose newest ` +
+      `${alive} of ${all} nodes are up, which is a majority with the witness. All shards accept writes, except those whose newest ` +
       'changes exist only on the missing node.',
     fix:
       'start the missing node. If it is permanently lost and "ringpost cluster status" keeps showing unavailable shards, ' +
@@ -92,8 +92,8 @@ export const generationOver = (node: NodeId, by: string): OperationError =>
   refused('generationOver', {
     problem:
       `${by} belongs to a newer generation of this cluster, created by "ringpost promote" without ${node}. ${node} is stopping, ` +
-      'because continuing would duplicate or lose mail.',
+      'because continuing would duplicate or lose data.',
     fix:
-      'keep its data directory if it may contain mail that the other nodes lack. Join with an empty directory and a new name: ' +
+      'keep its data directory if it may contain data that the other nodes lack. Join with an empty directory and a new name: ' +
       (!isStandalone() ? `${joinByOptions}.` : '"ringpost join <host:port> --token <token>".'),
   });

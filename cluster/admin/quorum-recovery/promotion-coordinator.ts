@@ -102,7 +102,7 @@ export class PromotionCoordinator {
     }
     const { recoveryPointMs = null } = plan;
     if (recoveryPointMs !== null) {
-      const text = `promotion: every message acknowledged before ${formatTime(recoveryPointMs)} is kept`;
+      const text = `promotion: every write acknowledged before ${formatTime(recoveryPointMs)} is kept`;
       this.#o.log.warn({ recoveryPointMs }, text);
     }
     return plan;

@@ -4,13 +4,13 @@ import { type OperationError, refused, tryLater } from '../../../runtime/base/er
 export const rebuildNotNeeded = (node: string): OperationError =>
   refused('rebuildNotNeeded', {
     problem: `Cannot rebuild ${node}: the cluster does not list its disk as full, so it replicates deletions by itself.`,
-    fix: 'run "ringpost store compact" to return the space of deleted mail.',
+    fix: 'run "ringpost store compact" to return the space of deleted data.',
   });
 
 export const rebuildNeedsReplicas = (node: string, shards: string): OperationError =>
   refused('rebuildNeedsReplicas', {
     problem: `Cannot rebuild ${node}: the cluster keeps fewer than two other replicas of ${shards}.`,
-    fix: 'delete mail and run "ringpost store compact", enlarge the disk, or add a node.',
+    fix: 'delete data and run "ringpost store compact", enlarge the disk, or add a node.',
   });
 
 export const rebuildUnsafe = (node: string, shards: string): OperationError =>
@@ -21,6 +21,6 @@ export const rebuildUnsafe = (node: string, shards: string): OperationError =>
 
 export const rebuildDoesNotFit = (node: string, shards: string): OperationError =>
   refused('rebuildDoesNotFit', {
-    problem: `The disk of ${node} is full again, with ${shards} still to copy. The other nodes have all mail.`,
-    fix: 'free space on the disk, and the copy continues. Or delete more mail and run "ringpost rebuild" again.',
+    problem: `The disk of ${node} is full again, with ${shards} still to copy. The other nodes have all data.`,
+    fix: 'free space on the disk, and the copy continues. Or delete more data and run "ringpost rebuild" again.',
   });

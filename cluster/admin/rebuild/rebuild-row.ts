@@ -21,7 +21,7 @@ export const rebuildRow: CliRow = {
   permission: replicaRebuild.permission,
   summary: 'Discard the replicas of this full node and copy them again',
   details:
-    'A node whose disk is full stops replicating, so mail that is deleted later frees no space on it. Delete enough mail, then run ' +
+    'A node whose disk is full stops replicating, so data that is deleted later frees no space on it. Delete enough data, then run ' +
     'this command on the full node. It refuses unless other nodes have a majority of complete replicas of every shard, and at ' +
     'least two. The node does the work in the background, so you can interrupt and repeat the command.',
   options: [dryRun, { flags: '--detach', summary: 'start the rebuild without waiting for it to finish' }],

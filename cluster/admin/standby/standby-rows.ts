@@ -22,7 +22,7 @@ export const standbyRows: readonly CliRow[] = [
     permission: clusterReport.permission,
     summary: 'Show the lag and the recovery point of the standby nodes',
     details:
-      'Every message that was acknowledged before the recovery point survives "ringpost promote" on the standby nodes. The command ' +
+      'Every write that was acknowledged before the recovery point survives "ringpost promote" on the standby nodes. The command ' +
       'also works on a standby that cannot reach the main region.',
     examples: ['ringpost standby status', 'ringpost standby status --json'],
     needs: 'node',
@@ -33,7 +33,7 @@ export const standbyRows: readonly CliRow[] = [
   {
     name: 'standby enable',
     permission: memberOrder.permission,
-    summary: 'Turn a node into a standby, which stores mail but does not vote',
+    summary: 'Turn a node into a standby, which stores data but does not vote',
     details: `Its votes and leaders move to the other nodes, and it then receives its share of all shards.${isStandalone() ? ' For a new node, use "ringpost join --standby".' : ''} ${resumable}`,
     args: [nodeArgument],
     options: [dryRun, detach],
@@ -49,7 +49,7 @@ export const standbyRows: readonly CliRow[] = [
     name: 'standby disable',
     permission: memberOrder.permission,
     summary: 'Turn a standby into a voting node',
-    details: `This loses no mail, and needs a quorum. If the main region is lost, use "ringpost promote". ${resumable}`,
+    details: `This loses no data, and needs a quorum. If the main region is lost, use "ringpost promote". ${resumable}`,
     args: [nodeArgument],
     options: [dryRun, detach],
     examples: ['ringpost standby disable s1 --dry-run', 'ringpost standby disable s1'],

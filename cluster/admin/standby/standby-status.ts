@@ -97,7 +97,7 @@ export function standbyProblems(report: ClusterReport): Problem[] {
     }
     const lagMs = lagOf(own, own.recoveryPointMs);
     if (lagMs < lagMsWarn) return [];
-    const text = `standby ${id} is ${formatSpan(lagMs)} behind: promoting it may lose mail accepted since ${formatTime(own.recoveryPointMs)}`;
+    const text = `standby ${id} is ${formatSpan(lagMs)} behind: promoting it may lose data accepted since ${formatTime(own.recoveryPointMs)}`;
     return [{ ...nodeProblem('standbyLagging', id, text, lagFix(id, own)), lagMs }];
   });
 }
@@ -110,7 +110,7 @@ function awaitsShards({ self, map, surveys }: ClusterReport, id: NodeId): boolea
 
 const lagFix = (id: NodeId, { shardsWithNotices, lagEntries }: StandbyReport): string =>
   shardsWithNotices > 0 && lagEntries === 0
-    ? 'accepted mail is waiting to move between shards: fix the other problems that "ringpost cluster status" shows, such as a full disk'
+    ? 'accepted data is waiting to move between shards: fix the other problems that "ringpost cluster status" shows, such as a full disk'
     : `check that all shards have a leader, then the link between the regions, and the disk and load of ${id}`;
 
 export function recoveryPointText({ recoveryPoint, lagMs, lagEntries }: StandbyStatus): string {

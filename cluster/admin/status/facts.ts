@@ -284,4 +284,4 @@ export const isInCluster = ({ state }: MemberFact): boolean => state !== 'remove
 export const isVoter = ({ state, keepsMail, isStandby }: MemberFact): boolean =>
   keepsMail && !isStandby && (state === 'member' || state === 'leaving');
 
-export const holdsMail = (member: MemberFact): boolean => isVoter(member) && !member.isWitness;
+export const holdsData = (member: MemberFact): boolean => isVoter(member) && !member.isWitness;

@@ -5,7 +5,7 @@ import { isLoopbackAddress } from '../../../runtime/config/loopback.ts';
 import { isDiskFull } from '../../membership/metadata/protocol.ts';
 import {
   type ClusterFacts,
-  holdsMail,
+  holdsData,
   isAtGoal,
   isInCluster,
   isVoter,
@@ -33,7 +33,7 @@ export function faultToleranceOf(facts: ClusterFacts): number {
 /** The number of failures after which every shard still has replicas in two regions, if the durability level needs that. */
 function spareForDurability({ report, members, shards }: ClusterFacts): number {
   if (report.map?.durability !== 'regions') return Infinity;
-  const counted = members.filter((member) => member.alive && holdsMail(member) && member.region !== '');
+  const counted = members.filter((member) => member.alive && holdsData(member) && member.region !== '');
   const spareOf = ({ voters, catchingUp }: ShardFact): number => {
     const copies = counted.filter(({ id }) => voters?.includes(id) === true && !catchingUp.includes(id));
     const sizes = [...Map.groupBy(copies, ({ region }) => region).values()].map(({ length }) => length);
@@ -45,7 +45,7 @@ function spareForDurability({ report, members, shards }: ClusterFacts): number {
 /** Describes what a cluster of this size survives. These lines are information, not problems. */
 export function toleranceLines(facts: ClusterFacts): string[] {
   const { report, members, goal, shards } = facts;
-  const nodes = members.filter(holdsMail);
+  const nodes = members.filter(holdsData);
   if (nodes.length === 1 && members.some((member) => isInCluster(member) && member.isStandby)) {
     return ['One voting node: no automatic failover. If it is lost, run "ringpost promote" on a standby.'];
   }
@@ -54,7 +54,7 @@ export function toleranceLines(facts: ClusterFacts): string[] {
     const isOnLoopback = nodes.some(({ address }) => address !== null && isLoopbackAddress(address));
     const first = isOnLoopback ? 'set mesh.listen to an address they can reach and restart, then ' : '';
     return [
-      'Single node: accepted mail survives restarts and crashes, but not the loss of this machine.',
+      'Single node: accepted data survives restarts and crashes, but not the loss of this machine.',
       meshProblem === null
         ? isStandalone()
           ? `To add nodes, ${first}run "ringpost token create" here and "ringpost join" on two other machines.`
@@ -64,7 +64,7 @@ export function toleranceLines(facts: ClusterFacts): string[] {
   }
   const forDurability = spareForDurability(facts);
   if (forDurability === 0) {
-    return ['Mail must be stored in two regions, so the failure of a node can defer new mail for some shards.'];
+    return ['Data must be stored in two regions, so the failure of a node can defer writes for some shards.'];
   }
   // Shards that refuse changes are already listed as a problem.
   if (forDurability < 0) return [];
@@ -74,7 +74,7 @@ export function toleranceLines(facts: ClusterFacts): string[] {
   }
   if (nodes.length === 2) {
     return [
-      'Two nodes: no automatic failover. Both store all mail. If one fails, the other defers mail (451) until it returns.',
+      'Two nodes: no automatic failover. Both store all data. If one fails, the other defers writes until it returns.',
       isStandalone()
         ? 'To tolerate a failure, run "ringpost token create" here and "ringpost join" on a third machine (--witness for a small one).'
         : `To tolerate a failure, run "ringpost token create" here, and ${joinByOptions} on a third machine.`,
@@ -90,7 +90,7 @@ export function toleranceLines(facts: ClusterFacts): string[] {
   if (spare < 0) return [];
   if (spare === 0) {
     if (report.map?.nodes.some((node) => node.state !== 'removed' && isDiskFull(node)) === true) {
-      return ['Until the full disks have free space again, a node failure will defer new mail for some shards.'];
+      return ['Until the full disks have free space again, a node failure will defer writes for some shards.'];
     }
     return members.some(({ catchingUp }) => catchingUp > 0)
       ? ['Until all replicas have caught up, another node failure will stop some shards.']

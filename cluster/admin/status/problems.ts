@@ -8,7 +8,7 @@ import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { livenessSettings } from '../../membership/liveness/settings.ts';
 import { standbyProblems } from '../standby/standby-status.ts';
-import { type ClusterFacts, holdsMail, isInCluster, isVoter, type MemberFact, type ShardFact } from './facts.ts';
+import { type ClusterFacts, holdsData, isInCluster, isVoter, type MemberFact, type ShardFact } from './facts.ts';
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
 import { clauseOf, nodeProblem, type Problem, type ProblemCode } from './problem.ts';
 import { regionProblems } from './region-losses.ts';
@@ -45,11 +45,11 @@ function divergedNodes({ report }: ClusterFacts): NodeId[] {
 }
 
 const salvageAdvice = (id: NodeId): string =>
-  `keep the data directory of ${id}, get its mail back with "ringpost backup salvage", and then replace the node (docs/operate/disaster-recovery.md)`;
+  `keep the data directory of ${id}, get its data back with "ringpost backup salvage", and then replace the node (docs/operate/disaster-recovery.md)`;
 
 function lostCommitProblems(facts: ClusterFacts): Problem[] {
   return divergedNodes(facts).map((id) => {
-    const text = `acknowledged mail may be missing: ${id} has changes that the cluster lost when another node started from an older copy of its disk [diskOlder]`;
+    const text = `acknowledged data may be missing: ${id} has changes that the cluster lost when another node started from an older copy of its disk [diskOlder]`;
     return nodeProblem('commitsLost', id, text, salvageAdvice(id));
   });
 }
@@ -84,7 +84,7 @@ function ownProblems({ report, members, sum }: ClusterFacts): Problem[] {
   const others = members.filter((member) => isInCluster(member) && !member.isSelf && member.state !== 'admitted');
   // With two nodes, `nodeDown` already says this.
   if (others.length > 1 && others.every(({ alive }) => !alive)) {
-    const effect = sum.served === 0 ? 'it accepts no mail' : `${shardsAre(sum.total - sum.served)} stopped`;
+    const effect = sum.served === 0 ? 'it accepts no writes' : `${shardsAre(sum.total - sum.served)} stopped`;
     const text = `${self.id} cannot reach any other node${sum.served === sum.total ? '' : `, so ${effect}`}`;
     const addresses = others.map(({ id, address }) => `${id} (${address ?? 'address unknown'})`).join(', ');
     add('nodeIsolated', text, `check network connectivity from this node to ${addresses}`);
@@ -116,7 +116,7 @@ function peerProblems(member: MemberFact, facts: ClusterFacts): Problem[] {
     const text = `${downText(member, facts)} · connection rejected: ${clauseOf(reason, fix)} [${code}]`;
     return [{ ...nodeProblem('nodeRejected', id, text, fix ?? 'check the logs of both nodes'), refusalCode: code }];
   }
-  const until = hasTwoVoters(facts) && facts.sum.served === 0 ? ' (no mail is accepted until then)' : '';
+  const until = hasTwoVoters(facts) && facts.sum.served === 0 ? ' (no writes are accepted until then)' : '';
   const fix = `${start}${until}; if it is running, check network connectivity to ${address ?? id}${removalAdvice(member, facts)}`;
   return [nodeProblem('nodeDown', id, downText(member, facts), fix)];
 }
@@ -141,8 +141,8 @@ function buildingProblems({ id, alive, isWitness }: MemberFact, { shards, metada
     ({ voters, desired }) => desired?.includes(id) === true && voters?.includes(id) === false,
   );
   if (!alive || missing.length === 0) return [];
-  const mailShards = missing.filter((shard) => shard !== metadata).length;
-  const count = mailShards === 0 ? 'the metadata shard' : formatPlural(mailShards, 'shard');
+  const dataShards = missing.filter((shard) => shard !== metadata).length;
+  const count = dataShards === 0 ? 'the metadata shard' : formatPlural(dataShards, 'shard');
   const text = isWitness
     ? `${id} does not vote in ${count} yet`
     : `replicas of ${count} are still being built on ${id}`;
@@ -156,7 +156,7 @@ function removalAdvice({ id }: MemberFact, facts: ClusterFacts): string {
   if (hasTwoVoters(facts) || sum.served < sum.total) return '';
   const advice = `; if its disk is lost, run "ringpost remove ${id}"`;
   const dueMs = report.peers.find((peer) => peer.id === id)?.repairInMs ?? null;
-  const others = members.filter((other) => other.alive && other.state === 'member' && holdsMail(other)).length;
+  const others = members.filter((other) => other.alive && other.state === 'member' && holdsData(other)).length;
   if (dueMs === null || others < 3) return advice;
   return dueMs === 0
     ? `${advice} (automatic rebuild of its replicas has started)`
@@ -191,7 +191,7 @@ function downText({ id, sinceMs }: MemberFact, { report, shards, goal }: Cluster
 function promotionAdvice({ members }: ClusterFacts): string {
   const survivors = members.filter(({ alive, isWitness }) => alive && !isWitness);
   const [first] = survivors;
-  if (first === undefined) return 'If their disks are lost, so is the mail: a witness stores none';
+  if (first === undefined) return 'If their disks are lost, so is the data: a witness stores none';
   const where = survivors.some(({ isSelf }) => isSelf) ? '' : ` on ${first.id}`;
   return `If they are permanently lost, run "ringpost promote"${where}`;
 }
@@ -209,7 +209,7 @@ function shardProblems(facts: ClusterFacts): Problem[] {
       nodes: downVoters(stopped),
       shards: numbersOf(stopped),
       text: `${shardsAre(stopped.length)} stopped: too few replicas are reachable for a quorum`,
-      cure: `${restoreQuorum(stopped)}; senders retry in the meantime, and no mail is lost. ${promotionAdvice(facts)}`,
+      cure: `${restoreQuorum(stopped)}; writes are deferred in the meantime, and no data is lost. ${promotionAdvice(facts)}`,
     });
   }
   const leaderless = inState('leaderless');
@@ -240,8 +240,8 @@ function shardProblems(facts: ClusterFacts): Problem[] {
       code: 'singleReplica',
       nodes,
       shards: numbersOf(single),
-      text: `the newest mail of ${formatPlural(single.length, 'shard')} may be stored only on ${names} (${rangesOf(numbersOf(single))})`,
-      cure: `start the other node so that it can catch up; until then, losing the disk of ${names} loses that mail`,
+      text: `the newest data of ${formatPlural(single.length, 'shard')} may be stored only on ${names} (${rangesOf(numbersOf(single))})`,
+      cure: `start the other node so that it can catch up; until then, losing the disk of ${names} loses that data`,
     });
   }
   if (!metadata.isServed) {
@@ -249,7 +249,7 @@ function shardProblems(facts: ClusterFacts): Problem[] {
       code: 'metadataLeaderless',
       nodes: downVoters([metadata]),
       shards: [metadata.shard],
-      text: `the metadata shard has no leader: ${sum.served > 0 ? 'mail is still accepted, but ' : ''}nodes cannot join or change address`,
+      text: `the metadata shard has no leader: ${sum.served > 0 ? 'writes are still accepted, but ' : ''}nodes cannot join or change address`,
       cure: restoreQuorum([metadata]),
     });
   }

@@ -15,7 +15,7 @@ import type { Problem } from './problem.ts';
 /** `defersMail`: all shards keep a quorum, but `copies.durability = regions` refuses changes in some. */
 export type LossOutcome = 'survives' | 'defersMail' | 'stops';
 /** `recent`: the mail that has not reached a replica or a standby in another region yet. `all`: some shard has no such copy. */
-export type MailAtRisk = 'none' | 'recent' | 'all';
+export type DataAtRisk = 'none' | 'recent' | 'all';
 
 export interface RegionLoss {
   readonly region: string;
@@ -24,7 +24,7 @@ export interface RegionLoss {
   /** Shards without a quorum afterwards. The metadata shard is not counted, but its loss also makes the outcome `stops`. */
   readonly stoppedShards: number;
   readonly deferringShards: number;
-  readonly mailAtRisk: MailAtRisk;
+  readonly mailAtRisk: DataAtRisk;
   readonly text: string;
 }
 
@@ -68,7 +68,7 @@ class Remainder {
     return new Set(this.#copies(shard).map((node) => this.#regions.get(node))).size < 2;
   }
 
-  mailAtRisk(shard: ShardFact): MailAtRisk {
+  mailAtRisk(shard: ShardFact): DataAtRisk {
     const voters = shard.voters ?? [];
     const outside = voters.filter((node) => this.#regions.has(node));
     if (outside.every((node) => node === shard.witness)) return this.#hasStandbyCopy ? 'recent' : 'all';
@@ -118,15 +118,15 @@ function lossOf(facts: ClusterFacts, region: string): RegionLoss {
   return { ...loss, text: `loss of ${region}: ${serviceText(loss)} · ${riskTexts[mailAtRisk]}` };
 }
 
-const riskTexts: Readonly<Record<MailAtRisk, string>> = {
-  none: 'no accepted mail is lost',
-  recent: 'mail that has not reached another region yet can be lost',
-  all: 'mail that is in no backup can be lost',
+const riskTexts: Readonly<Record<DataAtRisk, string>> = {
+  none: 'no accepted data is lost',
+  recent: 'data that has not reached another region yet can be lost',
+  all: 'data that is in no backup can be lost',
 };
 
 function serviceText({ outcome, stoppedShards, deferringShards }: Omit<RegionLoss, 'text'>): string {
   if (outcome === 'survives') return 'service continues';
-  if (outcome === 'defersMail') return `new mail is deferred in ${formatPlural(deferringShards, 'shard')}`;
+  if (outcome === 'defersMail') return `writes are deferred in ${formatPlural(deferringShards, 'shard')}`;
   if (stoppedShards === 0) return 'the membership cannot change';
   return `${formatPlural(stoppedShards, 'shard')} ${stoppedShards === 1 ? 'stops' : 'stop'}`;
 }

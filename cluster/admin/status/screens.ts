@@ -256,8 +256,8 @@ const replicasText = (count: string): string =>
   count === '?' ? 'unknown replicas' : formatPlural(Number(count), 'replica');
 
 function replicasCell({ isWitness, isStandby, keepsMail, replicas, catchingUp }: MemberFact): string {
-  if (isWitness) return 'witness, no mail';
-  if (!keepsMail) return 'edge, no mail';
+  if (isWitness) return 'witness, no data';
+  if (!keepsMail) return 'edge, no data';
   if (isStandby && replicas === 0) return 'standby, no vote';
   const current = `replicas ${formatCount(replicas - catchingUp)}`;
   return catchingUp === 0 ? current : `${current} · catching up ${formatCount(catchingUp)}`;

@@ -95,7 +95,7 @@ export const diskOlder = (node: string, known: number, shown: number): Operation
 
 export const lastMember = (node: string): OperationError =>
   refused('lastMember', {
-    problem: `Node ${node} is the only node that stores mail.`,
+    problem: `Node ${node} is the only node that stores data.`,
     fix: 'add another node first, starting with "ringpost token create".',
   });
 
@@ -113,8 +113,8 @@ export const keepsNoMail = (node: string): OperationError =>
 
 export const badStandby = (node: string, what: 'a witness' | 'an edge node'): OperationError =>
   refused('badStandby', {
-    problem: `Node ${node} cannot be a standby: it is ${what} and stores no mail.`,
-    fix: 'use a node that stores mail, without --witness and with node.keepsMail = true.',
+    problem: `Node ${node} cannot be a standby: it is ${what} and stores no data.`,
+    fix: 'use a node that stores data, without --witness and with node.keepsMail = true.',
   });
 
 export const standbyHasNoVote = (node: string): OperationError =>
@@ -185,20 +185,20 @@ export const noSuchRegion = (region: string, regions: readonly string[]): Operat
     problem: `No node in region "${region}" can lead. Witnesses, standby nodes and edge nodes never do.`,
     fix:
       regions.length === 0
-        ? 'set node.region on the nodes that store mail, and restart them one at a time.'
+        ? 'set node.region on the nodes that store data, and restart them one at a time.'
         : `use one of these regions: ${regions.join(', ')}.`,
   });
 
 export const tooFewRegions = (regions: readonly string[]): OperationError =>
   refused('tooFewRegions', {
     problem:
-      'copies.durability = regions needs nodes that store mail in two regions, and this cluster has them in ' +
+      'copies.durability = regions needs nodes that store data in two regions, and this cluster has them in ' +
       `${regions.length === 0 ? 'none' : `${regions.join(', ')} only`}. Witnesses and standby nodes do not count.`,
     fix: 'set node.region on each node, and add a node in a second region.',
   });
 
 export const unlabelledNodes = (nodes: readonly string[]): OperationError =>
   refused('unlabelledNodes', {
-    problem: `copies.durability = regions needs the region of every node that stores mail, and it is not set on ${nodes.join(', ')}.`,
+    problem: `copies.durability = regions needs the region of every node that stores data, and it is not set on ${nodes.join(', ')}.`,
     fix: 'set node.region there, and restart one node at a time.',
   });

@@ -35,10 +35,10 @@ export function asPlaced(map: ClusterMap): ClusterMap {
 }
 
 /** Of a node as other servers see it: what the DNS should say of it. */
-export type MailHost = Pick<Duties, 'takesMail' | 'hostname'>;
+export type PublicHost = Pick<Duties, 'takesMail' | 'hostname'>;
 
 /** Couriers run where queues are, so whoever keeps mail sends it, too. */
-export function mailHostsOf({ nodes }: ClusterMap): readonly MailHost[] {
+export function publicHostsOf({ nodes }: ClusterMap): readonly PublicHost[] {
   return nodes
     .filter((node) => node.state !== 'removed' && node.started !== null && !isWitness(node))
     .flatMap(({ duties }) => (duties === undefined ? [] : [duties]))

@@ -25,7 +25,7 @@ const runAgain = 'run the backup again.';
 const endings: Readonly<Record<EndReason, readonly [cause: string, fix: string]>> = {
   ended: ['it was ended, or another backup took over', runAgain],
   expired: [`the backup did not renew it for ${leaseMs / 60_000} minutes`, runAgain],
-  lowDisk: ['a disk is nearly full, and deleted mail must free its space', `free disk space, then ${runAgain}`],
+  lowDisk: ['a disk is nearly full, and deleted data must free its space', `free disk space, then ${runAgain}`],
   tooLarge: ['a change was too large to keep its previous state', runAgain],
   interrupted: ['a failover or a recovery interrupted it', runAgain],
   corrupt: ['stored data failed its checksum', `check the node's log and its disk, then ${runAgain}`],

@@ -11,7 +11,7 @@ export const scrubConfig = configPart({
         min: 0,
         max: 365 * dayMs,
         does:
-          'Time from the start of one background check of all stored rows and messages to the start of the next. ' +
+          'Time from the start of one background check of all stored rows and bodies to the start of the next. ' +
           '0 turns the check off; "ringpost store verify" still works.',
       }),
       bytesPerSecond: sizeBytes({

@@ -104,7 +104,7 @@ void test('one node and two nodes are told what they do not survive', () => {
   );
   const two = factsOf(sample({ nodes: 'n1 n2' }));
   assert.deepEqual(problemsOf(two), []);
-  assert.match(toleranceLines(two).join(' '), /^Two nodes: .*defers mail \(451\) until it returns/);
+  assert.match(toleranceLines(two).join(' '), /^Two nodes: .*defers writes until it returns/);
   assert.match(toleranceLines(two)[1] ?? '', /third machine/);
 });
 
@@ -113,14 +113,14 @@ void test('of two nodes the survivor says that its shards are stopped', () => {
   assert.deepEqual(codes(report), ['nodeDown n2', 'shardsStopped n2', 'metadataLeaderless n2']);
   assert.match(texts(report)[0] ?? '', /1 of 2 replicas$/);
   assert.deepEqual(problemsOf(factsOf(report))[1]?.shards, [0, 1, 2, 3, 4, 5]);
-  assert.match(fixes(report), /no mail is accepted/);
+  assert.match(fixes(report), /no writes are accepted/);
   const growing = sample({
     nodes: 'n1 n2',
     dead: 'n2',
     voters: (shard) => (shard === 0 ? 'n1 n2' : 'n1'),
     leader: (shard) => (shard === 0 ? null : 'n1'),
   });
-  assert.doesNotMatch(fixes(growing), /no mail is accepted/, 'most shards still have one voter');
+  assert.doesNotMatch(fixes(growing), /no writes are accepted/, 'most shards still have one voter');
 });
 
 void test('permanent loss of quorum: promote is offered also where no node has all shards', () => {
@@ -138,7 +138,7 @@ void test('a node that reaches none of several others says what that means', () 
   const cut = { nodes: 'n1 n2 n3', dead: 'n2 n3' };
   assert.equal(
     texts(sample({ ...cut, leader: () => null }))[0],
-    'n1 cannot reach any other node, so it accepts no mail',
+    'n1 cannot reach any other node, so it accepts no writes',
   );
   const some = sample({
     ...cut,

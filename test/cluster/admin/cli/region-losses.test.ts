@@ -36,7 +36,7 @@ void test('three regions survive the loss of any one, at both durability levels'
     assert.deepEqual([codesOf(report), statusJson(report).faultTolerance], [[], 1]);
   }
   const report = cluster('n1=a n2=b n3=c', {}, { leaderRegion: 'a' });
-  assert.match(statusScreen(report), /leaders in a\n +loss of a: service continues · no accepted mail is lost\n/);
+  assert.match(statusScreen(report), /leaders in a\n +loss of a: service continues · no accepted data is lost\n/);
   assert.match(membersScreen(factsOf(report)), /REGION/);
 });
 

@@ -21,7 +21,7 @@ void test('with durability regions, the last node of the second region can only 
   const map = mapIn('a1 a2 b1 w!', { durability: 'regions' });
   assert.throws(() => warningsOf(map, { kind: 'leave', node: b1 }), { code: 'lastOfRegion' });
   assert.throws(() => warningsOf(map, { kind: 'standby', node: b1, isStandby: true }), { code: 'lastOfRegion' });
-  assert.match(warningsOf(map, { kind: 'remove', node: b1 }), /new mail will be refused/);
+  assert.match(warningsOf(map, { kind: 'remove', node: b1 }), /writes will be refused/);
   assert.equal(warningsOf(map, { kind: 'leave', node: nodeId('a2') }), '');
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asPlaced, mailHostsOf } from '../../../../cluster/membership/metadata/duties.ts';
+import { asPlaced, publicHostsOf } from '../../../../cluster/membership/metadata/duties.ts';
 import type { ClusterMap, NodeRecord } from '../../../../cluster/membership/metadata/protocol.ts';
 import { DesiredPlacement } from '../../../../cluster/placement/desired-placement.ts';
 import { shardId } from '../../../../runtime/base/ids.ts';
@@ -38,7 +38,7 @@ void test('a witness is nobody who keeps mail: beside it alone, those who keep n
 
 void test('the DNS is told of all that take mail, and of those that only send it', () => {
   const taking = (hostname: string, takesMail = true) => ({ hostname: `${hostname}.example.org`, takesMail });
-  assert.deepEqual(mailHostsOf(mapWith('e1', 'n1', 's1')), [taking('e1'), taking('n1'), taking('s1', false)]);
+  assert.deepEqual(publicHostsOf(mapWith('e1', 'n1', 's1')), [taking('e1'), taking('n1'), taking('s1', false)]);
   // It has said nothing yet.
-  assert.deepEqual(mailHostsOf(mapOf({ nodes: [{ id: 'old' }] })), []);
+  assert.deepEqual(publicHostsOf(mapOf({ nodes: [{ id: 'old' }] })), []);
 });

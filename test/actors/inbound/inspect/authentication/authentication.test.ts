@@ -283,7 +283,7 @@ void test('authentication: the names of other nodes are protected, and signature
   const { send, world } = await start(t);
   const inspect = world.core.inspect.bind(world.core);
   world.core.inspect = async (topic, argument) =>
-    topic === 'mailHosts' ? [{ hostname: 'mx2.example' }] : inspect(topic, argument);
+    topic === 'publicHosts' ? [{ hostname: 'mx2.example' }] : inspect(topic, argument);
   const message = `Authentication-Results: other.example; spf=pass\r\n${signed('bank.example', fromBank)}`;
   assert.equal(await send(forged.replace('mx.', 'mx2.') + message), 'INBOX');
   assert.deepEqual(world.bodies, [renamed.replace('mx.', 'mx2.') + message]);
