@@ -1,6 +1,6 @@
 /** Defines each KPI by the metrics that it is read from, so that `ringpost stats` and Prometheus show the same numbers. */
-import type { KpisOf } from '../runtime/node/node-kpis.ts';
-import { latencyOf, levelsOf, type LevelName } from '../runtime/observe/kpis/sample.ts';
+import type { KpisOf } from '../actors/operations/kpis/node-kpis.ts';
+import { latencyOf, levelsOf, type LevelName } from '../actors/base/kpi-sample.ts';
 import type { metrics } from './metrics.ts';
 
 type Metrics = typeof metrics;

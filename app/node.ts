@@ -1,5 +1,7 @@
 /** Describes the mail server as an application of the actor runtime. */
 import { acmeCertificates } from './acme-certificates.ts';
+import { restoreAdvice } from '../actors/admin/cluster-wording.ts';
+import { NodeKpis } from '../actors/operations/kpis/node-kpis.ts';
 import { ClientDrain, drainTimesOf } from '../actors/edge/client-drain.ts';
 import { clientListeners } from '../actors/base/config/config.ts';
 import { httpWarnings } from '../actors/base/config/http.ts';
@@ -151,7 +153,8 @@ function plainOptionsOf({ loaded, storeKey, version, log, edges, setUp }: NodePa
     hintedKinds,
     features,
     metrics,
-    kpisOf,
+    kpis: (sources) => new NodeKpis({ ...sources, kpisOf }),
+    restoreAdvice,
     log,
     edges,
     setUp,

@@ -23,8 +23,9 @@ import { guardUploads } from '../runtime/threads/memory-pressure.ts';
 import type { Config } from './config.ts';
 import { composeLogs, needsLogThread } from './logs.ts';
 import { metrics } from './metrics.ts';
-import { enterRehearsal, isRehearsal, rehearsalNotice } from '../runtime/node/rehearsal.ts';
+import { enterRehearsal, isRehearsal } from '../runtime/node/rehearsal.ts';
 import { holdsRehearsal, requireApplication } from '../runtime/store/data-directory.ts';
+import { rehearsalNotice } from '../actors/admin/cluster-wording.ts';
 
 /** A witness must fit in 256 MB, and no mail waits for its worker. So the worker frees the garbage of its start at once. */
 const witnessWorkerHeap = { workingBytesMax: 0 };

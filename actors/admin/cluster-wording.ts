@@ -1,4 +1,4 @@
-/** What the commands of the cluster mean for mail. The cluster itself words them for any actors. */
+/** What the commands and states of the cluster mean for mail. The cluster itself words them for any actors. */
 
 export const clusterWording = {
   help: {
@@ -19,9 +19,19 @@ export const clusterWording = {
   promotionRisks: {
     ofSeveral: ['If that replica is behind, outbound mail that was already delivered may be delivered again.'],
     ofLoss: [
+      '--accept-loss permanently discards the missing mail, accounts, addresses, domains and settings.',
       'Mail for a lost domain, address or mailbox is rejected permanently (5xx). Lost settings return to their defaults.',
       'Block port 25 until you have repeated every "ringpost set", "domain add", "account add" and "address add".',
       'Do not remove accounts first: "account add" finds the remaining mail, unless both the domain and the address were lost.',
     ],
   },
 };
+
+/** The fix for damage that no other node can repair. */
+export const restoreAdvice = '"ringpost mailbox restore" or "ringpost restore" can bring the data back from a backup.';
+
+/** The work that waits while the time of a node is not confirmed. */
+export const delayedByClock =
+  'scheduled mail, bounces by age, and the removal of deleted mail, old backups, objects and logs';
+
+export const rehearsalNotice = 'This node sends no mail and changes nothing outside its own cluster.';

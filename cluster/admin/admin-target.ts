@@ -1,7 +1,6 @@
 /** Adds the calls that administer and observe the whole cluster to the target of a node's edges. */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { certificatesPort } from '../../runtime/node/certificates-port.ts';
-import { kpiPort } from '../../runtime/node/kpi-port.ts';
 import { logsApi } from '../../runtime/observe/logs/api.ts';
 import type { CoreTarget } from '../../runtime/threads/core-target.ts';
 import type { Liveness } from '../membership/liveness/liveness.ts';
@@ -16,6 +15,7 @@ import { BulletinBoard, bulletinTopic } from './status/bulletin-board.ts';
 import { withLogSearch } from './status/log-search.ts';
 import { withMergedReports } from './status/merged-report.ts';
 import { withNodeHealth } from './status/node-health.ts';
+import { kpiTopics } from '../../runtime/node/kpi-sampling.ts';
 
 export interface AdminTargetParts extends Omit<EdgeTargetParts, 'peerTopics'> {
   readonly liveness: Liveness;
@@ -31,8 +31,8 @@ const peerTopics = [
   listenersApi.own.name,
   certificatesPort.ownCoverage.name,
   bulletinTopic,
-  kpiPort.recent.name,
-  kpiPort.history.name,
+  kpiTopics.recent,
+  kpiTopics.history,
   logsApi.search.name,
   ...repairPeerTopics,
 ];

@@ -99,7 +99,10 @@ export class Registrar {
     } catch (thrown) {
       const error = errorData(thrown);
       if (error.code !== this.#error?.code)
-        log.warn({ code: error.code }, `could not update the service registry; clients are not affected. ${error.text}`);
+        log.warn(
+          { code: error.code },
+          `could not update the service registry; clients are not affected. ${error.text}`,
+        );
       this.#isRegistered = false;
       this.#error = error;
       this.#failures++;

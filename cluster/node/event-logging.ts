@@ -9,7 +9,11 @@ type LoggedEvents = Pick<
   'refused' | 'undeliverable' | 'alive' | 'shouldLead' | 'damage' | 'waits' | 'led' | 'regressed' | 'peerDiverged'
 >;
 
-export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEvents {
+export function loggedEvents(
+  log: Logger,
+  reporting: StatusReporter,
+  restoreAdvice = '"ringpost restore" can bring the data back from a backup.',
+): LoggedEvents {
   /** The peers that were logged since they were last down. */
   const regressed = new Set<string>();
   const divergedReplicas = new Set<string>();
@@ -56,7 +60,7 @@ export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEven
           ? `shard ${shard}: ${what}; repairing it from the other nodes`
           : {
               problem: `shard ${shard}: ${what}; no other node can repair it.`,
-              fix: 'check the disk of this node. "ringpost mailbox restore" or "ringpost restore" can bring the data back from a backup.',
+              fix: `check the disk of this node. ${restoreAdvice}`,
             },
       );
       log.error({ shard }, text);

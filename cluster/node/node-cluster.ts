@@ -73,6 +73,8 @@ export interface NodeClusterOptions {
   /** Kinds of actors whose changes other nodes are told of. */
   readonly hintedKinds: readonly string[];
   readonly log: Logger;
+  /** A sentence that names the application's commands for getting damaged data back. */
+  readonly restoreAdvice?: string;
   /** Makes the listeners refuse new sessions, until it is called with null. */
   readonly closeFor: (reason: string | null) => void;
   /** Called when this leaving node has handed over all its replicas and should stop. */
@@ -370,7 +372,7 @@ export class NodeCluster {
       isWitness,
       found: role === 'joined' ? undefined : (commands) => this.#state.found(commands, this.#about),
       events: {
-        ...loggedEvents(log, this.#reporting),
+        ...loggedEvents(log, this.#reporting, this.#o.restoreAdvice),
         mapChanged: (map) => this.#mapChanged(map),
         movedOff: () => this.#o.movedOff(),
         gone: (isKnown) => this.#state.gone(isKnown),

@@ -56,7 +56,7 @@ export const isKindNotReady = (error: unknown): boolean =>
 export const searchUnfinished = (): OperationError =>
   tryLater('searchUnfinished', {
     problem: 'There are too many events to search within the time limit.',
-    fix: 'look up the message by the ID in its 250 reply.',
+    fix: 'look up the subject by its ID.',
   });
 
 export const bodyNotHere = (hash: string): OperationError =>

@@ -23,9 +23,9 @@ const clockConfirm = adminRow({
 
 export const clockAdmin = [clockStatus, clockConfirm];
 
-function describe({ nowMs, machineAheadMs, jump }: ClockStatus): string {
+function describe({ nowMs, machineAheadMs, jump }: ClockStatus, waiting?: string): string {
   if (jump !== null) {
-    const { what, cure } = jumpWarning(jump, nowMs);
+    const { what, cure } = jumpWarning(jump, nowMs, waiting);
     return `The time is not confirmed: ${what}.\nFix: ${cure}.`;
   }
   const time = `The time is ${formatTime(nowMs)}, and nothing waits for confirmation.`;
@@ -34,7 +34,8 @@ function describe({ nowMs, machineAheadMs, jump }: ClockStatus): string {
   return `${time}\nThe clock of this machine is ${error}, so the node uses the time of the other nodes.\nFix: synchronize the clock with NTP.`;
 }
 
-export const clockCli: readonly CliRow[] = [
+/** @param waiting see `jumpWarning` */
+export const clockCli = (waiting?: string): readonly CliRow[] => [
   {
     name: 'clock status',
     permission: clockStatus.permission,
@@ -45,7 +46,7 @@ export const clockCli: readonly CliRow[] = [
     needs: 'node',
     async run(cli) {
       const status = await cli.node.call(clockStatus, {});
-      await cli.print(status, () => describe(status));
+      await cli.print(status, () => describe(status, waiting));
     },
   },
   {

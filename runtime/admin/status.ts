@@ -6,7 +6,7 @@ import { formatSize } from '../base/sizes.ts';
 import type { CliRow } from '../cli/cli-row.ts';
 import { formatCount, formatDuration, formatPlural, formatTime } from '../cli/units.ts';
 import { clusterPort, type ClusterSummary, type NodeProblem } from '../node/cluster-port.ts';
-import { isRehearsal, rehearsalNotice } from '../node/rehearsal.ts';
+import { isRehearsal } from '../node/rehearsal.ts';
 import { adminRow, type EndpointContext } from './admin-row.ts';
 
 /** The runtime's part of `core.inspect('status')`. */
@@ -116,7 +116,12 @@ function storeFact(name: string, value: string | number | boolean | null): strin
   return `${words} ${isSize ? formatSize(value) : typeof value === 'number' ? formatCount(value) : String(value)}`;
 }
 
-export function statusLines(status: Overview, given: readonly Fact[], withoutProblems = 'healthy'): string[] {
+export function statusLines(
+  status: Overview,
+  given: readonly Fact[],
+  withoutProblems = 'healthy',
+  rehearsalNotice = 'This node changes nothing outside its own cluster.',
+): string[] {
   const { problems, warnings = [] } = status;
   const facts: Fact[] = [
     ...given,

@@ -32,19 +32,23 @@ export const clockMetrics = {
   },
 } as const satisfies MetricTable;
 
-export function jumpWarning({ byMs, acceptedInMs }: Jump, nowMs: number): NodeProblem {
+/** @param waiting the application's work that needs a confirmed time */
+export function jumpWarning(
+  { byMs, acceptedInMs }: Jump,
+  nowMs: number,
+  waiting = 'the steps that cannot be undone',
+): NodeProblem {
   const size = formatDuration(Math.abs(byMs));
   const cause =
     byMs > 0 ? `the node was stopped for ${size}, or its clock jumped ahead` : `the clock went back by ${size}`;
-  const waiting = 'scheduled mail, bounces by age, and the removal of deleted mail, old backups, objects and logs';
   return {
     code: 'clockUnconfirmed',
-    what: `${cause}. Mail flows, but these wait for up to ${formatDuration(acceptedInMs)}: ${waiting}`,
+    what: `${cause}. Service continues, but these wait for up to ${formatDuration(acceptedInMs)}: ${waiting}`,
     cure: `if it is now ${formatTime(nowMs)}, wait or run "ringpost clock confirm"; otherwise correct the clock`,
   };
 }
 
-export function clockService(clock: Clock, log: Pick<Logger, 'info' | 'warn'>): Service {
+export function clockService(clock: Clock, log: Pick<Logger, 'info' | 'warn'>, waiting?: string): Service {
   let keeper: TimeKeeper;
   const statusOf = (jump: Jump | null): ClockStatus => {
     const nowMs = clock.nowMs();
@@ -54,7 +58,7 @@ export function clockService(clock: Clock, log: Pick<Logger, 'info' | 'warn'>): 
   const jumpSeconds = (): number => (keeper.jump?.byMs ?? 0) / 1_000;
   const report = (jump: Jump | null): void => {
     if (jump === null) return log.info({}, 'the time is confirmed');
-    const { code, what, cure } = jumpWarning(jump, clock.nowMs());
+    const { code, what, cure } = jumpWarning(jump, clock.nowMs(), waiting);
     log.warn({ code }, `${what}. Fix: ${cure}.`);
   };
   return {
@@ -69,7 +73,7 @@ export function clockService(clock: Clock, log: Pick<Logger, 'info' | 'warn'>): 
       clockPort.status.handledBy(() => statusOf(keeper.jump)),
       clockPort.confirm.handledBy(() => statusOf(keeper.confirm())),
     ],
-    warnings: () => (keeper.jump === null ? [] : [jumpWarning(keeper.jump, clock.nowMs())]),
+    warnings: () => (keeper.jump === null ? [] : [jumpWarning(keeper.jump, clock.nowMs(), waiting)]),
     readings: () => ({ ringpost_clock_jump_seconds: jumpSeconds() }),
     levels: async () => ({ clockJumpSeconds: jumpSeconds() }),
   };

@@ -36,9 +36,9 @@ import type { Edges } from './edges.ts';
 import { type NodeFacts, nodeInspections, nodeReadings } from './inspections.ts';
 import { requireFreeAddresses } from './listening.ts';
 import type { RuntimeMetrics } from './metrics.ts';
-import { type KpisOf, NodeKpis } from './node-kpis.ts';
 import { watchSpace } from './space-watch.ts';
 import { storeKeyInspections } from './store-keys.ts';
+import type { KpiSampler, KpiSources } from './kpi-sampling.ts';
 
 /** What is read at each scrape by somebody who reads the store for it. */
 export interface ReadingSource {
@@ -64,7 +64,7 @@ export interface NodeOptions {
   /** The metrics of all subsystems, which include those of the runtime. */
   readonly metrics: RuntimeMetrics;
   /** Absent for a node that records no KPIs. */
-  readonly kpisOf?: KpisOf;
+  readonly kpis?: (sources: KpiSources) => KpiSampler;
   /** Summarises the client traffic for `ringpost status`. */
   readonly traffic?: NodeFacts['traffic'];
   /** Returns the warnings of the subsystems, for `ringpost status`. */
@@ -119,7 +119,7 @@ export class Node {
   #target: CoreTarget | undefined;
   #loopDelay: LoopDelay | undefined;
   #readings: ReadingSource | undefined;
-  #kpis: NodeKpis | undefined;
+  #kpis: KpiSampler | undefined;
   /** Open as long as the node: some of it may have to wait for others. */
   #setUpCore: LocalCore | undefined;
   #endSpaceWatch: (() => void) | undefined;
@@ -279,7 +279,7 @@ export class Node {
   }
 
   #inspections(core: Core): ReadonlyMap<string, Inspection> {
-    const { config, clock, version, inspections, log, kpisOf } = this.#o;
+    const { config, clock, version, inspections, log, kpis } = this.#o;
     const facts: NodeFacts = {
       node: config.node.id,
       version,
@@ -294,16 +294,13 @@ export class Node {
       certificate: () => (this.#hasListeners ? this.#certificate : undefined),
       readings: () => this.#readings?.read() ?? Promise.resolve({}),
     };
-    this.#kpis =
-      kpisOf &&
-      new NodeKpis({
-        core,
-        clock,
-        log,
-        counts: this.#counts,
-        kpisOf,
-        read: (gauges) => nodeReadings(gauges === 'all' ? facts : { ...facts, readings: undefined }),
-      });
+    this.#kpis = kpis?.({
+      core,
+      clock,
+      log,
+      counts: this.#counts,
+      read: (gauges) => nodeReadings(gauges === 'all' ? facts : { ...facts, readings: undefined }),
+    });
     return new Map([
       ...nodeInspections(facts),
       ...storeKeyInspections(core, () => loadStoreKey(config.store, { clock, environment: process.env })),

@@ -9,8 +9,6 @@ import { type OperationError, refused } from '../base/errors.ts';
 
 const sharedName = 'ringpost.rehearsal';
 
-export const rehearsalNotice = 'This node sends no mail and changes nothing outside its own cluster.';
-
 /** Call this before the first thread starts, because threads inherit it. It cannot be undone. */
 export function enterRehearsal(): void {
   setEnvironmentData(sharedName, true);

@@ -18,10 +18,6 @@ export interface LogFields {
   readonly shard?: number;
   /** `caller/seq` of a command. */
   readonly commandId?: string;
-  /** The id that Ringpost gave a message. */
-  readonly mailId?: string;
-  /** The Message-ID header. */
-  readonly messageId?: string | null;
   readonly trace?: string;
   /** A thrown thing, written with its stack and code. */
   readonly err?: unknown;

@@ -6,7 +6,7 @@ import {
   latencyBoundsSeconds,
   latencyOf,
   type Levels,
-} from '../../runtime/observe/kpis/sample.ts';
+} from '../../actors/base/kpi-sample.ts';
 
 /** Midnight, UTC. */
 export const startMs = Date.UTC(2027, 0, 15);

@@ -161,7 +161,7 @@ export const allowances: readonly Allowance[] = [
     because: 'it reads the certificate and its key, and writes the self-signed one',
   },
   { place: 'runtime/observe/host.ts', effects: ['files', 'time'], because: 'it measures the machine and the process' },
-  { place: 'runtime/observe/kpis/', effects: ['files'], because: 'it holds the local KPI history' },
+  { place: 'actors/operations/kpis/', effects: ['files'], because: 'it holds the local KPI history' },
   {
     place: 'runtime/observe/event-loop.ts',
     effects: ['time'],

@@ -12,7 +12,7 @@ import { inMemoryWarning } from '../../../runtime/store/file-system.ts';
 import { interruptible } from './interruption.ts';
 import { contentsOf, damageLines, withProgress } from './restore-report.ts';
 import { openTarget } from './target-options.ts';
-import { rehearsalNotice } from '../../../runtime/node/rehearsal.ts';
+import { rehearsalNotice } from '../cluster-wording.ts';
 
 interface Outcome extends RestoredNode {
   readonly backup: BackupSummary;

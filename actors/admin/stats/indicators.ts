@@ -2,7 +2,7 @@
 import { hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatCount, formatDuration } from '../../../runtime/cli/units.ts';
-import type { Destination, LevelName } from '../../../runtime/observe/kpis/sample.ts';
+import type { Destination, LevelName } from '../../base/kpi-sample.ts';
 import type { Kpis } from './report.ts';
 
 export interface Indicator {

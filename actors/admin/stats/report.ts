@@ -1,6 +1,6 @@
 /** Turns the samples of the nodes into the report that `stats` and `top` print, which is also their JSON. */
 import { formatTime } from '../../../runtime/cli/units.ts';
-import type { NodeSamples } from '../../../runtime/node/kpi-port.ts';
+import type { NodeSamples } from '../../operations/kpis/kpi-port.ts';
 import {
   bounceRate,
   errorRate,
@@ -13,7 +13,7 @@ import {
   mergeOverTime,
   sampleEveryMs,
   timeOf,
-} from '../../../runtime/observe/kpis/sample.ts';
+} from '../../base/kpi-sample.ts';
 
 export interface Period {
   /** A multiple of `stepMs`. */

@@ -1,11 +1,12 @@
 /** The endpoints of `ringpost stats` and `ringpost top`. */
 import { z } from 'zod';
 import { dayMs, durationInSymbols, hourMs, minuteMs } from '../../../runtime/base/durations.ts';
-import { kpiPort, type KpiSurveyRequest } from '../../../runtime/node/kpi-port.ts';
-import { sampleEveryMs } from '../../../runtime/observe/kpis/sample.ts';
+import { type KpiQuery, nodeSamplesOf } from '../../operations/kpis/kpi-port.ts';
+import { sampleEveryMs } from '../../base/kpi-sample.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchNode } from './codes.ts';
 import { type Period, periodOf, type StatsReport, statsReport } from './report.ts';
+import { kpiSurvey, type KpiSurveyRequest } from '../../../runtime/node/kpi-sampling.ts';
 
 const sinceMsMax = 30 * dayMs;
 const stepsMsUsual = [1, 2, 5, 10, 15, 30]
@@ -29,10 +30,14 @@ export function periodProblem(sinceMs: number, stepMs: number): string | null {
   return null;
 }
 
-async function report({ core }: AdminContext, period: Period, request: KpiSurveyRequest): Promise<StatsReport> {
-  const { members, nodes } = await kpiPort.survey.call(core, request);
+async function report(
+  { core }: AdminContext,
+  period: Period,
+  request: KpiSurveyRequest<KpiQuery>,
+): Promise<StatsReport> {
+  const { members, nodes } = await kpiSurvey.call(core, request);
   if (request.node !== null && nodes.length === 0) throw noSuchNode(request.node, members);
-  return statsReport(period, nodes, request.node === null);
+  return statsReport(period, nodes.map(nodeSamplesOf), request.node === null);
 }
 
 const node = z.string().max(255).nullable().default(null);

@@ -22,6 +22,7 @@ import { objectsLine, type ObjectsSummary, objectsSummary } from '../objects/obj
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { suggestionsOf } from './suggestions.ts';
+import { rehearsalNotice } from '../cluster-wording.ts';
 
 /** The result of `core.inspect('status')`. */
 export interface NodeStatus extends OwnStatus {
@@ -145,7 +146,7 @@ export function formatStatus(status: StatusScreen): string {
   ];
   const withoutProblems = alerts.length === 0 ? 'healthy' : `${formatPlural(alerts.length, 'alert')} firing`;
   return [
-    ...statusLines(status, facts, withoutProblems),
+    ...statusLines(status, facts, withoutProblems, rehearsalNotice),
     // A suggestion must not distract from a problem.
     ...(problems.length === 0 ? suggestions : []).flatMap(({ what, cure }) => [
       '',

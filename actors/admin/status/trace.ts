@@ -1,6 +1,6 @@
 /** `ringpost trace`: the history of a message, from the events that actors record in the same write as each change. */
 import { z } from 'zod';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
@@ -115,7 +115,15 @@ async function mailIdsOf(context: AdminContext, subject: string, limit: number):
   // `core.inspect('findEvents', …)` answers the subjects of the events whose detail names that Message-ID.
   const messageId = subject.replace(/^<|>$/g, '');
   const search = { messageId, limit: foundMax, withinMs: searchMsMax };
-  return (await context.core.inspect('findEvents', search)) as readonly string[];
+  try {
+    return (await context.core.inspect('findEvents', search)) as readonly string[];
+  } catch (error) {
+    if (!(error instanceof OperationError) || error.code !== 'searchUnfinished') throw error;
+    throw tryLater('searchUnfinished', {
+      problem: 'There are too many events to search within the time limit.',
+      fix: 'look up the message by the ID in its 250 reply.',
+    });
+  }
 }
 
 /**

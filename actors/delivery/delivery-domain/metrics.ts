@@ -1,5 +1,5 @@
 /** Metrics of the queues and deliveries that this node leads. `queue-gauges.ts` and `outcome-counts.ts` provide them. */
-import { destinations, latencyBoundsSeconds } from '../../../runtime/observe/kpis/sample.ts';
+import { destinations, latencyBoundsSeconds } from '../../base/kpi-sample.ts';
 import type { MetricTable } from '../../../runtime/observe/metric-table.ts';
 
 export const queueMetrics = {

@@ -5,7 +5,7 @@ import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { alertsPort, alertLevels } from '../../../runtime/node/alerts-port.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
-import { kpiPort } from '../../../runtime/node/kpi-port.ts';
+import { kpiPort } from '../kpis/kpi-port.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';

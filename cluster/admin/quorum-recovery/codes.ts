@@ -53,9 +53,7 @@ export const survivorsMissing = (nodes: readonly NodeId[]): OperationError =>
 export const lossNotAccepted = (count: number, shards: string): OperationError =>
   refused('promotionRefused', {
     problem: `No running node has a complete replica of ${formatPlural(count, 'shard')} (${shards}).`,
-    fix:
-      `start a node that has one. If there is none, --accept-loss ${count} permanently discards the missing mail, accounts, ` +
-      'addresses, domains and settings.',
+    fix: `start a node that has one. If there is none, --accept-loss ${count} permanently discards all missing data.`,
   });
 
 export const noLossToAccept = (): OperationError =>

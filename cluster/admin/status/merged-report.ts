@@ -13,12 +13,12 @@ import { isWitness } from '../../membership/metadata/protocol.ts';
 import { backupPort } from '../../../runtime/node/backup-port.ts';
 import { certificatesPort } from '../../../runtime/node/certificates-port.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
-import { kpiPort } from '../../../runtime/node/kpi-port.ts';
 import { clusterApi } from '../api.ts';
 import type { ScatterGather } from '../../rpc/scatter-gather.ts';
 import { surveyKpis } from './kpi-survey.ts';
 import { type Asking, answerOf, surveyNodes } from './node-survey.ts';
 import type { ClusterReport, GroupReport } from './report.ts';
+import { kpiSurvey } from '../../../runtime/node/kpi-sampling.ts';
 
 const lackingOnly = 'lacking';
 
@@ -48,7 +48,7 @@ export function withMergedReports(
   const handlers = new Map([
     clusterApi.report.handledBy(merged),
     clusterPort.summary.handledBy(async () => (await import('./screens.ts')).clusterSummary(await merged())),
-    kpiPort.survey.handledBy(async (request) => surveyKpis(await clusterApi.report.call(target), request, asking)),
+    kpiSurvey.handledBy(async (request) => surveyKpis(await clusterApi.report.call(target), request, asking)),
     // Only the leaders of a node's shards know whether the cluster can do without it.
     clusterApi.orderMembers.handledBy(async (order) => {
       const withReport = { ...order, report: await merged() };

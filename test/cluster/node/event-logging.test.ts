@@ -9,12 +9,13 @@ import { loggedEvents } from '../../../cluster/node/event-logging.ts';
 import { shardId } from '../../../runtime/base/ids.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { id, nowMs, sample } from '../admin/cli/sample-report.ts';
+import { restoreAdvice } from '../../../actors/admin/cluster-wording.ts';
 
 const none = (): never[] => [];
 const ignore = (): void => undefined;
 
 /** n1 of three, with nothing to tell but what it has refused. */
-function refusingNode() {
+function refusingNode(advice?: string) {
   const clock = new FakeClock(nowMs);
   const own = { self: id('n1'), version: '1', incarnation: 1, clusterId: 'cl1', shardCount: 6 };
   const reporting = new StatusReporter({ ...own, clock, meshAddress: () => null });
@@ -22,7 +23,7 @@ function refusingNode() {
   reporting.of(cluster as never, { refusals: none, links: none } as never, { table: none } as never);
   const lines: string[] = [];
   const write = (_fields: object, line: string): number => lines.push(line);
-  const events = loggedEvents({ warn: write, error: write } as never, reporting);
+  const events = loggedEvents({ warn: write, error: write } as never, reporting, advice);
   const status = (): string =>
     statusScreen({ ...sample({ nodes: 'n1 n2 n3' }), nowMs: clock.nowMs(), refusals: reporting.report(null).refusals });
   return { clock, lines, events, status };
@@ -61,4 +62,11 @@ void test('a diverged replica of a peer is logged once', () => {
   for (let i = 0; i < 3; i++) events.peerDiverged?.(id('n2'), shardId(4));
   assert.equal(lines.length, 1);
   assert.match(lines.join(), /^n2 .* shard 4 .*backup salvage/);
+});
+
+void test('damage that no node can repair names the restore commands of the application', () => {
+  const [plain, mail] = [refusingNode(), refusingNode(restoreAdvice)];
+  for (const { events } of [plain, mail]) events.damage?.('a row is corrupt', shardId(4), false);
+  assert.match(plain.lines.join(), /node\. "ringpost restore"/);
+  assert.match(mail.lines.join(), /"ringpost mailbox restore"/);
 });

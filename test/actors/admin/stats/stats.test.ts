@@ -9,7 +9,7 @@ import { dayMs, hourMs, minuteMs } from '../../../../runtime/base/durations.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { notRunning } from '../../../../runtime/cli/codes.ts';
 import type { ScreenEvents, Terminal } from '../../../../runtime/cli/terminal.ts';
-import type { NodeSamples } from '../../../../runtime/node/kpi-port.ts';
+import type { NodeSamples } from '../../../../actors/operations/kpis/kpi-port.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { sampleAt, startMs } from '../../../support/kpi-samples.ts';
 import { loopTurns } from '../../../support/smtp-until.ts';

@@ -6,6 +6,7 @@ import { topicUnknown } from '../../../../cluster/rpc/codes.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { sampleAt } from '../../../support/kpi-samples.ts';
 import { loopTurns } from '../../../support/smtp-until.ts';
+import { nodeSamplesOf } from '../../../../actors/operations/kpis/kpi-port.ts';
 
 void test('a survey tells nodes that are down, silent, broken or older from those that answered', async () => {
   const answers: Record<string, () => Promise<unknown>> = {
@@ -24,7 +25,7 @@ void test('a survey tells nodes that are down, silent, broken or older from thos
   await loopTurns(1);
   clock.advance(2_000);
   assert.deepEqual(
-    (await survey).nodes.map(({ node, state, samples }) => `${node} ${state} ${samples.length}`),
+    (await survey).nodes.map(nodeSamplesOf).map(({ node, state, samples }) => `${node} ${state} ${samples.length}`),
     ['n1 answered 1', 'n2 unsupported 0', 'n3 unanswered 0', 'n4 unanswered 0', 'n10 down 0'],
   );
 });

@@ -4,9 +4,9 @@ import { existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { dayMs, hourMs, minuteMs } from '../../../../runtime/base/durations.ts';
-import { KpiHistory } from '../../../../runtime/observe/kpis/history.ts';
-import { slotBytes } from '../../../../runtime/observe/kpis/ring-file.ts';
-import { countsOf, type KpiSample, latencyOf, levelsOf, timeOf } from '../../../../runtime/observe/kpis/sample.ts';
+import { KpiHistory } from '../../../../actors/operations/kpis/history.ts';
+import { slotBytes } from '../../../../actors/operations/kpis/ring-file.ts';
+import { countsOf, type KpiSample, latencyOf, levelsOf, timeOf } from '../../../../actors/base/kpi-sample.ts';
 import { sampleAt, startMs } from '../../../support/kpi-samples.ts';
 import { tempDir } from '../../../support/process-place.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kpisOf } from '../../../app/kpis.ts';
-import { metrics } from '../../../app/metrics.ts';
-import type { Core } from '../../../runtime/node/core.ts';
-import { NodeKpis } from '../../../runtime/node/node-kpis.ts';
-import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
-import { FakeClock } from '../../support/fake-clock.ts';
+import { kpisOf } from '../../../../app/kpis.ts';
+import { metrics } from '../../../../app/metrics.ts';
+import type { Core } from '../../../../runtime/node/core.ts';
+import { NodeKpis } from '../../../../actors/operations/kpis/node-kpis.ts';
+import { NodeCounts } from '../../../../runtime/observe/metric-table.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
 
 void test('KPIs: a first reading that fails does not fail the start of the node, and is retried', async () => {
   const clock = new FakeClock();

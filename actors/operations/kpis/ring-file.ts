@@ -9,7 +9,7 @@
 import { constants, type FileHandle, open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { parseSample } from './parse.ts';
-import { type KpiSample, mergeOverTime, timeOf } from './sample.ts';
+import { type KpiSample, mergeOverTime, timeOf } from '../../base/kpi-sample.ts';
 
 /** About twice the size of a busy node's sample. It divides the page size, so that no slot spans two pages. */
 export const slotBytes = 2_048;

@@ -1,33 +1,24 @@
 /** Records the KPIs of a running node from its metrics, and answers `kpiPort`. */
 import { join } from 'node:path';
-import type { Clock } from '../base/clock.ts';
-import { minuteMs } from '../base/durations.ts';
-import { refused } from '../base/errors.ts';
-import { observeLoopLag } from '../observe/event-loop.ts';
-import { type HistoryQuery, KpiHistory } from '../observe/kpis/history.ts';
-import { KpiRecorder } from '../observe/kpis/recorder.ts';
-import type { KpiReading } from '../observe/kpis/sample.ts';
-import type { Logger } from '../observe/logger.ts';
-import { type MetricValues, metricValues, type NodeCounts, type Readings } from '../observe/metric-table.ts';
-import type { Core } from './core.ts';
-import type { Inspection } from './core-target.ts';
+import { minuteMs } from '../../../runtime/base/durations.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { observeLoopLag } from '../../../runtime/observe/event-loop.ts';
+import { type HistoryQuery, KpiHistory } from './history.ts';
+import { KpiRecorder } from './recorder.ts';
+import type { KpiReading } from '../../base/kpi-sample.ts';
+import { type MetricValues, metricValues, type NodeCounts } from '../../../runtime/observe/metric-table.ts';
+import type { Inspection } from '../../../runtime/node/core-target.ts';
 import { kpiPort } from './kpi-port.ts';
-import type { RuntimeMetrics } from './metrics.ts';
+import type { KpiSampler, KpiSources } from '../../../runtime/node/kpi-sampling.ts';
 
 /** Picks the KPIs from the metrics of all subsystems. */
 export type KpisOf = (values: MetricValues, counts: NodeCounts) => Pick<KpiReading, 'counts' | 'levels' | 'latency'>;
 
-export interface NodeKpisOptions {
-  readonly core: Pick<Core, 'directory' | 'guard'>;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'info' | 'warn'>;
-  readonly counts: NodeCounts<RuntimeMetrics>;
+export interface NodeKpisOptions extends KpiSources {
   readonly kpisOf: KpisOf;
-  /** Updates `counts` from the workers and reads the gauges: those of the runtime, or all. */
-  readonly read: (gauges: 'runtime' | 'all') => Promise<Readings>;
 }
 
-export class NodeKpis {
+export class NodeKpis implements KpiSampler {
   readonly #o: NodeKpisOptions;
   readonly #startedAtMs: number;
   readonly #recorder: KpiRecorder;

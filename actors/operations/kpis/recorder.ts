@@ -1,6 +1,6 @@
 /** Samples the KPIs of a node every ten seconds, and keeps the last hour in memory. */
-import type { Clock } from '../../base/clock.ts';
-import { type KpiReading, type KpiSample, sampleBetween, sampleEveryMs } from './sample.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { type KpiReading, type KpiSample, sampleBetween, sampleEveryMs } from '../../base/kpi-sample.ts';
 
 export interface KpiRecorderOptions {
   readonly clock: Clock;

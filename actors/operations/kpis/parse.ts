@@ -1,5 +1,5 @@
 /** Validates samples from disk or from another node. Unknown fields are dropped, and missing counts are 0. */
-import { countsOf, type KpiSample, latencyOf, type Levels, levelsOf } from './sample.ts';
+import { countsOf, type KpiSample, latencyOf, type Levels, levelsOf } from '../../base/kpi-sample.ts';
 
 const fieldOf = (value: unknown, name: string | number): unknown =>
   typeof value === 'object' && value !== null ? (value as Record<string | number, unknown>)[name] : undefined;

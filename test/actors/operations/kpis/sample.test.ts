@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseSamples } from '../../../../runtime/observe/kpis/parse.ts';
-import { KpiRecorder } from '../../../../runtime/observe/kpis/recorder.ts';
+import { parseSamples } from '../../../../actors/operations/kpis/parse.ts';
+import { KpiRecorder } from '../../../../actors/operations/kpis/recorder.ts';
 import {
   bounceRate,
   type Counts,
@@ -12,7 +12,7 @@ import {
   mergeOverNodes,
   mergeOverTime,
   sampleBetween,
-} from '../../../../runtime/observe/kpis/sample.ts';
+} from '../../../../actors/base/kpi-sample.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { sampleAt, startMs } from '../../../support/kpi-samples.ts';
 import { loopTurns } from '../../../support/smtp-until.ts';

@@ -6,10 +6,10 @@
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { dayMs, hourMs, minuteMs } from '../../base/durations.ts';
-import type { Logger } from '../logger.ts';
+import { dayMs, hourMs, minuteMs } from '../../../runtime/base/durations.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
 import { RingFile } from './ring-file.ts';
-import { type KpiSample, mergeOverTime, sampleEveryMs, timeOf } from './sample.ts';
+import { type KpiSample, mergeOverTime, sampleEveryMs, timeOf } from '../../base/kpi-sample.ts';
 
 export interface KpiHistoryOptions {
   readonly directory: string;
