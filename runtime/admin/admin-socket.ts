@@ -1,7 +1,4 @@
-/**
- * Where a node's admin API listens: a unix socket in its data directory, so that whoever may read the data may also
- * administer it, and nobody else.
- */
+/** The place of a node's admin API: a Unix socket in its data directory, so that only the owner of the data can administer it. */
 import { closeSync, constants, existsSync, openSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { socketPathBytesMax, socketPathTooLong } from '../cli/codes.ts';
