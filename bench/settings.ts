@@ -78,13 +78,13 @@ export interface Settings {
 }
 
 export const usage = `npm run bench -- <scenario> [flags]
-  --sessions 1,10,50        concurrent SMTP sessions; cluster-scaling: per node
+  --sessions 1,10,50        concurrent SMTP sessions; cluster-scaling: per node; actors: callers
   --size 1,10,100           message size in KiB, headers included; rebalance: size of stored messages, then of other mail
   --mode open|one-per-connection   connection mode (repeatable; default: both in smtp-in, otherwise open)
   --peer postfix|bare       also load this server, in alternating rounds (repeatable); imap: dovecot
   --rounds 5                rounds per server; medians are printed (3 for cluster-scaling and failover)
   --seconds 4               length of a round, after --warmup seconds (default 1)
-  --nodes 3                 smtp-in, cost, failover, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
+  --nodes 3                 smtp-in, cost, failover, actors, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
   --cpu-share 0.25|off      cluster-scaling, cluster-overload: CPU quota of each node, in cores (default: fits this machine)
   --warmup-messages 5000    cost, failover (1000), cluster-scaling, cluster-overload: messages per node before the measurement
   --compare DIR             cost, failover, cluster-scaling: also measure the Ringpost of this checkout
@@ -101,7 +101,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --recipients 100          distinct recipients (1000 for cluster-scaling); --pick round-robin|uniform
   --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox;
                             campaign (10000): recipients of the long run
-  --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts
+  --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts; actors: actors
   --connections 10000       idle-connections, imap-idle (2000); cluster-overload (18000): most sessions of the offer;
                             small-machine (10): IMAP readers
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes

@@ -1,6 +1,7 @@
 /** The table of scenarios. To add one: a file here, and a row. */
 import { accountLists } from './account-lists.ts';
 import { accountsScale } from './accounts-scale.ts';
+import { actors } from './actors.ts';
 import { backup } from './backup.ts';
 import { campaign } from './campaign.ts';
 import { clusterIdle } from './cluster-idle.ts';
@@ -33,6 +34,7 @@ import { standby } from './standby.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['cost', cost],
+  ['actors', actors],
   ['smtp-in', smtpIn],
   ['smtp-checks', smtpChecks],
   ['smtp-out', smtpOut],
