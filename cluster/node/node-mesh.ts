@@ -13,7 +13,7 @@ import type { Marks } from '../identity/boot-records.ts';
 import { channel } from '../mesh/channel-multiplexer.ts';
 import type { Transport } from '../mesh/transport.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
-import { isOfRows } from '../membership/metadata/features.ts';
+import { isKindFeature, isOfRows } from '../membership/metadata/features.ts';
 import type { StatusReporter } from '../admin/status/status-reporter.ts';
 import { loggedEvents } from './event-logging.ts';
 import type { ClusterConfig } from '../membership/config.ts';
@@ -102,7 +102,7 @@ export class NodeMesh {
     const { clusterId } = directory.header;
     const { log, config } = this.#o;
     return new WebSocketTransport({
-      features: this.#o.about.features.filter((name) => !isOfRows(name)),
+      features: this.#o.about.features.filter((name) => !isOfRows(name) && !isKindFeature(name)),
       clock,
       random,
       log,
