@@ -5,12 +5,14 @@
  */
 import { caHash } from '../cluster/identity/certificates.ts';
 import { hasKey, readMembership } from '../cluster/identity/identity-files.ts';
+import { requireRoom } from '../cluster/identity/join-free-space.ts';
 import { parseToken } from '../cluster/identity/token.ts';
 import { splitBundle } from '../cluster/mesh/authority-bundle.ts';
+import { meshListenFailed } from '../cluster/mesh/codes.ts';
 import { systemClock as clock } from '../runtime/base/clock.ts';
 import { type OperationError, tryLater } from '../runtime/base/errors.ts';
 import { systemRandom as random } from '../runtime/base/random.ts';
-import { dnsServersOf } from '../runtime/config/host-ports.ts';
+import { dnsServersOf, formatHostPort } from '../runtime/config/host-ports.ts';
 import type { ConfigSources } from '../runtime/config/load.ts';
 import { requireFreeAddresses } from '../runtime/node/listening.ts';
 import { holdsNode, requireNoUnfinishedRestore } from '../runtime/store/data-directory.ts';
@@ -26,7 +28,7 @@ const joinTimedOut = (reasons: string): OperationError =>
 
 /** @throws {OperationError} `badNodeOption`, an unusable address, or the refusal of the cluster */
 export async function joinIfNew(plan: NodePlan, sources: ConfigSources, token: string): Promise<void> {
-  const { data, mesh, join } = plan.config;
+  const { data, mesh, join, store } = plan.config;
   requireNoUnfinishedRestore(data);
   if (holdsNode(data)) return checkMember(plan.config, token);
   const isFounder = mesh.seeds.length === 0 && token === '' && join.role === 'full';
@@ -45,8 +47,12 @@ export async function joinIfNew(plan: NodePlan, sources: ConfigSources, token: s
       'pass listen, seeds and a token from "ringpost token create". The first node of a cluster has neither seeds nor token',
     );
   }
-  if (!isFounder) parseToken(token);
-  await requireFreeAddresses(new Map([['mesh.listen', mesh.listen]]));
+  // The first write of a store would wait for space without a limit.
+  if (isFounder) requireRoom(data, store.freeBytesMin, 'full');
+  else parseToken(token);
+  await requireFreeAddresses(new Map([['mesh.listen', mesh.listen]]), (_key, host, port, error) =>
+    meshListenFailed(formatHostPort({ host, port }), error),
+  );
   if (!isFounder) await joinCluster(plan, sources, token);
 }
 

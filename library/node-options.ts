@@ -64,6 +64,11 @@ export function checkOptions(options: NodeOptions): void {
     if (name !== undefined) throw badNodeOption(`config cannot set ${key}`, `use the option ${name}`);
     if (isRecord(value))
       throw badNodeOption(`config.${key} is an object`, "write each key in full, as in { 'node.zone': 'a' }");
+    if (![value].flat().every((each) => ['string', 'number', 'boolean', 'undefined'].includes(typeof each)))
+      throw badNodeOption(
+        `the value of ${key} is invalid`,
+        'pass a string, a number, a boolean or an array of strings',
+      );
     if (key === 'join.clusterDefaults')
       throw badNodeOption(`${key} applies only to "ringpost start"`, 'remove the key');
   }

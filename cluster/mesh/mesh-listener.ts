@@ -92,7 +92,8 @@ export class MeshListener {
     server.on('clientError', (_error, socket) => void socket.destroy());
     await new Promise<void>((resolve, reject) => {
       server.once('error', (error) => reject(meshListenFailed(formatAddress(place), error)));
-      server.listen({ host: place.host, port: place.port }, resolve);
+      // Workers of node:cluster would otherwise share the port.
+      server.listen({ host: place.host, port: place.port, exclusive: true }, resolve);
     });
     // Too many open files, and the like: it passes, and those who wait come again.
     server.on('error', (error) => this.#options.bug('a mesh listener', error));

@@ -59,11 +59,16 @@ export class CoreCloser {
     return this.#isHalted;
   }
 
+  /** Waits for work that a halted store might never finish. */
+  async unlessHalted(work: unknown): Promise<void> {
+    await Promise.race([this.#halted.promise, work]);
+  }
+
   /** @param steps finish the work in progress. A halt ends the wait for the current one, and skips the others. */
   async close(steps: readonly (() => unknown)[] = []): Promise<void> {
     const endWatch = this.#haltWhenStuck();
     try {
-      for (const step of steps) if (!this.#isHalted) await Promise.race([this.#halted.promise, step()]);
+      for (const step of steps) if (!this.#isHalted) await this.unlessHalted(step());
     } catch (error) {
       this.fatal(error);
     }

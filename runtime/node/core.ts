@@ -140,7 +140,7 @@ export async function openCore(given: CoreOptions): Promise<Core> {
     const { shardCount } = directory.header;
     const guard = new SpaceGuard({ store, clock, ...(freeBytesMin === undefined ? {} : { freeBytesMin }) });
     const bodies = new BodyTracker(store);
-    const reclaim = (): Promise<void> => cluster.log.reclaim().then(() => tree.checkpoint());
+    const reclaim = (): Promise<void> => closer.unlessHalted(cluster.log.reclaim()).then(() => tree.checkpoint());
     let loaded: Promise<StoreCompactor> | undefined;
     const compactor = (): Promise<StoreCompactor> =>
       (loaded ??= import('../store/store-compactor.ts').then(

@@ -11,16 +11,19 @@ import type { Listener } from '../config/listeners.ts';
 import { addressNotHere, addressNotPermitted, addressTaken, addressUnusable } from './codes.ts';
 
 /** @throws {OperationError} `addressTaken`, `addressNotPermitted`, `addressNotHere`, `addressUnusable` */
-export async function requireFreeAddresses(listenersByKey: ReadonlyMap<string, readonly Listener[]>): Promise<void> {
+export async function requireFreeAddresses(
+  listenersByKey: ReadonlyMap<string, readonly Listener[]>,
+  refuse: typeof refusal = refusal,
+): Promise<void> {
   for (const [key, listeners] of listenersByKey) {
-    for (const listener of listeners) await requireFree(key, listener);
+    for (const listener of listeners) await requireFree(key, listener, refuse);
   }
 }
 
-function requireFree(key: string, { host, port }: Listener): Promise<void> {
+function requireFree(key: string, { host, port }: Listener, refuse: typeof refusal): Promise<void> {
   return new Promise((resolve, reject) => {
     const probe = createServer();
-    probe.once('error', (error) => reject(refusal(key, host, port, error)));
+    probe.once('error', (error) => reject(refuse(key, host, port, error)));
     probe.listen({ host, port, exclusive: true }, () => probe.close(() => resolve()));
   });
 }

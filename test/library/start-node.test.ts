@@ -1,0 +1,146 @@
+/** `startNode` with single nodes in this process. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { joinThroughSeeds } from '../../cluster/admin/cli/join-through-seeds.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { type NodeOptions, startNode } from '../../library/runtime.ts';
+import { adminSocketPath } from '../../runtime/admin/admin-socket.ts';
+import { stoppableClock } from '../../runtime/base/clock.ts';
+import { tryLater } from '../../runtime/base/errors.ts';
+import { systemRandom } from '../../runtime/base/random.ts';
+import { formatStoreKey, generateStoreKey } from '../../runtime/store/sealing/store-key.ts';
+import { digestsOf, filesWith } from '../support/directory-content.ts';
+import { FakeClock } from '../support/fake-clock.ts';
+import { atEnd, tempDir } from '../support/process-place.ts';
+import { passing } from '../support/smtp-until.ts';
+import { notebook } from './fixtures/notebook.ts';
+
+async function start(t: TestContext, options: Omit<NodeOptions, 'kinds'>) {
+  const node = await startNode({ kinds: [notebook], log: () => undefined, ...options });
+  atEnd(t, () => node.close());
+  return { ...node, book: node.actor(notebook, 'book') };
+}
+
+void test('bad options are refused before the directory is created', async (t) => {
+  const data = join(tempDir(t), 'data');
+  const [listen, seed] = [`127.0.0.1:${await steadyPort()}`, `127.0.0.1:${await steadyPort()}`];
+  const cases: readonly (readonly [options: object, code: string, message: RegExp])[] = [
+    [{ seed }, 'badNodeOption', /unknown option seed.*use seeds/],
+    [{ data: undefined }, 'badNodeOption', /data is missing/],
+    [{ data: '' }, 'badNodeOption', /data is invalid/],
+    [{ kinds: notebook }, 'badNodeOption', /kinds is invalid/],
+    [{ log: console }, 'badNodeOption', /log is invalid/],
+    [{ listen: 2580 }, 'badNodeOption', /listen is invalid/],
+    [{ listen: 'here' }, 'badConfigValue', /option listen/],
+    [{ listen: '127.0.0.1:0' }, 'badNodeOption', /fixed port/],
+    [{ nodeId: 'First Node' }, 'badConfigValue', /option nodeId/],
+    [{ seeds: [undefined] }, 'badConfigValue', /option seeds/],
+    [{ listen, seeds: [seed] }, 'badNodeOption', /without token/],
+    [{ token: 'x' }, 'badNodeOption', /without listen and seeds/],
+    [{ listen, seeds: [seed], token: 'x' }, 'badToken', /token/],
+    [{ config: { 'join.role': 'witness' } }, 'badNodeOption', /cannot join/],
+    [{ config: { 'node.zones': 'a' } }, 'unknownConfigKey', /node\.zone\?/],
+    [{ config: { node: { zone: 'a' } } }, 'badNodeOption', /each key in full/],
+    [{ config: { 'mesh.listen': listen } }, 'badNodeOption', /use the option listen/],
+    [{ config: { 'store.freeBytesMin': 1n } }, 'badNodeOption', /store\.freeBytesMin/],
+    [{ config: { 'store.freeBytesMin': 'much' } }, 'badConfigValue', /store\.freeBytesMin/],
+    [{ config: { 'store.keyFile': `${data}.key` } }, 'storeKeyUnreadable', /data\.key/],
+  ];
+  for (const [options, code, message] of cases) {
+    await assert.rejects(start(t, { data, ...options }), { name: 'ActorError', code, message, transient: false });
+    assert.equal(existsSync(data), false, String(message));
+  }
+  await assert.rejects(startNode(undefined as never), { code: 'badNodeOption' });
+});
+
+void test('close finishes the accepted calls, and the next start has the name and the rows', async (t) => {
+  const data = tempDir(t);
+  const first = await start(t, { data, nodeId: 'alpha' });
+  await assert.rejects(start(t, { data }), { code: 'dataDirectoryInUse' });
+  const accepted = first.book.ask('write', 'last');
+  const closing = first.close();
+  await assert.rejects(first.book.ask('write', 'late'), { code: 'nodeClosed' });
+  await Promise.all([accepted, closing, first.close(), first.closed]);
+
+  const before = digestsOf(data);
+  await assert.rejects(start(t, { data, nodeId: 'beta' }), { code: 'badNodeOption' });
+  assert.deepEqual(digestsOf(data), before);
+  const second = await start(t, { data });
+  assert.deepEqual([second.nodeId, await second.book.query('read')], ['alpha', ['last']]);
+});
+
+void test('a start that fails releases the directory and the port', async (t) => {
+  const port = await steadyPort();
+  const options = { data: join(tempDir(t), 'data'), listen: `127.0.0.1:${port}` };
+  const whileTaken = async (code: string): Promise<void> => {
+    const other = createServer().listen(port, '127.0.0.1').unref();
+    await once(other, 'listening');
+    await assert.rejects(start(t, options), { code });
+    await once(other.close(), 'close');
+  };
+  await whileTaken('meshListenFailed');
+  assert.equal(existsSync(options.data), false);
+  // The socket is the last step of a start.
+  mkdirSync(adminSocketPath(options.data), { recursive: true });
+  await assert.rejects(start(t, options), /EISDIR/);
+  rmSync(adminSocketPath(options.data), { recursive: true });
+  await whileTaken('meshListenFailed');
+  await (await start(t, options)).book.ask('write', 'served');
+});
+
+void test('a broken invariant halts one node of the process, which can start again', async (t) => {
+  const [data, keyFile] = [tempDir(t), join(tempDir(t), 'key')];
+  writeFileSync(keyFile, formatStoreKey(generateStoreKey(systemRandom, keyFile)));
+  const config = { 'store.keyFile': keyFile };
+  const reported: unknown[] = [];
+  const node = await start(t, { data, config, onFatal: (error) => void reported.push(error) });
+  const neighbour = await start(t, { data: tempDir(t) });
+  await node.book.ask('write', 'acknowledged');
+
+  const calls = [node.book.ask('write', 'before'), node.book.ask('breakInvariant'), node.book.ask('write', 'after')];
+  for (const { status } of await Promise.allSettled(calls)) assert.equal(status, 'rejected');
+  const journals = () => [1, 2].map((part) => readFileSync(join(data, `journal-${part}`)));
+  const atHalt = Buffer.concat(journals());
+  await assert.rejects(node.closed, { code: 'internal', message: /planted/ });
+  await assert.rejects(node.book.query('read'), /planted/);
+  assert.equal(reported.length, 1);
+  assert.ok(atHalt.equals(Buffer.concat(journals())));
+  assert.deepEqual(filesWith(data, 'acknowledged'), []);
+
+  await neighbour.book.ask('write', 'unaffected');
+  const texts = await (await start(t, { data, config })).book.query('read');
+  assert.deepEqual(
+    texts.filter((text) => text !== 'before'),
+    ['acknowledged'],
+  );
+});
+
+void test('the clock of a node reports the error of a timer, and leaves no timer after its stop', async () => {
+  const timerCount = () => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
+  const failure = Promise.withResolvers<never>();
+  const clock = stoppableClock(failure.reject);
+  clock.after(0, () => assert.fail('planted'));
+  await assert.rejects(failure.promise, /planted/);
+  const before = timerCount();
+  clock.after(60_000, () => undefined);
+  clock.stop();
+  clock.after(60_000, () => undefined);
+  assert.equal(timerCount(), before);
+});
+
+void test('a join with a deadline ends with the reasons of its last round', async () => {
+  const clock = new FakeClock();
+  const joining = joinThroughSeeds({
+    seeds: ['a', 'b'],
+    lookUp: async (seed) => [seed],
+    join: (address) => Promise.reject(tryLater('memberUnreachable', `${address} is down.`)),
+    clock,
+    tell: () => undefined,
+    deadline: { afterMs: 60_000, error: (reasons) => tryLater('joinTimedOut', reasons) },
+  });
+  await passing(clock, assert.rejects(joining, { code: 'joinTimedOut', message: 'a is down. b is down.' }), 1_000);
+});
