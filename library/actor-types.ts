@@ -66,7 +66,7 @@ type Synchronous<F> = 0 extends 1 & Answer<F>
 type AllSynchronous<Table> = { readonly [Name in keyof Table]: Synchronous<Table[Name]> };
 
 /** A table that a definition leaves out is inferred as its constraint, which would accept every name. */
-type Declared<Table> = string extends keyof Table ? Record<never, never> : Table;
+type Declared<Table> = string extends keyof Table ? Readonly<Record<symbol, never>> : Table;
 
 type Input<F> = F extends (context: never, ...input: infer I) => unknown
   ? I extends []

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { Turn } from '../../library/actor-types.ts';
+import type { Turn, View } from '../../library/actor-types.ts';
 import { defineActor } from '../../library/define-actor.ts';
 import { ActorError } from '../../library/errors.ts';
 import { listDeadLetters } from '../../runtime/actor/dead-letters.ts';
@@ -130,15 +130,26 @@ void test('a handler that fails gives its caller the cause, and changes nothing'
 
 void test('a stack overflow during a read is not taken for a corrupt row', async () => {
   const world = await probeWorld();
-  await world.inTurn((turn) => times(100, (at) => turn.put(at, Uint8Array.of(1))));
-  const descend = (turn: Turn, depth: number): number =>
-    (depth % 3 === 0 ? turn.range({ limit: 1 }).length : 0) + descend(turn, depth + 1);
-  for (const start of [0, 1, 2])
-    await assert.rejects(
-      world.inTurn((turn) => descend(turn, start)),
-      { transient: false },
-    );
-  assert.deepEqual(world.bugs, []);
+  await world.inTurn((turn) => turn.put('log', ['line']));
+  const codes = new Set<string>();
+  // Reads at each distance from the end of the stack, so that it overflows in each function of the read.
+  for (let distance = 0; distance < 60; distance++) {
+    const descend = (view: View): number => {
+      let frames = 0;
+      try {
+        frames = descend(view) + 1;
+        if (frames === distance) view.get('log');
+      } catch {
+        // The query fails nevertheless if the read has failed.
+      }
+      return frames;
+    };
+    world.deploy(probe);
+    await world.handle.query('log');
+    world.deploy({ ...probe, queries: { log: descend } });
+    await world.handle.query('log').catch((error: unknown) => codes.add((error as ActorError).code));
+  }
+  assert.deepEqual(codes, new Set(['handlerFailed']));
 });
 
 void test('reads and writes are copies', async () => {
