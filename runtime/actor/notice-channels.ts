@@ -38,6 +38,8 @@ const failedMsMax = 10_000;
  * over a slow link needs minutes, and once more would be once more all of it.
  */
 const answerMsMax = 600_000;
+/** Deliveries end this long after `stop`, because notices may cause notices without end. The rest stay in the outbox. */
+const stoppingMsMax = 2_000;
 
 export interface ChannelsOptions {
   readonly store: ReadableStore;
@@ -65,6 +67,7 @@ export class NoticeChannels {
   #ackWakes = false;
   #underWay = 0;
   #isStopping = false;
+  #stoppedMs = 0;
 
   constructor(options: ChannelsOptions) {
     this.#o = options;
@@ -105,6 +108,7 @@ export class NoticeChannels {
   /** What waits for its next try waits for the next start. */
   stop(): void {
     this.#isStopping = true;
+    this.#stoppedMs = this.#o.clock.monotonicMs();
     for (const ofSource of this.#channels.values()) for (const channel of ofSource.values()) channel.cancelAlarm?.();
   }
 
@@ -158,6 +162,7 @@ export class NoticeChannels {
   }
 
   #drain(channel: NoticeChannel): void {
+    if (this.#isStopping && this.#o.clock.monotonicMs() - this.#stoppedMs > stoppingMsMax) return;
     for (let done = 0; done < burstMax; done++) {
       if (channel.isWaiting || channel.isEnded) return;
       if (channel.flown === channel.queue.length) this.#refill(channel);

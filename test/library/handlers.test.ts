@@ -273,3 +273,17 @@ void test('an older row is upgraded when it is read, and a newer one is a transi
   world.deploy(probe);
   await assert.rejects(world.handle.query('rows'), { code: 'rowTooNew', transient: true });
 });
+
+void test('notices that keep causing notices do not keep the engine from stopping', async () => {
+  const world = await probeWorld();
+  const again = (turn: Turn): void => turn.tell(probe, 'a', 'append', 'again');
+  world.deploy({ ...probe, commands: { run: again }, notices: { append: again } });
+  const started = world.handle.ask('run');
+  world.engine.stop();
+  for (let step = 0; step < 10; step++) {
+    await world.commit();
+    world.clock.advance(500);
+  }
+  await started;
+  assert.deepEqual([world.engine.isDrained, world.countRows(keyspace.outbox)], [true, 1]);
+});
