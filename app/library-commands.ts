@@ -21,6 +21,10 @@ const commandLists: readonly ((facts: ProgramFacts) => Promise<readonly CliRow[]
   async () => (await import('../runtime/admin/store/store.ts')).storeCli,
   async () => [(await import('../runtime/admin/store/verify.ts')).runtimeVerifyCli],
   async () => [(await import('../runtime/admin/store/keygen.ts')).storeKeygenCli],
+  async () => {
+    const { withLibraryHelp } = await import('../actors/admin/backup/library-help.ts');
+    return (await (await import('./features/backup.ts')).default.commands()).map(withLibraryHelp);
+  },
 ];
 
 /** Returns the commands that a command line needs. A command of the mail server that would use `data` is refused. */

@@ -2,7 +2,7 @@
 import { splitSets } from '../actors/base/settings/seeds.ts';
 import { configOf, keepConfig } from '../cluster/admin/cli/forming.ts';
 import { prepareFounding } from '../cluster/identity/founding.ts';
-import { missingFeatures } from '../cluster/membership/metadata/features.ts';
+import { isKindFeature, missingFeatures } from '../cluster/membership/metadata/features.ts';
 import { meshAddress } from '../cluster/mesh/advertised-address.ts';
 import { nextGeneration, ordinalOf } from '../cluster/mesh/generation.ts';
 import { restoreNeedsNewerVersion, settingAtRestore } from '../runtime/backup/restore/codes.ts';
@@ -12,7 +12,7 @@ import { nodeId } from '../runtime/base/ids.ts';
 import { loadStoreKey } from '../runtime/store/sealing/key-source.ts';
 import { configSchema } from './config.ts';
 import { features } from './kinds.ts';
-import { restoreMailStore } from './restore-store.ts';
+import { restoreLibraryStore, restoreMailStore } from './restore-store.ts';
 import { settingCatalogue } from './catalogues.ts';
 
 export const nodeRestorer: NodeRestorer = {
@@ -33,18 +33,20 @@ function formingOf({ sources, node, clock, random }: NodeOrder) {
 async function restore(order: NodeRestore): Promise<RestoredNode> {
   const { reader, clock, random, progress, signal, isRehearsal = false } = order;
   const { id, programVersion, cluster } = reader.summary;
-  const missing = missingFeatures(cluster.features, features);
+  const { clusterId, shardCount, application } = cluster;
+  const isLibrary = application === 'library';
+  // `startNode` checks the kinds of a library cluster.
+  const missing = missingFeatures(cluster.features, features).filter((name) => !(isLibrary && isKindFeature(name)));
   if (missing.length > 0) throw restoreNeedsNewerVersion(id, programVersion, missing);
   const forming = formingOf(order);
   const config = configOf(forming);
   const { data: dataDirectory, store: limits } = config;
-  const { clusterId, shardCount } = cluster;
   const node = nodeId(config.node.id);
   const generation = nextGeneration(Math.max(cluster.generation, ...order.knownGenerations), random);
   const generations = ordinalOf(generation) - ordinalOf(cluster.generation);
   const directory = {
     path: dataDirectory,
-    identity: { clusterId, nodeId: node, shardCount, isRehearsal: isRehearsal || undefined },
+    identity: { application, clusterId, nodeId: node, shardCount, isRehearsal: isRehearsal || undefined },
     clock,
     random,
     // The key need not open what a killed restore has left, because that is removed.
@@ -54,7 +56,7 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
     compresses: limits.compression,
   };
   return await restoreDirectory(directory, async (store, requireSpace) => {
-    const restored = await restoreMailStore({
+    const restored = await (isLibrary ? restoreLibraryStore : restoreMailStore)({
       reader,
       store,
       generations,
@@ -66,10 +68,12 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
       },
     });
     signal.throwIfAborted();
-    const address = meshAddress(config);
+    // A library node gets its address and its configuration from its program.
+    const address = isLibrary ? null : meshAddress(config);
     const place = { dataDirectory, clusterId, node, address: address ?? '', clock };
-    if (order.isTrial !== true) await prepareFounding({ ...place, restored: { generation, features } });
-    const nodeFile = keepConfig(forming, config);
+    const continued = { generation, features: isLibrary ? cluster.features : features };
+    if (order.isTrial !== true) await prepareFounding({ ...place, restored: continued });
+    const nodeFile = isLibrary ? null : keepConfig(forming, config);
     const facts = { clusterId, generation: ordinalOf(generation), node, dataDirectory, meshAddress: address, nodeFile };
     return { ...facts, isRehearsal, ...restored };
   });

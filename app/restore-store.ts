@@ -30,5 +30,12 @@ export function restoreMailStore(restore: StoreRestore): Promise<RestoredStore> 
     ['sign-in', signInRestore],
     ['event-log', eventLogRestore],
   ]);
-  return restoreStore(restore, { kinds, steps, logStart: restoredLogRows });
+  const words = { events: 'the message history', unknownNotice: ', which may have been a delivery,' };
+  return restoreStore(restore, { kinds, steps, words, logStart: restoredLogRows });
+}
+
+/** The same for a library cluster. The command does not have its kinds, so every row is copied unchanged. */
+export function restoreLibraryStore(restore: StoreRestore): Promise<RestoredStore> {
+  const words = { events: 'the events', unknownNotice: '' };
+  return restoreStore(restore, { kinds: new Map(), steps: new Map(), words, logStart: restoredLogRows });
 }

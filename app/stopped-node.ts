@@ -6,6 +6,7 @@ import { readOfflineState } from '../cluster/replication/recovery/offline-state.
 import { repairedChannels } from '../runtime/actor/channel-repair.ts';
 import { groupCount } from '../runtime/actor/shard.ts';
 import { storeSource } from '../runtime/backup/store-source.ts';
+import { isStandalone } from '../runtime/base/embedding.ts';
 import { refused } from '../runtime/base/errors.ts';
 import { openDataDirectory } from '../runtime/store/data-directory.ts';
 import { openNodeStore } from '../runtime/store/node-store.ts';
@@ -17,7 +18,7 @@ export const readStoppedNode: StoppedNodeReader = async (sources, { clock, rando
   const members = await readMembership(config.data);
   if (members === null || members.isWitness === true) {
     throw refused('nothingToSalvage', {
-      problem: `${config.data} is not the data directory of a node that stores mail.`,
+      problem: `${config.data} is not the data directory of a node that stores ${isStandalone() ? 'mail' : 'actors'}.`,
       fix: 'name the directory of the stopped node with --data DIR.',
     });
   }
@@ -35,12 +36,13 @@ export const readStoppedNode: StoppedNodeReader = async (sources, { clock, rando
       fatal: () => undefined,
     });
     try {
-      const { clusterId, shardCount } = directory.header;
+      const { clusterId, shardCount, application } = directory.header;
       const { store, shards, corruptShards } = readOfflineState(tree, groupCount(shardCount));
       // The replicas end at different moments, as in a quorum recovery.
       for (const rows of repairedChannels(store, shardCount).values()) store.apply(rows);
       const { generation, features = [] } = members;
       const facts = {
+        ...(application === 'library' && { application }),
         clusterId,
         generation,
         shardCount,

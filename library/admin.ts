@@ -15,6 +15,7 @@ const endpointTables: readonly (() => Promise<readonly AdminRow[]>)[] = [
   async () => (await import('../runtime/admin/clock.ts')).clockAdmin,
   async () => (await import('../runtime/admin/store/store.ts')).storeAdmin,
   async () => (await import('../runtime/admin/store/verify.ts')).runtimeVerifyAdmin,
+  async () => (await import('../runtime/admin/backup.ts')).cutEndpoints,
 ];
 
 export interface AdminOptions extends Omit<EndpointContext, 'principal'> {

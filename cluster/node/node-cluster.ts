@@ -245,7 +245,7 @@ export class NodeCluster {
       ...regionSettingHandlers(this.#commands),
       clusterPort.publicHosts.handledBy(() => (this.#state.map === null ? [] : publicHostsOf(this.#state.map))),
       scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#state.map, this.#o.config.node.id, query)),
-      clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#state.map)),
+      clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#state.map, this.#parts.directory.header.application)),
       clusterPort.requireFeature.handledBy((name) => {
         if (this.#state.map !== null) requireFeature(this.#state.map, name);
         else if (!isOn(this.#state.identity, name)) throw featureOff(name, []);

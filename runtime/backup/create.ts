@@ -58,7 +58,9 @@ export async function createBackup(job: BackupJob): Promise<BackupSummary> {
     if (writer.replaces !== null) job.onEvent({ kind: 'resuming', backupId: writer.replaces });
     const { startedMs, omitted } = await copyCut(job, cluster, writer, retry);
     const { programVersion, inventory } = job;
-    return await writer.commit({ cluster, programVersion, startedMs, inventory: inventory.finish(), omitted });
+    // A new kind or row version may have turned on between the first reading and the cut.
+    const latest = cluster.application === 'library' ? await retrying(retry, () => job.source.facts()) : cluster;
+    return await writer.commit({ cluster: latest, programVersion, startedMs, inventory: inventory.finish(), omitted });
   } catch (error) {
     // The first error names the cause. A lock that cannot be removed becomes stale and is taken over.
     await writer.abort().catch(() => undefined);

@@ -10,7 +10,11 @@ export interface BackupRow {
   readonly value: Uint8Array;
 }
 
+/** The application whose data a backup holds. Undefined for the Ringpost server. */
+export type BackupApplication = 'library' | undefined;
+
 export interface ClusterFacts {
+  readonly application?: BackupApplication;
   readonly clusterId: string;
   readonly generation: number;
   readonly shardCount: number;
@@ -62,3 +66,5 @@ export interface BackupSource {
 }
 
 export const renewEveryMs = 20_000;
+/** The default limit on what a backup reads from a running cluster. */
+export const defaultBytesPerSecond: number = 64 * 2 ** 20;

@@ -1,9 +1,10 @@
 /** The admin endpoints of the backup commands. */
 import { z } from 'zod';
 import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
+import { backupPermission } from '../../../runtime/admin/backup.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
-import { backupPermission, sourceAdmin } from './source-admin.ts';
+import { sourceAdmin } from './source-admin.ts';
 
 export type BackupSettings = Readonly<Record<string, string>>;
 

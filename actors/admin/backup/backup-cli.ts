@@ -1,6 +1,6 @@
 /** The `ringpost backup` commands. Each loads its implementation when it runs. */
 import type { CliRow, OptionSpec } from '../../../runtime/cli/cli-row.ts';
-import { backupPermission } from './source-admin.ts';
+import { backupPermission } from '../../../runtime/admin/backup.ts';
 import { fromOptions, toOptions, secondOption } from './target-options.ts';
 
 const progressOption: OptionSpec = { flags: '--progress', summary: 'report progress even when not in a terminal' };

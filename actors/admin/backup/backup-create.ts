@@ -1,7 +1,8 @@
 /** `ringpost backup create`: runs the backup job in this process, so that it takes no memory or threads from the node. */
 import { type BackupEvent, createBackup, retryTimeoutMs, type BackupJob } from '../../../runtime/backup/create.ts';
 import type { BackupSummary, Repository } from '../../../runtime/backup/repository/protocol.ts';
-import { problemOf } from '../../../runtime/base/errors.ts';
+import { type BackupApplication, defaultBytesPerSecond } from '../../../runtime/backup/source.ts';
+import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { sizeQuantity } from '../../../runtime/base/quantities.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
@@ -11,48 +12,64 @@ import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatDuration, formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import { incomplete } from './codes.ts';
 import { interruptible } from './interruption.ts';
-import { InventoryBuilder } from './inventory.ts';
+import { inventoryBuilderOf } from './inventory.ts';
 import { nodeSource } from './node-source.ts';
+import { contentsOf } from './restore-report.ts';
 import { recordBackup } from './schedule-admin.ts';
-import { openTarget } from './target-options.ts';
+import { isLibraryNode, openTarget } from './target-options.ts';
 
-const notEncrypted =
-  'warning: This backup is not encrypted. Anyone who can read the target can read all mail, DKIM private keys and ' +
-  'password hashes. To encrypt, run "ringpost backup keygen FILE" and use --key-file FILE with a new target.';
+const notEncrypted = (contents: string): string =>
+  `warning: This backup is not encrypted. Anyone who can read the target can read ${contents}. ` +
+  'To encrypt, run "ringpost backup keygen FILE" and use --key-file FILE with a new target.';
 
 /** All shards in flight fail together, and one line is enough for them. */
 const retryNoteEveryMs = 15_000;
 
 export async function runCreate(cli: Cli, input: Input): Promise<void> {
   const rate = rateOption(cli, input);
-  const { repository, location, settings, isSecond } = await openTarget(cli, input, 'to');
+  const isLibrary = isLibraryNode(cli);
+  const { repository, location, settings, isSecond } = await openTarget(cli, input, 'to', {
+    acceptsLibrary: isLibrary,
+  });
+  const source = nodeSource(cli.node);
+  // No settings were read, so a stopped node has not been noticed yet. The job would wait minutes for it.
+  if (isLibrary) await source.facts().catch(throwIfNotRunning);
   const { isEncrypted } = repository;
   const summary = await writeBackup(cli, input, {
-    source: nodeSource(cli.node),
+    application: isLibrary ? 'library' : undefined,
+    source,
     repository,
-    bytesPerSecond: rate ?? Number(settings['backup.rate']),
+    bytesPerSecond: rate ?? Number(settings['backup.rate'] ?? defaultBytesPerSecond),
     waits: input.flag('wait'),
   });
   const { id, startedMs, finishedMs } = summary;
   const isComplete = summary.omitted.length === 0;
   // An incomplete backup must not clear the alert about an overdue one.
-  if (isComplete) await recordBackup(cli, { target: location, id, startedMs, finishedMs, isEncrypted }, isSecond);
+  if (isComplete && !isLibrary)
+    await recordBackup(cli, { target: location, id, startedMs, finishedMs, isEncrypted }, isSecond);
   await cli.print({ ...summary, target: location, isEncrypted }, describeBackup);
   if (!isComplete) throw incomplete(id);
 }
 
+function throwIfNotRunning(error: unknown): void {
+  if (error instanceof OperationError && error.code === 'notRunning') throw error;
+}
+
+interface BackupOrder extends Pick<BackupJob, 'source' | 'bytesPerSecond' | 'waits'> {
+  readonly repository: Repository;
+  readonly application: BackupApplication;
+}
+
 /** Runs the job with a progress display, until it ends or is interrupted. */
-export function writeBackup(
-  cli: Cli,
-  input: Input,
-  job: Pick<BackupJob, 'source' | 'bytesPerSecond' | 'waits'> & { readonly repository: Repository },
-): Promise<BackupSummary> {
-  if (!job.repository.isEncrypted) cli.note(notEncrypted);
+export function writeBackup(cli: Cli, input: Input, { application, ...job }: BackupOrder): Promise<BackupSummary> {
+  const isLibrary = application === 'library';
+  if (!job.repository.isEncrypted)
+    cli.note(notEncrypted(isLibrary ? 'all rows' : 'all mail, DKIM private keys and password hashes'));
   const progress = startProgress(cli.io, cli.clock, 'MiB read', input.flag('progress'));
-  return interruptible(cli, 'backup', (signal) =>
+  return interruptible(cli, isLibrary ? 'library backup' : 'backup', (signal) =>
     createBackup({
       ...job,
-      inventory: new InventoryBuilder(),
+      inventory: inventoryBuilderOf(application),
       clock: cli.clock,
       programVersion: cli.version,
       signal,
@@ -99,7 +116,7 @@ export function describeBackup(
   ];
   return [
     `Backup ${backup.id} written to ${backup.target} in ${formatDuration(backup.finishedMs - backup.startedMs)}.`,
-    `Contents: ${contents.join(', ')} (${formatSize(backup.dataBytes)}).`,
+    `Contents: ${backup.cluster.application === 'library' ? contentsOf(backup) : contents.join(', ')} (${formatSize(backup.dataBytes)}).`,
     `Added to the target: ${formatSize(backup.addedBytes)}, ${backup.isEncrypted ? 'encrypted' : 'not encrypted'}.`,
     ...backup.omitted.map((line) => `Missing: ${safeText(line)}`),
   ].join('\n');

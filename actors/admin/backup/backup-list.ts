@@ -1,21 +1,29 @@
 /** `ringpost backup list`. */
+import type { BackupSummary } from '../../../runtime/backup/repository/protocol.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
+import type { Column } from '../../../runtime/cli/table.ts';
 import { formatCount, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { manifestsDamaged } from './codes.ts';
 import { openTarget } from './target-options.ts';
 
+const countColumn = (topic: string): Column<BackupSummary> => ({
+  title: topic.toUpperCase(),
+  align: 'right',
+  cell: (row) => formatCount(row.inventory[topic]?.count ?? 0),
+});
+
 export async function runList(cli: Cli, input: Input): Promise<void> {
-  const { repository, location } = await openTarget(cli, input, 'from');
+  const { repository, location } = await openTarget(cli, input, 'from', { acceptsLibrary: true });
   const { backups, damaged } = await repository.list();
+  const topics = repository.application === 'library' ? ['rows', 'timers'] : ['accounts', 'messages'];
   await cli.printList({
     rows: backups,
     columns: [
       { title: 'ID', cell: (row) => row.id },
       { title: 'STARTED', cell: (row) => formatTime(row.startedMs) },
-      { title: 'ACCOUNTS', align: 'right', cell: (row) => formatCount(row.inventory.accounts?.count ?? 0) },
-      { title: 'MESSAGES', align: 'right', cell: (row) => formatCount(row.inventory.messages?.count ?? 0) },
+      ...topics.map(countColumn),
       { title: 'SIZE', align: 'right', cell: (row) => formatSize(row.dataBytes) },
       { title: 'ADDED', align: 'right', cell: (row) => formatSize(row.addedBytes) },
       { title: '', cell: (row) => (row.omitted.length === 0 ? '' : 'incomplete') },

@@ -12,7 +12,9 @@ import { openTarget } from './target-options.ts';
 const example = '--keep daily=7,weekly=4,monthly=12';
 
 export async function runPrune(cli: Cli, input: Input): Promise<void> {
-  const { repository, settings } = await openTarget(cli, input, 'from');
+  const { repository, settings } = await openTarget(cli, input, 'from', { acceptsLibrary: true });
+  if (repository.application === 'library' && input.option('keep') === null)
+    throw wrongUsage({ problem: 'A library cluster has no retention policy.', fix: `add ${example}.` });
   const keep = policyOf(input.option('keep') ?? settings['backup.keep']);
   const isDryRun = input.flag('dry-run');
   if (keep === 'all') {

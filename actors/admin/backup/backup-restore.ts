@@ -1,6 +1,5 @@
 /** `ringpost restore`: creates the first node of a new cluster generation from a backup. */
 import type { BackupSummary } from '../../../runtime/backup/repository/protocol.ts';
-import { restoreIncomplete } from '../../../runtime/backup/restore/codes.ts';
 import type { NodeRestorer, RestoredNode } from '../../../runtime/backup/restore/node-restore.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
@@ -9,6 +8,7 @@ import { sourcesOf } from '../../../runtime/cli/node-rows.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { isInstalledData, startCommandFor } from '../../../runtime/config/installation.ts';
 import { inMemoryWarning } from '../../../runtime/store/file-system.ts';
+import { restoreIncomplete } from './codes.ts';
 import { interruptible } from './interruption.ts';
 import { contentsOf, damageLines, withProgress } from './restore-report.ts';
 import { openTarget } from './target-options.ts';
@@ -20,8 +20,8 @@ interface Outcome extends RestoredNode {
   readonly isStoreEncrypted: boolean;
 }
 
-const dropsEncryption =
-  'the restored node will store all mail unencrypted. To avoid that, run "ringpost store keygen FILE", and restore ' +
+const dropsEncryption = (isMail: boolean): string =>
+  `the restored node will store all ${isMail ? 'mail' : 'rows'} unencrypted. To avoid that, run "ringpost store keygen FILE", and restore ` +
   'into an empty directory with --set store.keyFile=FILE.';
 
 export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer): Promise<void> {
@@ -29,7 +29,12 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
   const { clock, random } = cli;
   const order = { sources: sourcesOf(input, cli.io.environment), node: input.option('node'), clock, random };
   const { isStoreEncrypted } = restorer.check(order);
-  const { repository, location: target } = await openTarget(cli, input, 'from', { usesNode: false });
+  const { repository, location: target } = await openTarget(cli, input, 'from', {
+    usesNode: false,
+    acceptsLibrary: true,
+  });
+  const isMail = repository.application !== 'library';
+  if (!isMail) refuseServerOptions(input);
   const knownGenerations = (await repository.list()).backups.map(({ cluster }) => cluster.generation);
   const outcome = await interruptible(cli, 'restore', async (signal): Promise<Outcome> => {
     const reader = await repository.read(input.option('backup'));
@@ -38,7 +43,7 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
       // Printed before any mail is written. An older backup does not describe its node, so its own encryption is the hint.
       if (!isStoreEncrypted && (original ?? repository.isEncrypted))
         cli.note(
-          `warning: The ${original === true ? 'original node was' : 'backup is'} encrypted, but ${dropsEncryption}`,
+          `warning: The ${original === true ? 'original node was' : 'backup is'} encrypted, but ${dropsEncryption(isMail)}`,
         );
       const restored = await withProgress({ cli, input, signal }, 'restored', (progress) =>
         restorer.restore({
@@ -60,7 +65,26 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
   // The file may be that of the original, and name its data directory.
   const place = `${config === null ? '' : `--config ${config} `}--data ${outcome.dataDirectory}`;
   await cli.print(outcome, () => describe(outcome, place));
-  if (outcome.lost.length + outcome.damaged.length > 0) throw restoreIncomplete(outcome.backup.id);
+  if (outcome.lost.length + outcome.damaged.length > 0) throw restoreIncomplete(outcome.backup.id, isMail);
+}
+
+/** The keys that the restore itself reads. Any other would be lost, because a library node has no configuration file. */
+const restoreKey = /^\s*((store|s3|httpClient)\.|(data|node\.id)\s*=)/;
+
+function refuseServerOptions(input: Input): void {
+  if (input.flag('rehearsal')) {
+    throw wrongUsage({
+      problem:
+        '--rehearsal does not apply to the backup of a library cluster, because Ringpost cannot limit what your program does.',
+      fix: 'leave it out, or test the backup with "ringpost backup verify".',
+    });
+  }
+  const unused = input.options('set').find((set) => !restoreKey.test(set));
+  if (unused === undefined) return;
+  throw wrongUsage({
+    problem: `--set ${unused.split('=')[0]} has no effect on the restore of a library cluster.`,
+    fix: 'leave it out, and configure the node with the options of startNode.',
+  });
 }
 
 function warningsOf({ backup, dataDirectory }: Outcome, nowMs: number): string[] {
@@ -81,12 +105,23 @@ function describe(outcome: Outcome, place: string): string {
     `Review them with: ringpost queue list --state held ${place}`,
     `Release them with: ringpost queue release --all --yes ${place}`,
   ];
-  return [
-    `Restored ${outcome.lost.length === 0 ? '' : 'the intact part of '}backup ${backup.id} of ${formatTime(backup.startedMs)} (${contentsOf(backup.inventory)}).`,
+  const common = [
+    `Restored ${outcome.lost.length === 0 ? '' : 'the intact part of '}backup ${backup.id} of ${formatTime(backup.startedMs)} (${contentsOf(backup)}).`,
     ...damageLines(outcome.damaged, outcome.lost),
     `${node} is the first node of generation ${generation} of cluster ${clusterId}.`,
     `Data directory: ${dataDirectory}`,
     `Encryption at rest: ${outcome.isStoreEncrypted ? 'on' : 'off (--set store.keyFile=FILE turns it on)'}`,
+  ];
+  if (backup.cluster.application === 'library') {
+    const key = outcome.isStoreEncrypted ? ', and the store key in config' : '';
+    return [
+      ...common,
+      `Start your program with this directory as data${key}. Pass no seeds and no token.`,
+      'Pending notices and due timers then run. Other nodes join with empty directories and a new token.',
+    ].join('\n');
+  }
+  return [
+    ...common,
     ...(nodeFile === null ? [] : [`Configuration: ${nodeFile}`]),
     `Mesh address: ${meshAddress ?? 'off (other nodes cannot connect)'}`,
     `Start it with: ${isInstalledData(dataDirectory) ? startCommandFor(dataDirectory) : `ringpost start ${place}`}`,

@@ -42,7 +42,10 @@ async function runSalvage(cli: Cli, input: Input, read: StoppedNodeReader): Prom
   if (input.option('to') === null) throw wrongUsage('Specify a new backup target with --to TARGET.');
   const { describeBackup, writeBackup } = await import('./backup-create.ts');
   await read(sourcesOf(input, cli.io.environment), cli, async (source, shards, corruptShards) => {
-    const { repository, location: target } = await openTarget(cli, input, 'to', { usesNode: false });
+    const { application } = await source.facts();
+    const isLibrary = application === 'library';
+    const use = { usesNode: false, acceptsLibrary: isLibrary };
+    const { repository, location: target } = await openTarget(cli, input, 'to', use);
     const { backups } = await repository.list().catch((error: unknown) => {
       if (error instanceof OperationError && error.code === 'backupTargetEmpty') return { backups: [] };
       throw error;
@@ -54,14 +57,25 @@ async function runSalvage(cli: Cli, input: Input, read: StoppedNodeReader): Prom
         fix: 'name a new target with --to.',
       });
     }
-    const summary = await writeBackup(cli, input, { source, repository, bytesPerSecond: 0 });
+    const summary = await writeBackup(cli, input, { application, source, repository, bytesPerSecond: 0 });
+    const from = `--from ${target} --key-file ${input.option('key-file') ?? 'none'}`;
     await cli.print({ ...summary, target, isEncrypted: repository.isEncrypted, shards }, (backup) =>
       [
         describeBackup(backup),
         `The node had ${shards} of ${summary.cluster.shardCount} shards.`,
-        `For each account, run on a node of the cluster: ringpost mailbox restore ADDRESS --from ${target} --key-file ${input.option('key-file') ?? 'none'}`,
+        isLibrary
+          ? `Its shards may end at different moments. To read them, run: ringpost restore ${from} --data DIR`
+          : `For each account, run on a node of the cluster: ringpost mailbox restore ADDRESS ${from}`,
       ].join('\n'),
     );
+    if (isLibrary && corruptShards.length + summary.omitted.length > 0) {
+      const logs = corruptShards.map((shard) => `the log of shard ${shard}`);
+      const corrupt = [...logs, ...(summary.omitted.length === 0 ? [] : ['the listed rows'])].join(', ');
+      throw refused('backupIncomplete', {
+        problem: `Backup ${summary.id} was written without this corrupt data: ${corrupt}.`,
+        fix: 'keep this data directory, and salvage another stopped node.',
+      });
+    }
     if (corruptShards.length > 0) {
       throw refused('backupIncomplete', {
         problem: `Backup ${summary.id} was written, but it may lack the latest mail of these shards, whose log is corrupt: ${corruptShards.join(', ')}.`,

@@ -10,7 +10,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { generateStoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import { interruptible } from './interruption.ts';
-import { InventoryBuilder, inventoryDifferences } from './inventory.ts';
+import { inventoryBuilderOf, inventoryDifferences } from './inventory.ts';
 import { contentsOf, damageLines, withProgress } from './restore-report.ts';
 import { recordVerify } from './schedule-admin.ts';
 import { openTarget } from './target-options.ts';
@@ -35,7 +35,7 @@ interface Findings {
 }
 
 export async function runVerify(cli: Cli, input: Input, restorer: NodeRestorer): Promise<void> {
-  const { repository, location: target, isSecond } = await openTarget(cli, input, 'from');
+  const { repository, location: target, isSecond } = await openTarget(cli, input, 'from', { acceptsLibrary: true });
   const findings = await interruptible(cli, 'verification', async (signal): Promise<Findings> => {
     const run = { cli, input, signal };
     const reader = await repository.read(input.option('backup'));
@@ -53,7 +53,7 @@ export async function runVerify(cli: Cli, input: Input, restorer: NodeRestorer):
   });
   const { backup, damaged, lost, differences } = findings;
   const isVerified = damaged.length + lost.length + differences.length === 0;
-  if (isVerified) await recordVerify(cli, { target, id: backup.id }, isSecond);
+  if (isVerified && repository.application !== 'library') await recordVerify(cli, { target, id: backup.id }, isSecond);
   await cli.print({ isVerified, target, ...findings }, () => describe(findings, isVerified));
   if (!isVerified) throw verifyFailed(backup.id, target);
 }
@@ -68,7 +68,7 @@ async function testRestore(run: Run, restorer: NodeRestorer, reader: BackupReade
   const { bodies, damaged, lost } = await withProgress(run, 'restored', (progress) =>
     restorer.restore({ ...order, reader, knownGenerations: [], progress, signal, isTrial: true, storeKey }),
   );
-  const inventory = new InventoryBuilder();
+  const inventory = inventoryBuilderOf(backup.cluster.application);
   let readBytes = 0;
   const problems = await withProgress(run, 'read back', (progress) =>
     checkDirectory(path, {
@@ -85,7 +85,8 @@ async function testRestore(run: Run, restorer: NodeRestorer, reader: BackupReade
 
 function describe({ backup, bodies, damaged, lost, differences }: Findings, isVerified: boolean): string {
   const name = `Backup ${backup.id} of ${formatTime(backup.startedMs)}`;
-  const contents = `${contentsOf(backup.inventory)}, ${formatPlural(bodies, 'message body', 'message bodies')}`;
+  const bodyCount = formatPlural(bodies, 'message body', 'message bodies');
+  const contents = contentsOf(backup) + (backup.cluster.application === 'library' ? '' : `, ${bodyCount}`);
   if (isVerified)
     return `${name} was restored and matches its manifest: ${contents}.\nEvery object at the target is intact.`;
   const isRestorable = lost.length + differences.length === 0;

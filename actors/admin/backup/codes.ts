@@ -2,12 +2,16 @@
 import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 
-export const noTarget = (flag: string, setting: string, hasNode: boolean): OperationError =>
+export const noTarget = (flag: string, reason: string): OperationError =>
   wrongUsage({
-    problem: hasNode
-      ? `No backup target is given, and the setting ${setting} is empty.`
-      : `No backup target is given, and there is no running node to read ${setting} from.`,
+    problem: `No backup target is given, and ${reason}.`,
     fix: `add --${flag} DIRECTORY or --${flag} s3://bucket/prefix.`,
+  });
+
+export const backupOfLibrary = (location: string): OperationError =>
+  refused('backupOfLibrary', {
+    problem: `${location} holds the backups of a program that uses ringpost/runtime, not those of a mail server.`,
+    fix: 'name the target of the mail server. To restore the program\'s data, run "ringpost restore --from TARGET --data DIR".',
   });
 
 export const keyFileUnreadable = (path: string, cause: unknown): OperationError =>
@@ -26,10 +30,11 @@ export const keyFileExists = (path: string): OperationError =>
     fix: 'keep using this key, or choose another file name.',
   });
 
-export type Interruptible = 'backup' | 'restore' | 'verification';
+export type Interruptible = 'backup' | 'library backup' | 'restore' | 'verification';
 
 const afterInterruption: Readonly<Record<Interruptible, string>> = {
   backup: 'It reuses the message bodies that reached the target.',
+  'library backup': 'Earlier backups are unchanged.',
   restore: 'The data directory cannot be started until it has finished.',
   verification: 'The backup is unchanged.',
 };
@@ -50,4 +55,12 @@ export const manifestsDamaged = (location: string): OperationError =>
   refused('backupDamaged', {
     problem: `Some backups at ${location} cannot be read. The listed backups have intact manifests.`,
     fix: 'run "ringpost backup verify" to check the target, and "ringpost backup create" to make a new backup.',
+  });
+
+export const restoreIncomplete = (id: string, isMail: boolean): OperationError =>
+  refused('restoreIncomplete', {
+    problem: `Backup ${id} is damaged. Everything that is intact was restored, and the node can be started.`,
+    fix: isMail
+      ? 'to get the listed messages back from an older backup, run "ringpost mailbox restore ADDRESS --from TARGET --backup ID".'
+      : 'if the actors must agree with each other, restore an older backup into another directory with --backup ID.',
   });

@@ -7,7 +7,7 @@
  */
 import { hash } from 'node:crypto';
 import type { Inventory } from '../../../runtime/backup/repository/protocol.ts';
-import type { BackupRow } from '../../../runtime/backup/source.ts';
+import type { BackupApplication, BackupRow } from '../../../runtime/backup/source.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
 import { decodeRow } from '../../../runtime/codec/row.ts';
 import { keyParts, keyspace } from '../../../runtime/store/keys.ts';
@@ -43,29 +43,63 @@ const topics: readonly Topic[] = [
 const statePrefix = `${keyspace.state}\0`;
 const digestBits = 128;
 
+class Total {
+  #count = 0;
+  #sum = 0n;
+
+  add(item: string | Uint8Array): void {
+    this.#count++;
+    this.#sum += BigInt(`0x${hash('sha256', item).slice(0, digestBits / 4)}`);
+  }
+
+  finish(): Inventory[string] {
+    const digest = BigInt.asUintN(digestBits, this.#sum).toString(16);
+    return { count: this.#count, digest: digest.padStart(digestBits / 4, '0') };
+  }
+}
+
+export const inventoryBuilderOf = (application: BackupApplication): InventoryBuilder | RawInventoryBuilder =>
+  application === 'library' ? new RawInventoryBuilder() : new InventoryBuilder();
+
 export class InventoryBuilder {
-  readonly #totals = topics.map((topic) => ({ topic, count: 0, sum: 0n }));
+  readonly #totals = topics.map((topic) => ({ topic, total: new Total() }));
 
   /** Ignores rows that belong to no topic. @throws {CorruptRowError} */
   add(rows: Iterable<BackupRow>): void {
     for (const { key, value } of rows) {
       if (!key.startsWith(statePrefix)) continue;
       const [, , kind, ...own] = keyParts(key);
-      const total = this.#totals.find(({ topic }) => topic.kind === kind && topic.row === own[1]);
-      const item = total?.topic.item(decodeRow(value).value as Fields) ?? null;
-      if (total === undefined || item === null) continue;
-      total.count++;
-      total.sum += BigInt(`0x${hash('sha256', JSON.stringify([own, item])).slice(0, digestBits / 4)}`);
+      const found = this.#totals.find(({ topic }) => topic.kind === kind && topic.row === own[1]);
+      const item = found?.topic.item(decodeRow(value).value as Fields) ?? null;
+      if (item !== null) found?.total.add(JSON.stringify([own, item]));
     }
   }
 
   finish(): Inventory {
-    return Object.fromEntries(
-      this.#totals.map(({ topic, count, sum }) => {
-        const digest = BigInt.asUintN(digestBits, sum).toString(16);
-        return [topic.name, { count, digest: digest.padStart(digestBits / 4, '0') }];
-      }),
-    );
+    return Object.fromEntries(this.#totals.map(({ topic, total }) => [topic.name, total.finish()]));
+  }
+}
+
+const rawTopics = {
+  rows: keyspace.state,
+  timers: keyspace.timer,
+  notices: keyspace.outbox,
+  deadLetters: keyspace.deadLetter,
+};
+
+/** The inventory of a library cluster. Its kinds are unknown and a restore changes no row, so the digests cover every byte. */
+class RawInventoryBuilder {
+  readonly #totals = Object.entries(rawTopics).map(([name, space]) => ({ name, space, total: new Total() }));
+
+  add(rows: Iterable<BackupRow>): void {
+    for (const { key, value } of rows) {
+      const found = this.#totals.find(({ space }) => key.startsWith(space));
+      found?.total.add(Buffer.concat([Buffer.from(key, 'latin1'), value]));
+    }
+  }
+
+  finish(): Inventory {
+    return Object.fromEntries(this.#totals.map(({ name, total }) => [name, total.finish()]));
   }
 }
 

@@ -6,15 +6,14 @@ import { nodeWentAway } from '../../../runtime/cli/codes.ts';
 import { unpack } from '../../../runtime/codec/codec.ts';
 import { decodeFrames } from '../mailbox/message-frames.ts';
 import {
-  type BodyHead,
   backupBegin,
-  backupBodies,
   backupEnd,
   backupFacts,
   backupRelease,
   backupRenew,
   backupRows,
-} from './source-admin.ts';
+} from '../../../runtime/admin/backup.ts';
+import { type BodyHead, backupBodies } from './source-admin.ts';
 
 export function nodeSource(node: AdminClient): BackupSource {
   return {

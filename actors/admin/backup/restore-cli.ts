@@ -2,7 +2,7 @@
 import type { NodeRestorer } from '../../../runtime/backup/restore/node-restore.ts';
 import type { CliRow, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { configOptions } from '../../../runtime/cli/node-rows.ts';
-import { backupPermission } from './source-admin.ts';
+import { backupPermission } from '../../../runtime/admin/backup.ts';
 import { fromOptions, secondOption } from './target-options.ts';
 
 const commonOptions: readonly OptionSpec[] = [
@@ -26,7 +26,7 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
         secondOption,
         {
           flags: '--scratch <dir>',
-          summary: 'where to restore; needs space for all mail (default: TMPDIR or /var/tmp)',
+          summary: 'where to restore; needs space for all data (default: TMPDIR or /var/tmp)',
         },
       ],
       examples: [
@@ -44,7 +44,8 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
         'Use it when the whole cluster is lost. The directory must be empty. Other nodes then join with empty directories, ' +
         'and the nodes of the lost cluster are rejected. The outbound queue is held until you release it. A damaged backup ' +
         'restores all that is intact, lists the rest, and exits with status 1. Configuration keys given with --set are saved ' +
-        'in DIR/ringpost.toml. The new store is encrypted only with a store key, such as --set store.keyFile=FILE.',
+        'in DIR/ringpost.toml. The new store is encrypted only with a store key, such as --set store.keyFile=FILE. ' +
+        'The backup of a program that uses ringpost/runtime becomes a directory for startNode.',
       options: [
         ...commonOptions,
         { flags: '--data <dir>', summary: 'empty data directory of the node; created if missing (RINGPOST_DATA)' },

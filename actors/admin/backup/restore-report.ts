@@ -1,5 +1,5 @@
 /** The progress and the lines that `ringpost restore` and `ringpost backup verify` have in common. */
-import type { ByteProgress, Inventory, ObjectDamage } from '../../../runtime/backup/repository/protocol.ts';
+import type { BackupSummary, ByteProgress, ObjectDamage } from '../../../runtime/backup/repository/protocol.ts';
 import type { Loss } from '../../../runtime/backup/restore/protocol.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -23,8 +23,16 @@ export async function withProgress<Result>(
   }
 }
 
-export function contentsOf(inventory: Inventory): string {
+export function contentsOf({ cluster, inventory }: BackupSummary): string {
   const count = (topic: string): number => inventory[topic]?.count ?? 0;
+  if (cluster.application === 'library') {
+    return [
+      formatPlural(count('rows'), 'row'),
+      formatPlural(count('timers'), 'timer'),
+      formatPlural(count('notices'), 'pending notice'),
+      formatPlural(count('deadLetters'), 'dead letter'),
+    ].join(', ');
+  }
   return [
     formatPlural(count('accounts'), 'account'),
     formatPlural(count('folders'), 'folder'),

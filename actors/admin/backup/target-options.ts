@@ -4,9 +4,10 @@ import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { Cli, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { type BackupSettings, backupSettings } from './backup-admin.ts';
-import { noTarget } from './codes.ts';
+import { backupOfLibrary, noTarget } from './codes.ts';
 import { settingPrefixes, type TargetName, targetSetting } from '../../operations/backup/protocol.ts';
 import { offInRehearsal } from '../../../runtime/node/rehearsal.ts';
+import { applicationOf } from '../../../runtime/store/data-directory.ts';
 import type { ObjectStore } from '../../../runtime/objects/object-store.ts';
 
 const accessOptions: readonly OptionSpec[] = [
@@ -43,25 +44,43 @@ export interface OpenedTarget {
   readonly settings: BackupSettings;
 }
 
+interface TargetUse {
+  readonly usesNode?: boolean;
+  /** The command can work with the backups of a library cluster. */
+  readonly acceptsLibrary?: boolean;
+}
+
+/** A library node has no backup settings, and cannot be reached by URL. */
+export const isLibraryNode = (cli: Cli): boolean =>
+  cli.remoteUrl === null && applicationOf(cli.dataDirectory) === 'library';
+
 /** Flags precede settings. With `--from`, the command also works without a node. */
 export async function openTarget(
   cli: Cli,
   input: Input,
   flag: 'from' | 'to',
-  { usesNode = true }: { readonly usesNode?: boolean } = {},
+  { usesNode = true, acceptsLibrary = false }: TargetUse = {},
 ): Promise<OpenedTarget> {
   const given = input.option(flag);
-  const all = usesNode ? await readSettings(cli, flag, given !== null) : null;
+  const hasSettings = usesNode && !isLibraryNode(cli);
+  const all = hasSettings ? await readSettings(cli, flag, given !== null) : null;
   const which = input.flag('second') || (await namesSecond(given, all ?? {})) ? 'second' : 'first';
   const settings = settingsOf(which, all ?? {});
   const key = `${settingPrefixes[which]}target`;
   const text = given ?? (settings['backup.target'] || null);
-  if (text === null) throw noTarget(flag, key, all !== null);
+  if (text === null) {
+    if (!hasSettings) throw noTarget(flag, 'a library node has no setting for one');
+    throw noTarget(flag, all === null ? `there is no running node to read ${key} from` : `the setting ${key} is empty`);
+  }
   if (cli.remoteUrl !== null && given === null && !text.startsWith('s3://')) {
     const fix = `name a target that this machine can reach with --${flag}, or run the command on a node.`;
     throw refused('localOnly', { problem: `${key} (${text}) is a directory on the nodes.`, fix });
   }
-  return await open(cli, input, text, settings, which);
+  const opened = await open(cli, input, text, settings, which);
+  if (opened.repository.application !== 'library') return opened;
+  // The schedule and the retention policy of a mail server must never apply to these backups.
+  if (!acceptsLibrary || given === null) throw backupOfLibrary(opened.location);
+  return { ...opened, settings: {} };
 }
 
 /** Both targets can have the same location on different servers. It then means the first. */

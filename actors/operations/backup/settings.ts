@@ -1,4 +1,5 @@
 /** Cluster-wide settings of the backup schedule and its two targets. */
+import { defaultBytesPerSecond } from '../../../runtime/backup/source.ts';
 import { isAbsolute } from 'node:path';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -97,7 +98,7 @@ const firstTarget: SettingTable = {
   },
   'backup.rate': {
     is: size('a size per second, such as 20M, or none', 0, 2 ** 40),
-    byDefault: String(64 * 2 ** 20),
+    byDefault: String(defaultBytesPerSecond),
     does: 'Limit on the data that a backup reads from the cluster per second. A lower value takes longer and disturbs clients less.',
     permission,
   },

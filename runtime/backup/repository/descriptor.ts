@@ -4,8 +4,9 @@
  */
 import { hash } from 'node:crypto';
 import { type OperationError, refused } from '../../base/errors.ts';
+import type { BackupApplication, ClusterFacts } from '../source.ts';
 import { asBuffer, declaresEncryption } from './blocks.ts';
-import { descriptorName, formatVersion, objectName, parseObjectName } from './layout.ts';
+import { descriptorName, formatOf, formatVersion, objectName, parseObjectName } from './layout.ts';
 import { listManifestIds, loadManifest, newerFormat } from './manifest.ts';
 import { type Loaded, missing, type Target } from './target.ts';
 
@@ -14,11 +15,13 @@ interface Descriptor {
   readonly clusterId: string;
   /** Null if the target is not encrypted. */
   readonly keyId: string | null;
+  readonly application?: BackupApplication;
 }
 
 export interface TargetIdentity {
   /** Null if no cluster has claimed the target. */
   readonly clusterId: string | null;
+  readonly application: BackupApplication;
   /** Why the descriptor cannot be read, or null if it is intact. */
   readonly problem: string | null;
 }
@@ -37,18 +40,19 @@ async function loadDescriptor({ store }: Target): Promise<Loaded<Descriptor>> {
 export async function identifyTarget(target: Target): Promise<TargetIdentity> {
   const loaded = await loadDescriptor(target);
   if ('problem' in loaded) {
-    const clusterId = await clusterOfManifests(target);
-    if (clusterId === null && loaded.problem === missing) await refuseOtherFiles(target);
-    return { clusterId, problem: loaded.problem };
+    const cluster = await clusterOfManifests(target);
+    if (cluster === null && loaded.problem === missing) await refuseOtherFiles(target);
+    return { clusterId: cluster?.clusterId ?? null, application: cluster?.application, problem: loaded.problem };
   }
-  const { format, clusterId, keyId } = loaded.value;
+  const { format, clusterId, keyId, application } = loaded.value;
   if (format > formatVersion) throw newerFormat(target, format);
   if (keyId !== target.codec.keyId) throw keyMismatch(target, keyId !== null);
-  return { clusterId, problem: null };
+  return { clusterId, application, problem: null };
 }
 
 /** Makes the target belong to a cluster, and replaces a lost descriptor. Returns the bytes written. */
-export async function claimTarget(target: Target, clusterId: string): Promise<number> {
+export async function claimTarget(target: Target, cluster: ClusterFacts): Promise<number> {
+  const { clusterId, application } = cluster;
   const { store, codec } = target;
   const identity = await identifyTarget(target);
   if (identity.clusterId !== null && identity.clusterId !== clusterId) {
@@ -58,21 +62,22 @@ export async function claimTarget(target: Target, clusterId: string): Promise<nu
     });
   }
   if (identity.problem === null) return 0;
-  const bytes = withChecksum(JSON.stringify({ format: formatVersion, clusterId, keyId: codec.keyId }));
+  const descriptor: Descriptor = { format: formatOf(application), clusterId, keyId: codec.keyId, application };
+  const bytes = withChecksum(JSON.stringify(descriptor));
   if (identity.problem !== missing) await store.put(descriptorName, bytes);
   else if (!(await store.putIfAbsent(descriptorName, bytes))) {
     // Another process claimed the target first, perhaps for another cluster or with another key.
     if ((await store.get(descriptorName)) === null) throw holdsOtherFiles(target, descriptorName);
-    return claimTarget(target, clusterId);
+    return claimTarget(target, cluster);
   }
   return bytes.length;
 }
 
-async function clusterOfManifests(target: Target): Promise<string | null> {
+async function clusterOfManifests(target: Target): Promise<ClusterFacts | null> {
   let sample: Uint8Array | null = null;
   for (const id of await listManifestIds(target)) {
     const { manifest } = await loadManifest(target, id);
-    if (manifest !== null) return manifest.summary.cluster.clusterId;
+    if (manifest !== null) return manifest.summary.cluster;
     sample ??= await target.store.get(objectName('backups', id));
   }
   if (sample === null) return null;

@@ -2,8 +2,12 @@
 import type { Random } from '../../base/random.ts';
 import { randomText } from '../../base/ids.ts';
 import type { ObjectInfo, ObjectStore } from '../../objects/object-store.ts';
+import type { BackupApplication } from '../source.ts';
 
-export const formatVersion = 1;
+/** The highest format that can be read. */
+export const formatVersion = 2;
+/** Format 2 adds only `application`. The number stops older versions, which would take the rows for those of the server. */
+export const formatOf = (application: BackupApplication): number => (application === undefined ? 1 : 2);
 export const descriptorName = 'ringpost-backup';
 
 const randomId = /^[0-9a-z]{20}$/;

@@ -1,6 +1,6 @@
 /** The interface to the backups at one target. `docs/internals/backup-format.md` describes how they are stored. */
 import type { RowKey } from '../../store/keys.ts';
-import type { BackupRow, ClusterFacts, Section } from '../source.ts';
+import type { BackupApplication, BackupRow, ClusterFacts, Section } from '../source.ts';
 
 /** Counts and digests of what a backup contains, by topic. `verify` compares them with the restored data. */
 export type Inventory = Readonly<Record<string, { readonly count: number; readonly digest: string }>>;
@@ -99,6 +99,8 @@ export type ByteProgress = (doneBytes: number, totalBytes: number) => void;
 
 export interface Repository {
   readonly isEncrypted: boolean;
+  /** The application of the cluster that owns the target. Undefined if the target is empty. */
+  readonly application: BackupApplication;
   /** Returns the backups, oldest first, and the manifests that cannot be read. */
   list(): Promise<{ readonly backups: readonly BackupSummary[]; readonly damaged: readonly ObjectDamage[] }>;
   /** Starts a backup, and initializes an empty target. Refuses another cluster's target, and one that is locked. */

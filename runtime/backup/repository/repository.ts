@@ -31,7 +31,7 @@ export async function openRepository(store: ObjectStore, options: RepositoryOpti
   const { key, clock, random, processes = systemProcesses(), sizes = defaultPackSizes } = options;
   const codec = new BlockCodec(key, random);
   const target: Target = { store: toleratingUnreadableObjects(store), codec, clock, random, processes, sizes };
-  await identifyTarget(target);
+  const { application } = await identifyTarget(target);
 
   async function ifInitialized<T>(work: () => Promise<T>): Promise<T> {
     const { problem } = await identifyTarget(target);
@@ -41,6 +41,7 @@ export async function openRepository(store: ObjectStore, options: RepositoryOpti
 
   return {
     isEncrypted: key !== null,
+    application,
     list: () => ifInitialized(() => listBackups(target)),
     write: (cluster) => startBackup(target, cluster),
     read: (id) => ifInitialized(() => openBackup(target, id)),

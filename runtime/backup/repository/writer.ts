@@ -8,7 +8,7 @@ import { BodyPacker } from './body-packer.ts';
 import { Column, digestOf } from './body-table.ts';
 import { Uploads } from './concurrency.ts';
 import { claimTarget } from './descriptor.ts';
-import { formatVersion, listFolder, newBackupId, objectName } from './layout.ts';
+import { formatOf, listFolder, newBackupId, objectName } from './layout.ts';
 import { Lock, lockLost } from './locks.ts';
 import { listManifestIds, loadManifest, type Manifest, publishManifest, repairManifests } from './manifest.ts';
 import { loadAvoided } from './notes.ts';
@@ -18,7 +18,7 @@ import { RowWriter } from './row-writer.ts';
 import { encodeJson, putJson, type Target, tryWrite } from './target.ts';
 
 export async function startBackup(target: Target, cluster: ClusterFacts): Promise<BackupWriter> {
-  const descriptorBytes = await claimTarget(target, cluster.clusterId);
+  const descriptorBytes = await claimTarget(target, cluster);
   const id = newBackupId(target.clock.nowMs(), (await listManifestIds(target)).at(-1), target.random);
   const lock = await Lock.acquire(target, 'backup', id);
   try {
@@ -188,7 +188,7 @@ class Writer implements BackupWriter {
       addedBytes: this.addedBytes,
     };
     const manifest: Manifest = {
-      format: formatVersion,
+      format: formatOf(facts.cluster.application),
       summary,
       sections: rows.sections.toSorted((a, b) => a.shard - b.shard),
       rowPacks: rows.usedPacks(),

@@ -31,13 +31,6 @@ export function restoreWriteFailed(path: string, cause: unknown): OperationError
   return refused('restoreWriteFailed', { problem, fix: 'check the disk, then run the command again.' }, cause);
 }
 
-export function restoreIncomplete(id: string): OperationError {
-  return refused('restoreIncomplete', {
-    problem: `Backup ${id} is damaged. Everything that is intact was restored, and the node can be started.`,
-    fix: 'to get the listed messages back from an older backup, run "ringpost mailbox restore ADDRESS --from TARGET --backup ID".',
-  });
-}
-
 export function verifyFailed(id: string, location: string): OperationError {
   return refused('verifyFailed', {
     problem: `The verification of backup ${id} at ${location} failed.`,

@@ -2,9 +2,10 @@
 import { below, keyParts, keyspace, type RowKey } from '../../store/keys.ts';
 import type { ObjectDamage, RowGap } from '../repository/protocol.ts';
 import type { Section } from '../source.ts';
-import type { Loss } from './protocol.ts';
+import type { Loss, LossWords } from './protocol.ts';
 
 export class Damage {
+  readonly words: LossWords;
   readonly #lost: (loss: Loss) => void;
   /** The cluster itself could not supply some rows, and their keys are not recorded. Every actor is then checked. */
   readonly #isAnywhere: boolean;
@@ -12,7 +13,8 @@ export class Damage {
   readonly #referenceGaps = new Set<number>();
   readonly #objects = new Map<string, ObjectDamage>();
 
-  constructor(lost: (loss: Loss) => void, omitted: readonly string[]) {
+  constructor(lost: (loss: Loss) => void, omitted: readonly string[], words: LossWords) {
+    this.words = words;
     this.#lost = lost;
     this.#isAnywhere = omitted.length > 0;
     for (const text of omitted) lost({ kind: 'rows', text: `Not in the backup: ${text}` });
@@ -32,7 +34,7 @@ export class Damage {
     // References can be derived from the rows again, so their loss alone costs nothing.
     if (section === 'references') return void this.#referenceGaps.add(shard);
     this.#rowGaps.set(shard, [...(this.#rowGaps.get(shard) ?? []), gap]);
-    const text = `Shard ${shard} lost its rows from ${placeOf(gap.first)} to ${placeOf(gap.last)}.`;
+    const text = `Shard ${shard} lost its rows from ${placeOf(gap.first, this.words)} to ${placeOf(gap.last, this.words)}.`;
     this.#lost({ kind: 'rows', text });
   }
 
@@ -61,7 +63,6 @@ export class Damage {
 }
 
 const keyspaceNames: Readonly<Record<string, string>> = {
-  [keyspace.event]: 'the message history',
   [keyspace.inbox]: 'the notice counters',
   [keyspace.outboxHead]: 'the notice counters',
   [keyspace.outbox]: 'the pending notices',
@@ -70,8 +71,9 @@ const keyspaceNames: Readonly<Record<string, string>> = {
   [keyspace.deadLetter]: 'the dead letters',
 };
 
-function placeOf(key: RowKey): string {
+function placeOf(key: RowKey, words: LossWords): string {
   const space = key.charAt(0);
+  if (space === keyspace.event) return words.events;
   if (space !== keyspace.state) return keyspaceNames[space] ?? 'an unknown key';
   const [, , kind = 'an actor', actorKey = ''] = keyParts(key);
   return `${kind} ${actorKey}`.trim();

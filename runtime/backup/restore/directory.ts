@@ -14,6 +14,7 @@ import { confirmStore } from '../../node/core.ts';
 import {
   DataDirectory,
   dataFormatVersion,
+  type DataHeader,
   type DataIdentity,
   makeDirectory,
   restoreMarkerName,
@@ -39,7 +40,7 @@ const transactionBytesMax = 64 * 1024 * 1024;
 
 export interface DirectoryRestore {
   readonly path: string;
-  readonly identity: DataIdentity;
+  readonly identity: DataIdentity & Pick<DataHeader, 'application'>;
   readonly clock: Clock;
   readonly random: Random;
   /** Encrypts the new store from its first row. */

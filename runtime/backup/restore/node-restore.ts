@@ -38,7 +38,7 @@ export interface RestoredNode extends RestoredStore {
   readonly dataDirectory: string;
   /** Null if the mesh is off. */
   readonly meshAddress: string | null;
-  /** Null if the configuration is in a file of the operator. */
+  /** Null if the configuration is in a file of the operator, or in the program of a library node. */
   readonly nodeFile: string | null;
 }
 

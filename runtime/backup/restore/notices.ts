@@ -109,7 +109,7 @@ function repairChannels({ batches, damage, shardCount, lost }: NoticeRestore, so
       const key = rowKey([keyspace.outbox, source, target, seq]);
       if (batches.store.has(key)) continue;
       batches.add([runtimeRow(key, damagedNotice(`${source}.${target}.${seq}`))]);
-      const text = `Notice ${seq} from shard ${source} to shard ${target}, which may have been a delivery, is lost.`;
+      const text = `Notice ${seq} from shard ${source} to shard ${target}${damage.words.unknownNotice} is lost.`;
       if (seq > taken) lost({ kind: 'notice', text });
     }
   }

@@ -12,12 +12,21 @@ export interface Lag {
 
 /** Something that a damaged backup could not restore. */
 export interface Loss {
-  readonly kind: 'message' | 'folder' | 'mailbox' | 'account' | 'queueEntry' | 'notice' | 'rows';
+  /** `rows`, `notice`, or a name that the step of an actor gives to its data. */
+  readonly kind: string;
   /** A sentence for the operator. */
   readonly text: string;
   readonly address?: string;
   readonly folder?: string;
   readonly uid?: number;
+}
+
+/** The application's words in the description of a loss. */
+export interface LossWords {
+  /** The name of the events that actors record. */
+  readonly events: string;
+  /** Follows the name of a notice whose content is unknown. */
+  readonly unknownNotice: string;
 }
 
 /** The outbound queue as it was restored. */

@@ -14,7 +14,7 @@ import { BatchedStore } from './batched-store.ts';
 import { Damage } from './damage.ts';
 import { loadBodies, loadRows } from './load.ts';
 import { restoreNotices } from './notices.ts';
-import type { Loss, QueueCounts, RestoreSteps } from './protocol.ts';
+import type { Loss, LossWords, QueueCounts, RestoreSteps } from './protocol.ts';
 import { savedTimeRow, usualStopMsMax } from '../../node/time-keeper.ts';
 
 export interface StoreRestore {
@@ -32,6 +32,7 @@ export interface StoreRestore {
 export interface RestoreParts {
   readonly kinds: ReadonlyMap<string, ActorKind>;
   readonly steps: RestoreSteps;
+  readonly words: LossWords;
   /** Returns the rows that start the log of each shard after the given index. */
   readonly logStart: (lastIndexes: readonly number[], timeMs: number) => readonly StoreOp[];
 }
@@ -51,7 +52,7 @@ export async function restoreStore(restore: StoreRestore, parts: RestoreParts): 
   let doneBytes = 0;
   const loaded = (bytes: number): void => progress?.(Math.min(dataBytes, (doneBytes += bytes)), dataBytes);
   const batches = new BatchedStore(store, beforeWrite);
-  const damage = new Damage(lost, omitted);
+  const damage = new Damage(lost, omitted, parts.words);
   const queue = { held: 0, heldBefore: 0 };
   const common = { ...parts, reader, batches, damage, loaded, lost, queue, shardCount: cluster.shardCount };
 

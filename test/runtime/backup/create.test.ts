@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type BackupEvent, createBackup, retryTimeoutMs, stalledAfterMs } from '../../../runtime/backup/create.ts';
 import { shardsAtOnce } from '../../../runtime/backup/cut-copier.ts';
 import type { BackupSummary, BackupWriter } from '../../../runtime/backup/repository/protocol.ts';
-import { type BackupRow, type BackupSource, renewEveryMs } from '../../../runtime/backup/source.ts';
+import { type BackupRow, type BackupSource, type ClusterFacts, renewEveryMs } from '../../../runtime/backup/source.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -28,6 +28,7 @@ class World {
   readonly missing = new Set<string>();
   readonly corrupt: RowKey[] = [];
   replaces: string | null = null;
+  cluster: ClusterFacts = cluster;
   rowsSeen = 0;
   waits = false;
   stepMs = 100;
@@ -52,7 +53,7 @@ class World {
 
   #source(): BackupSource {
     return {
-      facts: () => this.#call('facts').then(() => cluster),
+      facts: () => this.#call('facts').then(() => this.cluster),
       begin: (_, replaces) => this.#call(`begin ${replaces}`),
       renew: () => this.#call(`renew ${this.clock.monotonicMs()}`),
       readRows: async (_, shard, section, cursor) => {
@@ -229,4 +230,11 @@ void test('lets the cut expire while its target hangs, but not while it waits fo
     [renewsAt(hung, stalledAfterMs / 2), renewsAt(hung, 1.5 * stalledAfterMs), renewsAt(slow, 1.5 * stalledAfterMs)],
     [true, false, true],
   );
+});
+
+void test('the backup of a library cluster records a row version that turned on just before the cut', async () => {
+  const world = new World();
+  world.cluster = { ...cluster, application: 'library', features: ['note@1'] };
+  world.before = (call) => call.startsWith('begin') && (world.cluster = { ...world.cluster, features: ['note@2'] });
+  deepEqual((await world.run()).cluster.features, ['note@2']);
 });

@@ -1,6 +1,10 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { InventoryBuilder, inventoryDifferences } from '../../../../actors/admin/backup/inventory.ts';
+import {
+  InventoryBuilder,
+  inventoryBuilderOf,
+  inventoryDifferences,
+} from '../../../../actors/admin/backup/inventory.ts';
 import { folderKey, type Key, messageKey } from '../../../../actors/user-data/mailbox/rows.ts';
 import type { BackupRow } from '../../../../runtime/backup/source.ts';
 import { encodeRow } from '../../../../runtime/codec/row.ts';
@@ -44,4 +48,13 @@ void test('the inventory notices a lost message, and another UID, flag, body or 
 
 void test('the digest stays what existing manifests hold', () => {
   equal(original.messages?.digest, '778c4b59290def6959948595be40a80f');
+});
+
+void test('the inventory of a library cluster notices a changed row version in a kind that it does not know', () => {
+  const [before, after] = [1, 2].map((version) => {
+    const builder = inventoryBuilderOf('library');
+    builder.add([{ key: rowKey(['s', 0, 'counter', 'visits', 'value']), value: encodeRow(version, 7) }]);
+    return builder.finish();
+  });
+  deepEqual(inventoryDifferences(before!, after!), ['rows: the count is right (1), but the contents differ.']);
 });

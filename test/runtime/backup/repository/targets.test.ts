@@ -66,7 +66,7 @@ void test('an empty target is refused by everything but a backup, and stays empt
 
 void test('a newer format is refused', async () => {
   const world = new World();
-  const line = JSON.stringify({ format: 2 });
+  const line = JSON.stringify({ format: 3 });
   await world.store.put('ringpost-backup', Buffer.from(`${line}\n${hash('sha256', line, 'hex')}\n`));
   await assert.rejects(world.open(), { code: 'backupFormatNewer' });
 });

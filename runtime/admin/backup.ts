@@ -1,0 +1,83 @@
+/**
+ * The admin endpoints through which the backup command reads the rows of a cluster: one for each such method of `BackupSource`.
+ *
+ * They return all data, including secrets, so they need the permission `backup.run` and no other grants them.
+ */
+import { z } from 'zod';
+import { adminRow, type EndpointContext } from './admin-row.ts';
+import { pack } from '../codec/codec.ts';
+import { refuseInRehearsal } from '../node/rehearsal.ts';
+import { storeApi } from '../node/store-api.ts';
+import type { BackupSource, ClusterFacts } from '../backup/source.ts';
+
+export const backupPermission = 'backup.run';
+
+const cutId = z.string().regex(/^[\w.:-]{1,80}$/);
+const shard = z.int().min(0);
+
+export async function sourceOf(context: EndpointContext): Promise<BackupSource> {
+  refuseInRehearsal('make backups');
+  const { cutSource } = await import('../backup/cut-source.ts');
+  return cutSource(context.core, context.clock);
+}
+
+export const backupFacts = adminRow({
+  name: 'backup-facts',
+  permission: backupPermission,
+  summary: 'Describe the cluster for a backup',
+  args: z.strictObject({}),
+  async run(context): Promise<ClusterFacts> {
+    const facts = await (await sourceOf(context)).facts();
+    return { ...facts, isStoreEncrypted: (await storeApi.status.call(context.core)).encryption !== 'off' };
+  },
+});
+
+export const backupBegin = adminRow({
+  name: 'backup-begin',
+  permission: backupPermission,
+  summary: 'Make a consistent cut of all shards',
+  args: z.strictObject({ cutId, replaces: cutId.optional() }),
+  run: async (context, args) => (await sourceOf(context)).begin(args.cutId, args.replaces),
+});
+
+export const backupRenew = adminRow({
+  name: 'backup-renew',
+  permission: backupPermission,
+  summary: 'Keep a cut from expiring',
+  args: z.strictObject({ cutId }),
+  run: async (context, args) => (await sourceOf(context)).renew(args.cutId),
+});
+
+export const backupRows = adminRow({
+  name: 'backup-rows',
+  permission: backupPermission,
+  summary: 'Read a page of rows from a cut',
+  transfer: 'download',
+  args: z.strictObject({ cutId, shard, section: z.enum(['rows', 'references']), cursor: z.string().nullable() }),
+  run: async (context, args) => {
+    const page = await (await sourceOf(context)).readRows(args.cutId, args.shard, args.section, args.cursor);
+    return single(pack(page));
+  },
+});
+
+export const backupRelease = adminRow({
+  name: 'backup-release',
+  permission: backupPermission,
+  summary: 'End a cut for one shard',
+  args: z.strictObject({ cutId, shard }),
+  run: async (context, args) => (await sourceOf(context)).release(args.cutId, args.shard),
+});
+
+export const backupEnd = adminRow({
+  name: 'backup-end',
+  permission: backupPermission,
+  summary: 'End a cut',
+  args: z.strictObject({ cutId }),
+  run: async (context, args) => (await sourceOf(context)).end(args.cutId),
+});
+
+export const cutEndpoints = [backupFacts, backupBegin, backupRenew, backupRows, backupRelease, backupEnd];
+
+async function* single(bytes: Uint8Array): AsyncIterable<Uint8Array> {
+  yield bytes;
+}
