@@ -13,6 +13,7 @@ import { importDirections } from './import-directions.ts';
 import { machinePaths, registryHosts, sleepingTests, stopMarks, testsSwitchedOff } from './left-behind.ts';
 import { inlineWaits } from './inline-waits.ts';
 import { fileLength, functionLength } from './lengths.ts';
+import { mailWords } from './mail-words.ts';
 import { packageHomes, xmlHome } from './package-homes.ts';
 import { readRepository } from './repository.ts';
 import { type Rule, report } from './rule.ts';
@@ -22,6 +23,7 @@ const rules: readonly Rule[] = [
   clusterLayers,
   actorAreas,
   actorWalls,
+  mailWords,
   packageHomes,
   xmlHome,
   bannedCalls,
