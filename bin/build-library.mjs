@@ -66,7 +66,8 @@ async function syncAll(paths) {
   const syncRemaining = async () => {
     while (paths.length > 0) {
       const file = await open(paths.pop());
-      await file.sync().finally(() => file.close());
+      await file.sync();
+      await file.close();
     }
   };
   await Promise.all(Array.from({ length: openFilesMax }, syncRemaining));

@@ -74,6 +74,7 @@ function findOrBuild() {
   return target;
 }
 
+/** @returns {string[]} */
 function sourcesIn(folder) {
   return readdirSync(home + folder, { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`;
