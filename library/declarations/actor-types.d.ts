@@ -49,7 +49,7 @@ type AllSynchronous<Table> = {
     readonly [Name in keyof Table]: Synchronous<Table[Name]>;
 };
 /** A table that a definition leaves out is inferred as its constraint, which would accept every name. */
-type Declared<Table> = string extends keyof Table ? Record<never, never> : Table;
+type Declared<Table> = string extends keyof Table ? Readonly<Record<symbol, never>> : Table;
 type Input<F> = F extends (context: never, ...input: infer I) => unknown ? I extends [] ? [input?: undefined] : I : never;
 type Answer<F> = F extends (...parameters: never) => infer A ? A : never;
 /** A kind of actor: the argument and the result of `defineActor`. */
