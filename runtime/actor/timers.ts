@@ -35,6 +35,8 @@ const postponeMs = 86_400_000;
 const alarmMsMax = 60_000;
 /** The same while the clock of a shard is ahead of the wall clock, which alarms go by. */
 const aheadAlarmMsMax = 1_000;
+/** Other nodes refuse a notice whose trace has more than 256 characters. */
+const tracedNameLengthMax = 250;
 
 export interface TimersOptions {
   readonly store: ReadableStore;
@@ -165,7 +167,8 @@ export class Timers {
       return;
     }
     const runner = this.#o.runner();
-    const begin = () => runner.begin(activation, { kind: 'node', id: 'timer' }, `timer:${name}`);
+    const trace = `timer:${name.slice(0, tracedNameLengthMax).toWellFormed()}`;
+    const begin = () => runner.begin(activation, { kind: 'node', id: 'timer' }, trace);
     const turn = begin();
     try {
       // Moved, cleared or fired by an entry that is on its way to the store.

@@ -246,3 +246,13 @@ void test('a bad option is refused by name before any run', async () => {
   }
   await assert.rejects(simulate(undefined as never), { code: 'badArgument' });
 });
+
+void test('a timer with the longest name sends its notice to another node', async () => {
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+  await simulate({
+    ...calm,
+    nodes: 3,
+    workload: ({ actor }) => Promise.all(keys.map((key) => actor(counter, key).ask('later', ['x'.repeat(256), 1]))),
+    invariant: async ({ actor }) => (await actor(counter, 'hop 0').query('value')) === keys.length,
+  });
+});
