@@ -8,7 +8,10 @@ import { defineActor } from './define-actor.ts';
 import { actorErrorOf } from './errors.ts';
 import { HandlerRun, HandlerTurn, HandlerView, type Message, ownTimerName } from './handler-turn.ts';
 import type { ActorKind, Turn, View } from './actor-types.ts';
-import { decodeValue, type Encoded } from './values.ts';
+import { decodeValue, type Encoded, encodedBytes } from './values.ts';
+
+/** The engine caches up to 48,000 rows, so they take about 200 MB at most. */
+const cachedBytesMax = 4 * 1024;
 
 /** Checks the `kinds` option, and returns the engine's kinds by name. @throws {ActorError} */
 export function engineKindsOf(kinds: readonly ActorKind[]): ReadonlyMap<string, EngineKind> {
@@ -39,6 +42,8 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
     kind: kind.name,
     // The version of the library's format. Each row holds the application's version.
     rowVersion: 1,
+    // The rows of handlers and of caller IDs are arrays that end with an encoded value.
+    isLargeRow: (row) => Array.isArray(row) && encodedBytes(row.at(-1) as Encoded) > cachedBytesMax,
     command(turn, command: Message) {
       if (command.id === undefined) return handle('command', turn, command);
       return runOnce(turn, command.id, command, () => handle('command', turn, command));

@@ -96,7 +96,7 @@ export class Activation {
     for (const [key, row] of this.rows) {
       const hasRoom = this.rows.size <= cachedRowsMax;
       if (row.index <= committed) {
-        if (row.isNew || !hasRoom) this.#forget(key, row);
+        if (row.isNew || !hasRoom || this.kind.isLargeRow?.(row.value) === true) this.#forget(key, row);
       } else if (hasRoom) return;
     }
   }

@@ -185,6 +185,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   activate?(): A;
   /** Keeps an idle activation for at least this long, unless the node has too many. */
   readonly idleMsMin?: number;
+  /** True for a row that must not stay in memory between turns. The cache limits only the number of rows. */
+  isLargeRow?(value: unknown): boolean;
   command(turn: Turn, command: P['command'], activation: A): unknown;
   query(view: View, query: P['query']): unknown;
   notice?(turn: Turn, notice: P['notice'], activation: A): void;

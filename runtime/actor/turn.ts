@@ -122,7 +122,7 @@ export class ActorTurn implements Turn {
       return undefined;
     }
     const value = decodeActorRow(this.#activation.kind, full, bytes);
-    this.#activation.remember(full, value, 0 as LogIndex);
+    if (this.#activation.kind.isLargeRow?.(value) !== true) this.#activation.remember(full, value, 0 as LogIndex);
     return value as T;
   }
 

@@ -287,3 +287,17 @@ void test('notices that keep causing notices do not keep the engine from stoppin
   await started;
   assert.deepEqual([world.engine.isDrained, world.countRows(keyspace.outbox)], [true, 1]);
 });
+
+void test('a large row does not stay in memory after a write or a read', async (t) => {
+  const world = await probeWorld();
+  const reads = t.mock.method(world.store, 'get');
+  const countStoreReads = async (): Promise<number> => {
+    reads.mock.resetCalls();
+    await world.inTurn((turn) => turn.get<string>('document'));
+    return reads.mock.calls.filter(({ arguments: [key] }) => key.endsWith('document')).length;
+  };
+  await world.inTurn((turn) => turn.put('document', 'small'));
+  assert.deepEqual([await countStoreReads(), await countStoreReads()], [1, 0]);
+  await world.inTurn((turn) => turn.put('document', 'x'.repeat(100_000)));
+  assert.deepEqual([await countStoreReads(), await countStoreReads()], [1, 1]);
+});
