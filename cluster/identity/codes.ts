@@ -1,4 +1,5 @@
 /** Operating errors of node identity and joining. */
+import { isStandalone } from '../../runtime/base/embedding.ts';
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 import type { Application } from '../../runtime/store/data-header-file.ts';
 import { formatSize } from '../../runtime/base/sizes.ts';
@@ -165,7 +166,9 @@ export const diskFull = (path: string, freeBytes: number, neededBytes: number): 
     problem:
       `The disk of ${path} has ${formatSize(freeBytes)} free, and this node needs at least ${formatSize(neededBytes)} ` +
       '(store.freeBytesMin).',
-    fix: `free space there or choose another --data, ${thenRetry}`,
+    fix: isStandalone()
+      ? `free space there or choose another --data, ${thenRetry}`
+      : 'free space there, or choose another data directory.',
   });
 
 export const noDryRun = (address: string): OperationError =>
