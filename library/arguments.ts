@@ -5,7 +5,7 @@
 import { badKey } from '../runtime/actor/codes.ts';
 import { limits } from '../runtime/base/limits.ts';
 import { isKeyText, type KeyPart } from '../runtime/store/keys.ts';
-import { badArgument, kindNotListed, shown, unknownHandler } from './codes.ts';
+import { badArgument, kindNotListed, misplacedOptions, shown, unknownHandler } from './codes.ts';
 import type { ActorKind } from './actor-types.ts';
 
 const nameBytesMax = 256;
@@ -46,6 +46,13 @@ export function requireOptions(options: unknown, names: readonly string[]): void
     throw badArgument('options', options, `an object with ${names.join(', ')}`);
   }
   for (const name in options) if (!names.includes(name)) throw badArgument('option', name, names.join(', '));
+}
+
+/** Refuses `ask('reset', { id })`. The handler would ignore that input, and a retry would run twice. */
+export function refuseOptionsAsInput(kind: ActorKind, role: Role, name: string, input: unknown): void {
+  if (kind[tableOfRole[role]]?.[name]?.length !== 1 || typeof input !== 'object' || input === null) return;
+  if ('timeoutMs' in input || (role === 'command' ? 'id' : 'signal') in input)
+    throw misplacedOptions(`${role} ${shown(name)}`);
 }
 
 /** Returns the parts of a row key, after `table`. */

@@ -5,7 +5,7 @@ import type { ActorRef } from '../runtime/actor/actor.ts';
 import type { Clock } from '../runtime/base/clock.ts';
 import { hourMs } from '../runtime/base/durations.ts';
 import type { Random } from '../runtime/base/random.ts';
-import { requireActor, requireHandler, requireName, requireOptions } from './arguments.ts';
+import { refuseOptionsAsInput, requireActor, requireHandler, requireName, requireOptions } from './arguments.ts';
 import { type Call, CallQueue } from './call-queue.ts';
 import { badArgument } from './codes.ts';
 import { type ActorError, actorErrorOf } from './errors.ts';
@@ -23,6 +23,7 @@ interface ClientOptions {
   readonly random: Random;
 }
 
+const noOptions = {};
 const optionNames = { command: ['id', 'timeoutMs'], query: ['timeoutMs'] };
 /** Far below the day for which the engine remembers its command IDs. */
 const timeoutMsMax = hourMs;
@@ -79,7 +80,7 @@ export class ActorClient implements Actors {
     key: string,
     name: string,
     input: unknown,
-    options: AskOptions = {},
+    options: AskOptions = noOptions,
   ): Promise<unknown> {
     refuseInHandler();
     return new Promise((resolve, reject) => {
@@ -91,6 +92,7 @@ export class ActorClient implements Actors {
           throw badArgument('timeoutMs', timeoutMs, `a number above 0 and up to ${timeoutMsMax}`);
         }
         const ref = this.#target(role, kind, key, name);
+        if (options === noOptions) refuseOptionsAsInput(kind, role, name, input);
         const encoded = encodeValue(input, 'input');
         const message = id === undefined ? { kind: name, input: encoded } : { kind: name, input: encoded, id };
         this.#calls.add({ role, ref, message, timeoutMs, resolve: (answer) => resolve(decodeValue(answer)), reject });
@@ -111,7 +113,7 @@ export class ActorClient implements Actors {
     key: string,
     name: string,
     input: unknown,
-    options: WatchOptions = {},
+    options: WatchOptions = noOptions,
   ): AsyncIterable<unknown> {
     refuseInHandler();
     try {
@@ -120,6 +122,7 @@ export class ActorClient implements Actors {
       if (signal !== undefined && !(signal instanceof AbortSignal))
         throw badArgument('signal', signal, 'an AbortSignal');
       const ref = this.#target('query', kind, key, name);
+      if (options === noOptions) refuseOptionsAsInput(kind, 'query', name, input);
       const message = { kind: name, input: encodeValue(input, 'input') };
       if (!this.#calls.isOpen) throw this.#calls.closedError;
       return { [Symbol.asyncIterator]: () => this.#iterator(ref, message, signal) };

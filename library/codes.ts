@@ -63,10 +63,16 @@ export const handlerFailed = (handler: string, thrown: string, cause: unknown): 
     'handlerFailed',
     {
       problem: `The ${handler} threw ${thrown}. Nothing was changed.`,
-      fix: 'correct the handler, or throw an ActorError to refuse a call.',
+      fix: 'correct the handler. A command or a query can refuse its call with an ActorError.',
     },
     cause,
   );
+
+export const misplacedOptions = (handler: string): OperationError =>
+  refused('badArgument', {
+    problem: `The ${handler} requires no input, and its input looks like the options of the call.`,
+    fix: 'pass undefined as the input, and then the options. If it is the input, pass {} after it.',
+  });
 
 export const turnEnded = (): OperationError =>
   refused('turnEnded', {

@@ -251,7 +251,8 @@ export class HandlerTurn extends HandlerView implements Turn {
     this.#run.guard(() => {
       const { kind } = this.#run;
       if (kind.timer === undefined) throw unknownHandler(kind.name, 'timer handler', []);
-      if (!Number.isFinite(dueMs) || dueMs > dueMsMax) {
+      const isDelay = dueMs > 0 && dueMs < this.#turn.nowMs / 10;
+      if (!Number.isFinite(dueMs) || dueMs > dueMsMax || isDelay) {
         throw badArgument('time of a timer', dueMs, 'milliseconds since 1970, such as turn.nowMs + 1000');
       }
       // Timers fire in the order of their times, so timers that are set in the past repeatedly would starve the others.

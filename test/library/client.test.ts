@@ -186,3 +186,20 @@ for (const ending of ['return', 'abort', 'close', 'failure']) {
     assert.equal(world.clock.alarms, alarms);
   });
 }
+
+void test('options in the place of the input, and a delay in the place of a time, are refused', async () => {
+  const alarm = defineActor({
+    name: 'alarm',
+    commands: {
+      set: (turn, { id } = { id: 'a' }) => turn.setTimer(id, turn.nowMs),
+      delay: (turn) => turn.setTimer('a', 5000),
+    },
+    queries: { key: (view) => view.key },
+    timer: () => undefined,
+  });
+  const world = await actorWorld([alarm]);
+  const handle: any = world.actor(alarm, 'a');
+  const calls = [handle.ask('set', { id: 'x' }), handle.ask('set', { id: 'x' }, {}), handle.ask('delay')];
+  assert.deepEqual(await world.run(codesOf(calls)), ['badArgument', 'ok', 'badArgument']);
+  assert.throws(() => handle.watch('key', { signal: AbortSignal.abort() }), { code: 'badArgument' });
+});

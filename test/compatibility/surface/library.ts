@@ -27,11 +27,13 @@ function memberNames(file: SourceFile, statement: Node): string[] {
   const textOf = ({ start, end }: Node): string => file.text.slice(start, end);
   const nodes = nodesOf(file).filter((node) => isInside(node, statement));
   const members = nodes.filter((node) => memberTypes.has(node.type));
+  const computations = nodes.filter(({ type }) => type === 'TSConditionalType' || type === 'TSIndexedAccessType');
   return nodes.flatMap((node) => {
     const keys = members.flatMap((member) => ('key' in member && isInside(node, member) ? [textOf(member.key)] : []));
     const name = `type ${[declaredName(statement), ...keys].join('.')}`;
     if (node.type === 'TSInterfaceHeritage') return [`${name} extends ${textOf(node.expression)}`];
-    if (node.type === 'TSLiteralType') return [`${name}: ${textOf(node)}`];
+    const isChoice = node.type === 'TSLiteralType' && !computations.some((type) => isInside(node, type));
+    if (isChoice) return [`${name}: ${textOf(node)}`];
     if (!members.includes(node) || name.includes('#')) return [];
     return 'optional' in node && node.optional === true ? [name, `${name} is optional`] : [name];
   });
