@@ -91,6 +91,9 @@ export interface Message {
   readonly structure: PackedStructure | null;
 }
 
+/** What never changes of a message, so that a worker may remember it. Flags and MODSEQ are in the folder. */
+export type MessageFacts = Omit<Message, 'flags' | 'modSeq'>;
+
 /** From the first to the last, both included. */
 export type UidRange = readonly [first: Uid, last: Uid];
 

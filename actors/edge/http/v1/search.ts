@@ -7,8 +7,8 @@
 import { z } from '@hono/zod-openapi';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { type Folder, type Message, messagesBehind } from '../../../user-data/mailbox/protocol.ts';
-import { folded } from '../../imap/search/fold.ts';
-import { readText } from '../../imap/search/message-text.ts';
+import { folded } from '../../../user-data/search/fold.ts';
+import { readText } from '../../../user-data/search/message-text.ts';
 import type { ApiContext } from './api-context.ts';
 import { noSuchFolder } from './codes.ts';
 import { messageSchema, type MailboxReader, readQuery, shown, wholeNumber } from './folders.ts';

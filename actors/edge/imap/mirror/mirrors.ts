@@ -17,7 +17,7 @@ import {
   updatesTopicOf,
   type Uid,
 } from '../../../user-data/mailbox/protocol.ts';
-import { MailboxMirror } from './mailbox-mirror.ts';
+import { MailboxMirror } from '../../../user-data/mirror/mailbox-mirror.ts';
 import { MessageCache } from './message-cache.ts';
 import { type FolderSource, type MessageFacts, type NumberRange, SelectedFolder } from './selected-folder.ts';
 

@@ -9,17 +9,16 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { Outline } from '../../../mail/mime/outline.ts';
-import type { Folder, FolderId, Message, ModSeq, Uid } from '../../../user-data/mailbox/protocol.ts';
+import type { Folder, FolderId, MessageFacts, ModSeq, Uid } from '../../../user-data/mailbox/protocol.ts';
 import { hasNumber, mergeRanges, type Range, resolveSequenceSet } from '../syntax/sequence-set.ts';
-import type { MailboxMirror, MirroredFolder } from './mailbox-mirror.ts';
+import type { MailboxMirror, MirroredFolder } from '../../../user-data/mirror/mailbox-mirror.ts';
 import type { KnownMessages } from './message-cache.ts';
-import type { MessageColumns } from './message-columns.ts';
+import type { MessageColumns } from '../../../user-data/mirror/message-columns.ts';
 
 /** Of sequence numbers or UIDs, from the first to the last. `Infinity` is `*`: the last message there is. */
 export type NumberRange = Range;
 
-/** What never changes of a message, so that a worker may remember it. Flags and MODSEQ are in the folder. */
-export type MessageFacts = Omit<Message, 'flags' | 'modSeq'>;
+export type { MessageFacts };
 
 /** What a session has to be told, in this order. */
 export interface FolderUpdates {

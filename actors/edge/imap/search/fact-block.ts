@@ -7,9 +7,9 @@ import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import type { AddressEntry, EnvelopeFields } from '../../../mail/mime/structure.ts';
 import { fieldText } from '../../../mail/mime/text.ts';
 import type { MessageFacts } from '../mirror/selected-folder.ts';
-import { folded } from './fold.ts';
+import { folded } from '../../../user-data/search/fold.ts';
 import type { NgramFilter } from './ngram-filter.ts';
-import { sentDayOf } from './sent-date.ts';
+import { sentDayOf } from '../../../user-data/search/sent-date.ts';
 
 /** Of the texts of one message. */
 export interface TextFilters {

@@ -14,9 +14,9 @@ import type { SearchKey } from '../syntax/search-keys.ts';
 import { hasNumber, rangesOf, type SequenceSet } from '../syntax/sequence-set.ts';
 import { blockOf, type FolderContext, messagesAtOnce, together, unlessDamaged } from './block-cache.ts';
 import { type FactBlock, isKept, type TextFilters } from './fact-block.ts';
-import { folded } from './fold.ts';
+import { folded } from '../../../user-data/search/fold.ts';
 import { ngramFilterOf, mayContain, placesOf } from './ngram-filter.ts';
-import { readField, readText } from './message-text.ts';
+import { readField, readText } from '../../../user-data/search/message-text.ts';
 import type { SearchCache } from './search-cache.ts';
 
 export interface SearchContext extends FolderContext {

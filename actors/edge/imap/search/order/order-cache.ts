@@ -9,7 +9,7 @@ import type { Uid } from '../../../../user-data/mailbox/protocol.ts';
 import { Refusal } from '../../dialogue.ts';
 import type { MessageFacts } from '../../mirror/selected-folder.ts';
 import { BlockCache, blockOf, type FolderContext, messagesAtOnce, unlessDamaged } from '../block-cache.ts';
-import { OrderBlock, type OrderFacts } from './order-facts.ts';
+import { OrderBlock, type OrderFacts } from '../../../../user-data/search/order-facts.ts';
 import { runSteps, type Steps } from './steps.ts';
 
 /** Messages in one request: their facts and the thread tree fit in half of the worker's heap. */

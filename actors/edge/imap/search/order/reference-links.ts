@@ -3,7 +3,7 @@
  *
  * Nothing recurses, and time and memory are bounded whatever the references are.
  */
-import type { OrderFacts } from './order-facts.ts';
+import type { OrderFacts } from '../../../../user-data/search/order-facts.ts';
 import type { Steps } from './steps.ts';
 
 /** A message, or a placeholder for one that is referenced but not among the messages. */

@@ -1,6 +1,6 @@
 /** The order of SORT (RFC 5256 §3). */
 import type { SortCriterion } from '../../syntax/sort-arguments.ts';
-import type { OrderFacts } from './order-facts.ts';
+import type { OrderFacts } from '../../../../user-data/search/order-facts.ts';
 import { sorted, type Steps } from './steps.ts';
 
 /** Messages that are equal by all criteria keep their order, also under REVERSE. @param messages in UID order */

@@ -6,7 +6,7 @@
  */
 import type { Uid } from '../../../../user-data/mailbox/protocol.ts';
 import type { ThreadAlgorithm } from '../../syntax/sort-arguments.ts';
-import type { OrderFacts } from './order-facts.ts';
+import type { OrderFacts } from '../../../../user-data/search/order-facts.ts';
 import { linkByReferences, ThreadNode } from './reference-links.ts';
 import { sorted, type Steps, visitAll } from './steps.ts';
 

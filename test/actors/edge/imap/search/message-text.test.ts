@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { folded, FoldedTexts } from '../../../../../actors/edge/imap/search/fold.ts';
-import { readText } from '../../../../../actors/edge/imap/search/message-text.ts';
+import { folded, FoldedTexts } from '../../../../../actors/user-data/search/fold.ts';
+import { readText } from '../../../../../actors/user-data/search/message-text.ts';
 import type { MessageFacts } from '../../../../../actors/edge/imap/mirror/selected-folder.ts';
 
 /** A mail of such parts, each with a header of its own. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { folded } from '../../../../../actors/edge/imap/search/fold.ts';
+import { folded } from '../../../../../actors/user-data/search/fold.ts';
 import { ngramFilterOf, mayContain, placesOf } from '../../../../../actors/edge/imap/search/ngram-filter.ts';
 
 void test('marks allow every term that a text contains, however long the text is', () => {

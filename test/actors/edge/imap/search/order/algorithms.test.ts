@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { FolderContext } from '../../../../../../actors/edge/imap/search/block-cache.ts';
-import { baseSubjectOf } from '../../../../../../actors/edge/imap/search/order/base-subject.ts';
-import type { OrderFacts } from '../../../../../../actors/edge/imap/search/order/order-facts.ts';
+import { baseSubjectOf } from '../../../../../../actors/user-data/search/base-subject.ts';
+import type { OrderFacts } from '../../../../../../actors/user-data/search/order-facts.ts';
 import { OrderCache } from '../../../../../../actors/edge/imap/search/order/order-cache.ts';
 import { sorted, type Steps } from '../../../../../../actors/edge/imap/search/order/steps.ts';
 import { threadMessages } from '../../../../../../actors/edge/imap/search/order/thread.ts';
-import { sentSecondsOf } from '../../../../../../actors/edge/imap/search/sent-date.ts';
+import { sentSecondsOf } from '../../../../../../actors/user-data/search/sent-date.ts';
 import type { ThreadAlgorithm } from '../../../../../../actors/edge/imap/syntax/sort-arguments.ts';
 
 function finish<Result>(steps: Steps<Result>): { readonly result: Result; readonly yields: number } {

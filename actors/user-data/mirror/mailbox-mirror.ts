@@ -7,16 +7,9 @@
  * leaves it unchanged, and the next pull resumes from there. `selected-folder.ts` is a session's view of it, and `mirrors.ts`
  * manages its lifetime.
  */
-import type { Principal } from '../../../../runtime/actor/actor.ts';
-import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import {
-  type FeedPage,
-  type Folder,
-  type FolderId,
-  mailboxes,
-  type ModSeq,
-  type Uid,
-} from '../../../user-data/mailbox/protocol.ts';
+import type { Principal } from '../../../runtime/actor/actor.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { type FeedPage, type Folder, type FolderId, mailboxes, type ModSeq, type Uid } from '../mailbox/protocol.ts';
 import { FlagSets } from './flag-sets.ts';
 import { applied, changesMax, gone, keepLastState, MessageColumns } from './message-columns.ts';
 

@@ -1,10 +1,9 @@
 /** The values by which SORT and THREAD order a message (RFC 5256 §3, RFC 5957), each of bounded size. */
-import { messageIdKey } from '../../../../mail/message-ids.ts';
-import type { AddressEntry, EnvelopeFields } from '../../../../mail/mime/structure.ts';
-import { fieldText } from '../../../../mail/mime/text.ts';
-import type { Uid } from '../../../../user-data/mailbox/protocol.ts';
-import type { MessageFacts } from '../../mirror/selected-folder.ts';
-import { sentSecondsOf } from '../sent-date.ts';
+import { messageIdKey } from '../../mail/message-ids.ts';
+import type { AddressEntry, EnvelopeFields } from '../../mail/mime/structure.ts';
+import { fieldText } from '../../mail/mime/text.ts';
+import type { MessageFacts, Uid } from '../mailbox/protocol.ts';
+import { sentSecondsOf } from './sent-date.ts';
 import { baseSubjectOf } from './base-subject.ts';
 
 /** Texts are collation keys: they compare with `<`. Times are in seconds, the precision that IMAP shows. */

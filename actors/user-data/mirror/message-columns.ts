@@ -4,7 +4,7 @@
  * Positions in an instance never change. New messages are appended and flags are updated in place. A removal creates a new
  * instance.
  */
-import type { ModSeq, Uid } from '../../../user-data/mailbox/protocol.ts';
+import type { ModSeq, Uid } from '../mailbox/protocol.ts';
 import type { FlagSets } from './flag-sets.ts';
 
 /** In the place of flags: the message has gone. */

@@ -3,13 +3,13 @@
  *
  * Of a large message, only headers and text parts are read. The bytes read per part and in total are bounded.
  */
-import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { headerBytesMax, headerFields } from '../../../mail/header-fields.ts';
-import { unpackStructure } from '../../../mail/mime/packed.ts';
-import { structureOf } from '../../../mail/mime/read-structure.ts';
-import type { Part, Structure } from '../../../mail/mime/structure.ts';
-import { hasText, headerText, parameterTexts, partText } from '../../../mail/mime/text.ts';
-import type { MessageFacts } from '../mirror/selected-folder.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { headerBytesMax, headerFields } from '../../mail/header-fields.ts';
+import { unpackStructure } from '../../mail/mime/packed.ts';
+import { structureOf } from '../../mail/mime/read-structure.ts';
+import type { Part, Structure } from '../../mail/mime/structure.ts';
+import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
+import type { MessageFacts } from '../mailbox/protocol.ts';
 import { folded, FoldedTexts } from './fold.ts';
 
 export interface MessageText {
