@@ -5,10 +5,10 @@ export default {
   kinds: async () => [(await import('../../actors/user-data/mailbox/mailbox.ts')).mailbox],
   rowKeys: {
     mailbox: {
-      text: 'its addresses, folder names, script names, the accounts that it is shared with',
+      text: 'its addresses, folder names, script names, the accounts that it is shared with, the size of its search index',
       hashes:
         'messages, Message-IDs, delivery fingerprints (sender, recipient and message), vacation, redirect and `duplicate` records, the sources of a sync',
-      parameters: 'accountId address fingerprint foldedName idKey key link mailboxId name nameDigest',
+      parameters: 'accountId address fingerprint foldedName idKey key link mailboxId name nameDigest segmentId',
     },
   },
   settings: async () => [

@@ -1,11 +1,11 @@
 /** Reading an actor's rows: decoding, checksums and upgrades in one place. */
 import { invariant } from '../base/invariant.ts';
-import { decodeRow, CorruptRowError } from '../codec/row.ts';
+import { decodeRow, CorruptRowError, type Row } from '../codec/row.ts';
 import { type Location, locationKey } from '../store/body-locations.ts';
 import { after, below, joinKey, type KeyPart, keyParts, type RowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { ActorKind, ActorRow, Principal, RangeQuery, View } from './actor.ts';
-import { rowDamaged, turnTooLarge } from './codes.ts';
+import { isRowDamaged, rowDamaged, turnTooLarge } from './codes.ts';
 import type { TimeRange } from '../base/time-range.ts';
 
 /** Number of parts in front of an actor's own: keyspace, shard, kind, actor key. */
@@ -24,7 +24,13 @@ function decodeOwnRow(bytes: Uint8Array): ReturnType<typeof decodeRow> {
 
 /** @throws {OperationError} `rowDamaged` */
 export function decodeActorRow(kind: ActorKind, key: RowKey, bytes: Uint8Array): unknown {
-  const row = decodeOwnRow(bytes);
+  let row: Row;
+  try {
+    row = decodeOwnRow(bytes);
+  } catch (error) {
+    if (isRowDamaged(error) && kind.isDerivedRow?.(ownParts(key)) === true) return null;
+    throw error;
+  }
   if (row.version === kind.rowVersion) return row.value;
   invariant(row.version < kind.rowVersion, `a row of ${kind.kind} has a version that this release supports`);
   invariant(kind.upgradeRow, `${kind.kind} can upgrade rows of older versions`);

@@ -3,7 +3,7 @@
  * would break an invariant and stop the node.
  */
 import { isKeyNumber } from '../../../runtime/store/keys.ts';
-import type { FolderId, KeptId, ModSeq, Uid, UidRange } from './protocol.ts';
+import type { BlockId, FolderId, KeptId, ModSeq, Uid, UidRange } from './protocol.ts';
 import { badId } from './refusals.ts';
 
 interface Asked {
@@ -15,7 +15,7 @@ interface Asked {
   readonly ranges?: readonly UidRange[];
   readonly afterUid?: Uid;
   readonly id?: KeptId;
-  readonly after?: KeptId;
+  readonly after?: KeptId | BlockId;
   readonly since?: ModSeq;
   readonly removedSince?: ModSeq | null;
 }

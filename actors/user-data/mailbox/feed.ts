@@ -8,7 +8,16 @@ import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { findMailbox, type OpenMailbox } from './open-mailbox.ts';
 import type { Change, FolderId, MailboxAnswers, MailboxQuery, ModSeq, Uid } from './protocol.ts';
 import { rowsAsked } from './bulk.ts';
-import { type FeedRow, feedKey, type HeadRow, headKey, type TombstoneRow, tombstoneKey } from './rows.ts';
+import {
+  createdModSeqOf,
+  type FeedRow,
+  feedKey,
+  type HeadRow,
+  headKey,
+  type MessageRow,
+  type TombstoneRow,
+  tombstoneKey,
+} from './rows.ts';
 import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 const keptMs = 30 * 24 * 3_600_000;
@@ -21,10 +30,17 @@ const forgottenPerTurnMax = 500;
 
 export const tombstoneTimer = 'tombstones';
 
-export function rememberTombstone(box: OpenMailbox, folderId: FolderId, uid: Uid): ModSeq {
+export function rememberTombstone(box: OpenMailbox, folderId: FolderId, uid: Uid, message: MessageRow): ModSeq {
   const { turn, head } = box;
   const modSeq = box.nextModSeq();
-  turn.put(tombstoneKey(modSeq), [folderId, uid, turn.nowMs] satisfies TombstoneRow);
+  turn.put(tombstoneKey(modSeq), [
+    folderId,
+    uid,
+    turn.nowMs,
+    message.emailId,
+    message.threadId,
+    createdModSeqOf(message),
+  ] satisfies TombstoneRow);
   if (!head.forgetsTombstones) {
     head.forgetsTombstones = true;
     turn.setTimer(tombstoneTimer, turn.nowMs + keptMs + forgetEveryMs);

@@ -30,6 +30,8 @@ import { receiveFiled } from './filter/shared-copy.ts';
 import { fingerprintTimer, forgetFingerprints } from './fingerprints.ts';
 import { setFlags } from './flags.ts';
 import { createFolder, deleteFolder, renameFolder, sweep, sweepTimer } from './folders.ts';
+import { commitIndex, dropIndex, pruneIndex, stageSegment } from './index-commands.ts';
+import { indexBlocks, indexState, keptTexts, segmentBytes } from './index-queries.ts';
 import { adoptUidNext, adoptUids } from './kept-uids.ts';
 import { leaps } from './messages.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
@@ -47,6 +49,7 @@ import {
 import { claimRecent, recentBoundary } from './recent.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
+import { isIndexKey } from './rows.ts';
 import { linkShare, listing, subscribeShared, unlinkShare } from './share-links.ts';
 import { subscribe, subscriptions } from './subscriptions.ts';
 import { syncAppend, syncForget, syncLink, syncLinks, syncOrigins, syncUpdate } from './sync.ts';
@@ -94,6 +97,10 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   unlinkShare,
   subscribeShared,
   copyIn,
+  stageSegment,
+  commitIndex,
+  pruneIndex,
+  dropIndex,
 };
 
 const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
@@ -123,6 +130,10 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   sharedFolders,
   folderAccess,
   folderRights,
+  indexState,
+  indexBlocks,
+  segmentBytes,
+  keptTexts,
 };
 
 const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
@@ -154,8 +165,13 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'setRights',
       'activateScript',
       'setVacation',
+      'pruneIndex',
+      'dropIndex',
     ].includes(command),
   leaps,
+  isLargeRow: (value) =>
+    value instanceof Uint8Array || (typeof value === 'object' && value !== null && 'manifest' in value),
+  isDerivedRow: isIndexKey,
   bodyHeldSinceMs,
   command(turn, command) {
     requireIds(command);

@@ -8,7 +8,7 @@
 import { rememberTombstone } from './feed.ts';
 import { nextOwnUid } from './kept-uids.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
-import type { Uid } from './protocol.ts';
+import type { ModSeq, Uid } from './protocol.ts';
 import { folderSpent } from './refusals.ts';
 import {
   bodyTag,
@@ -53,16 +53,20 @@ export const leaps = {
 /**
  * Adds a message with the mailbox's next MODSEQ.
  * @param uid the folder's next UID, or one that `canKeepUid` allows
+ * @param createdModSeq that of the original, for a copy within the mailbox
  */
 export function addMessage(
   box: OpenMailbox,
   folder: OpenFolder,
   content: Omit<MessageRow, 'modSeq'>,
   uid: Uid = nextOwnUid(folder.row),
+  createdModSeq?: ModSeq,
 ): Uid {
   const { turn, head } = box;
   if (uid > uidMax) throw folderSpent();
-  const message = { ...content, modSeq: box.nextModSeq() };
+  const modSeq = box.nextModSeq();
+  const added = [folder.id, uid, turn.nowMs - content.internalDateMs, createdModSeq ?? modSeq] as const;
+  const message = { ...content, modSeq, added };
   folder.row.uidNext = uid + 1;
   turn.put(messageKey(folder.id, uid), message);
   turn.put(feedKey(message.modSeq), [folder.id, uid, 'added', message.flags] satisfies FeedRow);
@@ -102,7 +106,7 @@ export function removeMessage(box: OpenMailbox, folder: OpenFolder, uid: Uid, me
   turn.delete(feedKey(message.modSeq));
   if (isDeleted(message)) turn.delete(deletedKey(folder.id, uid));
   unindexThread(turn, message);
-  folder.row.highestModSeq = rememberTombstone(box, folder.id, uid);
+  folder.row.highestModSeq = rememberTombstone(box, folder.id, uid, message);
   turn.releaseBody(message.body.hash, bodyTag(folder.id, uid));
   count(box, folder, message, -1);
   box.changed(folder);

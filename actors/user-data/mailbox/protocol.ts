@@ -5,10 +5,32 @@ import type { SharedStore } from '../../mail/filter-plan.ts';
 import type { HeaderFacts, IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { PackedStructure } from '../../mail/mime/packed.ts';
 import type { FilterAnswers, FilterCommand, FilterQuery } from './filter-protocol.ts';
+import type { IndexAnswers, IndexCommand, IndexQuery } from './index-protocol.ts';
 import type { Rights, RightsAnswers, RightsCommand, RightsQuery } from './rights-protocol.ts';
 import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
 export { type FilterChange, type ScriptEntry, scriptLimits, type VacationNotice } from './filter-protocol.ts';
+export {
+  type BlockEntry,
+  blockOf,
+  decodeBlock,
+  encodeBlock,
+  entriesOf,
+  type FolderBlock,
+  omittedFlags,
+} from './folder-block.ts';
+export {
+  type BlockId,
+  type BlockPage,
+  indexBatchBytes,
+  indexChunkBytes,
+  type IndexCommand,
+  type IndexManifest,
+  type IndexState,
+  type SegmentEntry,
+  type SegmentRange,
+  type StoredBlock,
+} from './index-protocol.ts';
 export {
   allRights,
   entireMailbox,
@@ -80,6 +102,10 @@ export interface Message {
   /** System flags with backslash, keywords without; sorted. */
   readonly flags: readonly string[];
   readonly internalDateMs: number;
+  /** When it entered this folder (RFC 8514). Absent if an earlier release stored it there, or leads the mailbox. */
+  readonly savedMs?: number;
+  /** The MODSEQ at which the email entered this mailbox. Copies keep it. Absent for the mail of earlier releases. */
+  readonly createdModSeq?: ModSeq;
   /** Of prefix and body together. */
   readonly sizeBytes: number;
   readonly prefix: Uint8Array;
@@ -173,6 +199,7 @@ export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'mod
 
 export type MailboxCommand =
   | SyncCommand
+  | IndexCommand
   | FilterCommand
   | RightsCommand
   /** `quotaBytes` 0: no limit. Who asks takes it from the setting `mailbox.quotaBytes` where nobody said otherwise. */
@@ -284,6 +311,7 @@ interface Progress {
 
 export type MailboxQuery =
   | SyncQuery
+  | IndexQuery
   | FilterQuery
   | RightsQuery
   | { readonly kind: 'summary'; readonly withAddresses?: true }
@@ -363,7 +391,7 @@ export interface Uids {
   readonly uidValidity: number;
 }
 
-export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswers {
+export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswers, IndexAnswers {
   create: { readonly created: boolean };
   /** `mailId` of the first delivery when this is a resend of it. */
   deliver: { readonly uid: Uid; readonly folderId: FolderId; readonly mailId: string; readonly resend: boolean };

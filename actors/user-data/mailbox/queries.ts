@@ -121,7 +121,7 @@ export function recentMail(view: View, { limit }: Query<'recentMail'>): MailboxA
   return mail.sort((a, b) => (a.mailId < b.mailId ? 1 : -1));
 }
 
-/** A message does not record when it was stored, so its INTERNALDATE stands in for that. */
+/** The INTERNALDATE stands in for that time, which no row has: a MOVE renews `savedMs`. */
 export function bodyHeldSinceMs(view: View, tag: string): number | undefined {
   const key = messageKeyOfTag(tag);
   return key === null ? undefined : view.get<MessageRow>(key)?.internalDateMs;

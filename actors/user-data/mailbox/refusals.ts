@@ -117,3 +117,12 @@ export const tooManyShares = (max: number): OperationError =>
     problem: `An account can have rights on at most ${max} mailboxes.`,
     fix: 'revoke its rights on another mailbox first.',
   });
+
+export const indexChanged = (): OperationError =>
+  refused('indexChanged', {
+    problem: 'The search index of the mailbox has changed since it was read.',
+    fix: 'read its state again.',
+  });
+
+export const badIndexRequest = (what: string): OperationError =>
+  refused('badIndexRequest', { problem: `Invalid request to the search index: ${what}.`, fix: 'report this bug.' });

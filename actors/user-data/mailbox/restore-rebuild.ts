@@ -22,6 +22,7 @@ import {
   type HeadRow,
   headKey,
   inboxId,
+  indexKey,
   isDeleted,
   isSeen,
   keptIdOf,
@@ -47,8 +48,8 @@ interface LostMessage {
   readonly why: string;
 }
 
-/** The first key parts of the feed, the \Deleted index and the thread index. */
-const derivedRows = ['c', 'd', 'th'];
+/** The first key parts of the feed, the \Deleted index, the thread index and the search index. */
+const derivedRows = ['c', 'd', 'th', 'x'];
 
 /** The fields of a lost head that the other rows do not determine, and the minimum of those that they do. */
 const emptyHead = {
@@ -66,6 +67,7 @@ const emptyHead = {
 export async function rebuildMailbox(actor: RestoredActor, owner: MailboxOwner | undefined): Promise<void> {
   const box = new Rebuild(actor, owner);
   for (const name of derivedRows) for await (const { key } of actor.rows([name])) actor.delete(key);
+  actor.delete(indexKey);
   await box.readFolders();
   for await (const { key, value } of actor.rows<MessageRow>(['m'])) {
     if (!box.addMessage(Number(key[1]), Number(key[2]), value)) actor.delete(key);

@@ -9,7 +9,18 @@ import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../../runtime/store/keys.ts';
 import type { HeaderFacts } from '../../mail/message.ts';
 import type { PackedStructure } from '../../mail/mime/packed.ts';
-import type { FolderId, Grant, KeptId, Message, ModSeq, OriginId, ShareLink, Uid } from './protocol.ts';
+import type {
+  FolderId,
+  Grant,
+  IndexManifest,
+  IndexState,
+  KeptId,
+  Message,
+  ModSeq,
+  OriginId,
+  ShareLink,
+  Uid,
+} from './protocol.ts';
 
 export type Key = readonly KeyPart[];
 export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
@@ -55,6 +66,14 @@ export const originKey = (link: string, id: OriginId): Key => ['so', link, ...id
 export const grantKey = (accountId: string): Key => ['acl', accountId];
 /** Another mailbox on which the owner of this one may have rights. */
 export const shareKey = (mailboxId: string): Key => ['share', mailboxId];
+/** The `IndexRow` of the search index, and the prefix of its other rows, which are `IndexBytes`. */
+export const indexKey: Key = ['x'];
+export const blocksPrefix: Key = ['x', 'b'];
+export const textsPrefix: Key = ['x', 't'];
+export const blockKey = (folderId: FolderId, block: number): Key => ['x', 'b', folderId, block];
+export const chunkKey = (segmentId: string, chunk: number): Key => ['x', 's', segmentId, chunk];
+export const textKey = (documentId: number): Key => ['x', 't', documentId];
+export const isIndexKey = (key: Key): boolean => key[0] === indexKey[0];
 
 export const bodyTag = (folderId: FolderId, uid: Uid): string => `${folderId}:${uid}`;
 /** Returns the key of the message row for a `bodyTag`, or null for another tag. */
@@ -146,7 +165,22 @@ export interface MessageRow {
   readonly reversePath: string;
   /** Null or left out where the edge that took the mail made none. */
   readonly structure?: PackedStructure | null;
+  /**
+   * Absent in the rows of earlier releases. Their COPY and MOVE carry the field along, so the time is valid only in the place
+   * that it names. `savedAfterMs` counts from `internalDateMs`. `createdModSeq` is 0 in a copy of a row without this field.
+   */
+  readonly added?: readonly [...Place, savedAfterMs: number, createdModSeq: ModSeq];
 }
+
+export interface IndexRow extends Pick<IndexState, 'version' | 'epoch' | 'mustDrop'> {
+  readonly manifest: IndexManifest;
+  /** Segments that have chunks and are not in the manifest. */
+  readonly staged: readonly { readonly id: string; readonly sizeBytes: number }[];
+  readonly hasLooseTexts: boolean;
+}
+
+/** Null for a corrupt row. */
+export type IndexBytes = Uint8Array | null;
 
 export interface KeptRow {
   /** The full name of its folder at the time of the deletion. */
@@ -164,7 +198,15 @@ export type SweepRow = string | true;
 
 /** With the flags, so that a mirror needs no row of a message. Rows of before have none: there the message's row is read. */
 export type FeedRow = readonly [folderId: FolderId, uid: Uid, what: 'added' | 'flags', flags?: readonly string[]];
-export type TombstoneRow = readonly [folderId: FolderId, uid: Uid, removedMs: number];
+/** The rows of earlier releases end after the time. */
+export type TombstoneRow = readonly [
+  folderId: FolderId,
+  uid: Uid,
+  removedMs: number,
+  emailId?: string,
+  threadId?: string,
+  createdModSeq?: ModSeq,
+];
 export type Place = readonly [folderId: FolderId, uid: Uid];
 /** `more` lists the further copies that a script has filed, and `redirects` the addresses that it has redirected to. */
 export type FingerprintRow = readonly [
@@ -199,5 +241,41 @@ export const isSeen = (row: MessageRow): boolean => row.flags.includes('\\Seen')
 export const isDeleted = (row: MessageRow): boolean => row.flags.includes('\\Deleted');
 
 export function messageOf(folderId: FolderId, uid: Uid, row: MessageRow): Message {
-  return { ...row, uid, folderId, sizeBytes: sizeOf(row), structure: row.structure ?? null };
+  const {
+    modSeq,
+    emailId,
+    threadId,
+    mailId,
+    flags,
+    internalDateMs,
+    prefix,
+    body,
+    header,
+    address,
+    reversePath,
+    added,
+  } = row;
+  const message: Mutable<Message> = {
+    uid,
+    folderId,
+    modSeq,
+    emailId,
+    threadId,
+    mailId,
+    flags,
+    internalDateMs,
+    sizeBytes: sizeOf(row),
+    prefix,
+    body,
+    header,
+    address,
+    reversePath,
+    structure: row.structure ?? null,
+  };
+  if (added?.[0] === folderId && added[1] === uid) message.savedMs = internalDateMs + added[2];
+  if (createdModSeqOf(row) !== 0) message.createdModSeq = createdModSeqOf(row);
+  return message;
 }
+
+/** Returns 0 if it is unknown. An earlier release may have copied the value of another mailbox. */
+export const createdModSeqOf = ({ added, modSeq }: MessageRow): ModSeq => Math.min(added?.[3] ?? 0, modSeq);

@@ -11,7 +11,7 @@ import { addMessage, removeMessage } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
 import { allRights, type MailboxCommand, permittedFlags, type Uid, type Uids } from './protocol.ts';
 import { checkRoom } from './quota.ts';
-import { type MessageRow, messageKey, sizeOf } from './rows.ts';
+import { createdModSeqOf, type MessageRow, messageKey, sizeOf } from './rows.ts';
 
 /** UIDs that are not there are passed over (RFC 9051 §6.4.9). */
 export function transfer(
@@ -39,7 +39,7 @@ export function transfer(
     if (command.kind === 'copy') checkRoom(box.head, sizeOf(message));
     else removeMessage(box, from, uid, message);
     const flags = permittedFlags(command.rights ?? allRights, message.flags);
-    pairs.push([uid, addMessage(box, to, { ...message, flags })]);
+    pairs.push([uid, addMessage(box, to, { ...message, flags }, undefined, createdModSeqOf(message))]);
     if (isTeachingItem(item, uids.length)) taught.push(message.body);
     return rowBytes(message);
   });

@@ -72,7 +72,8 @@ void test('undelete recreates a deleted folder under its deleted parent, and wor
   assert.deepEqual([box.ask(undelete), box.ask(undelete)], [{ isAdded: true }, { isAdded: false }]);
   const folder = box.folder('Work/Old');
   const [after] = box.messages(folder.folderId);
-  assert.deepEqual(after, { ...before, folderId: folder.folderId, modSeq: after?.modSeq, flags: ['\\Seen', 'todo'] });
+  const renewed = { modSeq: after?.modSeq, createdModSeq: after?.modSeq, savedMs: before!.savedMs! + hourMs };
+  assert.deepEqual(after, { ...before, folderId: folder.folderId, ...renewed, flags: ['\\Seen', 'todo'] });
   assert.deepEqual([folder.specialUse, box.disagreements()], ['\\Archive', []]);
 });
 

@@ -1,0 +1,135 @@
+/**
+ * The commands and queries for the rows of a mailbox's search index. The actor does not interpret segments, blocks or kept text.
+ *
+ * Each command names the version that its sender has read, and is refused with `indexChanged` if that is not the current one.
+ * Each returns the state with a new version. The commands need the release level 0.2.0.
+ * An older leader answers `unknownCommand`.
+ */
+import type { FolderId, ModSeq } from './protocol.ts';
+
+/** A segment is stored in rows of this size. */
+export const indexChunkBytes = 64 * 1024;
+/** The bytes that one command should carry, and that one query returns. A single kept text may have up to three times as many. */
+export const indexBatchBytes = 16 * indexChunkBytes;
+
+export interface SegmentEntry {
+  /** Random: 1 to 64 letters, digits, `-` and `_`. */
+  readonly id: string;
+  readonly sizeBytes: number;
+  /** The range of its document ids, both included. */
+  readonly firstId: number;
+  readonly lastId: number;
+  readonly documents: number;
+}
+
+/** The part of the manifest that the indexer writes. */
+export interface IndexManifest {
+  /** The blocks, followed by the `feed` from `since: checkpoint` and `removedSince`, give the current messages. */
+  readonly checkpoint: ModSeq;
+  /** Null while there are no blocks. It is ahead of the checkpoint during the first pass over the feed. */
+  readonly removedSince: ModSeq | null;
+  readonly nextDocumentId: number;
+  /** In the order of their document ids. */
+  readonly segments: readonly SegmentEntry[];
+  /** The number of block entries that have a document. */
+  readonly indexedMessages: number;
+  /** Since when the segments may contain deleted mail, or null if they contain none. */
+  readonly deadSinceMs: number | null;
+}
+
+export interface IndexState {
+  /** False for a mailbox that is missing or being purged. */
+  readonly exists: boolean;
+  readonly highestModSeq: ModSeq;
+  readonly messages: number;
+  /** Never issued twice, even after a quorum recovery. It is empty while the mailbox has no index rows. */
+  readonly version: string;
+  /** A document id names the same email in all answers with the same epoch. A drop, restore or quorum recovery changes it. */
+  readonly epoch: string;
+  /** Omits what `mustDrop` names. For void blocks, the checkpoint and the indexed messages are 0. */
+  readonly manifest: IndexManifest;
+  /** The rows that are void. No other command is accepted until `dropIndex` has removed them. */
+  readonly mustDrop: 'blocks' | 'all' | null;
+  /** True if there are staged chunks, or kept text outside all segments. `pruneIndex` removes them. */
+  readonly hasLooseRows: boolean;
+}
+
+/** `block` is `blockOf(uid)`. */
+export type BlockId = readonly [folderId: FolderId, block: number];
+/** Null bytes remove the block in a command, and mean a corrupt row in an answer. */
+export type StoredBlock = readonly [...BlockId, bytes: Uint8Array | null];
+
+export interface BlockPage {
+  /** Read at the same moment as the blocks. Pages belong together only if their epochs are equal. */
+  readonly state: IndexState;
+  /** Empty while the blocks are void. */
+  readonly blocks: readonly StoredBlock[];
+  /** The `after` of the next page, or null after the last page. */
+  readonly next: BlockId | null;
+}
+
+export type IndexCommand =
+  /** Appends to a segment that is not in the manifest yet. `offset` is the size so far, and a multiple of `indexChunkBytes`. */
+  | {
+      readonly kind: 'stageSegment';
+      readonly version: string;
+      readonly segmentId: string;
+      readonly offset: number;
+      readonly bytes: Uint8Array;
+    }
+  /**
+   * Replaces the manifest, and removes the chunks of the segments that it no longer lists. New segments must be staged completely.
+   * Blocks and texts that exceed one command go ahead in commits that raise `nextDocumentId` and keep the checkpoint.
+   */
+  | {
+      readonly kind: 'commitIndex';
+      readonly version: string;
+      readonly manifest: IndexManifest;
+      readonly blocks?: readonly StoredBlock[];
+      readonly texts?: readonly (readonly [documentId: number, bytes: Uint8Array])[];
+    }
+  /** Removes the named segments and kept texts, and then all loose rows. It runs on a full disk. */
+  | {
+      readonly kind: 'pruneIndex';
+      readonly version: string;
+      readonly segmentIds?: readonly string[];
+      /** Any number of dead documents, with or without kept text. */
+      readonly documentIds?: readonly number[];
+      /** Set by the actor: the last loose text that an earlier turn has removed. */
+      readonly progress?: number;
+    }
+  /** Removes the blocks or the entire index. A null version matches any. It runs on a full disk. */
+  | {
+      readonly kind: 'dropIndex';
+      readonly version: string | null;
+      readonly what: 'blocks' | 'all';
+      /** Set by the actor: the last key that an earlier turn has removed. */
+      readonly progress?: readonly (string | number)[];
+    };
+
+export type SegmentRange = readonly [segmentId: string, offset: number, length: number];
+
+export type IndexQuery =
+  /** Reads two rows. */
+  | { readonly kind: 'indexState' }
+  /** In the order of folders and UIDs. Without `folderId`, it reads all folders. */
+  | { readonly kind: 'indexBlocks'; readonly folderId?: FolderId; readonly after?: BlockId; readonly limit?: number }
+  /** Each range has at most `indexBatchBytes`, and lies within its segment. */
+  | { readonly kind: 'segmentBytes'; readonly reads: readonly SegmentRange[] }
+  | { readonly kind: 'keptTexts'; readonly documentIds: readonly number[] };
+
+export interface IndexAnswers {
+  stageSegment: IndexState;
+  commitIndex: IndexState;
+  pruneIndex: IndexState;
+  dropIndex: IndexState;
+  indexState: IndexState;
+  indexBlocks: BlockPage;
+  /**
+   * The first ranges, as many as fit and at least one. Null means a missing or corrupt chunk: the segment is damaged if the
+   * manifest still lists it, and otherwise it was replaced.
+   */
+  segmentBytes: readonly (Uint8Array | null)[];
+  /** The first texts, as many as fit and at least one. Null means that the document has no intact kept text. */
+  keptTexts: { readonly epoch: string; readonly texts: readonly (Uint8Array | null)[] };
+}
