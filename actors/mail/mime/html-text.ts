@@ -48,12 +48,73 @@ function endOfTag(html: string, from: number): number {
   return html.length;
 }
 
+/** Elements that browsers set apart from the text around them. Any other, also an unknown one, may stand within a word. */
+const separating: ReadonlySet<string> = new Set(
+  `address article aside blockquote body br button caption center dd details dialog dir div dl dt fieldset figcaption figure
+  footer form h1 h2 h3 h4 h5 h6 header hgroup hr html iframe img input legend li listing main marquee menu nav ol optgroup option
+  p plaintext pre section select summary table tbody td textarea tfoot th thead tr ul xmp`.split(/\s+/),
+);
+const hiddenEnds: ReadonlyMap<string, RegExp> = new Map([
+  ['<!--', /--!?>/g],
+  ...[...invisible].map((name) => [name, new RegExp(`</${name}[^<>]*>?`, 'gi')] as const),
+]);
+const withAttributes: ReadonlySet<string> = new Set(['a', 'area', 'img', 'input']);
+
+/**
+ * The visible text for searching. Unlike in `htmlText`, a comment, element or quote that is never closed hides nothing, because
+ * mail clients differ in how they repair it.
+ * @param attributes receives link targets and alt texts
+ */
+export function searchableHtml(html: string, attributes: Set<string>): string {
+  const opening = /<(?:!--|[!?]|\/?([a-z][^\s/<>]*))/gi;
+  const unclosed = new Set<RegExp>();
+  let text = '';
+  let at = 0;
+  for (let tag = opening.exec(html); tag !== null; tag = opening.exec(html)) {
+    const name = tag[1]?.toLowerCase() ?? tag[0];
+    const isComment = name === '<!--';
+    const end = isComment
+      ? opening.lastIndex
+      : readTag(html, opening.lastIndex, withAttributes.has(name) ? attributes : null);
+    if (end < 0) break;
+    text += withoutReferences(html.slice(at, tag.index));
+    if (separating.has(name)) text += ' ';
+    at = end;
+    const hiddenEnd = tag[0][1] === '/' || html[end - 2] === '/' ? undefined : hiddenEnds.get(name);
+    if (hiddenEnd !== undefined && !unclosed.has(hiddenEnd)) {
+      // `<!-->` is a complete comment.
+      hiddenEnd.lastIndex = isComment ? end - 2 : end;
+      if (hiddenEnd.test(html)) at = hiddenEnd.lastIndex;
+      else unclosed.add(hiddenEnd);
+    }
+    opening.lastIndex = at;
+  }
+  return text + withoutReferences(html.slice(at));
+}
+
+/** The end of a tag, or an attribute's value. A quoted value may contain `>` only if its closing quote is in a plausible place. */
+const tagToken = />|=\s*(?:"[^">]*"|'[^'>]*'|"[^"]*"(?=[\s/>])|'[^']*'(?=[\s/>])|[^\s>]*)/g;
+
+/** Returns the index after the tag, or -1 if the tag has no end. */
+function readTag(html: string, from: number, attributes: Set<string> | null): number {
+  tagToken.lastIndex = from;
+  for (let at = from; tagToken.test(html); at = tagToken.lastIndex) {
+    if (html[tagToken.lastIndex - 1] === '>') return tagToken.lastIndex;
+    if (attributes === null) continue;
+    const value = /(?:^|\s)(?:href|alt)\s*=\s*["']?(.*)/is.exec(html.slice(at, tagToken.lastIndex))?.[1];
+    if (value === undefined || /^data:\S/i.test(value)) continue;
+    attributes.add(withoutReferences(value.replace(/["']$/, ''), 'decodeHTMLAttribute'));
+  }
+  return -1;
+}
+
 let entities: typeof Entities | undefined;
 
-function characterData(source: string): string {
-  const text = source.replace(/[\r\n]+/g, ' ');
+const characterData = (source: string): string => withoutReferences(source.replace(/[\r\n]+/g, ' '));
+
+function withoutReferences(text: string, decode: 'decodeHTML' | 'decodeHTMLAttribute' = 'decodeHTML'): string {
   if (!text.includes('&')) return text;
   // Loaded on first use: it holds the table of all named character references.
   entities ??= createRequire(import.meta.url)('entities/decode') as typeof Entities;
-  return entities.decodeHTML(text);
+  return entities[decode](text);
 }

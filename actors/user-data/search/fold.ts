@@ -9,43 +9,37 @@ const pieceCharacters = 64 * 1024;
 const goesOnMax = 256;
 const beginsAnew = /[!-~\u4e00-\u9fff]/;
 
-/** Folded texts one behind another, up to a bound; what is beyond it is left out, and costs nothing. */
-export class FoldedTexts {
-  #text = '';
-  readonly #charactersMax: number;
+/** Folded characters that are searched in one field of a message. */
+const fieldCharactersMax = 4 * 1024 * 1024;
 
-  constructor(charactersMax: number) {
-    this.#charactersMax = charactersMax;
-  }
+/** Separates the texts of a field. No folded term contains it, so a match never spans two texts. */
+export const textSeparator = '\0';
 
-  get text(): string {
-    return this.#text.slice(0, this.#charactersMax);
-  }
+export const joinTexts = (texts: readonly string[]): string =>
+  texts
+    .filter((text) => text !== '')
+    .map((text) => text.replaceAll(textSeparator, ' '))
+    .join(textSeparator)
+    .toWellFormed();
 
-  get isFull(): boolean {
-    return this.#text.length >= this.#charactersMax;
+/** Folds the result of `joinTexts` and keeps its separators. Text beyond the limit is left out, and costs nothing. */
+export function foldedField(text: string, charactersMax = fieldCharactersMax): string {
+  let result = '';
+  for (let from = 0; from < text.length && result.length < charactersMax; ) {
+    const end = from + pieceCharacters;
+    const to = end + Math.max(0, text.slice(end, end + goesOnMax).search(beginsAnew));
+    result += foldedPiece(text.slice(from, to));
+    from = to;
   }
-
-  /** @param text not folded yet */
-  add(text: string): void {
-    // A term does not reach from one text into the next: a blank would let it.
-    if (this.#text !== '') this.#text += mark;
-    for (let from = 0; from < text.length && !this.isFull; ) {
-      const end = from + pieceCharacters;
-      const to = end + Math.max(0, text.slice(end, end + goesOnMax).search(beginsAnew));
-      this.#text += folded(text.slice(from, to));
-      from = to;
-    }
-  }
+  return result.slice(0, charactersMax).toWellFormed();
 }
 
-/** Stands in no folded text, so no term has it. */
-const mark = '\0';
-
 /** Both the text that is searched for and the one that is searched in. */
-export function folded(text: string): string {
+export const folded = (text: string): string => foldedPiece(text.replaceAll(textSeparator, ' '));
+
+function foldedPiece(text: string): string {
   const plain = /[^\0-\x7f]/.test(text) ? withoutAccents(text) : text.toLowerCase();
-  return plain.replace(/[\0-\x20\x7f]{2,}|[\0-\x1f\x7f]/g, ' ');
+  return plain.replace(/[\x01-\x20\x7f]{2,}|[\x01-\x1f\x7f]/g, ' ');
 }
 
 /**

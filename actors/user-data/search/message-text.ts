@@ -1,21 +1,26 @@
 /**
- * The normalised text of a message, for BODY, TEXT and HEADER with an uncommon field.
+ * The text of a message as its reader sees it, and the form in which the index keeps that text.
  *
  * Of a large message, only headers and text parts are read. The bytes read per part and in total are bounded.
  */
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { headerBytesMax, headerFields } from '../../mail/header-fields.ts';
+import { searchableHtml } from '../../mail/mime/html-text.ts';
 import { unpackStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
 import type { Part, Structure } from '../../mail/mime/structure.ts';
 import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
 import type { MessageFacts } from '../mailbox/protocol.ts';
-import { folded, FoldedTexts } from './fold.ts';
+import { folded, joinTexts } from './fold.ts';
+import type { TextField } from './index-types.ts';
 
-export interface MessageText {
-  /** Of the mail and of its parts: where names of files stand too. */
-  readonly header: string;
-  readonly content: string;
+/** Unfolded texts. Each field is a result of `joinTexts`. */
+export type MessageText = Readonly<Record<TextField, string>>;
+
+interface ReadText extends MessageText {
+  /** Attached files of a supported format. */
+  readonly files: { readonly extracted: number; readonly failed: number };
 }
 
 /** Up to here one read costs less than several of its parts. */
@@ -24,16 +29,20 @@ const wholeBytesMax = 256 * 1024;
 const partBytesMax = 4 * 1024 * 1024;
 /** Of all texts of a mail before decoding, which may leave nothing of them. */
 const textBytesMax = 8 * 1024 * 1024;
-/** Of all texts of a mail, folded; the same for its headers. */
-const charactersMax = 4 * 1024 * 1024;
 
 type Bytes = (from: number, to: number) => Promise<Uint8Array>;
 
-export async function readText(core: Pick<CoreApi, 'readBody'>, message: MessageFacts): Promise<MessageText> {
+/** @throws {OperationError} `bodyMissing`, `bodyDamaged`, or a transient error */
+export async function readText(
+  core: Pick<CoreApi, 'readBody'>,
+  message: MessageFacts,
+  _options: { readonly withAttachments?: boolean } = {},
+): Promise<ReadText> {
   const { bytes, structure } = await openMessage(core, message);
-  const headers = new FoldedTexts(charactersMax);
-  const contents = new FoldedTexts(charactersMax);
-  headers.add(headerText(message.prefix));
+  const headers = [headerText(message.prefix)];
+  const contents: string[] = [];
+  // Link targets and alt texts follow all visible text, so that they interrupt no phrase.
+  const attributes = new Set<string>();
   // As much encoded words take 0.1 s.
   let headersBytesLeft = headerBytesMax;
   let textBytesLeft = textBytesMax;
@@ -42,21 +51,53 @@ export async function readText(core: Pick<CoreApi, 'readBody'>, message: Message
     headersBytesLeft -= headerTo - part.headerFrom;
     if (headerTo > part.headerFrom) {
       const header = headerText(await bytes(part.headerFrom, headerTo));
-      headers.add(header);
-      for (const text of parameterTexts(part)) headers.add(text);
+      headers.push(header);
+      for (const text of parameterTexts(part)) headers.push(text);
       // The header of an attached message, such as the original in a bounce, belongs to the outer message's body.
-      if (isAttachedMessage) contents.add(header);
+      if (isAttachedMessage) contents.push(header);
     }
     for (const inner of part.parts) await read(inner);
     if (part.message !== null) await read(part.message.root, true);
-    else if (hasText(part) && !contents.isFull) {
+    else if (hasText(part)) {
       const to = Math.min(part.contentTo, part.contentFrom + Math.min(partBytesMax, textBytesLeft));
       textBytesLeft -= to - part.contentFrom;
-      contents.add(partText(await bytes(part.contentFrom, to), part));
+      const text = partText(await bytes(part.contentFrom, to), part);
+      contents.push(part.subtype === 'html' ? searchableHtml(text, attributes) : text);
     }
   };
   await read(structure.root);
-  return { header: headers.text, content: contents.text };
+  return {
+    header: joinTexts(headers),
+    content: joinTexts([...contents, ...attributes]),
+    attachment: '',
+    files: { extracted: 0, failed: 0 },
+  };
+}
+
+/** A zstd frame with a checksum. It holds the lengths of the first two fields in characters, then all three in UTF-8. */
+export function encodeText({ header, content, attachment }: MessageText): Uint8Array {
+  const text = `${header.length} ${content.length}\n${header}${content}${attachment}`;
+  // A copy, because zlib returns a view of a larger buffer.
+  return new Uint8Array(zstdCompressSync(text, { params: { [constants.ZSTD_c_checksumFlag]: 1 } }));
+}
+
+/** Returns null if the bytes are damaged. */
+export function decodeText(bytes: Uint8Array): MessageText | null {
+  let text: string;
+  try {
+    text = zstdDecompressSync(bytes, { maxOutputLength: 8 * textBytesMax }).toString();
+  } catch {
+    return null;
+  }
+  const lengths = /^(\d+) (\d+)\n/.exec(text);
+  if (lengths === null) return null;
+  const headerTo = lengths[0].length + Number(lengths[1]);
+  const contentTo = headerTo + Number(lengths[2]);
+  return {
+    header: text.slice(lengths[0].length, headerTo),
+    content: text.slice(headerTo, contentTo),
+    attachment: text.slice(contentTo),
+  };
 }
 
 /** Folded values of the fields of that name, the lines of the recipient's own included. @param name in any case */

@@ -50,7 +50,10 @@ export class OrderBlock {
   }
 }
 
-function orderFactsOf({ uid, internalDateMs, sizeBytes, header }: MessageFacts, envelope: EnvelopeFields): OrderFacts {
+export function orderFactsOf(
+  { uid, internalDateMs, sizeBytes, header }: MessageFacts,
+  envelope: EnvelopeFields,
+): OrderFacts {
   const arrival = Math.floor(internalDateMs / 1_000);
   const sent = sentSecondsOf(envelope.date);
   const { text, isReply } = baseSubjectOf(fieldText(envelope.subject ?? ''));

@@ -7,7 +7,7 @@
 import { z } from '@hono/zod-openapi';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { type Folder, type Message, messagesBehind } from '../../../user-data/mailbox/protocol.ts';
-import { folded } from '../../../user-data/search/fold.ts';
+import { folded, foldedField } from '../../../user-data/search/fold.ts';
 import { readText } from '../../../user-data/search/message-text.ts';
 import type { ApiContext } from './api-context.ts';
 import { noSuchFolder } from './codes.ts';
@@ -91,7 +91,7 @@ export async function search(
 }
 
 async function hasText(core: CoreApi, message: Message, text: string): Promise<boolean> {
-  return (await readText(core, message)).content.includes(text);
+  return foldedField((await readText(core, message)).content).includes(text);
 }
 
 /** By id, which stays when a folder is renamed between two pages. */

@@ -14,7 +14,7 @@ import type { SearchKey } from '../syntax/search-keys.ts';
 import { hasNumber, rangesOf, type SequenceSet } from '../syntax/sequence-set.ts';
 import { blockOf, type FolderContext, messagesAtOnce, together, unlessDamaged } from './block-cache.ts';
 import { type FactBlock, isKept, type TextFilters } from './fact-block.ts';
-import { folded } from '../../../user-data/search/fold.ts';
+import { folded, foldedField } from '../../../user-data/search/fold.ts';
 import { ngramFilterOf, mayContain, placesOf } from './ngram-filter.ts';
 import { readField, readText } from '../../../user-data/search/message-text.ts';
 import type { SearchCache } from './search-cache.ts';
@@ -182,7 +182,8 @@ class Search {
       );
       const blocks = await memory.open(this.#o, this.#search, candidates);
       const matching = await this.#byReading(candidates, async (message) => {
-        const { header, content } = await readText(core, message);
+        const read = await readText(core, message);
+        const [header, content] = [foldedField(read.header), foldedField(read.content)];
         const block = blocks.get(blockOf(message.uid));
         if (block?.hasFilters(message.uid) === false) {
           block.setFilters(message.uid, { header: ngramFilterOf(header), content: ngramFilterOf(content) });

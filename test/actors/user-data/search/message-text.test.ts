@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { folded, FoldedTexts } from '../../../../../actors/user-data/search/fold.ts';
-import { readText } from '../../../../../actors/user-data/search/message-text.ts';
-import type { MessageFacts } from '../../../../../actors/edge/imap/mirror/selected-folder.ts';
+import { folded, foldedField } from '../../../../actors/user-data/search/fold.ts';
+import { readText } from '../../../../actors/user-data/search/message-text.ts';
+import type { MessageFacts } from '../../../../actors/user-data/mailbox/protocol.ts';
 
 /** A mail of such parts, each with a header of its own. */
 function mailOf(parts: readonly { readonly header: string; readonly text: string }[]): Buffer {
@@ -16,7 +16,11 @@ function mailOf(parts: readonly { readonly header: string; readonly text: string
 
 async function textOf(mail: Buffer): Promise<{ readonly header: string; readonly content: string }> {
   const message = { prefix: Buffer.alloc(0), body: { hash: 'h', sizeBytes: mail.length }, structure: null };
-  return await readText({ readBody: () => Promise.resolve(mail) }, message as unknown as MessageFacts);
+  const { header, content } = await readText(
+    { readBody: () => Promise.resolve(mail) },
+    message as unknown as MessageFacts,
+  );
+  return { header: foldedField(header), content: foldedField(content) };
 }
 
 void test('a mail that would unfold to eighteen times its characters is searched as far as some megabytes', async () => {
@@ -51,10 +55,9 @@ void test('a text that is folded in pieces is the same as in one', () => {
   fc.assert(
     fc.property(fc.array(some, { minLength: 1, maxLength: 9 }), fc.nat(20), (units, shift) => {
       const text = 'x'.repeat(shift) + units.join('').repeat(40_000);
-      const texts = new FoldedTexts(100_000_000);
-      texts.add(text);
       // Where no letter or sign comes for long, a piece ends anywhere.
-      if (/[aW\u4e2d]/.test(units.join(''))) assert.ok(texts.text === folded(text), JSON.stringify(units));
+      if (/[aW\u4e2d]/.test(units.join('')))
+        assert.ok(foldedField(text, 100_000_000) === folded(text), JSON.stringify(units));
     }),
     { numRuns: 15 },
   );

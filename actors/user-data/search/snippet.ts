@@ -1,0 +1,91 @@
+/** A short piece of a message's original text around the first match of a search. It is plain text on one line, without markup. */
+import { folded, textSeparator } from './fold.ts';
+
+/** Offsets in UTF-16 code units. `to` is excluded. */
+interface Match {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Snippet {
+  readonly text: string;
+  /** Ascending, and without overlaps. */
+  readonly matches: readonly Match[];
+}
+
+const charactersMax = 200;
+const leadCharacters = 60;
+/** A cut moves this far to fall between two words. */
+const wordCharactersMax = 20;
+/** Folded at a time, so that an early match in a long text costs little. */
+const windowCharacters = 4_096;
+
+/**
+ * Uses the first field that contains a term. Without a match, it returns the start of the first field that has text.
+ * @param fields of a `MessageText`
+ * @param terms as the user typed them
+ */
+export function snippetOf(fields: readonly string[], terms: readonly string[]): Snippet {
+  const sought = [...new Set(terms.map((term) => folded(term).trim()))].filter((term) => term !== '');
+  // Accents and decomposed syllables make a match longer than its folded term.
+  const overlap = 4 * Math.max(0, ...sought.map((term) => term.length));
+  let first = '';
+  for (const source of fields.flatMap((field) => field.split(textSeparator))) {
+    const text = source
+      .replace(/[\u00ad\u200b\ufeff]|\u034f/g, '')
+      .replace(/[\s\p{Cc}]{2,}|[^\S ]|\p{Cc}/gu, ' ')
+      .trim();
+    first ||= text;
+    for (let from = 0; from < text.length && sought.length > 0; from += windowCharacters) {
+      const [match] = matchesIn(text.slice(from, from + windowCharacters + overlap), sought);
+      if (match !== undefined) return excerpt(text, { from: from + match.from, to: from + match.to }, sought);
+    }
+  }
+  return excerpt(first, { from: 0, to: 0 }, []);
+}
+
+function excerpt(source: string, first: Match, terms: readonly string[]): Snippet {
+  let from = Math.max(0, first.from - leadCharacters);
+  if (from > 0) from += Math.max(0, source.slice(from - 1, from + wordCharactersMax).indexOf(' '));
+  let to = from + charactersMax;
+  const blank = source.lastIndexOf(' ', to);
+  if (to < source.length && blank >= Math.max(first.to, to - wordCharactersMax)) to = blank;
+  if (splitsCharacter(source, from)) from++;
+  if (splitsCharacter(source, to)) to--;
+  const text = source.slice(from, to);
+  // The first match may be longer than the snippet.
+  const matches = first.to === 0 ? [] : [{ from: first.from - from, to: Math.min(first.to, to) - from }];
+  for (const match of matchesIn(text, terms)) {
+    const last = matches.at(-1)!;
+    if (match.from > last.to) matches.push({ ...match });
+    else last.to = Math.max(last.to, match.to);
+  }
+  return { text, matches };
+}
+
+const splitsCharacter = (text: string, at: number): boolean => (text.codePointAt(at - 1) ?? 0) > 0xffff;
+
+/** Yields the matches in the order of their starts, as offsets in the unfolded text. */
+function* matchesIn(text: string, terms: readonly string[]): Generator<Match> {
+  const plain = folded(text);
+  const present = terms.filter((term) => plain.includes(term)).sort((a, b) => b.length - a.length);
+  for (let at = 0; at < plain.length && present.length > 0; at++) {
+    const term = present.find((each) => plain.startsWith(each, at));
+    if (term === undefined) continue;
+    // A match may end within a character that folds to several, or before an accent. It then includes the rest.
+    const lastFrom = longestPrefix(text, at + term.length - 1);
+    const lastTo = lastFrom + (splitsCharacter(text, lastFrom + 1) ? 2 : 1);
+    yield { from: longestPrefix(text, at), to: longestPrefix(text, folded(text.slice(0, lastTo)).length) };
+  }
+}
+
+/** The length of the longest prefix that folds to at most `foldedLength` characters. */
+function longestPrefix(text: string, foldedLength: number): number {
+  let [low, high] = [0, text.length];
+  while (low < high) {
+    const middle = (low + high + 1) >> 1;
+    if (folded(text.slice(0, middle)).length <= foldedLength) low = middle;
+    else high = middle - 1;
+  }
+  return low - Number(splitsCharacter(text, low));
+}
