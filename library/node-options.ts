@@ -136,8 +136,11 @@ export function loggerOf(
   };
 }
 
-function printProblems({ level, node, text, err }: LogEntry): void {
-  if (level === 'info') return;
+/** On a busy machine, any turn can be reported as slow. Only a delay that could cause a failover is worth a line. */
+const printedDelayMsMin = 200;
+
+function printProblems({ level, node, text, err, tookMs }: LogEntry): void {
+  if (level === 'info' || (level === 'warn' && Number(tookMs) < printedDelayMsMin)) return;
   const detail = err === undefined ? '' : `\n${err instanceof OperationError ? err.message : inspect(err)}`;
   // Unlike the stream, the console survives a closed pipe.
   console.error(safeText(`ringpost ${node} ${level}: ${text}${detail}`, '\n'));

@@ -48,6 +48,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'runtime/{actor/cut/cut,backup/{repository/increments,restore/restore-store},objects/tier/crash}.test.ts',
     'runtime/store/{file-compaction,journaled-store,keys,sealing/encrypted-directory}.test.ts',
     'runtime/threads/resting-heap.test.ts',
+    'library/simulate.test.ts',
   ]),
   process: ['process/'],
   install: ['process/bin/install.network.test.ts'],

@@ -40,8 +40,12 @@ function projectFiles(): Record<string, string> {
 export async function checkLibrary(t: TestContext, node: Installed): Promise<void> {
   const project = String(node.options.cwd);
   for (const [name, text] of Object.entries(projectFiles())) writeFileSync(join(project, name), text);
-  const assertPrints = async (file: string, out: string): Promise<void> =>
-    assert.deepEqual(await run(node, [file]), { code: 0, signal: null, out, errors: '' });
+  const assertPrints = async (file: string, out: string): Promise<void> => {
+    const result = await run(node, [file]);
+    // That warning depends on the load of the machine.
+    const errors = result.errors.replace(/^.*slow turn\n/gm, '');
+    assert.deepEqual({ ...result, errors }, { code: 0, signal: null, out, errors: '' });
+  };
 
   await t.test('the counter runs as TypeScript and as JavaScript', async () => {
     await assertPrints('counter.ts', 'visits: 1\n');
