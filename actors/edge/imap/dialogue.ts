@@ -14,7 +14,7 @@ import type { FlagResponses } from './flag-responses.ts';
 import type { ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import type { NumberRange, SelectedFolder } from './mirror/selected-folder.ts';
-import type { SearchCache } from './search/search-cache.ts';
+import type { SearchEngine } from '../../user-data/search/engine/engine.ts';
 import type { ImapStats } from './stats.ts';
 import type { StructureCache } from './structure-cache.ts';
 import type { ArgumentReader } from './syntax/argument-reader.ts';
@@ -32,7 +32,7 @@ export interface ImapEdge {
   readonly logins: LoginLog;
   readonly mirrors: Mirrors;
   readonly structures: StructureCache;
-  readonly searches: SearchCache;
+  readonly searches: SearchEngine;
   readonly stats: ImapStats;
   /** Of mails that are being uploaded or committed; an account has its share. */
   readonly uploads: MailMemory;

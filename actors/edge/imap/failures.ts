@@ -15,6 +15,7 @@ const codes: ReadonlyMap<string, string> = new Map([
   ['tooManySubscriptions', 'LIMIT'],
   ['tooMuchDeletedMail', 'LIMIT'],
   ['tooManyFlags', 'LIMIT'],
+  ['tooManyToSort', 'LIMIT'],
   ['ownerRights', 'CANNOT'],
   ['tooManyGrantees', 'LIMIT'],
   ['tooManyFolderRights', 'LIMIT'],

@@ -1,6 +1,5 @@
 /** The IMAP edge. It opens the listeners, holds the state that sessions share, and shuts down gracefully. */
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -20,7 +19,7 @@ import type { ImapEdge } from './dialogue.ts';
 import { closeGradually } from './gradual-close.ts';
 import { checkLimits, defaultLimits, type ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
-import { SearchCache } from './search/search-cache.ts';
+import { SearchEngine } from '../../user-data/search/engine/engine.ts';
 import { ImapSession } from './session.ts';
 import { countIn, type ImapStats, newStats } from './stats.ts';
 import { StructureCache } from './structure-cache.ts';
@@ -59,8 +58,6 @@ const rejectionLines: Readonly<Record<RejectionReason, string>> = {
 
 /** How often the silence of sessions is looked at while their patience runs. */
 const looksPerSilence = 6;
-/** Texts and marks of messages that were searched. */
-const searchBytesMax = 64 * 1024 * 1024;
 
 /** @throws {OperationError} `badCertificate`, `noCertificate`; or what the system says of a listener, and then none is open */
 export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningImapEdge> {
@@ -102,6 +99,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
   const addresses = await openListeners(listeners);
   const ends = [
     watchSilence(edge, sessions),
+    () => edge.searches.close(),
     watchAccounts(edge, sessions, (session) => session.leave('Credentials are no longer valid; log in again')),
     followDrain(options, admission, drainMs === 0 ? undefined : () => closeGradually(sessions, clock, drainMs)),
   ];
@@ -133,7 +131,7 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
     throttle: new LoginThrottle(clock),
     logins: new LoginLog('imap', options.log, clock),
     structures: new StructureCache(core),
-    searches: new SearchCache(scaledToMemory(searchBytesMax)),
+    searches: new SearchEngine({ core, clock }),
     stats: newStats(),
     uploads: new MailMemory(limits.uploadBytesMax, limits.messageBytesMax),
     tlsContext: () => certificate.context,

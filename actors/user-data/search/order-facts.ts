@@ -29,26 +29,6 @@ export interface OrderFacts {
 
 /** Texts that agree this far sort as equal. */
 const keyBytesMax = 256;
-/** Estimated memory for the object and the headers of its strings. */
-const overheadBytes = 300;
-
-/** Facts of messages with neighbouring UIDs. */
-export class OrderBlock {
-  bytes = 0;
-  lastUid: Uid = 0;
-  readonly facts = new Map<Uid, OrderFacts>();
-
-  /** Messages come in UID order; a known one is skipped. */
-  add(message: MessageFacts, envelope: EnvelopeFields): void {
-    if (message.uid <= this.lastUid) return;
-    this.lastUid = message.uid;
-    const facts = orderFactsOf(message, envelope);
-    this.facts.set(message.uid, facts);
-    const { subject, from, to, cc, displayFrom, displayTo, references } = facts;
-    this.bytes += overheadBytes;
-    for (const text of [subject, from, to, cc, displayFrom, displayTo, references]) this.bytes += text.length;
-  }
-}
 
 export function orderFactsOf(
   { uid, internalDateMs, sizeBytes, header }: MessageFacts,

@@ -1,7 +1,7 @@
 /** SEARCH and UID SEARCH (RFC 9051 §6.4.4). */
-import { command } from '../dialogue.ts';
-import { answerSearch, searchContextOf } from '../search/search-answer.ts';
-import { search as searchFolder } from '../search/search.ts';
+import { command, requireSelection } from '../dialogue.ts';
+import { answerSearch } from '../search/search-answer.ts';
+import { searchFolder } from '../search/search.ts';
 import { parseSearch } from '../syntax/search-keys.ts';
 
 export const search = command({
@@ -12,8 +12,9 @@ export const search = command({
   async run(dialogue, request, isUid) {
     // RFC 9051 appendix E: an IMAP4rev2 client always gets ESEARCH.
     const returns = request.returns ?? (dialogue.enabled.has('IMAP4REV2') ? (['all'] as const) : null);
+    const { folder, saved } = requireSelection(dialogue);
     await answerSearch(dialogue, { ...request, returns, name: 'SEARCH', isUid }, () =>
-      searchFolder(searchContextOf(dialogue), request.key),
+      searchFolder(dialogue, folder, request.key, saved),
     );
   },
 });

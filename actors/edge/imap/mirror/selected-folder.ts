@@ -127,6 +127,11 @@ export class SelectedFolder {
     return lists;
   }
 
+  /** The UIDs in the order of the sequence numbers. */
+  get uids(): Uint32Array {
+    return this.#shown.uids.subarray(0, this.messages);
+  }
+
   uidAt(sequence: number): Uid {
     return this.#shown.uids[sequence - 1]!;
   }

@@ -1,4 +1,4 @@
-/** Parses the keys of SEARCH into a tree (RFC 9051 §6.4.4, RFC 7162 §3.1.5, RFC 8474 §5.4, RFC 5032). */
+/** Parses the keys of SEARCH into a tree (RFC 9051 §6.4.4, RFC 7162 §3.1.5, RFC 8474 §5.4, RFC 5032, RFC 8514). */
 import { decoderFor } from '../../../mail/charsets.ts';
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadCharset, BadSyntax, shown } from '../../../mail/bad-syntax.ts';
@@ -20,7 +20,7 @@ export type SearchKey =
   /** `sent`: the Date field without regard to its zone; `internal`: when the message came. `day`: days since 1970-01-01. */
   | {
       readonly kind: 'date';
-      readonly of: 'internal' | 'sent';
+      readonly of: 'internal' | 'sent' | 'saved';
       readonly is: 'before' | 'on' | 'since';
       readonly day: number;
     }
@@ -31,11 +31,18 @@ export type SearchKey =
   | { readonly kind: 'modSeq'; readonly modSeq: number }
   | { readonly kind: 'emailId' | 'threadId'; readonly id: string };
 
-export type SearchReturn = 'min' | 'max' | 'all' | 'count' | 'save';
+export type SearchReturn = 'min' | 'max' | 'all' | 'count' | 'save' | 'partial';
 
-export interface SearchRequest {
+export interface ReturnOptions {
   /** RFC 9051 §6.4.4 RETURN; null when it is the SEARCH of old, which answers `* SEARCH`. */
   readonly returns: readonly SearchReturn[] | null;
+  /** The range of PARTIAL as the client wrote it. Negative numbers count from the last result (RFC 9394 §3.1). */
+  readonly partial: readonly [number, number] | null;
+}
+
+export const noReturns: ReturnOptions = { returns: null, partial: null };
+
+export interface SearchRequest extends ReturnOptions {
   readonly key: SearchKey;
   /** A key names a mod-sequence: then the answer has the highest one of what was found (RFC 7162 §3.1.5). */
   readonly hasModSeq: boolean;
@@ -43,15 +50,15 @@ export interface SearchRequest {
 
 /** NOT, OR and parentheses within one another. */
 const depthMax = 100;
-const returnOptions: ReadonlySet<string> = new Set(['MIN', 'MAX', 'ALL', 'COUNT', 'SAVE']);
+const returnOptions: ReadonlySet<string> = new Set(['MIN', 'MAX', 'ALL', 'COUNT', 'SAVE', 'PARTIAL']);
 
 /** Reads the arguments of SEARCH to the end. @throws {BadSyntax} also {BadCharset} */
 export function parseSearch(reader: ArgumentReader): SearchRequest {
-  let returns: readonly SearchReturn[] | null = null;
+  let options = noReturns;
   let first = isSet(reader) || reader.isNext('(') ? null : reader.keyword();
   if (first === 'RETURN') {
     reader.space();
-    returns = readReturns(reader);
+    options = readReturns(reader);
     reader.space();
     first = isSet(reader) || reader.isNext('(') ? null : reader.keyword();
   }
@@ -59,7 +66,7 @@ export function parseSearch(reader: ArgumentReader): SearchRequest {
     readCharset(reader);
     first = null;
   }
-  return { returns, ...readSearchKeys(reader, first) };
+  return { ...options, ...readSearchKeys(reader, first) };
 }
 
 /** Reads the name of a charset with the spaces around it. The strings after it are in that charset. @throws {BadCharset} */
@@ -73,7 +80,10 @@ export function readCharset(reader: ArgumentReader): void {
 }
 
 /** Reads keys to the end. @param first name of the first key, if the caller has read it already */
-export function readSearchKeys(reader: ArgumentReader, first: string | null = null): Omit<SearchRequest, 'returns'> {
+export function readSearchKeys(
+  reader: ArgumentReader,
+  first: string | null = null,
+): Omit<SearchRequest, keyof ReturnOptions> {
   const state: ReadState = { reader, depth: 0, hasModSeq: false };
   const keys = [first === null ? readKey(state) : readNamed(state, first)];
   while (reader.take(' ')) keys.push(readKey(state));
@@ -97,15 +107,32 @@ const all = (keys: readonly SearchKey[]): SearchKey => (keys.length === 1 ? keys
 
 const isSet = (reader: ArgumentReader): boolean => reader.isNextOf('0123456789*$');
 
-export function readReturns(reader: ArgumentReader): readonly SearchReturn[] {
+export function readReturns(reader: ArgumentReader): ReturnOptions {
+  let partial: ReturnOptions['partial'] = null;
   const names = reader.listOf(() => {
     const name = reader.keyword();
     if (!returnOptions.has(name))
-      throw new BadSyntax(`Unknown RETURN option ${shown(name)}; expected MIN, MAX, ALL, COUNT or SAVE`);
+      throw new BadSyntax(`Unknown RETURN option ${shown(name)}; expected MIN, MAX, ALL, COUNT, SAVE or PARTIAL`);
+    if (name === 'PARTIAL') {
+      reader.space();
+      partial = readPartialRange(reader);
+    }
     return name.toLowerCase() as SearchReturn;
   }, true);
+  if (partial !== null && names.filter((name) => name === 'all' || name === 'partial').length > 1)
+    throw new BadSyntax('RETURN takes either ALL or one PARTIAL');
   // RFC 9051 §6.4.4: () is the same as (ALL).
-  return names.length === 0 ? ['all'] : [...new Set(names)];
+  return { returns: names.length === 0 ? ['all'] : [...new Set(names)], partial };
+}
+
+export function readPartialRange(reader: ArgumentReader): readonly [number, number] {
+  const read = (): number => (reader.take('-') ? -1 : 1) * reader.number();
+  const from = read();
+  reader.expect(':');
+  const to = read();
+  if (from * to <= 0)
+    throw new BadSyntax('A PARTIAL range needs two positive or two negative numbers, such as 1:50 or -1:-50');
+  return [from, to];
 }
 
 function readKey(state: ReadState): SearchKey {
@@ -137,6 +164,7 @@ const not = (key: SearchKey): SearchKey => ({ kind: 'not', key });
 
 const simpleKeys: ReadonlyMap<string, SearchKey> = new Map([
   ['ALL', { kind: 'all' }],
+  ['SAVEDATESUPPORTED', { kind: 'all' }],
   ['RECENT', { kind: 'recent' }],
   ['NEW', all([{ kind: 'recent' }, not(flag('\\Seen'))])],
   ['OLD', not({ kind: 'recent' })],
@@ -150,6 +178,7 @@ type ReadArguments = (state: ReadState) => SearchKey;
 
 const dateKeys = (['before', 'on', 'since'] as const).flatMap((is): [string, ReadArguments][] => [
   [is.toUpperCase(), ({ reader }) => ({ kind: 'date', of: 'internal', is, day: reader.date() })],
+  [`SAVED${is.toUpperCase()}`, ({ reader }) => ({ kind: 'date', of: 'saved', is, day: reader.date() })],
   [`SENT${is.toUpperCase()}`, ({ reader }) => ({ kind: 'date', of: 'sent', is, day: reader.date() })],
 ]);
 

@@ -1,15 +1,11 @@
 /** The arguments of SORT (RFC 5256 §5, RFC 5957, RFC 5267 §3) and THREAD (RFC 5256 §5). */
+import type { SortCriterion } from '../../../user-data/search/engine/order.ts';
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
-import { readCharset, readReturns, readSearchKeys, type SearchRequest } from './search-keys.ts';
+import { noReturns, readCharset, readReturns, readSearchKeys, type SearchRequest } from './search-keys.ts';
 
 const sortKeys = ['arrival', 'cc', 'date', 'from', 'size', 'subject', 'to', 'displayFrom', 'displayTo'] as const;
 const threadAlgorithms = ['REFERENCES', 'REFS', 'ORDEREDSUBJECT'] as const;
-
-export interface SortCriterion {
-  readonly key: (typeof sortKeys)[number];
-  readonly isReverse: boolean;
-}
 
 export type ThreadAlgorithm = (typeof threadAlgorithms)[number];
 
@@ -23,19 +19,19 @@ export interface ThreadRequest extends SearchRequest {
 
 /** @throws {BadSyntax} also {BadCharset} */
 export function parseSort(reader: ArgumentReader): SortRequest {
-  let returns: SearchRequest['returns'] = null;
+  let options = noReturns;
   if (!reader.isNext('(')) {
     const name = reader.keyword();
     if (name !== 'RETURN') throw new BadSyntax(`Expected SORT criteria in parentheses at ${shown(name)}`);
     reader.space();
-    returns = readReturns(reader);
+    options = readReturns(reader);
     reader.space();
   }
   const listed = reader.listOf(() => readCriterion(reader));
   // A repeated key cannot change the order, and would slow down every comparison.
   const criteria = listed.filter(({ key }, at) => listed.findIndex((other) => other.key === key) === at);
   readCharset(reader);
-  return { ...readSearchKeys(reader), returns, criteria };
+  return { ...readSearchKeys(reader), ...options, criteria };
 }
 
 /** @throws {BadSyntax} also {BadCharset} */
@@ -45,7 +41,7 @@ export function parseThread(reader: ArgumentReader): ThreadRequest {
   if (algorithm === undefined)
     throw new BadSyntax(`Unknown THREAD algorithm ${shown(name)}; expected one of ${threadAlgorithms.join(', ')}`);
   readCharset(reader);
-  return { ...readSearchKeys(reader), returns: null, algorithm };
+  return { ...readSearchKeys(reader), ...noReturns, algorithm };
 }
 
 function readCriterion(reader: ArgumentReader): SortCriterion {

@@ -3,12 +3,12 @@
  *
  * Nothing recurses, and time and memory are bounded whatever the references are.
  */
-import type { OrderFacts } from '../../../../user-data/search/order-facts.ts';
-import type { Steps } from './steps.ts';
+import type { ThreadFacts } from '../../../../user-data/search/engine/order.ts';
+import type { Steps } from '../../../../user-data/search/engine/steps.ts';
 
 /** A message, or a placeholder for one that is referenced but not among the messages. */
 export class ThreadNode {
-  message: OrderFacts | null = null;
+  message: ThreadFacts | null = null;
   parent: ThreadNode | null = null;
   /** Union-find pointer over all links ever made: nodes in different sets cannot form a loop. */
   linkedTo: ThreadNode | null = null;
@@ -24,7 +24,7 @@ const workPerStep = 5_000;
  * @param messages in UID order
  * @returns a node for each message, in the same order. A parent is a message, or a placeholder at the top of a thread.
  */
-export function* linkByReferences(messages: readonly OrderFacts[]): Steps<readonly ThreadNode[]> {
+export function* linkByReferences(messages: readonly ThreadFacts[]): Steps<readonly ThreadNode[]> {
   const linker = new Linker();
   const nodes: ThreadNode[] = [];
   for (const message of messages) {
@@ -55,7 +55,7 @@ class Linker {
   }
 
   /** Of several messages with one Message-ID, references name the first. */
-  register(message: OrderFacts): ThreadNode {
+  register(message: ThreadFacts): ThreadNode {
     const node = new ThreadNode();
     node.message = message;
     if (message.id !== null && !this.#byId.has(message.id)) this.#byId.set(message.id, node);

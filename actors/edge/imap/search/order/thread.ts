@@ -6,9 +6,9 @@
  */
 import type { Uid } from '../../../../user-data/mailbox/protocol.ts';
 import type { ThreadAlgorithm } from '../../syntax/sort-arguments.ts';
-import type { OrderFacts } from '../../../../user-data/search/order-facts.ts';
+import type { ThreadFacts } from '../../../../user-data/search/engine/order.ts';
 import { linkByReferences, ThreadNode } from './reference-links.ts';
-import { sorted, type Steps, visitAll } from './steps.ts';
+import { sorted, type Steps, visitAll } from '../../../../user-data/search/engine/steps.ts';
 
 interface Forest {
   readonly roots: readonly ThreadNode[];
@@ -21,14 +21,14 @@ interface Forest {
  * @returns the threads as the response lists them, e.g. `(2)(3 6 (4 23)(44 7 96))`
  */
 export function* threadMessages(
-  messages: readonly OrderFacts[],
+  messages: readonly ThreadFacts[],
   algorithm: ThreadAlgorithm,
   numberOf: (uid: Uid) => number,
 ): Steps<string> {
   return yield* format(yield* algorithms[algorithm](messages), numberOf);
 }
 
-const algorithms: Readonly<Record<ThreadAlgorithm, (messages: readonly OrderFacts[]) => Steps<Forest>>> = {
+const algorithms: Readonly<Record<ThreadAlgorithm, (messages: readonly ThreadFacts[]) => Steps<Forest>>> = {
   *ORDEREDSUBJECT(messages) {
     const firstBySubject = new Map<string, ThreadNode>();
     const nodes: ThreadNode[] = [];
@@ -62,7 +62,7 @@ const algorithms: Readonly<Record<ThreadAlgorithm, (messages: readonly OrderFact
   },
 };
 
-function* linkedByDate(messages: readonly OrderFacts[]): Steps<readonly ThreadNode[]> {
+function* linkedByDate(messages: readonly ThreadFacts[]): Steps<readonly ThreadNode[]> {
   return yield* sorted(yield* linkByReferences(messages), (a, b) => a.message!.date - b.message!.date);
 }
 
@@ -88,7 +88,7 @@ function* forestOf(nodes: readonly ThreadNode[]): Steps<Forest> {
   return { roots, children };
 }
 
-const firstMessage = (root: ThreadNode, children: Forest['children']): OrderFacts =>
+const firstMessage = (root: ThreadNode, children: Forest['children']): ThreadFacts =>
   root.message ?? children.get(root)![0]!.message!;
 
 /** Step 5 of REFERENCES: joins threads that have the same base subject, by changing the parents of their nodes. */

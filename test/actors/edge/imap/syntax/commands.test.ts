@@ -63,6 +63,7 @@ void describe('what SEARCH is asked', () => {
       parseSearch(read('RETURN (MIN COUNT) CHARSET utf-8 UNSEEN OR FROM ann (1:3 NOT LARGER 5) SENTSINCE 2-Jan-1970')),
       {
         returns: ['min', 'count'],
+        partial: null,
         hasModSeq: false,
         key: {
           kind: 'and',

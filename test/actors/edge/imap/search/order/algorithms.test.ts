@@ -2,11 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { FolderContext } from '../../../../../../actors/edge/imap/search/block-cache.ts';
 import { baseSubjectOf } from '../../../../../../actors/user-data/search/base-subject.ts';
 import type { OrderFacts } from '../../../../../../actors/user-data/search/order-facts.ts';
-import { OrderCache } from '../../../../../../actors/edge/imap/search/order/order-cache.ts';
-import { sorted, type Steps } from '../../../../../../actors/edge/imap/search/order/steps.ts';
+import { sorted, type Steps } from '../../../../../../actors/user-data/search/engine/steps.ts';
 import { threadMessages } from '../../../../../../actors/edge/imap/search/order/thread.ts';
 import { sentSecondsOf } from '../../../../../../actors/user-data/search/sent-date.ts';
 import type { ThreadAlgorithm } from '../../../../../../actors/edge/imap/syntax/sort-arguments.ts';
@@ -75,12 +73,6 @@ void test('a chain of 100,000 replies is threaded in many short steps, without r
   const { result, yields } = threads(numbers.map((n) => ({ references: `${n - 1}` })));
   assert.ok(result === `(${numbers.join(' ')})`);
   assert.ok(yields > 500, `${yields} yields`);
-});
-
-void test('more messages than the limit are refused before any is read', async () => {
-  const uids = Array.from({ length: 300_001 }, (_, i) => i + 1);
-  const sorting = new OrderCache(1_000).arrange({} as FolderContext, uids, (all) => sorted(all, () => 0));
-  await assert.rejects(sorting, { code: 'LIMIT', message: /300001 messages: the limit is 300000/ });
 });
 
 void test('the stepwise sort is stable', () => {

@@ -1,0 +1,174 @@
+/**
+ * Searches one folder without reading any text: first in its view, then in the segments, and in the rows of what they lack.
+ *
+ * A message whose segment is gone or damaged is answered like one that was never indexed, so the result stays complete.
+ */
+import type { NumberColumn, StringColumn } from '../index-types.ts';
+import type { MailboxIndex } from './mailbox-index.ts';
+import {
+  evaluate,
+  isViewTest,
+  maybe,
+  needsText,
+  no,
+  type Plan,
+  positionsOf,
+  type Verdicts,
+  type ViewTest,
+  yes,
+} from './plan.ts';
+import { type Group, rowGroupsOf } from './rows.ts';
+import type { FolderView, SearchRun } from './run.ts';
+import { groupBySegment, type Placement, SegmentGroup } from './segment-group.ts';
+
+/** Values by position in the folder. The numbers of a message that was removed meanwhile may be NaN. */
+export interface Columns<Numbers extends NumberColumn, Strings extends StringColumn> {
+  readonly numbers: Readonly<Record<Numbers, Float64Array>>;
+  readonly strings: Readonly<Record<Strings, readonly (string | null)[]>>;
+}
+
+const viewMessagesAtOnce = 8_192;
+/** Merges that one pass follows. It scans what a further merge takes away. */
+const reloadsMax = 3;
+const emailIdsAtOnce = 50_000;
+
+export class FolderSearch {
+  readonly run: SearchRun;
+  readonly index: MailboxIndex;
+  readonly view: FolderView;
+  #placement: Placement | null = null;
+
+  constructor(index: MailboxIndex, view: FolderView) {
+    this.run = index.run;
+    this.index = index;
+    this.view = view;
+  }
+
+  /** Returns a verdict for each message of the folder. `maybe` requires its text. */
+  async filter(plan: Plan): Promise<Verdicts> {
+    const verdicts = new Uint8Array(this.view.uids.length);
+    for (let from = 0; from < verdicts.length; from += viewMessagesAtOnce) {
+      const count = Math.min(viewMessagesAtOnce, verdicts.length - from);
+      const judged = await evaluate(plan, count, async (test, open) => {
+        await this.run.rest();
+        return isViewTest(test) ? this.judgeView(test, open, (i) => from + i) : new Uint8Array(count).fill(maybe);
+      });
+      verdicts.set(judged, from);
+    }
+    const judgeGroup = async (group: Group): Promise<void> => {
+      const { positions } = group;
+      const judged = await evaluate(plan, positions.length, async (test, open) => {
+        await this.run.pause();
+        return isViewTest(test) ? this.judgeView(test, open, (i) => positions[i]!) : await group.judge(test);
+      });
+      scatter(judged, positions, verdicts);
+    };
+    await this.#eachGroup(positionsOf(verdicts, maybe), judgeGroup, needsText(plan));
+    return verdicts;
+  }
+
+  judgeView(test: ViewTest, open: Uint8Array, positionOf: (i: number) => number): Verdicts {
+    const verdicts = new Uint8Array(open.length);
+    if (test.kind === 'folder') return verdicts.fill(test.folderIds.includes(this.view.folderId) ? yes : no);
+    const matches = test.kind === 'flag' ? flagTest(this.view, test.flag) : test.test;
+    for (let i = 0; i < open.length; i++) if (open[i] !== no && matches(positionOf(i))) verdicts[i] = yes;
+    return verdicts;
+  }
+
+  async columns<Numbers extends NumberColumn, Strings extends StringColumn = never>(
+    positions: Uint32Array,
+    numberNames: readonly Numbers[],
+    stringNames: readonly Strings[] = [],
+  ): Promise<Columns<Numbers, Strings>> {
+    const { length } = this.view.uids;
+    const numbers = numberNames.map((name) => [name, new Float64Array(length).fill(Number.NaN)] as const);
+    const strings = stringNames.map((name) => [name, Array<string | null>(length).fill(null)] as const);
+    await this.#eachGroup(positions, async (group) => {
+      for (const [name, target] of numbers) await group.copyNumbers(name, target);
+      for (const [name, target] of strings) await group.copyStrings(name, target);
+    });
+    return {
+      numbers: Object.fromEntries<Float64Array>(numbers) as Record<Numbers, Float64Array>,
+      strings: Object.fromEntries(strings) as Record<Strings, (string | null)[]>,
+    };
+  }
+
+  async placement(): Promise<Placement> {
+    const { epoch } = await this.index.state();
+    if (this.#placement?.epoch !== epoch) this.#placement = await this.index.placementOf(this.view);
+    return this.#placement;
+  }
+
+  /** If a segment fails, its messages are visited again in other groups. @param positions ascending */
+  async #eachGroup(positions: Uint32Array, visit: (group: Group) => Promise<void>, findsMoved = false): Promise<void> {
+    let left = positions;
+    for (let reloads = 0; left.length > 0 && reloads <= reloadsMax; reloads++) {
+      left = await this.#visitIndexed(left, visit);
+      if (findsMoved && (await this.#findMoved(left))) left = await this.#visitIndexed(left, visit);
+      if (!(await this.index.reloadAfterFailure())) break;
+    }
+    for (const group of rowGroupsOf(this.run, this.view, left)) {
+      await this.run.rest();
+      await visit(group);
+    }
+  }
+
+  /** Returns the positions that no segment has answered for, ascending. */
+  async #visitIndexed(positions: Uint32Array, visit: (group: Group) => Promise<void>): Promise<Uint32Array> {
+    const { segments } = await this.index.state();
+    if (segments.length === 0) return positions;
+    const placement = await this.placement();
+    const left = new Uint8Array(this.view.uids.length);
+    const members = groupBySegment(segments, placement.documentIds, positions, left);
+    const failed = await this.index.eachSegment([...members.keys()], async (segment) => {
+      await visit(await SegmentGroup.open(segment, placement, members.get(segment.entry)!, left));
+    });
+    for (const segment of failed) for (const at of members.get(segment)!) left[at] = maybe;
+    return positionsOf(left, maybe);
+  }
+
+  /** Gives moved and copied messages the documents of their originals. Returns true if it has found any. */
+  async #findMoved(positions: Uint32Array): Promise<boolean> {
+    const { segments } = await this.index.state();
+    if (segments.length === 0) return false;
+    const { documentIds, savedSeconds } = await this.placement();
+    let isFound = false;
+    for (let from = 0; from < positions.length; from += emailIdsAtOnce) {
+      const sought = new Map<string | null, number[]>();
+      for (const group of rowGroupsOf(this.run, this.view, positions.subarray(from, from + emailIdsAtOnce))) {
+        await group.visit((facts, at) => {
+          const copies = sought.get(facts.strings.emailId) ?? [];
+          copies.push(at);
+          sought.set(facts.strings.emailId, copies);
+          savedSeconds[at] = facts.savedSeconds;
+        });
+        await this.run.rest();
+      }
+      await this.index.eachSegment(segments.toReversed(), async (segment) => {
+        if (sought.size === 0) return;
+        for (const [emailId, documentId] of await segment.documentsOf(sought)) {
+          for (const at of sought.get(emailId) ?? []) documentIds[at] = documentId;
+          sought.delete(emailId);
+          isFound = true;
+        }
+      });
+    }
+    return isFound;
+  }
+}
+
+function scatter(values: Verdicts, positions: Uint32Array, target: Verdicts): void {
+  for (let i = 0; i < positions.length; i++) target[positions[i]!] = values[i]!;
+}
+
+function flagTest(view: FolderView, flag: string): (at: number) => boolean {
+  const sought = flag.toLowerCase();
+  // Most messages share a few lists of flags.
+  const known = new Map<readonly string[], boolean>();
+  return (at) => {
+    const flags = view.flagsAt(at);
+    let has = known.get(flags);
+    if (has === undefined) known.set(flags, (has = flags.some((each) => each.toLowerCase() === sought)));
+    return has;
+  };
+}

@@ -1,0 +1,223 @@
+/**
+ * One search's access to the index rows of a mailbox. The reads of several segments share a query.
+ *
+ * A segment that cannot be read was either replaced by a merge or is damaged. The manifest tells which. Damaged rows are removed,
+ * so that the indexer rebuilds them.
+ */
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import { scaledToMemory } from '../../../../runtime/base/memory.ts';
+import {
+  type BlockId,
+  type BlockPage,
+  decodeBlock,
+  indexBatchBytes,
+  type IndexCommand,
+  nullIfUnsupported,
+  type SegmentEntry,
+  type SegmentRange,
+} from '../../mailbox/protocol.ts';
+import type { DocumentId } from '../index-types.ts';
+import { bufferOf, isSegmentDamaged } from '../segment/format.ts';
+import { allFinished, type FolderView, type SearchRun } from './run.ts';
+import { OpenSegment, type Placement } from './segment-group.ts';
+
+interface State {
+  readonly version: string;
+  readonly epoch: string;
+  /** Omits those that this search has found damaged. */
+  readonly segments: readonly SegmentEntry[];
+}
+
+interface Block extends Omit<Placement, 'epoch'> {
+  readonly uids: Uint32Array;
+}
+
+interface FolderBlocks {
+  readonly version: string;
+  readonly blocks: readonly Block[];
+}
+
+const segmentsAtOnce = 16;
+const segmentBytesAtOnce = 32 * 1024 * 1024;
+const blockEntryBytes = 16;
+
+export class MailboxIndex {
+  readonly run: SearchRun;
+  #state: State | null = null;
+  readonly #failedIds = new Set<string>();
+  #hasNewFailure = false;
+  #batch: { readonly reads: SegmentRange[]; readonly answers: Promise<readonly (Uint8Array | null)[]> } | null = null;
+
+  constructor(run: SearchRun) {
+    this.run = run;
+  }
+
+  async state(): Promise<State> {
+    return (this.#state ??= await this.#readState());
+  }
+
+  /** Reads the manifest again if a segment has failed since the last call, and returns whether it did. */
+  async reloadAfterFailure(): Promise<boolean> {
+    if (!this.#hasNewFailure) return false;
+    this.#hasNewFailure = false;
+    const state = await this.#readState();
+    const segmentIds = state.segments.map(({ id }) => id).filter((id) => this.#failedIds.has(id));
+    this.#state = { ...state, segments: state.segments.filter(({ id }) => !this.#failedIds.has(id)) };
+    if (segmentIds.length > 0) await this.#removeDamaged({ kind: 'pruneIndex', version: state.version, segmentIds });
+    return true;
+  }
+
+  /** Visits several segments at a time, and returns those that could not be read. */
+  async eachSegment(
+    entries: readonly SegmentEntry[],
+    visit: (segment: OpenSegment) => Promise<void>,
+  ): Promise<SegmentEntry[]> {
+    const attempt = async (entry: SegmentEntry): Promise<void> => {
+      try {
+        await visit(new OpenSegment(this.run, entry, (offset, length) => this.#read(entry.id, offset, length)));
+      } catch (error) {
+        if (!isSegmentDamaged(error)) throw error;
+        this.#failedIds.add(entry.id);
+        this.#hasNewFailure = true;
+      }
+    };
+    const bytesMax = scaledToMemory(segmentBytesAtOnce);
+    for (let from = 0, to = 0; from < entries.length; from = to) {
+      const end = Math.min(entries.length, from + segmentsAtOnce);
+      for (let bytes = 0; to < end && bytes < bytesMax; to++) bytes += entries[to]!.sizeBytes;
+      const some = entries.slice(from, to);
+      await this.run.withPermit('segments', () => allFinished(some.map(attempt)));
+    }
+    return entries.filter(({ id }) => this.#failedIds.has(id));
+  }
+
+  async placementOf({ folderId, uids }: FolderView): Promise<Placement> {
+    const state = await this.state();
+    const placement = {
+      epoch: state.epoch,
+      documentIds: new Uint32Array(uids.length),
+      savedSeconds: new Float64Array(uids.length),
+    };
+    let at = 0;
+    for (const block of state.segments.length === 0 ? [] : await this.#blocksOf(folderId, state))
+      at = place(block, uids, at, placement);
+    return placement;
+  }
+
+  /** Omits the documents that have no kept text. */
+  async keptTexts(ids: readonly DocumentId[]): Promise<ReadonlyMap<DocumentId, Uint8Array>> {
+    const { core, mailbox, options } = this.run;
+    const { epoch } = await this.state();
+    const found = new Map<DocumentId, Uint8Array>();
+    for (let documentIds = ids.filter((id) => id !== 0); documentIds.length > 0; ) {
+      const answer = await core.query(mailbox, { kind: 'keptTexts', documentIds }, options).catch(nullIfUnsupported);
+      if (answer?.epoch !== epoch) break;
+      for (const [i, text] of answer.texts.entries()) if (text !== null) found.set(documentIds[i]!, text);
+      documentIds = documentIds.slice(answer.texts.length);
+    }
+    return found;
+  }
+
+  async #readState(): Promise<State> {
+    const { core, mailbox, options } = this.run;
+    const state = await core.query(mailbox, { kind: 'indexState' }, options).catch(nullIfUnsupported);
+    return { version: state?.version ?? '', epoch: state?.epoch ?? '', segments: state?.manifest.segments ?? [] };
+  }
+
+  async #blocksOf(folderId: number, { version, epoch }: State): Promise<readonly Block[]> {
+    const { core, mailbox, options, cache } = this.run;
+    const key = `blocks ${folderId} ${epoch}`;
+    const known = cache.get('bulk', key) as FolderBlocks | undefined;
+    if (known?.version === version) return known.blocks;
+    const blocks: Block[] = [];
+    let isDamaged = false;
+    let after: BlockId | null = null;
+    do {
+      const page: BlockPage | null = await core
+        .query(mailbox, { kind: 'indexBlocks', folderId, ...(after !== null && { after }) }, options)
+        .catch(nullIfUnsupported);
+      // The document ids of another epoch name other messages.
+      if (page?.state.epoch !== epoch) return blocks;
+      for (const [, , bytes] of page.blocks) {
+        const block = blockFrom(bytes);
+        if (block === null) isDamaged = true;
+        else blocks.push(block);
+        await this.run.pause();
+      }
+      after = page.next;
+    } while (after !== null);
+    if (isDamaged) await this.#removeDamaged({ kind: 'dropIndex', version, what: 'blocks' });
+    const entries = blocks.reduce((sum, { uids }) => sum + uids.length, 0);
+    cache.set('bulk', key, { version, blocks }, entries * blockEntryBytes);
+    return blocks;
+  }
+
+  async #removeDamaged(command: IndexCommand): Promise<void> {
+    const { core, mailbox, options } = this.run;
+    try {
+      await core.ask(mailbox, command, { principal: options.principal });
+    } catch (error) {
+      // The result does not depend on it, and a later search finds the damage again.
+      if (!(error instanceof OperationError)) throw error;
+    }
+  }
+
+  /** Returns no bytes if a chunk is missing. */
+  async #read(segmentId: string, offset: number, length: number): Promise<Uint8Array> {
+    if (this.#batch === null) {
+      const reads: SegmentRange[] = [];
+      this.#batch = { reads, answers: this.#send(reads) };
+    }
+    const { reads, answers } = this.#batch;
+    const first = reads.length;
+    for (let done = 0; done < length; done += indexBatchBytes)
+      reads.push([segmentId, offset + done, Math.min(indexBatchBytes, length - done)]);
+    const end = reads.length;
+    const pieces = (await answers).slice(first, end);
+    await this.run.nextTurn();
+    if (!pieces.every((piece) => piece !== null)) return new Uint8Array(0);
+    return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
+  }
+
+  async #send(reads: readonly SegmentRange[]): Promise<readonly (Uint8Array | null)[]> {
+    const { core, mailbox, options } = this.run;
+    // The other segments have their turns first, and add their reads.
+    await this.run.nextTurn();
+    this.#batch = null;
+    const answers: (Uint8Array | null)[] = [];
+    while (answers.length < reads.length) {
+      const query = { kind: 'segmentBytes', reads: reads.slice(answers.length) } as const;
+      answers.push(...((await core.query(mailbox, query, options).catch(nullIfUnsupported)) ?? [null]));
+    }
+    return answers;
+  }
+}
+
+function blockFrom(bytes: Uint8Array | null): Block | null {
+  const block = decodeBlock(bytes);
+  if (block === null) return null;
+  const { uids, documentIds, savedSeconds } = block;
+  return {
+    uids: new Uint32Array(uids),
+    documentIds: new Uint32Array(documentIds),
+    savedSeconds: new Float64Array(savedSeconds),
+  };
+}
+
+/** Copies a block's entries to the positions of their UIDs, from `start` on. Returns where the next block starts. */
+function place(block: Block, uids: Uint32Array, start: number, target: Placement): number {
+  const { length } = block.uids;
+  if (bufferOf(block.uids).equals(bufferOf(uids.subarray(start, start + length)))) {
+    target.documentIds.set(block.documentIds, start);
+    target.savedSeconds.set(block.savedSeconds, start);
+    return start + length;
+  }
+  let at = start;
+  for (let i = 0; i < length && at < uids.length; i++) {
+    while (uids[at]! < block.uids[i]!) at++;
+    if (uids[at] !== block.uids[i]) continue;
+    target.documentIds[at] = block.documentIds[i]!;
+    target.savedSeconds[at++] = block.savedSeconds[i]!;
+  }
+  return at;
+}

@@ -1,0 +1,161 @@
+/**
+ * One page of a search over several folders. Candidates are ordered first, and verified only as far as the page needs.
+ *
+ * A cursor names a place in the order, so mail that arrives or is removed between two pages shifts no other message.
+ */
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import type { FolderId, MessageFacts, Uid } from '../../mailbox/protocol.ts';
+import type { MessageText } from '../message-text.ts';
+import { FolderSearch } from './folder-search.ts';
+import type { MailboxIndex } from './mailbox-index.ts';
+import { radixSorted } from './order.ts';
+import { maybe, type Plan, positionsOf, type Verdicts, yes } from './plan.ts';
+import { rowsAtOnce } from './rows.ts';
+import type { FolderView } from './run.ts';
+import { runSteps } from './steps.ts';
+import { type Candidate, candidateBatches, examine } from './verify.ts';
+
+export interface Cursor {
+  /** In seconds, or 0 in the order `uid`. */
+  readonly arrival: number;
+  readonly folderId: FolderId;
+  readonly uid: Uid;
+}
+
+export interface PageRequest<Snippet> {
+  /** `newest`, the default, descends by arrival, folder and UID. `uid` ascends by folder and UID. */
+  readonly order?: 'newest' | 'uid';
+  /** At least 1. */
+  readonly limit: number;
+  readonly after: Cursor | null;
+  readonly snippetOf?: (text: MessageText) => Snippet;
+}
+
+interface Hit<Snippet> {
+  readonly folderId: FolderId;
+  readonly message: MessageFacts;
+  readonly flags: readonly string[];
+  /** Null without `snippetOf`, and if the text cannot be read at the moment. */
+  readonly snippet: Snippet | null;
+}
+
+export interface Page<Snippet> {
+  readonly hits: readonly Hit<Snippet>[];
+  /** Null after the last page. A page that has reached its budget has a cursor and fewer hits than the limit. */
+  readonly next: Cursor | null;
+}
+
+interface Place extends Omit<Candidate, 'message'> {
+  readonly cursor: Cursor;
+  readonly isCertain: boolean;
+}
+
+/** The candidates in the order of the pages. */
+interface Ranking {
+  readonly length: number;
+  placeAt(rank: number): Place;
+}
+
+/** The budget of a page. At most 8 MiB of a message are read as text. */
+const verifiedMessagesMax = 10_000;
+const verifiedBytesMax = 32 * 1024 * 1024;
+const messageBytesMax = 8 * 1024 * 1024;
+
+const compare = (a: Cursor, b: Cursor): number => a.arrival - b.arrival || a.folderId - b.folderId || a.uid - b.uid;
+
+export async function findPage<Snippet>(
+  index: MailboxIndex,
+  views: readonly FolderView[],
+  plan: Plan,
+  { order = 'newest', limit, after, snippetOf }: PageRequest<Snippet>,
+): Promise<Page<Snippet>> {
+  const ranking = await rankCandidates(index, views, plan, order === 'newest');
+  const first = after === null ? 0 : rankAfter(ranking, after, order === 'newest' ? -1 : 1);
+  const hits: Hit<Snippet>[] = [];
+  let bytes = 0;
+  for (let rank = first; rank < ranking.length; ) {
+    // The steps grow while candidates fail.
+    const length = Math.min(
+      Math.max(limit - hits.length, rank - first - hits.length),
+      rowsAtOnce,
+      ranking.length - rank,
+    );
+    const places = Array.from({ length }, (_, i) => ({ ...ranking.placeAt(rank + i), rank: rank + i }));
+    rank += length;
+    for (const batch of await candidateBatches(places)) {
+      const found = await hitsOf(batch, plan, snippetOf);
+      for (const [i, { cursor, isCertain, message, rank: own }] of batch.entries()) {
+        hits.push(...found[i]!);
+        bytes += isCertain ? 0 : Math.min(message.sizeBytes, messageBytesMax);
+        const isFull = hits.length >= limit || bytes >= verifiedBytesMax || own + 1 - first >= verifiedMessagesMax;
+        if (isFull && own + 1 < ranking.length) return { hits, next: cursor };
+      }
+    }
+  }
+  return { hits, next: null };
+}
+
+/** Returns one hit or none for each candidate. */
+async function hitsOf<Snippet>(
+  batch: readonly (Place & Candidate)[],
+  plan: Plan,
+  snippetOf: PageRequest<Snippet>['snippetOf'],
+): Promise<Hit<Snippet>[][]> {
+  const hit = ({ folder: { view }, at, message }: Candidate, snippet: Snippet | null): Hit<Snippet>[] => [
+    { folderId: view.folderId, message, flags: view.flagsAt(at), snippet },
+  ];
+  if (snippetOf === undefined && batch.every(({ isCertain }) => isCertain)) return batch.map((each) => hit(each, null));
+  return await examine(batch, plan, async (reading, candidate) => {
+    if (!candidate.isCertain && !(await reading.matches())) return [];
+    try {
+      return hit(candidate, snippetOf?.(await reading.text()) ?? null);
+    } catch (error) {
+      if (error instanceof OperationError) return hit(candidate, null);
+      throw error;
+    }
+  });
+}
+
+async function rankCandidates(
+  index: MailboxIndex,
+  views: readonly FolderView[],
+  plan: Plan,
+  isNewest: boolean,
+): Promise<Ranking> {
+  // The messages of all folders are numbered consecutively.
+  const total = views.reduce((sum, { uids }) => sum + uids.length, 0);
+  const verdicts: Verdicts = new Uint8Array(total);
+  const arrivals = new Float64Array(total);
+  const folders: { readonly folder: FolderSearch; readonly start: number }[] = [];
+  let end = 0;
+  for (const view of views.toSorted((a, b) => a.folderId - b.folderId)) {
+    const folder = new FolderSearch(index, view);
+    const own = await folder.filter(plan);
+    verdicts.set(own, end);
+    if (isNewest) arrivals.set((await folder.columns(positionsOf(own, maybe, yes), ['arrival'])).numbers.arrival, end);
+    folders.push({ folder, start: end });
+    end += own.length;
+  }
+  let order = positionsOf(verdicts, maybe, yes);
+  if (isNewest) order = (await runSteps(radixSorted(order, arrivals, false), () => index.run.rest())).reverse();
+  return {
+    length: order.length,
+    placeAt(rank) {
+      const number = order[rank]!;
+      const { folder, start } = folders.findLast((each) => each.start <= number)!;
+      const at = number - start;
+      const cursor = { arrival: arrivals[number]!, folderId: folder.view.folderId, uid: folder.view.uids[at]! };
+      return { folder, at, cursor, isCertain: verdicts[number] === yes };
+    },
+  };
+}
+
+function rankAfter(ranking: Ranking, cursor: Cursor, direction: number): number {
+  let [low, high] = [0, ranking.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (direction * compare(ranking.placeAt(middle).cursor, cursor) > 0) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

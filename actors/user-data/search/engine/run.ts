@@ -1,0 +1,97 @@
+/** The state of one running search: its mailbox, its share of the cache, and its turns on the thread. */
+import type { AskOptions } from '../../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../../runtime/base/clock.ts';
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { type FairPermits, withPermit } from '../../../../runtime/threads/fair-permits.ts';
+import { type FolderId, mailboxes } from '../../mailbox/protocol.ts';
+import type { CacheShare, SearchCache } from './cache.ts';
+
+/** The messages of a folder. A position is an index into `uids`. */
+export interface FolderView {
+  readonly folderId: FolderId;
+  readonly uidValidity: number;
+  /** Ascending. It must not change during a search. */
+  readonly uids: Uint32Array;
+  flagsAt(at: number): readonly string[];
+}
+
+export interface SearchScope {
+  readonly mailboxId: string;
+  /** Searches with the same value share the limits of one user. */
+  readonly user: string;
+  /** The options of the queries to the mailbox. */
+  readonly options?: AskOptions;
+  /** Called between the steps of the search. It throws to end the search. */
+  check?(): void | Promise<void>;
+}
+
+export type SearchCore = Pick<CoreApi, 'query' | 'ask' | 'readBody'>;
+
+/** The parts that the searches of a thread share. */
+export interface Shared {
+  readonly core: SearchCore;
+  readonly clock: Clock;
+  readonly cache: SearchCache;
+  /** They bound the memory of all searches. Bodies have their own, so that slow object storage does not delay the index. */
+  readonly permits: Readonly<Record<'segments' | 'bodies' | 'order', FairPermits>>;
+}
+
+const turnMsMax = 5;
+
+export const tooManySearches = (): OperationError =>
+  new OperationError({ code: 'busy', transient: true, text: 'Too many searches are running. Try again in a moment.' });
+
+export class SearchRun {
+  readonly core: SearchCore;
+  readonly mailboxId: string;
+  readonly mailbox: ReturnType<typeof mailboxes.ref>;
+  readonly options: AskOptions;
+  readonly cache: CacheShare;
+  readonly #shared: Shared;
+  readonly #scope: SearchScope;
+  #turnStartMs: number;
+  #lastTurn: Promise<void> = Promise.resolve();
+
+  constructor(shared: Shared, scope: SearchScope) {
+    this.core = shared.core;
+    this.mailboxId = scope.mailboxId;
+    this.mailbox = mailboxes.ref(scope.mailboxId);
+    this.options = scope.options ?? { principal: { kind: 'node', id: 'search' } };
+    this.cache = shared.cache.share(scope.mailboxId);
+    this.#shared = shared;
+    this.#scope = scope;
+    this.#turnStartMs = shared.clock.monotonicMs();
+  }
+
+  /** Yields the thread. Concurrent tasks of a search resume in separate turns, so that their work does not add up. */
+  nextTurn(): Promise<void> {
+    const { clock } = this.#shared;
+    return (this.#lastTurn = this.#lastTurn.then(async () => {
+      await new Promise<void>((resolve) => clock.soon(resolve));
+      this.#turnStartMs = clock.monotonicMs();
+    }));
+  }
+
+  /** Yields the thread if the turn is over. */
+  async pause(): Promise<void> {
+    if (this.#shared.clock.monotonicMs() - this.#turnStartMs >= turnMsMax) await this.nextTurn();
+  }
+
+  /** Also lets the caller end the search. It may wait for a slow client, so a step that holds a permit uses `pause`. */
+  async rest(): Promise<void> {
+    await this.pause();
+    await this.#scope.check?.();
+  }
+
+  async withPermit<Value>(kind: keyof Shared['permits'], work: () => Promise<Value>): Promise<Value> {
+    await this.rest();
+    return await withPermit(this.#shared.permits[kind], this.#scope.user, work, tooManySearches);
+  }
+}
+
+/** Like `Promise.all`, but no task is still running when it rejects. */
+export async function allFinished<Value>(tasks: readonly Promise<Value>[]): Promise<Value[]> {
+  await Promise.allSettled(tasks);
+  return await Promise.all(tasks);
+}

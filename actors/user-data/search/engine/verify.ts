@@ -1,0 +1,151 @@
+/**
+ * Decides the messages that the index cannot decide, from their kept text or their bodies. A message is read at most once,
+ * however many terms the search has.
+ */
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import type { MessageFacts } from '../../mailbox/protocol.ts';
+import { foldedField } from '../fold.ts';
+import type { TextField } from '../index-types.ts';
+import { decodeText, type MessageText, readField, readText } from '../message-text.ts';
+import type { FolderSearch } from './folder-search.ts';
+import { evaluate, isViewTest, maybe, type MessageTest, no, type Plan, positionsOf, yes } from './plan.ts';
+import { batchesOf, matchesFacts, readRows, type RowFacts, rowFactsOf, rowsAtOnce } from './rows.ts';
+import { allFinished } from './run.ts';
+
+export interface Candidate {
+  readonly folder: FolderSearch;
+  readonly at: number;
+  readonly message: MessageFacts;
+}
+
+const noText: MessageText = { header: '', content: '', attachment: '' };
+/** Decoding this much takes about a millisecond. */
+const ownTurnBytes = 16 * 1024;
+
+/** Returns the positions of all matching messages, ascending. */
+export async function findAll(folder: FolderSearch, plan: Plan): Promise<Uint32Array> {
+  const verdicts = await folder.filter(plan);
+  const open = positionsOf(verdicts, maybe);
+  for (let from = 0; from < open.length; from += rowsAtOnce) {
+    const places = Array.from(open.subarray(from, from + rowsAtOnce), (at) => ({ folder, at }));
+    for (const batch of await candidateBatches(places)) {
+      await examine(batch, plan, async (reading, { at }) => {
+        if (await reading.matches()) verdicts[at] = yes;
+      });
+    }
+  }
+  return positionsOf(verdicts, yes);
+}
+
+/** Adds the rows, drops the messages that were removed, and keeps the order. */
+export async function candidateBatches<Place extends Omit<Candidate, 'message'>>(
+  places: readonly Place[],
+): Promise<Iterable<readonly (Place & Candidate)[]>> {
+  const rows = new Map<FolderSearch, ReadonlyMap<number, MessageFacts>>();
+  for (const [folder, own] of Map.groupBy(places, (place) => place.folder))
+    rows.set(folder, await readRows(folder.run, folder.view, Uint32Array.from(own, ({ at }) => at).sort()));
+  const candidates = places.flatMap((place) => {
+    const message = rows.get(place.folder)!.get(place.folder.view.uids[place.at]!);
+    return message === undefined ? [] : [{ ...place, message }];
+  });
+  return batchesOf(candidates, ({ message }) => message.sizeBytes);
+}
+
+/** Runs `use` for all candidates of a batch at once. */
+export async function examine<Item extends Candidate, Result>(
+  batch: readonly Item[],
+  plan: Plan,
+  use: (reading: MessageReading, candidate: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const { run, index } = batch[0]!.folder;
+  const ids: number[] = [];
+  for (const { folder, at } of batch) ids.push((await folder.placement()).documentIds[at]!);
+  return await run.withPermit('bodies', async () => {
+    const kept = await index.keptTexts(ids);
+    return await allFinished(
+      batch.map((each, i) => use(new MessageReading(each, plan, kept.get(ids[i]!) ?? null), each)),
+    );
+  });
+}
+
+class MessageReading {
+  readonly #candidate: Candidate;
+  readonly #plan: Plan;
+  readonly #kept: Uint8Array | null;
+  readonly #folded: Partial<Record<TextField, string>> = {};
+  readonly #fields = new Map<string, readonly string[]>();
+  #facts: RowFacts | null = null;
+  #text: MessageText | null = null;
+  /** The last read from the start of the body, which the text and the header fields share. */
+  #start: { readonly length: number | undefined; readonly bytes: Uint8Array } | null = null;
+
+  constructor(candidate: Candidate, plan: Plan, kept: Uint8Array | null) {
+    this.#candidate = candidate;
+    this.#plan = plan;
+    this.#kept = kept;
+  }
+
+  async matches(): Promise<boolean> {
+    const { folder, at } = this.#candidate;
+    const [verdict] = await evaluate(this.#plan, 1, async (test, open) => {
+      await folder.run.pause();
+      return isViewTest(test)
+        ? folder.judgeView(test, open, () => at)
+        : Uint8Array.of((await this.#passes(test)) ? yes : no);
+    });
+    return verdict === yes;
+  }
+
+  /** The text of a damaged or removed body is empty. @throws {OperationError} a transient error */
+  async text(): Promise<MessageText> {
+    const { folder, message } = this.#candidate;
+    if (this.#text === null && this.#kept !== null) {
+      await folder.run.nextTurn();
+      this.#text = decodeText(this.#kept);
+    }
+    this.#text ??= await unlessDamaged(
+      readText(this.#bodies, message, { withAttachments: readsAttachments(this.#plan) }),
+      noText,
+    );
+    return this.#text;
+  }
+
+  async #passes(test: MessageTest): Promise<boolean> {
+    const { folder, message } = this.#candidate;
+    if (test.kind === 'text')
+      return (this.#folded[test.field] ??= foldedField((await this.text())[test.field])).includes(test.term);
+    if (test.kind !== 'header') return matchesFacts(test, (this.#facts ??= await rowFactsOf(folder.run, message)));
+    const values =
+      this.#fields.get(test.field) ?? (await unlessDamaged(readField(this.#bodies, message, test.field), []));
+    this.#fields.set(test.field, values);
+    return values.some((value) => value.includes(test.term));
+  }
+
+  readonly #bodies: Pick<CoreApi, 'readBody'> = {
+    readBody: async (hash, range) => {
+      const { run } = this.#candidate.folder;
+      const isStart = (range?.offset ?? 0) === 0;
+      if (isStart && this.#start !== null && this.#start.length === range?.length) return this.#start.bytes;
+      const bytes = await run.core.readBody(hash, range);
+      if (isStart) this.#start = { length: range?.length, bytes };
+      if (bytes.length >= ownTurnBytes) await run.nextTurn();
+      return bytes;
+    },
+  };
+}
+
+function readsAttachments(plan: Plan): boolean {
+  if (plan.kind === 'and') return plan.plans.some(readsAttachments);
+  return plan.kind === 'not' ? readsAttachments(plan.plan) : plan.kind === 'text' && plan.field === 'attachment';
+}
+
+/** One body that is lost does not hide the other messages. */
+async function unlessDamaged<Result>(reading: Promise<Result>, otherwise: Result): Promise<Result> {
+  try {
+    return await reading;
+  } catch (error) {
+    if (error instanceof OperationError && !error.transient) return otherwise;
+    throw error;
+  }
+}
