@@ -12,6 +12,7 @@ import { openDataDirectory } from '../runtime/store/data-directory.ts';
 import { openNodeStore } from '../runtime/store/node-store.ts';
 import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
 import { configSchema } from './config.ts';
+import { kinds } from './kinds.ts';
 
 export const readStoppedNode: StoppedNodeReader = async (sources, { clock, random }, use) => {
   const { config } = configSchema.load(sources);
@@ -52,7 +53,7 @@ export const readStoppedNode: StoppedNodeReader = async (sources, { clock, rando
       };
       const isInBackup = (shard: number): boolean => shard < shardCount;
       await use(
-        storeSource(store, facts, shards),
+        storeSource(store, facts, shards, application === 'library' ? [] : [...kinds.values()]),
         [...shards].filter(isInBackup).length,
         corruptShards.filter(isInBackup),
       );

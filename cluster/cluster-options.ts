@@ -1,4 +1,5 @@
 /** What a cluster node is made from, and the events that it reports. */
+import type { ActorKind } from '../runtime/actor/actor.ts';
 import type { LogParts } from '../runtime/actor/log.ts';
 import type { NodeId, ShardId } from '../runtime/base/ids.ts';
 import type { WorkAges } from './membership/liveness/liveness.ts';
@@ -31,6 +32,8 @@ export interface ClusterOptions {
   >;
   readonly work?: () => WorkAges;
   readonly livenessSettings?: LivenessSettings;
+  /** Lets the scrub recognize derived rows. */
+  readonly kinds?: readonly ActorKind[];
   /** Actor kinds whose changes are announced to other nodes, so that they can invalidate their caches. */
   readonly hintedKinds?: readonly string[];
   /** How long a node may be dead before its replicas are rebuilt elsewhere. 0 or absent: never. */

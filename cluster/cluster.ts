@@ -198,6 +198,7 @@ export class Cluster implements CoreCluster {
     const { parts } = this.#o;
     const { self, shardCount, clock, fatal, shrinkStore = () => Promise.resolve(null) } = parts;
     return adminTarget(local, {
+      kinds: this.#o.kinds ?? [],
       host,
       liveness,
       router,

@@ -1,4 +1,5 @@
 /** Adds the calls that administer and observe the whole cluster to the target of a node's edges. */
+import type { ActorKind } from '../../runtime/actor/actor.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { certificatesPort } from '../../runtime/node/certificates-port.ts';
 import { logsApi } from '../../runtime/observe/logs/api.ts';
@@ -18,6 +19,7 @@ import { withNodeHealth } from './status/node-health.ts';
 import { kpiTopics } from '../../runtime/node/kpi-sampling.ts';
 
 export interface AdminTargetParts extends Omit<EdgeTargetParts, 'peerTopics'> {
+  readonly kinds: readonly ActorKind[];
   readonly liveness: Liveness;
   readonly slackMs: LinkSlack;
   readonly rebuild: Parameters<typeof withRebuild>[2];
@@ -37,7 +39,7 @@ const peerTopics = [
   ...repairPeerTopics,
 ];
 
-export function adminTarget(local: CoreTarget, { slackMs, rebuild, ...edge }: AdminTargetParts): CoreTarget {
+export function adminTarget(local: CoreTarget, { kinds, slackMs, rebuild, ...edge }: AdminTargetParts): CoreTarget {
   const { liveness, host } = edge;
   const { self, clock, store } = edge.parts;
   const board = new BulletinBoard({
@@ -54,7 +56,7 @@ export function adminTarget(local: CoreTarget, { slackMs, rebuild, ...edge }: Ad
     isAlive: (node: NodeId) => liveness.isAlive(node),
     inspectAt: (node: NodeId, topic: string, argument: unknown) => gathering.inspectAt(node, topic, argument),
   };
-  const repairing = withRepairs(target, { ...others, store, clock, host, remote: bodies });
+  const repairing = withRepairs(target, { ...others, store, clock, host, kinds, remote: bodies });
   const searchable = withLogSearch(board.asking(askingDrain(repairing, gathering), gathering), others);
   const listing = withClusterListeners(searchable, others);
   return withRebuild(withMergedReports(listing, gathering, clock, slackMs), gathering, rebuild);

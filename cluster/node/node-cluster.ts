@@ -356,12 +356,13 @@ export class NodeCluster {
 
   #newCluster(transport: Transport): Cluster {
     const { directory: _directory, failed: _failed, ...parts } = this.#parts;
-    const { log, hintedKinds } = this.#o;
+    const { log, kinds, hintedKinds } = this.#o;
     const { role, isWitness = false, nodes } = this.#state.identity;
     return new Cluster({
       parts,
       transport,
       about: this.#about,
+      kinds,
       hintedKinds,
       incarnation: this.#marks.incarnation,
       marks: () => this.#marks.marks(),

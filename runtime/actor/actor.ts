@@ -187,7 +187,10 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   readonly idleMsMin?: number;
   /** True for a row that must not stay in memory between turns. The cache limits only the number of rows. */
   isLargeRow?(value: unknown): boolean;
-  /** True for a row that can be built again from other data. If it is corrupt, it reads as null instead of failing the turn. */
+  /**
+   * True for a row that can be built again from other data. If it is corrupt, it reads as null instead of failing the turn. A backup
+   * stores that null, and so does the scrub of a shard with one replica.
+   */
   isDerivedRow?(key: readonly KeyPart[]): boolean;
   command(turn: Turn, command: P['command'], activation: A): unknown;
   query(view: View, query: P['query']): unknown;

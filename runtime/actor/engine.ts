@@ -364,8 +364,9 @@ export class Engine {
     });
   }
 
-  #newCuts({ store, log, clock, limits, hasBody }: EngineOptions): Cuts {
+  #newCuts({ store, log, clock, limits, hasBody, kinds }: EngineOptions): Cuts {
     return new Cuts({
+      kinds: [...kinds.values()],
       store,
       log,
       shards: this.#shards,

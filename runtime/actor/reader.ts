@@ -1,8 +1,8 @@
 /** Reading an actor's rows: decoding, checksums and upgrades in one place. */
 import { invariant } from '../base/invariant.ts';
-import { decodeRow, CorruptRowError, type Row } from '../codec/row.ts';
+import { decodeRow, encodeRow, CorruptRowError, type Row } from '../codec/row.ts';
 import { type Location, locationKey } from '../store/body-locations.ts';
-import { after, below, joinKey, type KeyPart, keyParts, type RowKey } from '../store/keys.ts';
+import { after, below, joinKey, type KeyPart, keyParts, keyspace, type RowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { ActorKind, ActorRow, Principal, RangeQuery, View } from './actor.ts';
 import { isRowDamaged, rowDamaged, turnTooLarge } from './codes.ts';
@@ -35,6 +35,13 @@ export function decodeActorRow(kind: ActorKind, key: RowKey, bytes: Uint8Array):
   invariant(row.version < kind.rowVersion, `a row of ${kind.kind} has a version that this release supports`);
   invariant(kind.upgradeRow, `${kind.kind} can upgrade rows of older versions`);
   return kind.upgradeRow(row.value, row.version, ownParts(key));
+}
+
+/** Returns an intact row that reads like the corrupt one with this key, or null unless that is a derived row. */
+export function blankDerivedRow(kinds: Iterable<ActorKind>, key: RowKey): Uint8Array | null {
+  const [space, , name] = keyParts(key);
+  const kind = space === keyspace.state ? [...kinds].find((each) => each.kind === name) : undefined;
+  return kind?.isDerivedRow?.(ownParts(key)) === true ? encodeRow(kind.rowVersion, null) : null;
 }
 
 export interface KeyRange {

@@ -1,4 +1,5 @@
 /** A `BackupSource` that reads the store of a stopped node. Nothing changes that store, so it needs no cut. */
+import type { ActorKind } from '../actor/actor.ts';
 import { CutReader } from '../actor/cut/cut-reader.ts';
 import { CutRows } from '../actor/cut/cut-rows.ts';
 import { type IndexedShard, ReferenceIndex } from '../actor/cut/reference-index.ts';
@@ -12,7 +13,12 @@ import type { BackupSource, ClusterFacts, RowPage, Section, SourceBody } from '.
 const noAttempt = 2 ** 31;
 
 /** @param shards the shards that the store has; the others are empty in the backup */
-export function storeSource(store: ReadableStore, facts: ClusterFacts, shards: ReadonlySet<ShardId>): BackupSource {
+export function storeSource(
+  store: ReadableStore,
+  facts: ClusterFacts,
+  shards: ReadonlySet<ShardId>,
+  kinds: readonly ActorKind[],
+): BackupSource {
   const held = new Map<number, IndexedShard>(
     [...shards].map((shard) => [shard, { shard: { shard }, references: undefined }]),
   );
@@ -24,6 +30,7 @@ export function storeSource(store: ReadableStore, facts: ClusterFacts, shards: R
       store,
       shard: { shard, damaged: () => 'gone' },
       rows: new CutRows(shard),
+      kinds,
       attempt: noAttempt,
     });
     if (section === 'rows') return reader.rows(cursor);

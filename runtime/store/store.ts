@@ -9,7 +9,7 @@
  *
  * `keys.ts` defines the keys, `codec/row.ts` adds checksums, and `cluster/replication/log/batch-writer.ts` forms the batches.
  */
-import type { RowKey } from './keys.ts';
+import { after, type RowKey } from './keys.ts';
 
 export interface StoreOp {
   readonly key: RowKey;
@@ -31,6 +31,28 @@ export interface RangeOptions {
 export interface StoredRow {
   readonly key: RowKey;
   readonly value: Uint8Array;
+}
+
+const sampleRows = 8;
+
+/** Reads a range in ascending order, and stops once it has `bytesMax`. The size of the latest rows decides how many are read next. */
+export function rangeUpTo<Row extends StoreOp>(
+  bytesMax: number,
+  read: (options: RangeOptions) => readonly Row[],
+  { start, end, limit }: Omit<RangeOptions, 'reverse'>,
+): { readonly rows: readonly Row[]; readonly isAll: boolean } {
+  const rows: Row[] = [];
+  for (let from = start, step = sampleRows, bytesLeft = bytesMax; rows.length < limit && bytesLeft > 0; ) {
+    const wanted = Math.min(step, limit - rows.length);
+    const found = from < end ? read({ start: from, end, limit: wanted }) : [];
+    rows.push(...found);
+    if (found.length < wanted) return { rows, isAll: true };
+    const bytes = found.reduce((sum, { key, value }) => sum + key.length + (value?.byteLength ?? 0), 0);
+    bytesLeft -= bytes;
+    step = Math.ceil((bytesLeft * found.length) / bytes);
+    from = after(found.at(-1)!.key);
+  }
+  return { rows, isAll: false };
 }
 
 export interface StoreStats {

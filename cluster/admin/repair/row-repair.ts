@@ -5,6 +5,8 @@
  * are damaged in other places. If the others have no such row, its key is corrupt and the true row is missing. Only then is the
  * replica rebuilt, after the leader has found all rows and bodies of its own replica intact.
  */
+import type { ActorKind } from '../../../runtime/actor/actor.ts';
+import { blankDerivedRow } from '../../../runtime/actor/reader.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
@@ -20,6 +22,7 @@ import { type RowAnswer, repairPeerApi } from './peer-api.ts';
 export interface RowRepairOptions {
   readonly self: NodeId;
   readonly store: ReadableStore;
+  readonly kinds: readonly ActorKind[];
   readonly host: GroupHost;
   readonly local: LocalRepairs;
   readonly pace: Pace;
@@ -47,7 +50,7 @@ export class RowRepair {
     if (host.statusOf(this.#shard).isInstalling) return 'rebuilding';
     if (!host.holds(this.#shard)) return 'localOnly';
     const others = this.#otherReplicas();
-    if (others.length === 0) return 'noReplica';
+    if (others.length === 0) return await this.#blankIfDerived();
     let isAbsentElsewhere = false;
     for (const node of others.filter(isAlive)) {
       const outcome = await this.#copyFrom(node);
@@ -55,6 +58,14 @@ export class RowRepair {
       isAbsentElsewhere ||= outcome === 'absent';
     }
     return isAbsentElsewhere ? await this.#rebuild() : 'noIntactCopy';
+  }
+
+  /** The actor reads the same null as before, and builds the row again. */
+  async #blankIfDerived(): Promise<RepairOutcome> {
+    const value = blankDerivedRow(this.#o.kinds, this.#key);
+    if (value === null) return 'noReplica';
+    if (this.#isCorrupt()) await this.#o.local.writeRow({ key: this.#key, value });
+    return 'repaired';
   }
 
   /**

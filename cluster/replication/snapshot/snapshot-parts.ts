@@ -7,7 +7,7 @@
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { LayeredStore, ReadableStore } from '../../../runtime/store/layered-store.ts';
-import type { RangeOptions, StoredRow } from '../../../runtime/store/store.ts';
+import { type RangeOptions, rangeUpTo, type StoredRow } from '../../../runtime/store/store.ts';
 import { entryKeyspaces } from '../log/payload.ts';
 import { shardIn, type ShardBodies } from '../bodies/shard-bodies.ts';
 
@@ -67,7 +67,7 @@ function partOf<R extends Row>(
     const all = below(rowKey([entryKeyspaces[phase]!, shard]));
     const start = last === '' ? all.start : after(last);
     // The longest rows are megabytes: few at a time.
-    for (const row of read({ start, end: all.end, limit: partRowsMax })) {
+    for (const row of rangeUpTo(partBytesMax, read, { start, end: all.end, limit: partRowsMax }).rows) {
       rows.push(row);
       bytes += row.key.length + (row.value?.byteLength ?? 0);
       last = row.key;

@@ -19,6 +19,7 @@ import type { ShardCut } from './shard-cut.ts';
 
 export interface CutActorOptions {
   readonly store: ReadableStore;
+  readonly kinds: readonly ActorKind[];
   readonly index: ReferenceIndex;
   /** @throws {OperationError} `notLeader` */
   readonly cutOf: (actorKey: string) => ShardCut;
@@ -102,7 +103,7 @@ function requirePhase(cut: ShardCut, state: CutState, cutId: string, phases: rea
   throw cutLost(cut.shard.shard, (state.cutId === cutId ? state.reason : undefined) ?? 'ended');
 }
 
-function read(cut: ShardCut, query: CutQuery & { kind: 'read' }, { store, index }: CutActorOptions): RowPage {
+function read(cut: ShardCut, query: CutQuery & { kind: 'read' }, { store, index, kinds }: CutActorOptions): RowPage {
   const { cutId, section, cursor } = query;
   const { shard, rows, state } = cut;
   requirePhase(cut, state, cutId, ['open']);
@@ -111,7 +112,7 @@ function read(cut: ShardCut, query: CutQuery & { kind: 'read' }, { store, index 
   const committed = row && decodeIfIntact<CutState>(row, () => undefined);
   if (row !== undefined && committed === undefined) throw rowDamaged(undefined);
   if (committed?.attempt !== state.attempt || committed.isIncomplete === true) throw cutBusy(shard.shard);
-  const reader = new CutReader({ store, shard, rows, attempt: state.attempt });
+  const reader = new CutReader({ store, shard, rows, kinds, attempt: state.attempt });
   if (section === 'rows') return reader.rows(cursor);
   const prefixes = index.prefixesOf(cut);
   return prefixes === undefined ? { rows: [], corrupt: [], next: cursor ?? '' } : reader.references(cursor, prefixes);

@@ -9,9 +9,11 @@ import { tieringKey } from '../../store/body-locations.ts';
 import { keyBytesMax } from '../../store/check-ops.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../../store/keys.ts';
 import type { ReadableStore } from '../../store/layered-store.ts';
-import type { StoredRow } from '../../store/store.ts';
+import { rangeUpTo, type StoredRow } from '../../store/store.ts';
+import type { ActorKind } from '../actor.ts';
 import { rowDamaged } from '../codes.ts';
 import { decodeIfIntact } from '../damaged-rows.ts';
+import { blankDerivedRow } from '../reader.ts';
 import type { ShardState } from '../shard-state.ts';
 import { badCutRequest } from './codes.ts';
 import { backedUpKeyspaces, type BeforeImage, type CutRows, referenceValue } from './cut-rows.ts';
@@ -43,6 +45,7 @@ export interface CutReaderOptions {
   readonly shard: Pick<ShardState, 'shard' | 'damaged'>;
   readonly rows: CutRows;
   readonly attempt: number;
+  readonly kinds: readonly ActorKind[];
 }
 
 export class CutReader {
@@ -60,8 +63,12 @@ export class CutReader {
     let left = pageRowsMax;
     for (const range of ranges) {
       const start = range.start > from ? range.start : from;
-      const rows = this.#o.store.range({ start, end: range.end, limit: left });
-      const live = { rows, end: rows.length < left ? range.end : after(rows.at(-1)!.key) };
+      const { rows, isAll } = rangeUpTo(pageBytesMax, (part) => this.#o.store.range(part), {
+        start,
+        end: range.end,
+        limit: left,
+      });
+      const live = { rows, end: isAll ? range.end : after(rows.at(-1)!.key) };
       const end = this.#merge(start, live, found);
       left = pageRowsMax - found.size;
       if (end < range.end || left <= 0) return this.#page(found, end);
@@ -159,20 +166,22 @@ export class CutReader {
       const size = key.length + value.length;
       if (rows.length > 0 && bytes + size > pageBytesMax) return { rows, corrupt, next: cursorOf(key) };
       bytes += size;
-      if (value !== 'corrupt' && this.#isIntact(value)) rows.push({ key, value });
-      else corrupt.push(key);
+      const intact = value === 'corrupt' ? blankDerivedRow(this.#o.kinds, key) : this.#intact(key, value);
+      if (intact === null) corrupt.push(key);
+      else rows.push({ key, value: intact });
     }
     return { rows, corrupt, next: end === null ? null : cursorOf(end) };
   }
 
-  #isIntact(value: Uint8Array): boolean {
+  #intact(key: RowKey, value: Uint8Array): Uint8Array | null {
     try {
       openRow(value);
-      return true;
+      return value;
     } catch (error) {
       if (!(error instanceof CorruptRowError)) throw error;
-      this.#corrupt(error);
-      return false;
+      const blank = blankDerivedRow(this.#o.kinds, key);
+      if (blank === null) this.#corrupt(error);
+      return blank;
     }
   }
 

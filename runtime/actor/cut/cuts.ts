@@ -18,6 +18,7 @@ import { ShardCut, type ShardCutOptions } from './shard-cut.ts';
 
 export interface CutsOptions extends ShardCutOptions {
   readonly shards: ShardTable;
+  readonly kinds: readonly ActorKind[];
 }
 
 export class Cuts {
@@ -30,13 +31,13 @@ export class Cuts {
 
   constructor(options: CutsOptions) {
     this.#o = options;
-    const { store, log } = options;
+    const { store, log, kinds } = options;
     this.log = withAppend(log, (shard, writeSet) => {
       const cut = this.#cuts.get(shard);
       return cut === undefined ? log.append(shard, writeSet) : cut.append(writeSet);
     });
     const index = new ReferenceIndex(store, () => [...this.#cuts.values()].filter((cut) => cut.state.phase === 'open'));
-    this.kind = cutActor({ store, index, cutOf: (actorKey) => this.#cutOf(actorKey) });
+    this.kind = cutActor({ store, index, kinds, cutOf: (actorKey) => this.#cutOf(actorKey) });
   }
 
   /** True while the shard must not take notices. */

@@ -16,7 +16,7 @@ void test('salvage writes its backup, then fails and names the shards whose log 
     features: [],
     isStoreEncrypted: false,
   };
-  const source = storeSource(new MemoryStore(), facts, new Set());
+  const source = storeSource(new MemoryStore(), facts, new Set(), []);
   const row = salvageCli(() => Promise.resolve((_sources, _surroundings, use) => use(source, 4, [1, 3])));
   const words = ['backup', 'salvage', '--to', join(tempDir(t), 'target'), '--key-file', 'none'];
   const { status, stdout, stderr } = await runInProcess(words, '', {}, [row]);

@@ -67,6 +67,7 @@ export class ScrubWorld {
     const { id: self, store, tree, host } = groups.node(name);
     const others = [...groups.nodes.values()].filter(({ id }) => id !== self);
     const repairer = new StoreRepairer({
+      kinds: [{ kind: 'cache', rowVersion: 1, isDerivedRow: ([name]) => name === 'derived', command() {}, query() {} }],
       self,
       store,
       host,

@@ -243,3 +243,15 @@ void test('scrub: rows that the database cannot read are reported, and the pass 
   assert.deepEqual(outcomes(state!), ['body noReplica', 'range localOnly']);
   assert.equal(state!.pass!.bodies, rowCount - 1);
 });
+
+void test('scrub: a single node empties a corrupt derived row, and no other row of its actor', async () => {
+  const world = await ScrubWorld.withMail(['n1']);
+  const keys = ['derived', 'original'].map((name) => rowKey([keyspace.state, 0, 'cache', 'a', name]));
+  const { disk, store } = world.groups.node('n1');
+  disk.apply(keys.map((key) => ({ key, value: Buffer.from('junk') })));
+  assert.deepEqual(outcomes((await world.verify('n1'))[0]!), ['row noReplica', 'row repaired']);
+  assert.deepEqual(
+    keys.map((key) => Buffer.from(store.get(key)!)),
+    [encodeRow(1, null), Buffer.from('junk')],
+  );
+});

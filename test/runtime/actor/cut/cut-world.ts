@@ -34,6 +34,7 @@ const tables = defineActor<TableProtocol>('table');
 const table: ActorKind<TableProtocol> = {
   kind: tables.kind,
   rowVersion: 1,
+  isDerivedRow: ([name]) => name === 'derived',
   runsOnFullDisk: () => true,
   command(turn, change) {
     for (const [name, value] of change.put ?? []) turn.put([name], value);

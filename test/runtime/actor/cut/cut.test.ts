@@ -1,6 +1,7 @@
 /** The cut on a single node, where the test decides when each entry commits. `test/sim/backup/` covers clusters. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeRow } from '../../../../runtime/codec/row.ts';
 import { cutActorsByShard, type CutCommand, leaseMs, pauseMsMax } from '../../../../runtime/actor/cut/protocol.ts';
 import { endedCuts } from '../../../../runtime/actor/cut/recovery.ts';
 import { shardId } from '../../../../runtime/base/ids.ts';
@@ -229,6 +230,26 @@ void test('a corrupt row without another replica is listed, and the other rows a
   await cut.run(cut.source.begin('c'));
   const { rows, corrupt } = await cut.source.readRows('c', shardOfTable('a'), 'rows', null);
   assert.deepEqual([rows.map(({ key }) => key), corrupt], [[rowOf('a', 'y')], [rowOf('a', 'x')]]);
+});
+
+void test('a corrupt derived row is backed up as null, and not listed', async () => {
+  const cut = await CutWorld.open();
+  const key = rowOf('a', 'derived');
+  cut.world.store.apply([{ key, value: Buffer.from('not a row') }]);
+  await cut.run(cut.source.begin('c'));
+  const { rows, corrupt } = await cut.source.readRows('c', shardOfTable('a'), 'rows', null);
+  assert.deepEqual([rows, corrupt], [[{ key, value: encodeRow(1, null) }], []]);
+});
+
+void test('large rows are not read again for each page', async (t) => {
+  const cut = await CutWorld.open();
+  await cut.change('a', { put: names(60, 'large').map((name) => [name, Buffer.alloc(64 * 1024)]) });
+  const expected = cut.liveRows();
+  await cut.run(cut.source.begin('c'));
+  const range = t.mock.method(cut.world.store, 'range');
+  assert.deepEqual(await cut.read('c'), expected);
+  const rowsRead = range.mock.calls.reduce((sum, { result }) => sum + result!.length, 0);
+  assert.ok(rowsRead < 90, `${rowsRead} rows were read`);
 });
 
 void test('the references of all shards cost one scan', async (t) => {
