@@ -12,7 +12,8 @@ export const mailHolding: Holding = {
   group: 'data',
   bound:
     'The quota of the mailbox, which starts as `mailbox.quotaBytes`, and one message per 256 bytes of it. 10,000 folders, ' +
-    '5,000 subscribed names, and 100 flags on a message. The trace of each message expires after 30 days.',
+    '5,000 subscribed names, and 100 flags on a message. The trace of each message expires after 30 days. ' +
+    'The search index grows with the messages, and does not count against the quota.',
   async list(context, { mailboxId }) {
     const { messages, usedBytes } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
     return messages === 0

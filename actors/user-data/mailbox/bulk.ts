@@ -14,6 +14,8 @@ import type { MessageRow } from './rows.ts';
 export const messagesPerTurnMax = 25;
 /** Of rows that are only taken away. */
 export const rowsRemovedPerTurnMax = 100;
+/** Finding a row reads its value, and the rows of the search index are large. */
+export const indexRowsPerTurnMax = 16;
 /** Of rows that are written; a turn may write 4 MiB. */
 const bytesPerTurnMax = 2 * 1024 * 1024;
 /** Left for what closes a turn: the addresses that are told of a quota. */

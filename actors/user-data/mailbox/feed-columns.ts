@@ -6,6 +6,7 @@
  */
 import type { View } from '../../../runtime/actor/actor.ts';
 import { rowsAsked } from './bulk.ts';
+import { indexBlocks } from './index-queries.ts';
 import type { FeedPage, MailboxAnswers, MailboxQuery, ModSeq, Uid } from './protocol.ts';
 import { folderOf } from './queries.ts';
 import {
@@ -26,6 +27,15 @@ const vanishedMax = 2_000;
 
 export function feed(view: View, query: Query<'feed'>): FeedPage {
   const head = view.get<HeadRow>(headKey);
+  if (query.withBlocks !== true || head === undefined || head.isPurging) return changesOf(view, head, query);
+  if (query.removedSince === null && head.messages >= rowsAsked(query.limit)) {
+    const blocks = indexBlocks(view, { kind: 'indexBlocks', limit: query.limit });
+    if (blocks.blocks.length > 0) return { ...new Columns().end(head.modSeq, 0, true, null), blocks };
+  }
+  return { ...changesOf(view, head, query), messages: head.messages };
+}
+
+function changesOf(view: View, head: HeadRow | undefined, query: Query<'feed'>): FeedPage {
   const page = new Columns();
   const { since, removedSince } = query;
   if (head === undefined || head.isPurging) return page.end(0, null, since === 0, null);

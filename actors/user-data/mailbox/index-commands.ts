@@ -5,6 +5,7 @@
  * Each turn of a chain checks the version, so a chain never removes what another indexer has committed meanwhile.
  */
 import { Continue, type Turn } from '../../../runtime/actor/actor.ts';
+import { indexRowsPerTurnMax, rowsRemovedPerTurnMax } from './bulk.ts';
 import { indexChunkBytes, type IndexCommand, type IndexManifest, type IndexState } from './index-protocol.ts';
 import { indexState, readIndex, requireCounts, requireSegmentId, voided } from './index-queries.ts';
 import { openMailbox } from './open-mailbox.ts';
@@ -12,11 +13,6 @@ import { badIndexRequest, indexChanged } from './refusals.ts';
 import { blockKey, blocksPrefix, chunkKey, indexKey, type IndexRow, type Key, textKey, textsPrefix } from './rows.ts';
 
 type Command<Kind> = IndexCommand & { readonly kind: Kind };
-
-/** Finding a row reads its value, which may be large. */
-const rowsFoundPerTurnMax = 16;
-/** These rows are removed by their keys, without a read. */
-const textsNamedPerTurnMax = 500;
 
 function openIndex(turn: Turn, version: string): IndexRow {
   const row = readIndex(turn, openMailbox(turn).head);
@@ -110,14 +106,14 @@ function looseTexts(turn: Turn, { segments, nextDocumentId }: IndexManifest, lim
 export function pruneIndex(turn: Turn, command: Command<'pruneIndex'>): IndexState | Continue<IndexCommand> {
   const { version, segmentIds = [], documentIds = [], progress = 0 } = command;
   const row = openIndex(turn, version);
-  const named = documentIds.slice(0, textsNamedPerTurnMax);
+  const named = documentIds.slice(0, rowsRemovedPerTurnMax);
   requireCounts(named);
   const removed = row.manifest.segments.filter(({ id }) => segmentIds.includes(id));
   const manifest = { ...row.manifest, segments: row.manifest.segments.filter((each) => !removed.includes(each)) };
-  const loose = looseTexts(turn, manifest, rowsFoundPerTurnMax, progress);
+  const loose = looseTexts(turn, manifest, indexRowsPerTurnMax, progress);
   for (const segment of [...removed, ...row.staged]) removeChunks(turn, segment);
   for (const key of [...loose, ...named.map(textKey)]) turn.delete(key);
-  const hasLooseTexts = loose.length === rowsFoundPerTurnMax;
+  const hasLooseTexts = loose.length === indexRowsPerTurnMax;
   const state = saveIndex(turn, { ...row, manifest, staged: [], hasLooseTexts });
   if (!hasLooseTexts && named.length === documentIds.length) return state;
   return new Continue({
@@ -138,9 +134,9 @@ export function dropIndex(
   if (before.version === '') return indexState(turn);
   const row = { ...voided(before, what), epoch: '' };
   const prefix = row.mustDrop === 'all' ? indexKey : blocksPrefix;
-  const rows = turn.range({ prefix, limit: rowsFoundPerTurnMax, ...(progress && { from: progress }) });
+  const rows = turn.range({ prefix, limit: indexRowsPerTurnMax, ...(progress && { from: progress }) });
   for (const { key } of rows) turn.delete(key);
-  if (rows.length === rowsFoundPerTurnMax) {
+  if (rows.length === indexRowsPerTurnMax) {
     return new Continue({ kind: 'dropIndex', version: saveIndex(turn, row).version, what, progress: rows.at(-1)!.key });
   }
   if (row.mustDrop === 'blocks') return saveIndex(turn, { ...row, mustDrop: null });

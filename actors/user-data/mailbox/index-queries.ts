@@ -98,7 +98,8 @@ export function requireSegmentId(id: string): void {
 
 /** An invalid number in a key would stop the node. */
 export function requireCounts(numbers: readonly number[]): void {
-  if (!numbers.every(isKeyNumber)) throw badIndexRequest('a number is negative or not an integer');
+  if (!numbers.every((each) => isKeyNumber(each) && Number.isSafeInteger(each) && each >= 0))
+    throw badIndexRequest('a number is negative or not an integer');
 }
 
 export function segmentBytes(view: View, { reads }: Query<'segmentBytes'>): IndexAnswers['segmentBytes'] {

@@ -5,7 +5,7 @@ import type { SharedStore } from '../../mail/filter-plan.ts';
 import type { HeaderFacts, IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { PackedStructure } from '../../mail/mime/packed.ts';
 import type { FilterAnswers, FilterCommand, FilterQuery } from './filter-protocol.ts';
-import type { IndexAnswers, IndexCommand, IndexQuery } from './index-protocol.ts';
+import type { BlockPage, IndexAnswers, IndexCommand, IndexQuery } from './index-protocol.ts';
 import type { Rights, RightsAnswers, RightsCommand, RightsQuery } from './rights-protocol.ts';
 import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
@@ -161,6 +161,10 @@ export interface FeedPage {
   readonly isComplete: boolean;
   /** The folder that was asked for by name; null when there is none, or none was asked for. */
   readonly folder: Folder | null;
+  /** The number of messages in the mailbox, for `withBlocks`. */
+  readonly messages?: number;
+  /** The first page of the folder blocks, in place of any changes. */
+  readonly blocks?: BlockPage;
 }
 
 /** One message of a MULTIAPPEND. */
@@ -338,6 +342,8 @@ export type MailboxQuery =
       readonly limit: number;
       /** Tells of the folder of that name too, so that SELECT asks once. */
       readonly folder: string | null;
+      /** Accepts folder blocks in place of the first of several pages. An older leader ignores it. */
+      readonly withBlocks?: boolean;
     }
   /** UIDs of a folder that were removed since: VANISHED (EARLIER) of RFC 7162. */
   | { readonly kind: 'vanished'; readonly folderId: FolderId; readonly since: ModSeq }

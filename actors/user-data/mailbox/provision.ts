@@ -6,7 +6,7 @@ import { markTimer } from './filter/marks.ts';
 import { isFiltered, tellFiltered } from './filter/scripts.ts';
 import { fingerprintTimer } from './fingerprints.ts';
 import { newFolder, sweepTimer } from './folders.ts';
-import { rowsRemovedPerTurnMax } from './bulk.ts';
+import { indexRowsPerTurnMax, rowsRemovedPerTurnMax } from './bulk.ts';
 import { OpenMailbox, openMailbox } from './open-mailbox.ts';
 import { type FolderId, type MailboxCommand, defaultFolders } from './protocol.ts';
 import { addressesMax, checkQuota, tellAddress } from './quota.ts';
@@ -18,6 +18,7 @@ import {
   type HeadRow,
   headKey,
   inboxId,
+  indexKey,
   keptIdOf,
   type KeptRow,
   type Key,
@@ -122,8 +123,16 @@ function removeRows(turn: Turn, after: Key | null): { readonly last: Key | null;
   const rows = turn.range({
     prefix: [],
     ...(after === null ? {} : { from: after }),
+    to: indexKey,
     limit: rowsRemovedPerTurnMax,
   });
+  let isMore = rows.length === rowsRemovedPerTurnMax;
+  if (!isMore) {
+    const from = after !== null && after[0]! >= indexKey[0]! ? after : indexKey;
+    const rest = turn.range({ prefix: [], from, limit: indexRowsPerTurnMax });
+    rows.push(...rest);
+    isMore = rest.length === indexRowsPerTurnMax;
+  }
   let messages = 0;
   for (const { key, value } of rows) {
     if (key[0] === headKey[0]) continue;
@@ -134,7 +143,8 @@ function removeRows(turn: Turn, after: Key | null): { readonly last: Key | null;
     if (key[0] === 'k') dropKept(turn, keptIdOf(key), value as KeptRow);
     else turn.delete(key);
   }
-  if (rows.length === rowsRemovedPerTurnMax) return { last: rows.at(-1)?.key ?? null, messages };
+  if (isMore) return { last: rows.at(-1)?.key ?? null, messages };
+  turn.delete(indexKey);
   turn.delete(headKey);
   for (const timer of [tombstoneTimer, fingerprintTimer, sweepTimer, purgeTimer, retentionTimer, markTimer])
     turn.clearTimer(timer);

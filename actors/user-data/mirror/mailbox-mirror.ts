@@ -6,10 +6,22 @@
  * After `sync`, the mirror includes everything committed before the call, and it never shows a partial state. A failed pull
  * leaves it unchanged, and the next pull resumes from there. `selected-folder.ts` is a session's view of it, and `mirrors.ts`
  * manages its lifetime.
+ *
+ * A large mailbox starts from the folder blocks of its search index, so the folders are valid only after the first `sync`.
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { type FeedPage, type Folder, type FolderId, mailboxes, type ModSeq, type Uid } from '../mailbox/protocol.ts';
+import {
+  type BlockPage,
+  type FeedPage,
+  type Folder,
+  type FolderId,
+  mailboxes,
+  type ModSeq,
+  nullIfUnsupported,
+  type Uid,
+} from '../mailbox/protocol.ts';
+import { foldersOfBlocks } from './block-start.ts';
 import { FlagSets } from './flag-sets.ts';
 import { applied, changesMax, gone, keepLastState, MessageColumns } from './message-columns.ts';
 
@@ -52,6 +64,8 @@ export class MailboxMirror {
   /** All up to here is in the folders. */
   #modSeq: ModSeq = 0;
   #last: Pull | null = null;
+  /** `over` once the first pull has ended, or the blocks have proved unusable. */
+  #blocks: 'wanted' | 'used' | 'over' = 'wanted';
 
   constructor(mailboxId: string, core: Pick<CoreApi, 'query'>) {
     this.mailboxId = mailboxId;
@@ -118,15 +132,48 @@ export class MailboxMirror {
   async #pull(folder: string | null): Promise<Folder | null> {
     for (;;) {
       const [since, removedSince] = [this.#since, this.#removedSince];
-      const query = { kind: 'feed', since, removedSince, limit: changesAPage, folder } as const;
+      const query = {
+        kind: 'feed',
+        since,
+        removedSince,
+        limit: changesAPage,
+        folder,
+        withBlocks: this.#blocks !== 'over',
+      } as const;
       const page = await this.#core.query(mailboxes.ref(this.mailboxId), query, { principal });
-      if (!page.isComplete) this.#beginAgain();
-      else if (this.#take(page)) return page.folder;
+      if (page.blocks !== undefined) await this.#startFrom(page.blocks);
+      else if (!page.isComplete) this.#beginAgain();
+      else if (this.#take(page)) {
+        // A missing block must not hide its messages. An older leader sends no count to rule that out.
+        if (this.#blocks !== 'used' || page.messages === this.messages) {
+          this.#blocks = 'over';
+          return page.folder;
+        }
+        this.#beginAgain();
+      }
     }
+  }
+
+  async #startFrom(first: BlockPage): Promise<void> {
+    const mailbox = mailboxes.ref(this.mailboxId);
+    const folders = await foldersOfBlocks(first, this.#sets, (after) =>
+      this.#core.query(mailbox, { kind: 'indexBlocks', after }, { principal }).catch(nullIfUnsupported),
+    );
+    if (folders === null) return this.#beginAgain();
+    for (const [folderId, messages] of folders) {
+      messages.trim();
+      const folder = this.folder(folderId);
+      folder.messages = messages;
+      folder.highestModSeq = messages.modSeqs.reduce((highest, modSeq) => Math.max(highest, modSeq), 0);
+    }
+    this.#blocks = 'used';
+    this.#since = first.state.manifest.checkpoint;
+    this.#removedSince = first.state.manifest.removedSince;
   }
 
   /** Removals were forgotten: what is there now is read from the start, and what is not found in it has gone. */
   #beginAgain(): void {
+    this.#blocks = 'over';
     this.#pending.clear();
     this.#since = 0;
     this.#removedSince = null;

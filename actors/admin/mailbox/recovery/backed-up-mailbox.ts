@@ -12,6 +12,7 @@ import {
   type FolderRow,
   type HeadRow,
   inboxId,
+  indexKey,
   isDeleted,
   type MessageRow,
   rootId,
@@ -60,13 +61,19 @@ export async function* actorRows(
     kind,
     key: actorKey,
     prefix,
-  }: { readonly kind: string; readonly key: string; readonly prefix?: readonly KeyPart[] },
+    before,
+  }: {
+    readonly kind: string;
+    readonly key: string;
+    readonly prefix?: readonly KeyPart[];
+    readonly before?: readonly KeyPart[];
+  },
   damaged: Damaged,
 ): AsyncGenerator<BackedUpRow, void, undefined> {
   const shard = shardOf(kind, actorKey, reader.summary.cluster.shardCount);
   const actor = statePrefix(shard, kind, actorKey);
   const start = prefix === undefined ? actor : joinKey(actor, prefix);
-  const { end } = below(start);
+  const end = before === undefined ? below(start).end : joinKey(actor, before);
   for await (const page of reader.readRows(shard, 'rows', { start, end })) {
     if ('problem' in page) {
       if (page.first < end && page.last >= start) damaged(page);
@@ -143,7 +150,9 @@ export async function readMailbox(reader: BackupReader, mailboxId: string): Prom
   const messages: BackedUpMessage[] = [];
   const delivering: string[] = [];
   let quotaBytes = 0;
-  for await (const { key, value } of actorRows(reader, mailboxes.ref(mailboxId), (one) => damage.push(one))) {
+  // The search index is large, and damage to it loses no mail.
+  const rows = { ...mailboxes.ref(mailboxId), before: indexKey };
+  for await (const { key, value } of actorRows(reader, rows, (one) => damage.push(one))) {
     if (key[0] === 'h') ({ quotaBytes } = value as HeadRow);
     if (key[0] === 'a') delivering.push(String(key[1]));
     if (key[0] === 'f') folderRows.set(Number(key[1]), value as FolderRow);
