@@ -8,7 +8,7 @@ import { pack, unpack } from '../../../runtime/codec/codec.ts';
 import type { ModSeq, Uid } from './protocol.ts';
 
 const format = 1;
-const uidsPerBlock = 1024;
+export const uidsPerBlock = 1024;
 /** Without this bound, the keywords of one block could exceed what a turn may write. */
 const flagBytesMax = 32 * 1024;
 

@@ -20,6 +20,12 @@ export interface SegmentEntry {
   readonly firstId: number;
   readonly lastId: number;
   readonly documents: number;
+  /** The number of block entries that name its documents. */
+  readonly references?: number;
+  /** The lowest and the highest start of its email ids, which is their time of creation. */
+  readonly created?: readonly [min: string, max: string];
+  /** Since when it may contain deleted mail. */
+  readonly deadSinceMs?: number;
 }
 
 /** The part of the manifest that the indexer writes. */
@@ -35,6 +41,12 @@ export interface IndexManifest {
   readonly indexedMessages: number;
   /** Since when the segments may contain deleted mail, or null if they contain none. */
   readonly deadSinceMs: number | null;
+  /** Indexed messages with a body of at least this size have kept text, apart from those that await the `retry`. */
+  readonly keptBytesMin?: number;
+  /** A pass over the blocks that adds missing documents. With `keptBytesMin`, it also adds missing kept text. */
+  readonly repair?: { readonly from: readonly [FolderId, uid: number]; readonly keptBytesMin: number | null } | null;
+  /** Set after a body could not be read. The next repair is due at `atMs`, which is null while one runs without a failure. */
+  readonly retry?: { readonly atMs: number | null; readonly attempts: number; readonly lacksText: boolean } | null;
 }
 
 export interface IndexState {

@@ -18,6 +18,7 @@ export {
   entriesOf,
   type FolderBlock,
   omittedFlags,
+  uidsPerBlock,
 } from './folder-block.ts';
 export {
   type BlockId,

@@ -1,0 +1,189 @@
+/** Gives the messages of one step their documents: the existing one for a copy, and otherwise a new one in a new segment. */
+import { errorData } from '../../../../runtime/base/errors.ts';
+import { InvariantError } from '../../../../runtime/base/invariant.ts';
+import { indexBatchBytes, type Message, type SegmentEntry } from '../../mailbox/protocol.ts';
+import { documentOf, factsOf } from '../document.ts';
+import type { DocumentId, Facts } from '../index-types.ts';
+import { encodeText, readText } from '../message-text.ts';
+import { SegmentBuilder } from '../segment/builder.ts';
+import type { IndexerCore, IndexRows, KeptText } from './index-rows.ts';
+
+const stepMessagesMax = 1_024;
+const stepBodyBytesMax = 64 * 1024 * 1024;
+const stepTextBytesMax = 4 * indexBatchBytes;
+/** A larger text does not fit into a turn. A search reads the body instead. */
+const keptTextBytesMax = 3 * indexBatchBytes;
+/** Reads that start together share a round trip to the core. */
+const groupMessagesMax = 16;
+const groupBytesMax = 1024 * 1024;
+/** Looking into every segment would make a pass over a mailbox quadratic. A copy that is missed gets a document of its own. */
+const lookupsInPassMax = 8;
+
+interface Content {
+  readonly facts: Facts;
+  readonly text: Awaited<ReturnType<typeof readText>>;
+}
+
+/** An email id starts with its time of creation, so new mail lies outside the ranges of the older segments. */
+const createdOf = (emailId: string): string => emailId.slice(0, 10);
+
+/** Copies keep all of these. The email id alone is not enough, because the `restore` command accepts any. */
+const identityOf = ({ emailId, threadId, sizeBytes, internalDateMs }: Message): string =>
+  `${emailId} ${threadId} ${sizeBytes} ${Math.floor(internalDateMs / 1_000)}`;
+
+export class DocumentBatch {
+  readonly texts: KeptText[] = [];
+  /** The parts that are missing because a body could not be read. */
+  readonly missing = new Set<'document' | 'text'>();
+  readonly #rows: IndexRows;
+  readonly #core: Pick<IndexerCore, 'query' | 'readBody'>;
+  readonly #segments: readonly SegmentEntry[];
+  readonly #isPass: boolean;
+  readonly #firstId: DocumentId;
+  readonly #keptBytesMin: number;
+  readonly #builder = new SegmentBuilder();
+  readonly #created: string[] = [];
+  readonly #ids = new Map<string, DocumentId>();
+  #readsLeft: number;
+  #bodyBytes = 0;
+  #textBytes = 0;
+  #isBucketDown = false;
+
+  /** @param isPass true while the indexer works through the entire mailbox */
+  constructor(rows: IndexRows, segments: readonly SegmentEntry[], isPass: boolean) {
+    const { core } = rows;
+    this.#rows = rows;
+    this.#core = { query: core.query.bind(core), readBody: (hash, range) => core.readBody(hash, range, 'background') };
+    this.#segments = segments;
+    this.#isPass = isPass;
+    this.#firstId = rows.manifest.nextDocumentId;
+    this.#keptBytesMin = rows.occasion.keepTextBytesMin;
+    this.#readsLeft = rows.options.stepMessagesMax ?? stepMessagesMax;
+  }
+
+  get nextId(): DocumentId {
+    return this.#firstId + this.#builder.count;
+  }
+
+  get isFull(): boolean {
+    const hasManyBytes = this.#bodyBytes >= stepBodyBytesMax || this.#textBytes >= stepTextBytesMax;
+    return this.#readsLeft <= 0 || hasManyBytes || this.#builder.isFull;
+  }
+
+  /**
+   * Returns the documents of the first messages, as many as fit. An unreadable message gets 0.
+   * @param present the document that each message has already, if any
+   */
+  async resolve(messages: readonly Message[], present: readonly (DocumentId | undefined)[]): Promise<DocumentId[]> {
+    const idAt = (at: number): DocumentId => present[at] || (this.#ids.get(identityOf(messages[at]!)) ?? 0);
+    await this.#findCopies(messages.filter((_, at) => idAt(at) === 0));
+    const large = messages.flatMap(({ body }, at) => (body.sizeBytes >= this.#keptBytesMin ? [idAt(at)] : []));
+    const lacksText = await this.#withoutText(large.filter((id) => id !== 0 && id < this.#firstId));
+    let end = 0;
+    while (end < messages.length && !this.isFull) {
+      const group: number[] = [];
+      const groupMax = Math.min(groupMessagesMax, this.#readsLeft);
+      for (let bytes = 0; end < messages.length && group.length < groupMax && bytes < groupBytesMax; end++) {
+        if (idAt(end) !== 0 && !lacksText.has(idAt(end))) continue;
+        group.push(end);
+        bytes += messages[end]!.body.sizeBytes;
+      }
+      await this.#rows.pace();
+      const contents = await Promise.all(group.map((at) => this.#read(messages[at]!)));
+      for (const [index, at] of group.entries()) {
+        const [content, id] = [contents[index]!, idAt(at)];
+        if (contents[index] === null) {
+          this.#rows.counts.unreadable++;
+          this.missing.add(id === 0 ? 'document' : 'text');
+        } else if (id === 0) this.#add(messages[at]!, content);
+        else if (lacksText.delete(id)) this.#keep(id, content);
+      }
+    }
+    return Array.from({ length: end }, (_, at) => idAt(at));
+  }
+
+  /** Stores the new documents, and returns their segment if there are any. */
+  async stage(): Promise<SegmentEntry[]> {
+    const documents = this.#builder.count;
+    if (documents === 0) return [];
+    const times = this.#created.sort();
+    const stored = await this.#rows.stage(this.#builder.finish());
+    const created = [times[0]!, times.at(-1)!] as const;
+    return [{ ...stored, firstId: this.#firstId, lastId: this.nextId - 1, documents, created }];
+  }
+
+  #add(message: Message, content: Content): void {
+    const { facts, text } = content;
+    const { counts } = this.#rows;
+    const id = this.nextId;
+    this.#builder.add(id, documentOf(facts, text));
+    this.#ids.set(identityOf(message), id);
+    this.#created.push(createdOf(message.emailId));
+    if (text.files.extracted > 0 || message.body.sizeBytes >= this.#keptBytesMin) this.#keep(id, content);
+    counts.indexed++;
+    counts.extractedAttachments += text.files.extracted;
+    counts.skippedAttachments += text.files.failed;
+  }
+
+  #keep(id: DocumentId, { text }: Content): void {
+    const bytes = encodeText(text);
+    if (bytes.length > keptTextBytesMax) return;
+    this.texts.push([id, bytes]);
+    this.#textBytes += bytes.length;
+  }
+
+  /** Returns null for any failure that may concern only this message, so that it holds up no other. */
+  async #read(message: Message): Promise<Content | null> {
+    const { hash, sizeBytes } = message.body;
+    this.#readsLeft--;
+    // Each further read from the bucket could take a full timeout.
+    if (this.#isBucketDown && (await this.#rows.query({ kind: 'bodyOutline', hash })) !== null) return null;
+    this.#bodyBytes += sizeBytes;
+    try {
+      const text = await readText(this.#core, message, { withAttachments: true });
+      return { text, facts: await factsOf(this.#core, this.#rows.mailboxId, message) };
+    } catch (error) {
+      const { code } = errorData(error);
+      if (error instanceof InvariantError || code === 'stopping') throw error;
+      if (code.startsWith('objectStore') || code === 'deadlinePassed') this.#isBucketDown = true;
+      return null;
+    }
+  }
+
+  async #withoutText(ids: readonly DocumentId[]): Promise<Set<DocumentId>> {
+    const lacking = new Set<DocumentId>();
+    for (let done = 0; done < ids.length; ) {
+      await this.#rows.pace();
+      const { texts } = await this.#rows.query({ kind: 'keptTexts', documentIds: ids.slice(done) });
+      for (const [at, text] of texts.entries()) if (text === null) lacking.add(ids[done + at]!);
+      done += texts.length;
+    }
+    return lacking;
+  }
+
+  async #findCopies(messages: readonly Message[]): Promise<void> {
+    const wanted = new Map(messages.map(({ emailId }) => [emailId, createdOf(emailId)]));
+    // Rebuilt blocks claim the documents in about the order in which they were made.
+    const unclaimed = this.#segments.filter(({ references = 0, documents }) => references < documents);
+    let lookupsLeft = this.#isPass ? lookupsInPassMax : Infinity;
+    for (const segment of new Set([...unclaimed, ...this.#segments.toReversed()])) {
+      const [min, max] = segment.created ?? ['', ''];
+      if (![...wanted.values()].some((created) => min <= created && created <= max)) continue;
+      if (segment.deadSinceMs === undefined && lookupsLeft-- <= 0) continue;
+      await this.#rows.withSegment(segment, async (reader) => {
+        const emailIds = await reader.strings('emailId');
+        const found = [...emailIds.keys()].filter((at) => wanted.has(emailIds[at]!));
+        if (found.length === 0) return;
+        const [threadIds, sizes, arrivals] = await Promise.all([
+          reader.strings('threadId'),
+          reader.numbers('size'),
+          reader.numbers('arrival'),
+        ]);
+        for (const at of found) {
+          this.#ids.set(`${emailIds[at]} ${threadIds[at]} ${sizes[at]} ${arrivals[at]}`, reader.ids[at]!);
+          wanted.delete(emailIds[at]!);
+        }
+      });
+    }
+  }
+}
