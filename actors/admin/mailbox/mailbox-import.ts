@@ -76,7 +76,7 @@ export const mailboxImportCli: readonly CliRow[] = [
       const report = new ImportReport();
       const progress = startProgress(cli.io, cli.clock, 'messages', input.flag('progress'));
       const target = { address, again: input.flag('again') };
-      const send = async (batch: Batch): Promise<void> => {
+      const upload = async (batch: Batch): Promise<void> => {
         if (batch.sources.length === 0) return;
         const outcomes = await sendBatch(cli, target, batch);
         for (const [i, { path: file, number }] of batch.sources.entries()) {
@@ -84,13 +84,26 @@ export const mailboxImportCli: readonly CliRow[] = [
         }
         progress.report(report.sent, batch.share);
       };
+      // The next batch is read during an upload. Two uploads at once could reorder the messages.
+      let uploading = Promise.resolve();
+      const send = async (batch: Batch): Promise<void> => {
+        await uploading;
+        uploading = upload(batch);
+        // The next wait for it throws the error.
+        uploading.catch(() => undefined);
+      };
       const uids = new ImportedUids(cli, address, report);
       const { folders, isRecognised } = await sendAll(readMail(path, format), input.option('folder'), {
+        clock: cli.clock,
         report,
         uids,
         send,
-        listFolders: async () => (await cli.node.call(mailboxSummary, { address })).folders,
+        listFolders: async () => {
+          await uploading;
+          return (await cli.node.call(mailboxSummary, { address })).folders;
+        },
       });
+      await uploading;
       await uids.end();
       progress.end();
       await importFolders(cli, { address, path }, folders, report);
@@ -107,8 +120,10 @@ export const mailboxImportCli: readonly CliRow[] = [
 ];
 
 interface Destination {
+  readonly clock: Cli['clock'];
   readonly report: ImportReport;
   readonly uids: ImportedUids;
+  /** Resolves when the upload has started. */
   readonly send: (batch: Batch) => Promise<void>;
   readonly listFolders: () => Promise<readonly Folder[]>;
 }
@@ -120,7 +135,7 @@ interface Destination {
 async function sendAll(
   items: AsyncIterable<SourceItem>,
   onlyFolder: string | null,
-  { report, uids, send, listFolders }: Destination,
+  { clock, report, uids, send, listFolders }: Destination,
 ): Promise<{ readonly folders: SourceFolders; readonly isRecognised: boolean }> {
   const folders: SourceFolders = { names: new Set(), subscriptions: null };
   const occurrences = new Map<string, number>();
@@ -128,6 +143,8 @@ async function sendAll(
   let isRecognised = false;
   let batch = newBatch();
   for await (const item of items) {
+    // Small files are read with blocking calls, and an upload advances only while the event loop runs.
+    await new Promise<void>((resolve) => clock.soon(resolve));
     isRecognised ||= item.kind !== 'skipped';
     if (item.kind === 'skipped') report.skip(item.skipped);
     if (item.kind === 'folder' && onlyFolder === null && item.folder !== null) folders.names.add(item.folder);

@@ -93,6 +93,20 @@ void describe('mailbox import', () => {
     assert.deepEqual([skipped.length, skipped[0].path, skipped[0].isMail], [2, join(root, 'b.eml'), true]);
   });
 
+  void test('several batches keep their order, and the error of an early one is reported', async (t) => {
+    const subjects = Array.from({ length: 520 }, (_, at) => String(at));
+    const root = await fileTree(t, Object.fromEntries(subjects.map((subject) => [`cur/${subject}`, mail(subject)])));
+    const address = await newAccount();
+    assert.equal((await world.json(['mailbox', 'import', address, root])).imported, subjects.length);
+    const rows = await world.json(['mailbox', 'list', address]);
+    assert.deepEqual(
+      rows.sort((a: any, b: any) => a.uid - b.uid).map(({ subject }: any) => subject),
+      subjects,
+    );
+    const failed = await world.cli(['mailbox', 'import', newAddress(), root]);
+    assert.match(failed.err, /\[(unknown|noSuch)\w+\]/);
+  });
+
   void test('an import that finds no message fails', async (t) => {
     const address = await newAccount();
     const root = await fileTree(t, { 'empty.mbox': '', 'Maildir/cur/': '', 'texts/a.txt': 'x', 'a.zip': 'PK\x03\x04' });

@@ -1,12 +1,12 @@
 /** A stream of bytes with lookahead. Buffers that it has returned never change. */
 export class ByteWindow {
-  readonly #chunks: AsyncIterator<Uint8Array>;
+  readonly #chunks: AsyncIterator<Uint8Array> | Iterator<Uint8Array>;
   #buffer = Buffer.alloc(0);
   #start = 0;
   #end = 0;
 
-  constructor(chunks: AsyncIterable<Uint8Array>) {
-    this.#chunks = chunks[Symbol.asyncIterator]();
+  constructor(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>) {
+    this.#chunks = Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
   }
 
   /** Returns all buffered bytes without consuming them: at least `count`, unless the stream ends first. */

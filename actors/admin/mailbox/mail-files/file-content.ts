@@ -45,7 +45,7 @@ export interface FileContent {
 }
 
 /** @throws {UnreadableFile} */
-export async function openContent(file: AsyncIterable<Uint8Array>): Promise<FileContent> {
+export async function openContent(file: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<FileContent> {
   let text = new ByteWindow(file);
   const head = async (): Promise<Buffer> => (await text.peek(headBytes)).subarray(0, headBytes);
   // A script that compresses a Maildir may have run twice.

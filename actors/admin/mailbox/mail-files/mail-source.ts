@@ -4,7 +4,7 @@
  * Promises: each file is recognised by its content, and is either read or reported as skipped. One unreadable file
  * does not stop the others. The same files give the same items in the same order.
  */
-import { createReadStream, promises as files, type Stats } from 'node:fs';
+import { createReadStream, promises as files, readFileSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { explained } from '../../../../runtime/base/errors.ts';
 import { isKeyword, systemFlags } from '../../../user-data/mailbox/protocol.ts';
@@ -49,6 +49,8 @@ type Items = AsyncGenerator<SourceItem, void, undefined>;
 
 /** The most flags that a mailbox stores for one message. */
 const flagsMax = 100;
+/** A smaller file is read in one blocking call, which costs far less than a stream and the thread pool. */
+const streamedBytesMin = 1024 * 1024;
 const innerSeparator = /\nFrom .{0,200}\d:\d\d.{0,40}\r?\n[\w-]+:/;
 const notRecognised = 'it is not an mbox file or a message';
 
@@ -124,17 +126,18 @@ interface Reading {
 async function* readFile(file: TreeFile, reading: Reading): Items {
   const { path } = file;
   const { format, isSingle } = reading;
-  const stat = await files.stat(path);
-  const stream = createReadStream(path);
+  const stat = statSync(path);
+  const stream = stat.isFile() && stat.size < streamedBytesMin ? null : createReadStream(path);
   try {
-    const content = await openContent(stream);
+    const content = await openContent(stream ?? [readFileSync(path)]);
     const kind = isSingle && format !== null ? format : formatOf(file, content.head);
     // Thunderbird saves some .eml files with an mbox separator in front.
     const isSelected = format === null || kind === format || (format === 'eml' && /\.eml$/i.test(path));
     if (kind === null) yield skip(notMail(path, notRecognised));
     else if (!isSelected) yield skip(notMail(path, `it is ${kind}, and --format is ${format}`));
     else if (kind === 'mbox') {
-      const share = (): number => reading.shareOf(Math.min(1, stream.bytesRead / Math.max(1, stat.size)));
+      const share = (): number =>
+        reading.shareOf(Math.min(1, (stream?.bytesRead ?? stat.size) / Math.max(1, stat.size)));
       yield* mboxItems(file, content, share);
     } else {
       const message = await readMessageFile(file, content, stat, isSingle && format === 'eml');
@@ -151,7 +154,7 @@ async function* readFile(file: TreeFile, reading: Reading): Items {
       yield* unnamedKeywords(file);
     }
   } finally {
-    stream.destroy();
+    stream?.destroy();
   }
 }
 

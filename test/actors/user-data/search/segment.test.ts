@@ -64,7 +64,7 @@ async function assertAgrees(
   }
 }
 
-test('a segment agrees with includes, before and after a merge', async () => {
+void test('a segment agrees with includes, before and after a merge', async () => {
   const unit = fc.constantFrom(...Array.from('aaabb0  .@$\0\n£€ÿя東京の。กี𠮷😀\u200c\ufe0f\ufffd'));
   const text = fc.oneof(fc.string({ unit, maxLength: 40, size: 'max' }), fc.string({ unit: 'binary' }));
   const document = fc
@@ -98,7 +98,7 @@ test('a segment agrees with includes, before and after a merge', async () => {
 
 const wordOf = (number: number): string => (Math.imul(number, 0x9e3779b1) >>> 0).toString(36);
 
-test('every word is found when the postings take several parts', async () => {
+void test('every word is found when the postings take several parts', async () => {
   const documents = Array.from({ length: 300 }, (_, at) =>
     documentOf(Array.from({ length: 20 }, (_unused, word) => wordOf((at * 20 + word) % 4_200)).join(' ')),
   );
@@ -112,7 +112,7 @@ test('every word is found when the postings take several parts', async () => {
   assert.deepEqual(merged, build(documents));
 });
 
-test('the candidates of a phrase have its suffix, whole words and prefix', async () => {
+void test('the candidates of a phrase have its suffix, whole words and prefix', async () => {
   const texts = ['bone two threes', 'three two one', 'ones two three', 'one twos three', 'one two athree', '5€ 😀'];
   const reader = await open(build(texts.map((text) => documentOf(text))));
   assert.deepEqual(await reader.find('content', 'one two three'), { positions: Uint32Array.of(0, 1), isExact: false });
@@ -120,13 +120,13 @@ test('the candidates of a phrase have its suffix, whole words and prefix', async
     assert.deepEqual(await reader.find('content', symbol), { positions: Uint32Array.of(5), isExact: true });
 });
 
-test('a merge leaves nothing of a dead document', () => {
+void test('a merge leaves nothing of a dead document', () => {
   const segment = build([documentOf('kept'), documentOf('kept secret', 'secret')]);
   assert.ok(plainOf(segment).includes('secret'));
   assert.ok(!plainOf(mergeSegments([segment], (id) => id === 1)).includes('secret'));
 });
 
-test('every flipped or missing byte is reported', async () => {
+void test('every flipped or missing byte is reported', async () => {
   const segment = build([documentOf(`${'long'.repeat(50)} o`, 'o')]);
   const readAll = async (bytes: Uint8Array): Promise<void> => {
     const reader = await open(bytes, segment.length);
@@ -143,7 +143,7 @@ test('every flipped or missing byte is reported', async () => {
   }
 });
 
-test('a search reads only its parts, and nothing that is cached', async () => {
+void test('a search reads only its parts, and nothing that is cached', async () => {
   const segment = build(Array.from({ length: 2_000 }, (_, at) => documentOf(wordOf(at), wordOf(-at))));
   const cache = new Map<number, Buffer>();
   let readBytes = 0;
@@ -159,7 +159,7 @@ test('a search reads only its parts, and nothing that is cached', async () => {
   }
 });
 
-test('many distinct words fill a builder, and the stored size bounds the plain size', async () => {
+void test('many distinct words fill a builder, and the stored size bounds the plain size', async () => {
   const builder = new SegmentBuilder();
   builder.add(1, documentOf('short'));
   assert.equal(builder.isFull, false);
