@@ -4,7 +4,7 @@ import type { Dependency } from './dependencies.ts';
 import { readSource } from './tree.ts';
 
 /** It also matches in subdirectories, where addons keep the licences of the C libraries that they link. */
-const licenceFile = /(?:^|\/)(?:licen[cs]e|copying|copyright|notice)(?:notice|-mit)?(?:\.(?:md|txt))?$/i;
+const licenceFile = /(?:^|\/)(?:licen[cs]e|copying|copyright|notice)(?:notice|-mit|_\w+)?(?:\.(?:md|txt))?$/i;
 const rule = '='.repeat(78);
 
 export function copyrightFile(dependencies: readonly Dependency[]): string {

@@ -54,6 +54,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
     'actors/delivery/reports/domains.ts',
     'actors/inbound/inspect/spam-rules.ts',
   ],
+  unpdf: 'actors/user-data/search/attachments/pdf.ts',
   uplot: 'web/console/chart.ts',
   uqr: 'web/common/qr-code.ts',
   ws: 'cluster/mesh/lane-socket.ts',

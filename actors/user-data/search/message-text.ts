@@ -1,7 +1,7 @@
 /**
  * The text of a message as its reader sees it, and the form in which the index keeps that text.
  *
- * Of a large message, only headers and text parts are read. The bytes read per part and in total are bounded.
+ * Of a large message, only the parts that are searched are read. The bytes per part and in total are bounded.
  */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -12,6 +12,7 @@ import { structureOf } from '../../mail/mime/read-structure.ts';
 import type { Part, Structure } from '../../mail/mime/structure.ts';
 import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
 import type { MessageFacts } from '../mailbox/protocol.ts';
+import { extractTexts } from './attachments/extract.ts';
 import { folded, joinTexts } from './fold.ts';
 import type { TextField } from './index-types.ts';
 
@@ -36,13 +37,14 @@ type Bytes = (from: number, to: number) => Promise<Uint8Array>;
 export async function readText(
   core: Pick<CoreApi, 'readBody'>,
   message: MessageFacts,
-  _options: { readonly withAttachments?: boolean } = {},
+  { withAttachments = false }: { readonly withAttachments?: boolean } = {},
 ): Promise<ReadText> {
   const { bytes, structure } = await openMessage(core, message);
   const headers = [headerText(message.prefix)];
   const contents: string[] = [];
   // Link targets and alt texts follow all visible text, so that they interrupt no phrase.
   const attributes = new Set<string>();
+  const files: Part[] = [];
   // As much encoded words take 0.1 s.
   let headersBytesLeft = headerBytesMax;
   let textBytesLeft = textBytesMax;
@@ -63,14 +65,15 @@ export async function readText(
       textBytesLeft -= to - part.contentFrom;
       const text = partText(await bytes(part.contentFrom, to), part);
       contents.push(part.subtype === 'html' ? searchableHtml(text, attributes) : text);
-    }
+    } else if (withAttachments && part.type !== 'multipart') files.push(part);
   };
   await read(structure.root);
+  const { texts, failed } = await extractTexts(files, bytes, message.body.sizeBytes);
   return {
     header: joinTexts(headers),
     content: joinTexts([...contents, ...attributes]),
-    attachment: '',
-    files: { extracted: 0, failed: 0 },
+    attachment: joinTexts(texts),
+    files: { extracted: texts.length, failed },
   };
 }
 

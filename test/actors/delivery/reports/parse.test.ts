@@ -1,27 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deflateRawSync, gzipSync } from 'node:zlib';
+import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { parseReportFile } from '../../../../actors/delivery/reports/receive/parse.ts';
 import { parseLimits } from '../../../../actors/delivery/reports/receive/parsed-report.ts';
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { dmarcRecord, dmarcSample, tlsSample } from '../../../support/report-samples.ts';
+import { zipped } from '../../../support/attached-files.ts';
 
 const parse = (file: string | Buffer) => parseReportFile(Buffer.from(file), () => Promise.resolve());
-
-/** An archive with one entry. As in a streamed one, only the central directory has its size. */
-function zipped(name: string, content: string | Buffer): Buffer {
-  const data = deflateRawSync(content);
-  const record = (signature: string, length: number, fields: Record<number, number>): Buffer => {
-    const bytes = Buffer.alloc(length);
-    bytes.write(signature, 'latin1');
-    for (const [at, value] of Object.entries(fields)) bytes.writeUInt32LE(value, Number(at));
-    return bytes;
-  };
-  const entry = Buffer.concat([record('PK\x03\x04', 30, { 26: name.length }), Buffer.from(name), data]);
-  const directory = [record('PK\x01\x02', 46, { 10: 8, 20: data.length, 28: name.length }), Buffer.from(name)];
-  return Buffer.concat([entry, ...directory, record('PK\x05\x06', 22, { 10: 1, 16: entry.length })]);
-}
 
 void test('a DMARC report reads the same in every packaging and schema', async () => {
   const xml = dmarcSample();

@@ -1,0 +1,81 @@
+/**
+ * Selects the attached files of a message that are searched, and extracts their text in a thread of its own (`worker.ts`).
+ *
+ * A file that is damaged, encrypted or over a limit is counted and skipped.
+ */
+import { Limiter } from '../../../../runtime/backup/repository/concurrency.ts';
+import { systemClock } from '../../../../runtime/base/clock.ts';
+import { scaledToMemory } from '../../../../runtime/base/memory.ts';
+import { LimitedThread } from '../../../../runtime/threads/limited-thread.ts';
+import { transferable } from '../../../../runtime/threads/sendable.ts';
+import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
+import type { Part } from '../../../mail/mime/structure.ts';
+import { parameterTexts } from '../../../mail/mime/text.ts';
+import type { ExtractRequest } from './worker.ts';
+
+/** Bytes are counted before transfer decoding. Text beyond `characters` is left out, which is not a failure. */
+const perFile = { bytes: 36 * 2 ** 20, cpuMs: 10_000, characters: 1_000_000 };
+const perMessage = { bytes: 72 * 2 ** 20, cpuMs: 20_000, characters: 2_000_000, files: 100 };
+/** Keeps the index, which no quota counts, in proportion to the mail. */
+const charactersPerByteMax = 8;
+const memoryBytesMin = 96 * 2 ** 20;
+const memoryBytesMax = 256 * 2 ** 20;
+
+const documentType =
+  /^(?:(?:x-)?pdf|msword)$|^vnd\.ms-(?:word|excel)|^vnd\.openxmlformats-officedocument\.|^vnd\.oasis\.opendocument\./;
+const documentName = /\.(?:pdf|(?:doc|dot|xls|xlt)[xm]?|pp[ts][xm]|o[dt][tspg])$/i;
+const documentStart = /^(?:%PDF-|PK\x03\x04|\xd0\xcf\x11\xe0)/;
+
+const thread = new LimitedThread<ExtractRequest, string | null>(
+  'attachments',
+  new URL('./worker.ts', import.meta.url),
+  systemClock,
+);
+/** Files wait unread, and messages take turns file by file. With two at a time, one slow read does not stop the others. */
+const filesInMemory = new Limiter(2);
+
+type Bytes = (from: number, to: number) => Promise<Uint8Array>;
+
+/**
+ * Returns one text for each file that was read.
+ * @throws {OperationError} `workerLost`, which is transient, or what `bytes` throws
+ */
+export async function extractTexts(
+  parts: readonly Part[],
+  bytes: Bytes,
+  bodyBytes: number,
+): Promise<{ readonly texts: readonly string[]; readonly failed: number }> {
+  const left = { ...perMessage, characters: Math.min(perMessage.characters, charactersPerByteMax * bodyBytes) };
+  const memoryBytes = Math.max(memoryBytesMin, scaledToMemory(memoryBytesMax));
+  const extract = async ({ contentFrom, contentTo, encoding }: Part): Promise<string | null> => {
+    const size = contentTo - contentFrom;
+    if (size > Math.min(perFile.bytes, left.bytes) || Object.values(left).some((rest) => rest <= 0)) return null;
+    const content = transferable(await bytes(contentFrom, contentTo));
+    const request = { content, encoding, charactersMax: Math.min(perFile.characters, left.characters) };
+    const outcome = await thread.ask(request, { cpuMs: Math.min(perFile.cpuMs, left.cpuMs), memoryBytes });
+    const text = 'answer' in outcome ? outcome.answer : null;
+    left.files--;
+    left.bytes -= size;
+    // A failure also costs the start of new threads.
+    left.cpuMs -= outcome.cpuMs + ('failure' in outcome ? 1_000 : 0);
+    left.characters -= text?.length ?? 0;
+    return text;
+  };
+  const results: (string | null)[] = [];
+  for (const part of parts)
+    if (await isDocument(part, bytes)) results.push(await filesInMemory.run(() => extract(part)));
+  const texts = results.filter((text) => text !== null);
+  return { texts, failed: results.length - texts.length };
+}
+
+/** Decides by the media type, then by the file name. Only a file with neither a telling type nor an extension is read. */
+async function isDocument(part: Part, bytes: Bytes): Promise<boolean> {
+  const { subtype, encoding, contentFrom, contentTo } = part;
+  // RFC 1740: an applefile has the name of the document, but only its metadata.
+  if (contentFrom === contentTo || subtype === 'applefile') return false;
+  const names = parameterTexts(part);
+  if (documentType.test(subtype) || names.some((name) => documentName.test(name.trim()))) return true;
+  if (subtype !== 'octet-stream' || names.some((name) => /\.[a-z]\w{1,4}$/i.test(name))) return false;
+  const start = contentDecoder(encoding)?.write(await bytes(contentFrom, Math.min(contentTo, contentFrom + 64))) ?? [];
+  return documentStart.test(String.fromCharCode(...start));
+}

@@ -1,0 +1,61 @@
+/** The text of a PDF file, read by PDF.js. No script of the file runs, no image is decoded, and nothing is fetched. */
+import { getDocument } from 'unpdf/pdfjs';
+
+const streamBytesMax = 32 * 2 ** 20;
+/** PDF.js allocates 16 bytes for each character of a line. */
+const stringCharactersMax = 2 ** 20;
+/** These scripts have no spaces, so a line may end within a word. */
+const wrappedWord = /(?<=[\u0e00-\u0e7f\u2e80-\u9fff])\n(?=[\u0e00-\u0e7f\u2e80-\u9fff])/g;
+
+/** PDF.js catches most errors and continues, so a refused allocation is also noted here. */
+let isOverLimit = false;
+
+function checkAllocation(size: number, sizeMax: number): void {
+  isOverLimit ||= size > sizeMax;
+  if (size > sizeMax) throw new RangeError('the file expands too far');
+}
+
+/** Yields page by page. @throws if the file is damaged, needs a password or expands too far */
+export async function* pdfText(file: Buffer): AsyncGenerator<string> {
+  isOverLimit = false;
+  const data = new Uint8Array(file.buffer, file.byteOffset, file.length);
+  const task = getDocument({ data, verbosity: 0, useWasm: false, useSystemFonts: false, disableFontFace: true });
+  try {
+    const document = await task.promise;
+    for (let number = 1; number <= document.numPages; number++) {
+      const page = await document.getPage(number);
+      const { items } = await page.getTextContent();
+      if (isOverLimit) throw new RangeError('the file expands too far');
+      const lines = items.map((item) => ('str' in item ? item.str + (item.hasEOL ? '\n' : '') : ''));
+      yield `${lines.join('').replace(wrappedWord, '')}\n`;
+      page.cleanup();
+    }
+  } finally {
+    await task.destroy();
+  }
+}
+
+/**
+ * Changes globals, so call it only in the extraction thread. PDF.js has no limits of its own. The memory of the thread is checked
+ * at intervals, which is too late for the two places where a small file can cause one huge allocation.
+ */
+export function confinePdfLibrary(): void {
+  // Without it, PDF.js inflates in this thread, into a Uint8Array that it doubles as needed.
+  Reflect.deleteProperty(globalThis, 'DecompressionStream');
+  globalThis.Uint8Array = new Proxy(Uint8Array, {
+    construct(target, values, newTarget) {
+      if (typeof values[0] === 'number') checkAllocation(values[0], streamBytesMax);
+      return Reflect.construct(target, values, newTarget === Uint8Array ? target : newTarget) as object;
+    },
+  });
+  // A font can map one glyph to a long text, and PDF.js joins the glyphs of a line.
+  const { join } = Array.prototype;
+  Reflect.set(Array.prototype, 'join', function (this: unknown[], separator?: string): string {
+    let length = 0;
+    for (const item of this) if (typeof item === 'string') length += item.length;
+    checkAllocation(length, stringCharactersMax);
+    return join.call(this, separator);
+  });
+  // PDF.js leaves promises unhandled for some damaged files that it can still read.
+  process.on('unhandledRejection', () => undefined);
+}

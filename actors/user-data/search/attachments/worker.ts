@@ -1,0 +1,56 @@
+/** The thread that extracts the text of attached files. The content of a file decides its format, whatever its name or type. */
+import { countPassingBytes } from '../../../../runtime/base/memory.ts';
+import { serveLimited } from '../../../../runtime/threads/limited-thread.ts';
+import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
+import { binaryOfficeText } from './binary-office.ts';
+import { confinePdfLibrary, pdfText } from './pdf.ts';
+import { zippedOfficeText } from './zipped-office.ts';
+
+export interface ExtractRequest {
+  /** As it stands in the message. */
+  readonly content: Uint8Array<ArrayBuffer>;
+  readonly encoding: string;
+  readonly charactersMax: number;
+}
+
+const idleMs = 10_000;
+const stepBytes = 64 * 1024;
+
+/** Returns null for a file that cannot be read. The error is dropped, because it may quote the file. */
+async function extract(request: ExtractRequest): Promise<string | null> {
+  try {
+    let text = '';
+    for await (const piece of piecesOf(decoded(request))) {
+      text += piece;
+      if (text.length >= request.charactersMax) break;
+    }
+    return text.slice(0, request.charactersMax);
+  } catch {
+    return null;
+  }
+}
+
+function piecesOf(file: Buffer): AsyncIterable<string> | Iterable<string> {
+  const start = file.toString('latin1', 0, 1_024);
+  if (start.startsWith('PK\x03\x04')) return zippedOfficeText(file);
+  if (start.startsWith('\xd0\xcf\x11\xe0')) return binaryOfficeText(file);
+  if (start.includes('%PDF-')) return pdfText(file);
+  throw new Error('unknown format');
+}
+
+/** Decodes in place and in steps, so that a large file is in memory only once. No transfer encoding shortens its content. */
+function decoded({ content, encoding }: ExtractRequest): Buffer {
+  const decoder = contentDecoder(encoding);
+  if (decoder === null) throw new Error('unknown transfer encoding');
+  let length = 0;
+  for (let from = 0; from < content.length + stepBytes; from += stepBytes) {
+    const bytes = from < content.length ? decoder.write(content.subarray(from, from + stepBytes)) : decoder.end();
+    content.set(bytes, length);
+    length += bytes.length;
+    countPassingBytes(stepBytes);
+  }
+  return Buffer.from(content.buffer.transfer(length));
+}
+
+confinePdfLibrary();
+serveLimited(extract, idleMs);
