@@ -4,7 +4,7 @@ import type { OrderFacts } from './order-facts.ts';
 /** Numbers the emails of a mailbox from 1, in the order of indexing. Copies share a number, and 0 means "not indexed". */
 export type DocumentId = number;
 
-/** `content`: the visible text and links. `header`: all header fields and file names. `attachment`: the text of attached files. */
+/** `content`: the visible text and links. `header`: all header fields and file names. `attachment`: the text and names of attached files. */
 export type TextField = 'content' | 'header' | 'attachment';
 
 /** Header fields that are searched without reading the message. */

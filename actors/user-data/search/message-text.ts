@@ -45,6 +45,7 @@ export async function readText(
   // Link targets and alt texts follow all visible text, so that they interrupt no phrase.
   const attributes = new Set<string>();
   const files: Part[] = [];
+  const fileNames = new Set<string>();
   // As much encoded words take 0.1 s.
   let headersBytesLeft = headerBytesMax;
   let textBytesLeft = textBytesMax;
@@ -54,7 +55,10 @@ export async function readText(
     if (headerTo > part.headerFrom) {
       const header = headerText(await bytes(part.headerFrom, headerTo));
       headers.push(header);
-      for (const text of parameterTexts(part)) headers.push(text);
+      for (const text of parameterTexts(part)) {
+        headers.push(text);
+        if (withAttachments) fileNames.add(text);
+      }
       // The header of an attached message, such as the original in a bounce, belongs to the outer message's body.
       if (isAttachedMessage) contents.push(header);
     }
@@ -72,7 +76,7 @@ export async function readText(
   return {
     header: joinTexts(headers),
     content: joinTexts([...contents, ...attributes]),
-    attachment: joinTexts(texts),
+    attachment: joinTexts([...texts, ...fileNames]),
     files: { extracted: texts.length, failed },
   };
 }

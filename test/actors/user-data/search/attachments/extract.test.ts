@@ -34,11 +34,11 @@ void test('files of office programs are read, by their name or by their content'
     const result = await read(filePart(`application/x-download; name=${name}`, file));
     for (const phrase of phrases[name.split('.')[0]!]!) assert.ok(result.text.includes(phrase), `${name}: ${phrase}`);
     assert.ok(!result.text.includes('301'), `${name} shows the number of a shared string`);
-    assert.deepEqual(await read(filePart('application/octet-stream', file)), result);
+    assert.equal((await read(filePart('application/octet-stream', file))).text, result.text.split('\0')[0]!.trim());
   }
 });
 
-void test('files are read only on request, and only documents', async () => {
+void test('files are read only on request, and other files than documents give only their names', async () => {
   const { core, message } = sampleMessage(multipart([good]));
   assert.equal((await readText(core, message)).attachment, '');
   const others = [
@@ -47,7 +47,7 @@ void test('files are read only on request, and only documents', async () => {
     filePart('application/octet-stream; name=a.zip', zipped('a', 'b')),
   ];
   assert.deepEqual(await read(...others, `Content-Type: message/rfc822\r\n\r\n${good}`), {
-    text: 'hello',
+    text: 'hello \0a.zip',
     extracted: 1,
     failed: 0,
   });
