@@ -19,6 +19,8 @@ export interface ArgumentSpec {
   /** `<address>` must be given, `[key]` may be, `<targets...>` takes the rest. */
   readonly name: string;
   readonly summary: string;
+  /** Words that start with `-` and name no option go to this argument. The command must then refuse a misspelled option itself. */
+  readonly takesDashes?: boolean;
 }
 
 export interface OptionSpec {

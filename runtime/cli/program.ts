@@ -114,6 +114,7 @@ export function buildProgram(spec: ProgramSpec): Program {
 function addRow(parent: Command, word: string, row: CliRow, spec: ProgramSpec): void {
   const command = parent.command(word).summary(row.summary).description(describe(row));
   for (const argument of row.args ?? []) command.addArgument(new Argument(argument.name, argument.summary));
+  if (row.args?.some(({ takesDashes }) => takesDashes) === true) command.allowUnknownOption();
   for (const option of optionsOf(row)) command.addOption(optionOf(option));
   const examples = row.examples.map((example) => `  $ ${example}`).join('\n');
   command.addHelpText('after', `\nExamples:\n${examples}`);

@@ -102,6 +102,30 @@ export const mailboxList = adminRow({
   },
 });
 
+export const mailboxSearch = adminRow({
+  name: 'mailbox-search',
+  permission: 'mail.read',
+  summary: 'Search the messages of a mailbox',
+  args: z.strictObject({
+    address: z.string(),
+    query: z.string(),
+    timeZone: z.string().optional(),
+    cursor: z.string().nullable().default(null),
+    limit: z.int().min(1).max(500).default(50),
+  }),
+  async run(context, { address: text, ...request }) {
+    const { mailboxId, address } = await mailboxOf(context, text);
+    const folders = await foldersOf(context, mailboxId);
+    const { MailboxSearch } = await import('../../user-data/search/mailbox-search.ts');
+    const { hits, next } = await MailboxSearch.of(context).find(
+      { mailboxId, folders, options: { principal: context.principal } },
+      { ...request, ownAddress: address.normalised },
+    );
+    const messages = hits.map(({ folder, message, snippet }) => ({ ...listedMessage(folder.name, message), snippet }));
+    return { messages, next };
+  },
+});
+
 const oneMessage = z.strictObject({ address: z.string(), folder: z.string(), uid: z.int().min(1) });
 
 async function messageOf(context: AdminContext, { address, folder: name, uid }: z.output<typeof oneMessage>) {

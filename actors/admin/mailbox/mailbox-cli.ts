@@ -1,8 +1,10 @@
-/** `ringpost mailbox list|show|folders|quota`: inspects a mailbox and sets its quota. */
+/** `ringpost mailbox list|search|show|folders|quota`: inspects a mailbox and sets its quota. */
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import type { Snippet } from '../../user-data/search/snippet.ts';
 import { quotaOption } from '../account/account-cli.ts';
 import {
   type ListedMessage,
@@ -10,6 +12,7 @@ import {
   mailboxMessage,
   mailboxQuota,
   mailboxRaw,
+  mailboxSearch,
   mailboxSummary,
 } from './mailbox-admin.ts';
 
@@ -37,6 +40,18 @@ async function* allMessages(
   } while (after !== null);
 }
 
+const listedJson = ({ uid, folder, size, flags, subject, messageId, receivedAtMs, from, mailId }: ListedMessage) => ({
+  uid,
+  folder,
+  size,
+  flags,
+  subject,
+  messageId,
+  receivedAt: formatTime(receivedAtMs),
+  from,
+  mailId,
+});
+
 const list: CliRow = {
   name: 'mailbox list',
   permission: mailboxList.permission,
@@ -58,21 +73,80 @@ const list: CliRow = {
         { title: 'FROM', cell: (row) => cut(row.from, 40) },
         { title: 'SUBJECT', cell: (row) => cut(row.subject, 70) },
       ],
-      json: ({ uid, folder, size, flags, subject, messageId, receivedAtMs, from, mailId }) => ({
-        uid,
-        folder,
-        size,
-        flags,
-        subject,
-        messageId,
-        receivedAt: formatTime(receivedAtMs),
-        from,
-        mailId,
-      }),
+      json: listedJson,
       empty: 'No messages.',
     });
   },
 };
+
+const search: CliRow = {
+  name: 'mailbox search',
+  permission: mailboxSearch.permission,
+  summary: mailboxSearch.summary,
+  details:
+    'Searches all folders, newest first. A query has words, "phrases", from:, to:, cc:, bcc:, subject:, has:attachment, in:, is:,\n' +
+    'before:, after:, larger: and smaller:. All terms must match; combine them with OR and parentheses, and exclude one with -.\n' +
+    'Put a query with phrases or parentheses in single quotes, so that the shell keeps them.',
+  args: [address, { name: '<query...>', summary: 'the query, as one or several words', takesDashes: true }],
+  options: [
+    { flags: '--limit <n>', summary: 'show at most this many messages (default: 50)' },
+    { flags: '--cursor <cursor>', summary: 'continue an earlier search' },
+    { flags: '--time-zone <zone>', summary: 'time zone of before: and after:, such as Europe/Berlin (default: UTC)' },
+  ],
+  examples: [
+    'ringpost mailbox search ann@example.org invoice from:bob after:2026/1/5 -in:trash',
+    `ringpost mailbox search ann@example.org '"annual report" has:attachment' --json`,
+  ],
+  needs: 'node',
+  async run(cli, input) {
+    const limit = input.wholeNumber('limit', 1) ?? 50;
+    const request = {
+      address: input.argument('address'),
+      query: queryOf([input.argument('address'), ...input.arguments('query')]),
+      timeZone: input.option('time-zone') ?? 'UTC',
+    };
+    const found: Awaited<ReturnType<typeof mailboxSearch.handle>> = { messages: [], next: input.option('cursor') };
+    do {
+      const left = Math.min(pageMessages, limit - found.messages.length);
+      const page = await cli.node.call(mailboxSearch, { ...request, cursor: found.next, limit: left });
+      found.messages.push(...page.messages);
+      found.next = page.next;
+    } while (found.next !== null && found.messages.length < limit);
+    if (cli.isJson) {
+      const messages = found.messages.map((row) => ({ ...listedJson(row), snippet: row.snippet }));
+      return cli.print({ messages, next: found.next }, () => '');
+    }
+    await cli.printList({
+      rows: found.messages,
+      columns: [
+        { title: 'FOLDER', cell: (row) => row.folder },
+        { title: 'UID', align: 'right', cell: (row) => row.uid },
+        { title: 'RECEIVED', cell: (row) => formatTime(row.receivedAtMs) },
+        { title: 'FROM', cell: (row) => cut(row.from, 30) },
+        { title: 'SUBJECT', cell: (row) => cut(row.subject, 40) },
+        { title: 'TEXT', cell: ({ snippet }) => (snippet === null ? '' : shortSnippet(snippet)) },
+      ],
+      empty: 'No messages match.',
+    });
+    if (found.next !== null) cli.note(`More messages may match. To continue, add --cursor ${found.next}`);
+  },
+};
+
+/** @param words all arguments, because an unknown option can also take the place of the address */
+function queryOf(words: readonly string[]): string {
+  const option = words.find((word) => /^--[a-z]/i.test(word));
+  if (option !== undefined)
+    throw wrongUsage({
+      problem: `Unknown option ${option}.`,
+      fix: `add --help for the options, or write '"${option}"' to search for that text.`,
+    });
+  return words.filter((word, at) => at > 0 && word !== '--').join(' ');
+}
+
+function shortSnippet({ text, matches }: Snippet): string {
+  const from = (matches[0]?.from ?? 0) - 20;
+  return cut(from > 0 ? `…${text.slice(from)}` : text, 60);
+}
 
 const cut = (text: string, charactersMax: number): string =>
   text.length <= charactersMax ? text : `${text.slice(0, charactersMax - 1)}…`;
@@ -186,5 +260,5 @@ const quota: CliRow = {
   },
 };
 
-export const mailboxAdmin = [mailboxSummary, mailboxList, mailboxMessage, mailboxRaw, mailboxQuota];
-export const mailboxCli: readonly CliRow[] = [list, show, folders, quota];
+export const mailboxAdmin = [mailboxSummary, mailboxList, mailboxSearch, mailboxMessage, mailboxRaw, mailboxQuota];
+export const mailboxCli: readonly CliRow[] = [list, search, show, folders, quota];

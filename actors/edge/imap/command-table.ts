@@ -8,6 +8,7 @@ import { close, unselect } from './commands/close.ts';
 import { compress } from './commands/compress.ts';
 import { copy, move } from './commands/copy.ts';
 import { enable } from './commands/enable.ts';
+import { esearch } from './commands/esearch.ts';
 import { expunge } from './commands/expunge.ts';
 import { fetch } from './commands/fetch.ts';
 import { create, deleteFolder, rename, subscribe, unsubscribe } from './commands/folders.ts';
@@ -49,6 +50,7 @@ export const commands: ReadonlyMap<string, Command> = new Map([
   ['LSUB', lsub],
   ['NAMESPACE', namespace],
   ['STATUS', status],
+  ['ESEARCH', esearch],
   ['APPEND', append],
   ['IDLE', idle],
   ['GETQUOTA', getQuota],

@@ -1,8 +1,6 @@
 /** The value of `backup.at`, such as `02:30 Europe/Berlin`, and the starting times that follow from it. */
 import { dayMs, minuteMs } from '../../../runtime/base/durations.ts';
-import { LruCache } from '../../../runtime/base/lru-cache.ts';
-
-const formats = new LruCache<string, Intl.DateTimeFormat>(4);
+import { formatIn, instantOf } from '../../../runtime/base/time-zones.ts';
 
 /** Returns `HH:MM ZONE`, or null for invalid text. The default zone is UTC, because the zones of the nodes may differ. */
 export function parseTimeOfDay(text: string): string | null {
@@ -26,26 +24,4 @@ export function nextStartMs(at: string, everyMs: number, lastMs: number): number
   while (startOn(day) > lastMs) day--;
   if (everyMs >= dayMs) return startOn(day + Math.floor(everyMs / dayMs));
   return Math.min(lastMs + everyMs - ((lastMs - startOn(day)) % everyMs), startOn(day + 1));
-}
-
-/** As in RFC 5545, 3.3.5: a local time that occurs twice is the first, and one that is skipped has the offset before the gap. */
-function instantOf(localMs: number, format: Intl.DateTimeFormat | null): number {
-  function offsetMsAt(ms: number): number {
-    const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d\d):(\d\d)/.exec(format?.format(ms) ?? '') ?? [];
-    return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * minuteMs;
-  }
-  const [before, after] = [localMs - offsetMsAt(localMs - dayMs), localMs - offsetMsAt(localMs + dayMs)];
-  return [before, after].find((ms) => ms + offsetMsAt(ms) === localMs) ?? before;
-}
-
-/** Returns null for a zone that this version of Node.js does not know. A schedule then continues in UTC. */
-function formatIn(timeZone: string): Intl.DateTimeFormat | null {
-  try {
-    const format = formats.get(timeZone) ?? new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-    formats.set(timeZone, format);
-    return format;
-  } catch (error) {
-    if (error instanceof RangeError) return null;
-    throw error;
-  }
 }

@@ -10,6 +10,7 @@ import { localCaller } from '../../../actors/admin/access/caller.ts';
 import { settleMs } from '../../../actors/admin/life-cycle/ending.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { kinds } from '../../../app/kinds.ts';
+import { MailboxSearch } from '../../../actors/user-data/search/mailbox-search.ts';
 import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
 import { type ActorSearch, searchActors } from '../../../runtime/actor/actor-search.ts';
 import { eventsOf, findSubjects } from '../../../runtime/actor/history.ts';
@@ -144,6 +145,7 @@ export async function adminWorld(
     },
     async stop() {
       await api.stop(0);
+      MailboxSearch.of(context).close();
       await close();
       await rm(directory, { recursive: true });
       if (bugs.length > 0) throw new Error('the admin API met bugs', { cause: bugs });

@@ -5,7 +5,7 @@ import { accountDomains, byAccount } from '../scope.ts';
 import { rule, type Rules } from './rules.ts';
 import { selectedDomains } from '../../queue/selected-account.ts';
 
-const reading = ['summary', 'list', 'message', 'raw', 'export', 'owner', 'kept', 'identities'];
+const reading = ['summary', 'list', 'search', 'message', 'raw', 'export', 'owner', 'kept', 'identities'];
 const writing = ['import', 'import-folders', 'restore', 'restore-folders', 'verify-step', 'repair', 'undelete'];
 const syncing = ['state', 'link', 'origins', 'digests', 'append', 'update', 'remove'].map((step) => `sync-${step}`);
 const mailbox = [...reading, ...writing, ...syncing, 'adopt-uids', 'adopt-uidnext'].map((verb) => `mailbox-${verb}`);

@@ -123,7 +123,8 @@ function addSearch(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       ...readingBy(context),
       path: '/v1/search',
       operationId: 'searchMessages',
-      summary: 'Search messages by subject, sender, text, Message-ID, flags and time; all given criteria must match',
+      summary:
+        'Search messages by query, subject, sender, text, Message-ID, flags and time; all given criteria must match',
       request: { query: searchQuery },
       responses: {
         200: { description: 'A page of matches', headers: ageHeaders, ...json(foundSchema) },
@@ -133,7 +134,8 @@ function addSearch(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
     async (c) => {
       const query = c.req.valid('query');
       const reader = new MailboxReader(context, c.get('caller'), query);
-      const found = await reader.read(() => search(context, reader, query));
+      const client = { caller: c.get('caller'), signal: c.req.raw.signal };
+      const found = await reader.read(() => search(context, reader, query, client));
       return c.json(found, 200, reader.headers);
     },
   );

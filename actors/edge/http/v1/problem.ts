@@ -21,6 +21,8 @@ const otherwise = 422;
 const statuses: ReadonlyMap<string, ContentfulStatusCode> = new Map<string, ContentfulStatusCode>([
   ['badRequest', 400],
   ['badEventCursor', 400],
+  ['badQuery', 400],
+  ['badTimeZone', 400],
   ['notAMail', 400],
   ['badSendTime', 400],
   ['badAddress', 400],

@@ -1,23 +1,15 @@
-/**
- * Searches the caller's mailbox, first by metadata and then by the text of the remaining candidates.
- *
- * A request examines at most `scannedMax` messages, reads at most `readBytesMax` plus one message, and returns a cursor. Text
- * matches as in IMAP SEARCH.
- */
+/** Searches the caller's mailbox with a query, with single criteria, or with both. */
 import { z } from '@hono/zod-openapi';
-import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { type Folder, type Message, messagesBehind } from '../../../user-data/mailbox/protocol.ts';
-import { folded, foldedField } from '../../../user-data/search/fold.ts';
-import { readText } from '../../../user-data/search/message-text.ts';
-import type { ApiContext } from './api-context.ts';
-import { noSuchFolder } from './codes.ts';
+import { folded } from '../../../user-data/search/fold.ts';
+import type { Condition } from '../../../user-data/search/index-types.ts';
+import type { SearchFilter } from '../../../user-data/search/mailbox-search.ts';
+import type { ApiContext, Caller } from './api-context.ts';
+import { connectionLost, noSuchFolder } from './codes.ts';
 import { messageSchema, type MailboxReader, readQuery, shown, wholeNumber } from './folders.ts';
 
-/** About 100 ms of work. */
-const scannedMax = 10_000;
-const pageMax = 500;
-/** About a second of work. */
-const readBytesMax = 32 * 1024 * 1024;
+/** Each costs a pass over the senders, and more would exclude few further candidates. */
+const senderWordsMax = 4;
+const notACursor = 'must be the "next" value of a previous page';
 
 const part = (what: string) =>
   z
@@ -28,90 +20,130 @@ const part = (what: string) =>
     .openapi({ description: `Case-insensitive substring of ${what}` });
 const flag = (what: string) => z.string().min(1).max(100).optional().openapi({ description: what, example: '\\Seen' });
 
-export const searchQuery = readQuery.extend({
-  folderId: wholeNumber.optional().openapi({ description: 'Default: all folders' }),
-  subject: part('the subject'),
-  from: part('the From field, including names'),
-  text: part('the decoded text parts'),
-  messageId: z.string().min(1).max(998).optional().openapi({ description: 'Message-ID without angle brackets' }),
-  flag: flag('Only messages with this flag'),
-  withoutFlag: flag('Only messages without this flag'),
-  since: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received at or after this time' }),
-  before: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received before this time' }),
-  cursor: z
-    .string()
-    .regex(/^\d{1,10}\.\d{1,10}$/, 'must be the "next" value of a previous page')
-    .optional()
-    .openapi({ description: 'The `next` value of the previous page' }),
-  limit: z.coerce.number().int().min(1).max(500).default(100),
-});
+export const searchQuery = readQuery
+  .extend({
+    q: z
+      .string()
+      .optional()
+      .openapi({
+        description:
+          'A query of words, "phrases", from:, to:, cc:, bcc:, subject:, has:attachment, in:, is:, before:, after:, larger:, ' +
+          'smaller:, -, OR and parentheses. With it, messages come newest first and have a snippet',
+        example: 'invoice from:bob after:2026/1/5',
+      }),
+    timeZone: z
+      .string()
+      .optional()
+      .openapi({ description: 'Time zone of the dates in `q`. Default: UTC', example: 'Europe/Berlin' }),
+    folderId: wholeNumber.optional().openapi({ description: 'Default: all folders' }),
+    subject: part('the subject'),
+    from: part('the From field, including names'),
+    text: part('the decoded text parts'),
+    messageId: z.string().min(1).max(998).optional().openapi({ description: 'Message-ID without angle brackets' }),
+    flag: flag('Only messages with this flag'),
+    withoutFlag: flag('Only messages without this flag'),
+    since: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received at or after this time' }),
+    before: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received before this time' }),
+    cursor: z
+      .string()
+      .regex(/^\d{1,10}\.\d{1,10}(\.-?\d{1,13})?$/, notACursor)
+      .optional()
+      .openapi({ description: 'The `next` value of the previous page' }),
+    limit: z.coerce.number().int().min(1).max(500).default(100),
+  })
+  .refine(({ q, cursor }) => cursor === undefined || cursor.split('.').length === (q === undefined ? 2 : 3), {
+    path: ['cursor'],
+    message: notACursor,
+  });
 
 type Search = z.output<typeof searchQuery>;
 
+const snippetSchema = z
+  .object({
+    text: z.string().openapi({ description: 'Plain text around the first match. Escape it for use in HTML' }),
+    matches: z
+      .array(z.object({ from: z.int(), to: z.int() }))
+      .readonly()
+      .openapi({ description: 'Offsets into `text` in UTF-16 code units; `to` is excluded' }),
+  })
+  .nullish()
+  .openapi({ description: 'Only with `q`. Null if the text cannot be read at the moment' });
+
 export const foundSchema = z
   .object({
-    messages: z.array(messageSchema.extend({ folderId: z.int() }).openapi('FoundMessage')),
+    messages: z.array(messageSchema.extend({ folderId: z.int(), snippet: snippetSchema }).openapi('FoundMessage')),
     next: z.string().nullable().openapi({
       description: 'The `cursor` of the next page, which can follow an empty page; null when the search is complete',
     }),
   })
   .openapi('Found');
 
-/** Folder by folder, oldest first. @throws {OperationError} `noSuchFolder` */
+/** @throws {OperationError} `noSuchFolder`, `badQuery`, `badTimeZone` */
 export async function search(
-  { core }: ApiContext,
-  reader: MailboxReader,
-  query: Search,
+  context: ApiContext,
+  { mailbox, options }: MailboxReader,
+  request: Search,
+  { caller: { facts }, signal }: { readonly caller: Caller; readonly signal: AbortSignal },
 ): Promise<z.output<typeof foundSchema>> {
-  const { cursor = '0.0', limit } = query;
-  const [fromFolder, fromUid] = cursor.split('.').map(Number) as [number, number];
-  const folders = foldersFrom(await core.query(reader.mailbox, { kind: 'folders' }, reader.options), query, fromFolder);
-  const isWanted = matcherOf(query);
-  const messages: z.output<typeof foundSchema>['messages'] = [];
-  const text = query.text === undefined ? null : folded(query.text);
-  let [scanned, readBytes] = [0, 0];
-  for (const folderId of folders) {
-    let afterUid = folderId === fromFolder ? fromUid : 0;
-    for (let isMore = true; isMore; ) {
-      if (scanned >= scannedMax) return { messages, next: `${folderId}.${afterUid}` };
-      const page = await core.query(reader.mailbox, messagesBehind(folderId, afterUid, pageMax), reader.options);
-      for (const message of page.messages) {
-        afterUid = message.uid;
-        if (!isWanted(message)) continue;
-        if (text !== null) readBytes += message.sizeBytes;
-        if (text === null || (await hasText(core, message, text))) messages.push({ ...shown(message), folderId });
-        const isEnough = messages.length === limit || readBytes >= readBytesMax;
-        if (isEnough) return { messages, next: `${folderId}.${afterUid}` };
-      }
-      scanned += page.messages.length;
-      isMore = page.isMore;
-    }
-  }
-  return { messages, next: null };
+  const { q: query = null, cursor = null, folderId, limit, timeZone } = request;
+  const folders = await context.core.query(mailbox, { kind: 'folders' }, options);
+  if (folderId !== undefined && !folders.some((folder) => folder.folderId === folderId)) throw noSuchFolder();
+  const check = (): void => {
+    if (signal.aborted) throw connectionLost();
+  };
+  const { MailboxSearch } = await import('../../../user-data/search/mailbox-search.ts');
+  const { hits, next } = await MailboxSearch.of(context).find(
+    { mailboxId: facts.mailboxId, folders, options, check },
+    { query, filter: filterOf(request), cursor, limit, timeZone, ownAddress: facts.address },
+  );
+  const messages = hits.map(({ folder, message, snippet }) => ({
+    ...shown(message),
+    folderId: folder.folderId,
+    ...(query === null ? {} : { snippet }),
+  }));
+  return { messages, next };
 }
 
-async function hasText(core: CoreApi, message: Message, text: string): Promise<boolean> {
-  return foldedField((await readText(core, message)).content).includes(text);
-}
-
-/** By id, which stays when a folder is renamed between two pages. */
-function foldersFrom(all: readonly Folder[], { folderId }: Search, from: number): readonly number[] {
-  const ids = all.map((folder) => folder.folderId);
-  if (folderId !== undefined && !ids.includes(folderId)) throw noSuchFolder();
-  return ids.filter((id) => id >= from && (folderId ?? id) === id).sort((a, b) => a - b);
-}
-
-function matcherOf({ subject, from, messageId, flag, withoutFlag, since, before }: Search) {
-  const [inSubject, inFrom] = [subject, from].map((text) => (text === undefined ? undefined : folded(text)));
-  const [sinceMs, beforeMs] = [since, before].map((time) => (time === undefined ? undefined : Date.parse(time)));
-  // RFC 9051 §2.3.2: flags are alike in any case.
-  const [has, hasNot] = [flag?.toLowerCase(), withoutFlag?.toLowerCase()];
-  return ({ header, flags, internalDateMs }: Message): boolean =>
-    (inSubject === undefined || folded(header.subject).includes(inSubject)) &&
-    (inFrom === undefined || folded(header.from).includes(inFrom)) &&
-    (messageId === undefined || header.messageId === messageId) &&
-    (has === undefined || flags.some((one) => one.toLowerCase() === has)) &&
-    (hasNot === undefined || !flags.some((one) => one.toLowerCase() === hasNot)) &&
-    (sinceMs === undefined || internalDateMs >= sinceMs) &&
-    (beforeMs === undefined || internalDateMs < beforeMs);
+/** The index has whole seconds, and normalised forms of From and Message-ID. For those it selects candidates, and the row decides. */
+function filterOf({
+  folderId,
+  subject,
+  from = '',
+  text,
+  messageId,
+  flag,
+  withoutFlag,
+  since,
+  before,
+}: Search): SearchFilter {
+  const conditions: Condition[] = [];
+  const inField = (field: string, sought: string): Condition => ({ kind: 'header', field, text: sought });
+  if (folderId !== undefined) conditions.push({ kind: 'folder', folderIds: [folderId] });
+  if (subject !== undefined) conditions.push(inField('subject', subject));
+  if (text !== undefined) conditions.push({ kind: 'text', fields: ['content'], text });
+  if (flag !== undefined) conditions.push({ kind: 'flag', flag });
+  if (withoutFlag !== undefined) conditions.push({ kind: 'not', condition: { kind: 'flag', flag: withoutFlag } });
+  const sender = folded(from);
+  for (const word of sender.match(/[\p{L}\p{N}]+/gu)?.slice(0, senderWordsMax) ?? [])
+    conditions.push(inField('from', word));
+  // The row has the id without the blanks of a folded line.
+  if (messageId !== undefined)
+    conditions.push({ kind: 'or', conditions: [inField('message-id', messageId), inField('message-id', ' ')] });
+  const sinceMs = since === undefined ? -Infinity : Date.parse(since);
+  const beforeMs = before === undefined ? Infinity : Date.parse(before);
+  if ((since ?? before) !== undefined)
+    conditions.push({
+      kind: 'range',
+      column: 'arrival',
+      min: Math.floor(sinceMs / 1_000),
+      max: Math.floor(beforeMs / 1_000),
+    });
+  return {
+    conditions,
+    accepts: ({ header, internalDateMs }) =>
+      internalDateMs >= sinceMs &&
+      internalDateMs < beforeMs &&
+      (messageId === undefined || header.messageId === messageId) &&
+      folded(header.from).includes(sender),
+  };
 }

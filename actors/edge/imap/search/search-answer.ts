@@ -22,6 +22,16 @@ export async function answerSearch(
   form: AnswerForm,
   find: () => Promise<Uint32Array>,
 ): Promise<void> {
+  respond(dialogue, form, await findAndSave(dialogue, form, find));
+  await reportUpdates(dialogue, form.key, form.isUid);
+}
+
+/** Runs a search of the selected folder, and sets `$` if the client asked for SAVE. */
+export async function findAndSave(
+  dialogue: Dialogue,
+  form: ResultForm,
+  find: () => Promise<Uint32Array>,
+): Promise<Uint32Array> {
   const selection = requireSelection(dialogue);
   const isSaving = form.returns?.includes('save') === true;
   if (form.hasModSeq) dialogue.enable('CONDSTORE');
@@ -39,8 +49,7 @@ export async function answerSearch(
         .map((at) => selection.folder.uidAt(at + 1))
         .sort(),
     );
-  respond(dialogue, form, found);
-  await reportUpdates(dialogue, form.key, form.isUid);
+  return found;
 }
 
 /** RFC 7162 §3.2.10.2: expunges are not reported during a UID command whose criteria contain sequence numbers either. */

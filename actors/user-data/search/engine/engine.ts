@@ -93,13 +93,16 @@ export class SearchEngine {
     });
   }
 
+  /** @param views a function is called once the search may run, so that a waiting search holds no views */
   page<Snippet = never>(
     scope: SearchScope,
-    views: readonly FolderView[],
+    views: readonly FolderView[] | (() => Promise<readonly FolderView[]>),
     condition: Condition,
     request: PageRequest<Snippet>,
   ): Promise<Page<Snippet>> {
-    return this.#admit(scope, (index) => findPage(index, views, planOf(condition), request));
+    return this.#admit(scope, async (index) =>
+      findPage(index, typeof views === 'function' ? await views() : views, planOf(condition), request),
+    );
   }
 
   /** Empties the cache and stops its timer. */

@@ -4,7 +4,7 @@
  * A cursor names a place in the order, so mail that arrives or is removed between two pages shifts no other message.
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import type { FolderId, MessageFacts, Uid } from '../../mailbox/protocol.ts';
+import type { FolderId, Message, Uid } from '../../mailbox/protocol.ts';
 import type { MessageText } from '../message-text.ts';
 import { FolderSearch } from './folder-search.ts';
 import type { MailboxIndex } from './mailbox-index.ts';
@@ -28,12 +28,14 @@ export interface PageRequest<Snippet> {
   /** At least 1. */
   readonly limit: number;
   readonly after: Cursor | null;
+  /** A further test of a candidate, which is made before its text is read. */
+  readonly accepts?: ((message: Message) => boolean) | undefined;
   readonly snippetOf?: (text: MessageText) => Snippet;
 }
 
 interface Hit<Snippet> {
   readonly folderId: FolderId;
-  readonly message: MessageFacts;
+  readonly message: Message;
   readonly flags: readonly string[];
   /** Null without `snippetOf`, and if the text cannot be read at the moment. */
   readonly snippet: Snippet | null;
@@ -67,7 +69,7 @@ export async function findPage<Snippet>(
   index: MailboxIndex,
   views: readonly FolderView[],
   plan: Plan,
-  { order = 'newest', limit, after, snippetOf }: PageRequest<Snippet>,
+  { order = 'newest', limit, after, accepts = () => true, snippetOf }: PageRequest<Snippet>,
 ): Promise<Page<Snippet>> {
   const ranking = await rankCandidates(index, views, plan, order === 'newest');
   const first = after === null ? 0 : rankAfter(ranking, after, order === 'newest' ? -1 : 1);
@@ -83,7 +85,7 @@ export async function findPage<Snippet>(
     const places = Array.from({ length }, (_, i) => ({ ...ranking.placeAt(rank + i), rank: rank + i }));
     rank += length;
     for (const batch of await candidateBatches(places)) {
-      const found = await hitsOf(batch, plan, snippetOf);
+      const found = await hitsOf(batch, plan, accepts, snippetOf);
       for (const [i, { cursor, isCertain, message, rank: own }] of batch.entries()) {
         hits.push(...found[i]!);
         bytes += isCertain ? 0 : Math.min(message.sizeBytes, messageBytesMax);
@@ -99,13 +101,16 @@ export async function findPage<Snippet>(
 async function hitsOf<Snippet>(
   batch: readonly (Place & Candidate)[],
   plan: Plan,
+  accepts: (message: Message) => boolean,
   snippetOf: PageRequest<Snippet>['snippetOf'],
 ): Promise<Hit<Snippet>[][]> {
   const hit = ({ folder: { view }, at, message }: Candidate, snippet: Snippet | null): Hit<Snippet>[] => [
     { folderId: view.folderId, message, flags: view.flagsAt(at), snippet },
   ];
-  if (snippetOf === undefined && batch.every(({ isCertain }) => isCertain)) return batch.map((each) => hit(each, null));
+  if (snippetOf === undefined && batch.every(({ isCertain }) => isCertain))
+    return batch.map((each) => (accepts(each.message) ? hit(each, null) : []));
   return await examine(batch, plan, async (reading, candidate) => {
+    if (!accepts(candidate.message)) return [];
     if (!candidate.isCertain && !(await reading.matches())) return [];
     try {
       return hit(candidate, snippetOf?.(await reading.text()) ?? null);

@@ -1,5 +1,5 @@
 /** Reads the rows of messages, and answers for the messages that are not indexed. Their facts are cached by ranges of UIDs. */
-import { blockOf, type MessageFacts, type Uid } from '../../mailbox/protocol.ts';
+import { blockOf, type Message, type MessageFacts, type Uid } from '../../mailbox/protocol.ts';
 import { factsOf } from '../document.ts';
 import type { Facts, NumberColumn, StringColumn } from '../index-types.ts';
 import { maybe, type MessageTest, no, type Verdicts, yes } from './plan.ts';
@@ -35,9 +35,9 @@ export async function readRows(
   run: SearchRun,
   view: FolderView,
   positions: Iterable<number>,
-): Promise<Map<Uid, MessageFacts>> {
+): Promise<Map<Uid, Message>> {
   const { folderId, uids } = view;
-  const rows = new Map<Uid, MessageFacts>();
+  const rows = new Map<Uid, Message>();
   for (let left = [...positions]; left.length > 0; ) {
     const ranges: [Uid, Uid][] = [];
     for (const at of left.slice(0, rowsAtOnce)) {

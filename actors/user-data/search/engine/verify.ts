@@ -4,7 +4,7 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import type { MessageFacts } from '../../mailbox/protocol.ts';
+import type { Message } from '../../mailbox/protocol.ts';
 import { foldedField } from '../fold.ts';
 import type { TextField } from '../index-types.ts';
 import { decodeText, type MessageText, readField, readText } from '../message-text.ts';
@@ -16,7 +16,7 @@ import { allFinished } from './run.ts';
 export interface Candidate {
   readonly folder: FolderSearch;
   readonly at: number;
-  readonly message: MessageFacts;
+  readonly message: Message;
 }
 
 const noText: MessageText = { header: '', content: '', attachment: '' };
@@ -42,7 +42,7 @@ export async function findAll(folder: FolderSearch, plan: Plan): Promise<Uint32A
 export async function candidateBatches<Place extends Omit<Candidate, 'message'>>(
   places: readonly Place[],
 ): Promise<Iterable<readonly (Place & Candidate)[]>> {
-  const rows = new Map<FolderSearch, ReadonlyMap<number, MessageFacts>>();
+  const rows = new Map<FolderSearch, ReadonlyMap<number, Message>>();
   for (const [folder, own] of Map.groupBy(places, (place) => place.folder))
     rows.set(folder, await readRows(folder.run, folder.view, Uint32Array.from(own, ({ at }) => at).sort()));
   const candidates = places.flatMap((place) => {

@@ -18,6 +18,7 @@ import { LoginLog } from '../../../../../actors/edge/listener/login-log.ts';
 import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
 import { SendLimiter } from '../../../../../actors/delivery/routing/send-limiter.ts';
 import { Tracker } from '../../../../../actors/delivery/routing/tracker.ts';
+import { MailboxSearch } from '../../../../../actors/user-data/search/mailbox-search.ts';
 import { systemClock } from '../../../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../../../runtime/base/random.ts';
 import { clusterPort } from '../../../../../runtime/node/cluster-port.ts';
@@ -188,6 +189,7 @@ export async function apiWorld(
     },
     async stop() {
       await edge.stop(0);
+      MailboxSearch.of({ core, clock: systemClock }).close();
       await admin.stop();
     },
   };

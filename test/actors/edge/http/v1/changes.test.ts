@@ -9,7 +9,6 @@ import { sampleMail } from '../../../../support/mail-samples.ts';
 import { type ApiWorld, apiWorld } from './api-world.ts';
 
 const principal = { kind: 'operator', id: 'test' } as const;
-const mail = Buffer.from('Subject: x\r\n\r\nx\r\n');
 
 let world: ApiWorld;
 let ann: string;
@@ -127,6 +126,7 @@ void test('mails with very long headers are found, listed and exported in answer
   const { mailboxId } = await world.accountOf('bob@example.org');
   const long = '\u2026'.repeat(998);
   const appended = Array.from({ length: 600 }, (_, i) => {
+    const mail = Buffer.from(`Subject: ${i}\r\n\r\nx\r\n`);
     const header = { subject: `${i} ${long}`, from: long, messageId: null };
     const message = { ...sampleMail(), body: { hash: bodyHash(mail), sizeBytes: mail.length }, header };
     const where = { folder: 'INBOX', flags: [], internalDateMs: 0, fingerprint: null, createFolder: false };

@@ -1,0 +1,128 @@
+/**
+ * Paged searches for callers without an IMAP session: from a query to messages with snippets.
+ *
+ * The caller checks access and passes the permitted folders. Neither a result nor an error reveals any other folder.
+ */
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { LruCache } from '../../../runtime/base/lru-cache.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import type { Folder, Message, MessageFacts } from '../mailbox/protocol.ts';
+import { MailboxMirror } from '../mirror/mailbox-mirror.ts';
+import { type Cursor, SearchEngine, type SearchScope, viewOf } from './engine/engine.ts';
+import type { Condition } from './index-types.ts';
+import type { MessageText } from './message-text.ts';
+import { parseQuery, type QueryContext } from './query-language.ts';
+import { type Snippet, snippetOf } from './snippet.ts';
+
+interface Scope extends Pick<SearchScope, 'mailboxId' | 'check'> {
+  readonly folders: readonly Folder[];
+  /** The searches of its principal share the limits of one user. */
+  readonly options: AskOptions;
+}
+
+export interface SearchFilter {
+  readonly conditions: readonly Condition[];
+  /** A further test, for the rows of the messages that may meet the conditions. */
+  readonly accepts?: (message: MessageFacts) => boolean;
+}
+
+interface Request extends Omit<QueryContext, 'folders'> {
+  /** With a query, hits come newest first and have snippets. Without one, they ascend by folder id and UID. */
+  readonly query: string | null;
+  readonly filter?: SearchFilter;
+  readonly cursor: string | null;
+  readonly limit: number;
+}
+
+interface Found {
+  readonly hits: readonly {
+    readonly folder: Folder;
+    readonly message: Message;
+    /** Also null if the text cannot be read at the moment. */
+    readonly snippet: Snippet | null;
+  }[];
+  /** Null after the last page. An earlier page can be short or empty, because its work is bounded. */
+  readonly next: string | null;
+}
+
+const mirroredMessagesMax = 1_000_000;
+/** The weight of an empty mirror, in messages. */
+const mirrorWeight = 2_000;
+
+const instances = new WeakMap<CoreApi, MailboxSearch>();
+
+export class MailboxSearch {
+  readonly #core: CoreApi;
+  readonly #engine: SearchEngine;
+  readonly #mirrors = new LruCache<string, MailboxMirror>(scaledToMemory(mirroredMessagesMax), {
+    weigh: ({ messages }) => mirrorWeight + messages,
+  });
+
+  private constructor(core: CoreApi, clock: Clock) {
+    this.#core = core;
+    this.#engine = new SearchEngine({ core, clock });
+  }
+
+  /** Returns the thread's instance, so that all its callers share one cache. */
+  static of({ core, clock }: { readonly core: CoreApi; readonly clock: Clock }): MailboxSearch {
+    const search = instances.get(core) ?? new MailboxSearch(core, clock);
+    instances.set(core, search);
+    return search;
+  }
+
+  /** @throws {OperationError} `badQuery`, `badTimeZone`, `badCursor`, `busy`, or the core's error */
+  async find(scope: Scope, request: Request): Promise<Found> {
+    const { folders, options } = scope;
+    const { conditions = [], accepts } = request.filter ?? {};
+    const query = request.query === null ? null : parseQuery(request.query, { ...request, folders });
+    const after = request.cursor === null ? null : parseCursor(request.cursor, query !== null);
+    const form =
+      query === null
+        ? { order: 'uid' as const }
+        : { snippetOf: ({ content, attachment }: MessageText) => snippetOf([content, attachment], query.terms) };
+    const { hits, next } = await this.#engine.page(
+      { ...scope, user: `${options.principal.kind} ${options.principal.id}` },
+      async () => {
+        const mirror = await this.#currentMirror(scope);
+        return folders.map((folder) => viewOf(mirror, folder));
+      },
+      { kind: 'and', conditions: query === null ? conditions : [...conditions, query.condition] },
+      { ...form, limit: request.limit, after, accepts },
+    );
+    const byId = new Map(folders.map((folder) => [folder.folderId, folder]));
+    return {
+      hits: hits.map(({ folderId, message, snippet }) => ({ folder: byId.get(folderId)!, message, snippet })),
+      next: next && [next.folderId, next.uid, ...(query === null ? [] : [next.arrival])].join('.'),
+    };
+  }
+
+  /** Stops the timer of the cache, for a thread that outlives its core. */
+  close(): void {
+    this.#engine.close();
+  }
+
+  async #currentMirror({ mailboxId, options }: Scope): Promise<MailboxMirror> {
+    // A replica may be behind a cached mirror, which can only move forward.
+    const isCached = options.local === undefined;
+    const core: Pick<CoreApi, 'query'> = { query: (ref, query) => this.#core.query(ref, query, options) };
+    const mirror = isCached
+      ? (this.#mirrors.get(mailboxId) ?? new MailboxMirror(mailboxId, this.#core))
+      : new MailboxMirror(mailboxId, core);
+    await mirror.sync();
+    if (isCached) this.#mirrors.set(mailboxId, mirror);
+    return mirror;
+  }
+}
+
+function parseCursor(text: string, hasArrival: boolean): Cursor {
+  const [, folderId, uid, arrival] = /^(\d{1,10})\.(\d{1,10})(?:\.(-?\d{1,13}))?$/.exec(text) ?? [];
+  if (folderId !== undefined && hasArrival === (arrival !== undefined))
+    return { folderId: Number(folderId), uid: Number(uid), arrival: Number(arrival ?? 0) };
+  throw refused('badCursor', {
+    problem: 'The cursor is not valid.',
+    fix: 'pass the cursor of the previous page unchanged, or start without one.',
+  });
+}

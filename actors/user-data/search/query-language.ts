@@ -1,0 +1,278 @@
+/**
+ * Parses what a user types into a search box. The syntax follows Gmail, where OR binds more tightly than the implicit AND.
+ *
+ *     all  = { any [ "AND" ] }
+ *     any  = term { "OR" term }
+ *     term = [ "-" ] [ operator ":" ] ( word | phrase | "(" all ")" )
+ *
+ * Pasted text is a valid query: an unknown operator is a word, and quotes and parentheses close at the end. An error can quote the
+ * query, so only its code may be logged.
+ */
+import { type Explanation, type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { parseSize } from '../../../runtime/base/sizes.ts';
+import { formatIn, instantOf } from '../../../runtime/base/time-zones.ts';
+import type { Folder } from '../mailbox/protocol.ts';
+import { folded } from './fold.ts';
+import type { Condition, NumberColumn } from './index-types.ts';
+
+export interface QueryContext {
+  /** The folders that `in:` can name. */
+  readonly folders: readonly Pick<Folder, 'folderId' | 'name' | 'specialUse'>[];
+  /** An IANA name or an offset, for the dates in the query. The default is UTC. */
+  readonly timeZone?: string | undefined;
+  /** The meaning of `me` in `from:me` and `to:me`. */
+  readonly ownAddress: string;
+}
+
+interface Query {
+  readonly condition: Condition;
+  /** The words and phrases to highlight in a snippet. */
+  readonly terms: readonly string[];
+}
+
+const charactersMax = 2_000;
+const termsMax = 50;
+const depthMax = 10;
+
+/** @throws {OperationError} `badQuery`, `badTimeZone` */
+export function parseQuery(text: string, context: QueryContext): Query {
+  checkTimeZone(context.timeZone);
+  if (text.length > charactersMax) throw tooLarge(`${charactersMax} characters`);
+  const condition = new QueryParser(text.toWellFormed(), context).all(anywhere, 0);
+  if (condition === null)
+    throw badQuery({
+      problem: 'The query is empty.',
+      fix: 'give a word to search for, or in:anywhere for all messages.',
+    });
+  return { condition, terms: [...new Set(soughtTexts(condition, false))] };
+}
+
+function soughtTexts(condition: Condition, isNegated: boolean): readonly string[] {
+  if (condition.kind === 'not') return soughtTexts(condition.condition, !isNegated);
+  if ('conditions' in condition) return condition.conditions.flatMap((each) => soughtTexts(each, isNegated));
+  return condition.kind === 'text' && !isNegated ? [condition.text] : [];
+}
+
+/** Includes the invisible direction marks that surround copied addresses and numbers. */
+const blank = String.raw`\s\p{Cc}\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069`;
+const blanks = new RegExp(`[${blank}]+`, 'uy');
+const nonBlanks = new RegExp(`[^${blank}]*`, 'uy');
+/** A keyword needs a term after it. Otherwise it is a word, as in `Portland OR`. */
+const keyword = (name: string): RegExp => new RegExp(`${name}(?:[${blank}]+(?=[^${blank})])|(?=[("“]))`, 'uy');
+const [orKeyword, andKeyword] = [keyword('OR'), keyword('AND')];
+const minus = new RegExp(`[-−－](?=[^${blank})-])`, 'uy');
+const phrase = /["“”„‟＂]([^"“”„‟＂]*)["“”„‟＂]?|[«»]([^«»]*)[«»]?/y;
+const operatorName = /([a-z]+)[:：]/iy;
+/** A blank may follow these operators. After the others, it shows that the text is prose: `your code is: 1234`. */
+const spacedOperator = /(from|to|cc|bcc|subject)[:：]\s+|(before|after|larger|smaller)[:：]\s+(?=\d)/iy;
+
+/** Its methods return null for a part that has nothing to search for, such as `""`. */
+class QueryParser {
+  readonly #text: string;
+  readonly #context: QueryContext;
+  #at = 0;
+  #terms = 0;
+
+  constructor(text: string, context: QueryContext) {
+    this.#text = text;
+    this.#context = context;
+  }
+
+  /** @param operator applies to the terms that have none of their own, as in `from:(ann OR bob)` */
+  all(operator: Operator, depth: number): Condition | null {
+    if (depth > depthMax) throw tooLarge(`${depthMax} levels of parentheses`);
+    const parts: (Condition | null)[] = [];
+    this.#take(blanks);
+    while (this.#at < this.#text.length) {
+      if (depth > 0 && this.#take(/\)/y) !== null) break;
+      parts.push(this.#any(operator, depth));
+      this.#take(andKeyword);
+    }
+    return joined('and', parts);
+  }
+
+  #any(operator: Operator, depth: number): Condition | null {
+    const parts: (Condition | null)[] = [];
+    do {
+      const isNegated = this.#take(minus) !== null;
+      const term = this.#term(operator, depth);
+      parts.push(isNegated && term !== null ? not(term) : term);
+      this.#take(blanks);
+    } while (this.#take(orKeyword) !== null);
+    return joined('or', parts);
+  }
+
+  #term(inherited: Operator, depth: number): Condition | null {
+    const start = this.#at;
+    const name = (this.#take(spacedOperator) ?? this.#take(operatorName) ?? '').toLowerCase();
+    const operator = operators.get(name);
+    if (operator === undefined || this.#take(blanks) !== null) {
+      this.#at = start;
+      return this.#value(inherited, depth);
+    }
+    const condition = this.#value(operator, depth);
+    if (condition !== null) return condition;
+    throw badQuery({
+      problem: `${name}: has no value.`,
+      fix: `add one, or write "${name}:" in quotes to search for that text.`,
+    });
+  }
+
+  #value(operator: Operator, depth: number): Condition | null {
+    if (this.#take(/\(/y) !== null) return this.all(operator, depth + 1);
+    const quoted = this.#take(phrase);
+    const value = quoted?.trim() ?? this.#word(depth);
+    if (folded(value).trim() === '' || (quoted === null && /^[-–—)]$/.test(value))) return null;
+    if (++this.#terms > termsMax) throw tooLarge(`${termsMax} terms`);
+    return operator(value, this.#context, quoted !== null);
+  }
+
+  /** A word keeps its own pairs of parentheses, which URLs often have. */
+  #word(depth: number): string {
+    const word = this.#take(nonBlanks)!;
+    if (depth === 0) return word;
+    for (let [end, open] = [0, 0]; end < word.length; end++) {
+      if (word[end] === '(') open++;
+      if (word[end] !== ')' || open-- > 0) continue;
+      this.#at -= word.length - end;
+      return word.slice(0, end);
+    }
+    return word;
+  }
+
+  /** Moves past a match, and returns the group that matched or else all of it. */
+  #take(pattern: RegExp): string | null {
+    pattern.lastIndex = this.#at;
+    const match = pattern.exec(this.#text);
+    if (match === null) return null;
+    this.#at = pattern.lastIndex;
+    return match[1] ?? match[2] ?? match[0];
+  }
+}
+
+function joined(kind: 'and' | 'or', parts: readonly (Condition | null)[]): Condition | null {
+  const conditions = parts.filter((part) => part !== null);
+  return conditions.length > 1 ? { kind, conditions } : (conditions[0] ?? null);
+}
+
+type Operator = (value: string, context: QueryContext, isQuoted: boolean) => Condition;
+
+const not = (condition: Condition): Condition => ({ kind: 'not', condition });
+const flag = (name: string): Condition => ({ kind: 'flag', flag: name });
+const header = (field: string, text: string): Condition => ({ kind: 'header', field, text });
+const range = (column: NumberColumn, min: number, max: number): Condition => ({ kind: 'range', column, min, max });
+
+const addressFields = ['from', 'to', 'cc', 'bcc'];
+
+/** Leaves out the text field `header`, in which every message has the names of servers and programs. */
+const anywhere: Operator = (text) => ({
+  kind: 'or',
+  conditions: [
+    ...['subject', ...addressFields].map((field) => header(field, text)),
+    { kind: 'text', fields: ['content', 'attachment'], text },
+  ],
+});
+
+const states = {
+  read: flag('\\Seen'),
+  seen: flag('\\Seen'),
+  unread: not(flag('\\Seen')),
+  unseen: not(flag('\\Seen')),
+  starred: flag('\\Flagged'),
+  flagged: flag('\\Flagged'),
+  unstarred: not(flag('\\Flagged')),
+  unflagged: not(flag('\\Flagged')),
+  answered: flag('\\Answered'),
+  replied: flag('\\Answered'),
+  unanswered: not(flag('\\Answered')),
+  forwarded: flag('$Forwarded'),
+  important: flag('$Important'),
+  draft: flag('\\Draft'),
+  deleted: flag('\\Deleted'),
+};
+
+const operators: ReadonlyMap<string, Operator> = new Map<string, Operator>([
+  ...addressFields.map((field): [string, Operator] => [
+    field,
+    (text, { ownAddress }, isQuoted) => header(field, !isQuoted && /^me$/i.test(text) ? `<${ownAddress}>` : text),
+  ]),
+  ['subject', (text) => header('subject', text)],
+  ['has', oneOf('has', { attachment: range('hasAttachment', 1, 1), attachments: range('hasAttachment', 1, 1) })],
+  ['is', oneOf('is', states)],
+  ['in', inFolder],
+  ['label', inFolder],
+  ['before', (date, context) => range('arrival', -Infinity, startSeconds(date, context) - 1)],
+  ['after', (date, context) => range('arrival', startSeconds(date, context), Infinity)],
+  ['larger', (size) => range('size', sizeBytes(size) + 1, Infinity)],
+  ['smaller', (size) => range('size', 0, sizeBytes(size) - 1)],
+]);
+
+function oneOf(name: string, conditions: Readonly<Record<string, Condition>>): Operator {
+  return (value) => {
+    const key = value.toLowerCase();
+    if (Object.hasOwn(conditions, key)) return conditions[key]!;
+    throw badQuery({
+      problem: `${name}: does not take ${shown(value)}.`,
+      fix: `use one of ${Object.keys(conditions).join(', ')}.`,
+    });
+  };
+}
+
+const specialUseAliases: ReadonlyMap<string, string> = new Map(
+  Object.entries({ spam: 'junk', bin: 'trash', draft: 'drafts' }),
+);
+
+/** Matches the folder of that name and those with that special use, without their subfolders. */
+function inFolder(value: string, { folders }: QueryContext): Condition {
+  const lower = (text: string): string => text.normalize('NFC').toLowerCase().replace(/\s/g, ' ');
+  const sought = lower(value).replace(/\/$/, '');
+  const use = `\\${specialUseAliases.get(sought) ?? sought.replace(/^\\/, '')}`;
+  const named = folders.filter(({ name, specialUse }) => lower(name) === sought || specialUse?.toLowerCase() === use);
+  if (named.length > 0) return { kind: 'folder', folderIds: named.map(({ folderId }) => folderId) };
+  if (sought === 'anywhere' || sought === 'all') return { kind: 'and', conditions: [] };
+  throw badQuery({
+    problem: `There is no folder ${shown(value)}.`,
+    fix: 'give its full name, in quotes if it has spaces, such as in:"Work/Old projects".',
+  });
+}
+
+/** Returns the start of a day in seconds since 1970. Such a number is also accepted in place of the date. */
+function startSeconds(text: string, { timeZone }: QueryContext): number {
+  if (/^\d{9,10}$/.test(text)) return Number(text);
+  const parts = /^([1-9]\d{3})[/.-](\d\d?)[/.-](\d\d?)$/.exec(text.normalize('NFKC')) ?? [];
+  const [, year = Number.NaN, month = 0, day = 0] = parts.map(Number);
+  const localMs = Date.UTC(year, month - 1, day);
+  if (new Date(localMs).getUTCMonth() === month - 1)
+    return instantOf(localMs, timeZone === undefined ? null : formatIn(timeZone)) / 1_000;
+  throw badQuery({
+    problem: /^\d\d?[/.-]\d\d?[/.-]\d+$/.test(text)
+      ? `The form of the date ${shown(text)} is ambiguous, because countries order its parts differently.`
+      : `${shown(text)} is not a valid date.`,
+    fix: 'write year/month/day, such as 2026/1/5 for 5 January 2026.',
+  });
+}
+
+function checkTimeZone(zone: string | undefined): void {
+  // Abbreviations are ambiguous: Intl takes BST for Bangladesh.
+  if (zone === undefined || (/^(?:UTC$|GMT$|[+-]|\w+\/)/i.test(zone) && formatIn(zone) !== null)) return;
+  throw refused('badTimeZone', {
+    problem: `${shown(zone)} is not a known time zone.`,
+    fix: 'use a name such as Europe/Berlin, an offset such as -05:00, or UTC.',
+  });
+}
+
+function sizeBytes(text: string): number {
+  const bytes = /^\d/.test(text) ? parseSize(text) : null;
+  if (bytes !== null) return bytes;
+  throw badQuery({
+    problem: `${shown(text)} is not a valid size.`,
+    fix: 'use bytes, or a value such as 500K or 2.5M.',
+  });
+}
+
+const shown = (value: string): string => JSON.stringify(value.slice(0, 80));
+
+const badQuery = (explanation: Explanation): OperationError => refused('badQuery', explanation);
+
+const tooLarge = (limit: string): OperationError =>
+  badQuery({ problem: `The query has more than ${limit}.`, fix: 'shorten it, or split it into several searches.' });
