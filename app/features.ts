@@ -9,6 +9,7 @@ const modules = await Promise.all([
   import('./features/accounts.ts'),
   import('./features/domains.ts'),
   import('./features/mailboxes.ts'),
+  import('./features/search.ts'),
   import('./features/shared-mailboxes.ts'),
   import('./features/sieve.ts'),
   import('./features/receiving.ts'),

@@ -247,7 +247,7 @@ export class Engine {
   }
 
   /** Calls `listener` whenever this node starts serving a shard. */
-  watchServed(listener: () => void): () => void {
+  watchServed(listener: (shard: ShardId) => void): () => void {
     return this.#watchers.watchServed(listener);
   }
 

@@ -26,7 +26,7 @@ export class Watchers {
   readonly #actors = new Map<string, WatchedActor>();
   readonly #kinds = new Map<string, Set<(key: string) => void>>();
   readonly #eventListeners = new Set<EventListener>();
-  readonly #servedListeners = new Set<() => void>();
+  readonly #servedListeners = new Set<(shard: ShardId) => void>();
 
   constructor(shardCount: number) {
     this.#shardCount = shardCount;
@@ -54,7 +54,7 @@ export class Watchers {
     return () => void this.#eventListeners.delete(listener);
   }
 
-  watchServed(listener: () => void): () => void {
+  watchServed(listener: (shard: ShardId) => void): () => void {
     this.#servedListeners.add(listener);
     return () => void this.#servedListeners.delete(listener);
   }
@@ -71,7 +71,7 @@ export class Watchers {
 
   /** While the shard was led elsewhere its actors changed unseen. */
   served(shard: ShardId): void {
-    for (const listener of this.#servedListeners) listener();
+    for (const listener of this.#servedListeners) listener(shard);
     for (const watched of this.#actors.values()) {
       if (watched.shard === shard) for (const changed of watched.listeners) changed();
     }

@@ -12,7 +12,14 @@ import { readableSize } from '../store/bodies.ts';
 import { isCoveredKind, referrers } from '../store/body-locations.ts';
 import { below, type KeyPart, keyParts, keyspace, type RowKey, rowKey, statePrefix } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
-import { type Candidate, type CandidateCursor, pageMax, type Plan, type PlanRequest } from './protocol.ts';
+import {
+  type Candidate,
+  type CandidateCursor,
+  type DeferCandidate,
+  pageMax,
+  type Plan,
+  type PlanRequest,
+} from './protocol.ts';
 import { isTieredKind, type ShardTiering } from './shard-tiering.ts';
 import type { Change, Policy } from './tiering-rows.ts';
 import { isFuture, skewMsMax } from '../base/time-range.ts';
@@ -21,10 +28,13 @@ export interface PlannerOptions {
   readonly store: ReadableStore;
   readonly kinds: ReadonlyMap<string, ActorKind>;
   readonly index: ReferenceIndex;
+  readonly defer: DeferCandidate;
 }
 
 /** The rows that an actor may read to date one reference. */
 const datingRowsMax = 8;
+/** A plan ends after this many deferred candidates, so that a long queue of them is not read in every round. */
+const deferredMax = 8;
 
 export class Planner {
   readonly #o: PlannerOptions;
@@ -146,13 +156,16 @@ export class Planner {
     const { policy } = change;
     const page = rows.page<CandidateCursor>('queue', pageMax, after);
     const found = new Map<string, Candidate>();
+    let deferred = 0;
     for (const cursor of page) {
       const [sinceMs, hash] = cursor;
       if (policy !== undefined && sinceMs + afterMs > change.nowMs)
         return { candidates: [...found.values()], next: null };
       const sizeBytes = policy === undefined ? 0 : this.#qualifyingSize(hash, policy.minBytes);
-      if (sizeBytes > 0 && this.#referrer(hash, isTieredKind) !== undefined) found.set(hash, { hash, sizeBytes });
-      else if (rows.isSettled(['queue', ...cursor])) change.delete(['queue', ...cursor]);
+      if (sizeBytes > 0 && this.#referrer(hash, isTieredKind) !== undefined) {
+        if (!this.#o.defer(rows.shard, { hash, sizeBytes })) found.set(hash, { hash, sizeBytes });
+        else if (++deferred === deferredMax) return { candidates: [...found.values()], next: null };
+      } else if (rows.isSettled(['queue', ...cursor])) change.delete(['queue', ...cursor]);
       if (found.size >= limit) return { candidates: [...found.values()], next: cursor };
     }
     return { candidates: [...found.values()], next: page.length === pageMax ? page.at(-1)! : null };

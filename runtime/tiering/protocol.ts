@@ -18,6 +18,9 @@ export interface Candidate {
   readonly sizeBytes: number;
 }
 
+/** Returns true to keep a candidate on disk for now. Each plan asks again, so it must be quick, and must return false in the end. */
+export type DeferCandidate = (shard: number, candidate: Candidate) => boolean;
+
 /** A position in a shard's queue of candidates. */
 export type CandidateCursor = readonly [heldSinceMs: number, hash: string];
 

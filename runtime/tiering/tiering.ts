@@ -20,6 +20,7 @@ import type { BodyRange } from '../threads/core-target.ts';
 import { badTieringCall, objectReaderMissing, tieringOff } from './codes.ts';
 import { Planner } from './planner.ts';
 import {
+  type DeferCandidate,
   type LocatedBody,
   type Location,
   pageMax,
@@ -54,6 +55,7 @@ export class Tiering implements TieringCalls {
   readonly #shards = new Map<ShardId, ShardTiering>();
   readonly #index: ReferenceIndex;
   #readObject: ReadObject = ({ hash }) => Promise.reject(objectReaderMissing(hash));
+  #defer: DeferCandidate = () => false;
   #isStopped = false;
 
   constructor(options: TieringOptions) {
@@ -94,6 +96,10 @@ export class Tiering implements TieringCalls {
     this.#isStopped = true;
   }
 
+  deferWith(defer: DeferCandidate): void {
+    this.#defer = defer;
+  }
+
   readWith(read: ReadObject): void {
     this.#readObject = read;
   }
@@ -120,7 +126,7 @@ export class Tiering implements TieringCalls {
     const { store, kinds } = this.#o;
     return this.#run(shard, (tiering) => {
       if (!(request.limit >= 1 && request.limit <= pageMax)) throw badTieringCall('limit');
-      return new Planner(tiering, { store, kinds, index: this.#index }).plan(request);
+      return new Planner(tiering, { store, kinds, index: this.#index, defer: this.#defer }).plan(request);
     });
   }
 

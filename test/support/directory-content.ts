@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-function contentsOf(directory: string): (readonly [name: string, bytes: Buffer])[] {
+export function contentsOf(directory: string): (readonly [name: string, bytes: Buffer])[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name))

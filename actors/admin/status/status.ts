@@ -14,6 +14,7 @@ import {
   shippingWarnings,
 } from '../../../runtime/observe/shipping/report.ts';
 import type { ShownAlert } from '../../operations/alerts/overview.ts';
+import { type IndexProgress, searchIndexPort } from '../../operations/search-index/protocol.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { firingAlerts } from '../alerts/alerts-admin.ts';
 import { alertsLine } from '../alerts/alerts-cli.ts';
@@ -72,7 +73,7 @@ export const nodeStatus = adminRow({
       .call(context.core)
       .catch(ifUnknown)
       .then((report) => report ?? []);
-    const [overview, queue, backup, acme, logShipping, objects, suggestions] = await Promise.all([
+    const [overview, queue, backup, acme, logShipping, objects, suggestions, searchIndex] = await Promise.all([
       overviewOf<NodeStatus>(context, shipping.then(shippingWarnings)),
       ifKnown(queueNumbers(context)),
       backupPort.status.call(context.core).catch(ifUnknown),
@@ -80,6 +81,7 @@ export const nodeStatus = adminRow({
       shipping,
       objectsSummary(context),
       suggestionsOf(context),
+      searchIndexPort.progress.call(context.core).catch(ifUnknown),
     ]);
     return {
       ...overview,
@@ -93,6 +95,7 @@ export const nodeStatus = adminRow({
       acme: acme?.summary ?? null,
       acmeLine: acme?.line ?? null,
       objects,
+      searchIndex: searchIndex ?? null,
       logShipping,
     };
   },
@@ -112,6 +115,8 @@ export interface StatusScreen extends NodeStatus {
   readonly secondBackupLine?: string | null;
   /** Null while object storage is off, and absent in earlier releases. */
   readonly objects?: ObjectsSummary | null;
+  /** Null without a backlog, and absent in earlier releases. */
+  readonly searchIndex?: IndexProgress | null;
   /** Null while ACME is off, and absent in the first release. */
   readonly acmeLine?: string | null;
   /** Absent in the first release. */
@@ -135,6 +140,7 @@ export function formatStatus(status: StatusScreen): string {
     ['sessions', formatCount(status.sessions)],
     ...runtimeFacts(status),
     ...(objects === null ? [] : [['objects', safeText(objectsLine(objects))] as [string, string]]),
+    ...searchIndexFacts(status.searchIndex ?? null),
     ...(backupLine === null ? [] : [['backup', safeText(backupLine)] as [string, string]]),
     ...(status.secondBackupLine ? [['backup 2', safeText(status.secondBackupLine)] as [string, string]] : []),
     ...certificateFacts(status.certificate ?? null),
@@ -160,6 +166,18 @@ function certificateFacts(certificate: CertificateSummary | null): [string, stri
   if (certificate === null) return [];
   const name = certificate.isGenerated ? 'self-signed, so mail clients warn' : safeText(certificate.names.join(' '));
   return [['certificate', `${name} · valid until ${certificate.expiresAt}`]];
+}
+
+function searchIndexFacts(progress: IndexProgress | null): [string, string][] {
+  if (progress === null) return [];
+  const { unindexedMessages, mailboxes, indexedMessages, failingMailboxes, pausedFor } = progress;
+  const facts = [
+    `${formatPlural(unindexedMessages, 'message')} to index in ${formatPlural(mailboxes, 'mailbox', 'mailboxes')}`,
+    `${formatCount(indexedMessages)} done`,
+    ...(failingMailboxes > 0 ? [`${formatCount(failingMailboxes)} failing (see "ringpost logs")`] : []),
+    ...(pausedFor === null ? [] : [`paused: short of ${pausedFor}`]),
+  ];
+  return [['search index', facts.join(' · ')]];
 }
 
 function queueText(queue: QueueNumbers): string {

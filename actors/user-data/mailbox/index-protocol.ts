@@ -128,6 +128,8 @@ export type IndexQuery =
   | { readonly kind: 'indexBlocks'; readonly folderId?: FolderId; readonly after?: BlockId; readonly limit?: number }
   /** Each range has at most `indexBatchBytes`, and lies within its segment. */
   | { readonly kind: 'segmentBytes'; readonly reads: readonly SegmentRange[] }
+  /** True if the indexer has yet to keep the text of the message that holds a body of that size under the tag. */
+  | { readonly kind: 'awaitsIndex'; readonly tag: string; readonly sizeBytes: number }
   | { readonly kind: 'keptTexts'; readonly documentIds: readonly number[] };
 
 export interface IndexAnswers {
@@ -137,6 +139,7 @@ export interface IndexAnswers {
   dropIndex: IndexState;
   indexState: IndexState;
   indexBlocks: BlockPage;
+  awaitsIndex: boolean;
   /**
    * The first ranges, as many as fit and at least one. Null means a missing or corrupt chunk: the segment is damaged if the
    * manifest still lists it, and otherwise it was replaced.

@@ -21,6 +21,8 @@ import {
   type IndexBytes,
   indexKey,
   type IndexRow,
+  messageKeyOfTag,
+  type MessageRow,
   textKey,
 } from './rows.ts';
 
@@ -146,4 +148,13 @@ export function keptTexts(view: View, { documentIds }: Query<'keptTexts'>): Inde
     if (bytes >= indexBatchBytes) break;
   }
   return { epoch, texts };
+}
+
+export function awaitsIndex(view: View, { tag, sizeBytes }: Query<'awaitsIndex'>): boolean {
+  const key = messageKeyOfTag(tag);
+  const message = key === null ? undefined : view.get<MessageRow>(key);
+  if (message === undefined) return false;
+  const { exists, manifest } = indexState(view);
+  const { checkpoint, repair, keptBytesMin = Infinity } = manifest;
+  return exists && (message.modSeq > checkpoint || repair != null || sizeBytes < keptBytesMin);
 }

@@ -31,7 +31,7 @@ import { fingerprintTimer, forgetFingerprints } from './fingerprints.ts';
 import { setFlags } from './flags.ts';
 import { createFolder, deleteFolder, renameFolder, sweep, sweepTimer } from './folders.ts';
 import { commitIndex, dropIndex, pruneIndex, stageSegment } from './index-commands.ts';
-import { indexBlocks, indexState, keptTexts, segmentBytes } from './index-queries.ts';
+import { awaitsIndex, indexBlocks, indexState, keptTexts, segmentBytes } from './index-queries.ts';
 import { adoptUidNext, adoptUids } from './kept-uids.ts';
 import { leaps } from './messages.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
@@ -134,6 +134,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   indexBlocks,
   segmentBytes,
   keptTexts,
+  awaitsIndex,
 };
 
 const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([

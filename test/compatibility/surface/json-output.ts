@@ -191,6 +191,7 @@ export async function recordMailbox(cli: JsonRecorder, scratch: string): Promise
   await cli.run(`mailbox list ${ann}`);
   await cli.run(`mailbox show ${ann} 1`);
   await cli.run(`mailbox folders ${ann}`);
+  await cli.run(`mailbox index ${ann}`);
   await cli.run(`mailbox quota ${ann} 2GB`);
   await cli.run(`mailbox export ${ann} --folder INBOX`, [join(scratch, 'export.mbox')]);
 }

@@ -193,3 +193,14 @@ void test('tiering: a clock that is ahead neither shortens nor extends the grace
   await w.pass(5_001);
   assert.deepEqual(await deletions(), ['a', 'b']);
 });
+
+void test('tiering: a deferred body lets others pass, and stays in the queue', async () => {
+  const w = await TieringWorld.open();
+  const other = bodyOf('other');
+  await w.run(w.calls.configure(0, 100));
+  await w.change(box, { hold: [body, other] }, [body, other]);
+  w.calls.deferWith((_shard, { hash }) => hash === body.hash);
+  assert.deepEqual((await w.plan(0)).hashes, [other.hash]);
+  w.calls.deferWith(() => false);
+  assert.deepEqual((await w.plan(0)).hashes.sort(), [body.hash, other.hash].sort());
+});

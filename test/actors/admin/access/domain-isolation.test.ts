@@ -66,6 +66,8 @@ function namedRequests(domain: string, address: string): Request[] {
     ['account-enable', { address, enabled: true }],
     ['account-set', { address, savesSent: true }],
     ['account-send-as', { address, grant: [], revoke: [] }],
+    ['mailbox-index', { address }],
+    ['mailbox-index-update', { address, rebuild: true }],
     ['mailbox-quota', { address, quotaBytes: 0 }],
     ['suppression-add', { sender: address, entries: [{ address: 'gone@outside.test' }] }],
     ['suppression-list', { sender: address }],

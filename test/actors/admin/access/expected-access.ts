@@ -11,7 +11,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin support observer domain-admin',
     `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
      account-list account-search account-show account-send-as account-limit address-list token-list app-password-list ses-resource-list
-     account-session-list account-second-factor-show sender-list shared-list shared-show
+     account-session-list account-second-factor-show sender-list shared-list shared-show mailbox-index
      queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,
   ],
   [
@@ -31,7 +31,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin domain-admin',
     `domain-add domain-set domain-remove domain-recipients-change dkim-rotate dkim-activate dkim-retire dkim-remove
-     account-add account-import account-enable account-remove account-rename account-set account-vacation mailbox-quota
+     account-add account-import account-enable account-remove account-rename account-set account-vacation mailbox-quota mailbox-index-update
      address-add address-remove token-revoke app-password-revoke shared-create shared-revoke shared-remove account-offboard`,
   ],
   [

@@ -1,0 +1,113 @@
+/** `ringpost mailbox index`: shows, updates or rebuilds the search index of a mailbox. */
+import { z } from 'zod';
+import { shardOf } from '../../../runtime/actor/shard.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
+import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
+import { startProgress } from '../../../runtime/cli/progress.ts';
+import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
+import { ifKnown } from '../../../runtime/admin/status.ts';
+import { searchIndexOff, searchIndexPort, segmentBytesOf } from '../../operations/search-index/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { byAccount } from '../access/scope.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { ask, ifUnknown, mailboxOf, query, settingOf } from '../directory.ts';
+import { requireFeature } from '../require-feature.ts';
+
+const pollMs = 200;
+
+async function callLeader({ core }: AdminContext, mailboxId: string, isNew: boolean) {
+  const shard = shardOf(mailboxes.kind, mailboxId, core.shardCount);
+  return await ifKnown(searchIndexPort.request.call(core, { shard, mailboxId, isNew }).catch(ifUnknown));
+}
+
+const mailboxIndex = adminRow({
+  name: 'mailbox-index',
+  permission: 'account.read',
+  access: byAccount,
+  summary: 'Show the state of the search index of a mailbox',
+  args: z.strictObject({ address: z.string() }),
+  async run(context, args) {
+    const { mailboxId, address } = await mailboxOf(context, args.address);
+    await requireFeature(context, '0.2.0');
+    const request = await callLeader(context, mailboxId, false);
+    const state = await query(context, mailboxes.ref(mailboxId), { kind: 'indexState' });
+    return {
+      address: address.normalised,
+      messages: state.messages,
+      // Deleted messages stay in the count until the next update.
+      indexed: Math.min(state.messages, state.manifest.indexedMessages),
+      indexBytes: segmentBytesOf(state),
+      checkpoint: state.manifest.checkpoint,
+      request: request ?? null,
+    };
+  },
+});
+
+const mailboxIndexUpdate = adminRow({
+  name: 'mailbox-index-update',
+  permission: 'account.write',
+  access: byAccount,
+  summary: 'Update or rebuild the search index of a mailbox now',
+  args: z.strictObject({ address: z.string(), rebuild: z.boolean() }),
+  async run(context, { address, rebuild }) {
+    const { mailboxId } = await mailboxOf(context, address);
+    await requireFeature(context, '0.2.0');
+    if ((await settingOf(context, 'search.index')) === 'off') throw searchIndexOff();
+    const mailbox = mailboxes.ref(mailboxId);
+    if (rebuild) await ask(context, mailbox, { kind: 'dropIndex', version: null, what: 'all' });
+    const { highestModSeq } = await query(context, mailbox, { kind: 'indexState' });
+    await callLeader(context, mailboxId, true);
+    return { highestModSeq };
+  },
+});
+
+async function waitForIndex(cli: Cli, address: string, modSeq: number): Promise<void> {
+  const progress = startProgress(cli.io, cli.clock, 'messages', false);
+  try {
+    for (;;) {
+      await sleep(cli.clock, pollMs);
+      const { messages, indexed, checkpoint, request } = await cli.node.call(mailboxIndex, { address });
+      progress.report(indexed, messages === 0 ? 1 : indexed / messages);
+      if (request?.error != null) throw new OperationError(request.error);
+      if (request?.isPending === true) continue;
+      if (checkpoint >= modSeq || messages === 0) return;
+      // A new leader does not know the request.
+      await cli.node.call(mailboxIndexUpdate, { address, rebuild: false });
+    }
+  } finally {
+    progress.end();
+  }
+}
+
+const index: CliRow = {
+  name: 'mailbox index',
+  permission: mailboxIndex.permission,
+  summary: 'Show, update or rebuild the search index of a mailbox',
+  details:
+    'Mail is indexed in the background, and a search also finds the mail that is not indexed yet.\n' +
+    '--wait and --rebuild need the permission account.write.',
+  args: [{ name: '<address>', summary: 'an address of the mailbox' }],
+  options: [
+    { flags: '--wait', summary: 'check and update the index now, remove the words of deleted mail, and wait for that' },
+    { flags: '--rebuild', summary: 'discard the index and read all messages again, also from object storage' },
+  ],
+  examples: ['ringpost mailbox index ann@example.org', 'ringpost mailbox index ann@example.org --rebuild --wait'],
+  needs: 'node',
+  async run(cli, input) {
+    const address = input.argument('address');
+    const rebuild = input.flag('rebuild');
+    if (rebuild || input.flag('wait')) {
+      const { highestModSeq } = await cli.node.call(mailboxIndexUpdate, { address, rebuild });
+      if (input.flag('wait')) await waitForIndex(cli, address, highestModSeq);
+    }
+    const { checkpoint: _checkpoint, request, ...state } = await cli.node.call(mailboxIndex, { address });
+    const counts = `${formatCount(state.indexed)} of ${formatPlural(state.messages, 'message')}`;
+    const note = request?.isPending === true ? ' Indexing continues in the background.' : '';
+    await cli.print(state, () => `${state.address}: ${counts} indexed, in ${formatSize(state.indexBytes)}.${note}`);
+  },
+};
+
+export const mailboxIndexAdmin = [mailboxIndex, mailboxIndexUpdate];
+export const mailboxIndexCli: readonly CliRow[] = [index];

@@ -1,0 +1,124 @@
+/**
+ * The core's side of the indexer thread. The thread starts with the first job, and ends when it has been idle for a while.
+ *
+ * A thread that crashes, hangs or brings the node near its memory limit fails its job, and the next job starts a new one.
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { minuteMs } from '../../../runtime/base/durations.ts';
+import { errorData } from '../../../runtime/base/errors.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
+import { workerLost } from '../../../runtime/threads/codes.ts';
+import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import { EdgeWorker, type ThreadLog } from '../../../runtime/threads/edge-worker.ts';
+import type { Pace } from './pace.ts';
+import { type Job, type JobOutcome, threadPort } from './protocol.ts';
+
+export interface IndexerThreadOptions {
+  readonly target: CoreTarget;
+  readonly pace: Pace;
+  readonly clock: Clock;
+  readonly log: ThreadLog;
+  readonly isOutOfMemory: () => boolean;
+}
+
+const name = 'indexer';
+/** Below the deadline of the call in which the thread waits for a job. */
+const idleMs = 15_000;
+const silentMsMax = 5 * minuteMs;
+/** Loading the code cannot be paced, so the rest for it comes first. */
+const startWorkMs = 400;
+const heapMegabytes = { min: 128, max: 512 } as const;
+
+export class IndexerThread {
+  readonly #o: IndexerThreadOptions;
+  #worker: EdgeWorker | null = null;
+  #job = Promise.withResolvers<Job>();
+  #outcome: PromiseWithResolvers<JobOutcome> | null = null;
+  #isLate = false;
+  #cancelEnd: (() => void) | undefined;
+
+  constructor(options: IndexerThreadOptions) {
+    this.#o = options;
+  }
+
+  /** The previous job must have settled. Never rejects. */
+  async run(job: Job, isLate: boolean): Promise<JobOutcome> {
+    const outcome = (this.#outcome = Promise.withResolvers());
+    this.#isLate = isLate;
+    this.#endAfter(silentMsMax);
+    this.#job.resolve(job);
+    if (this.#worker === null) {
+      await this.#o.pace.rest(startWorkMs, isLate);
+      if (this.#outcome === outcome) this.#start().catch((error: unknown) => this.end(error));
+    }
+    return await outcome.promise;
+  }
+
+  /** Ends the thread at once, which is safe at any point of a job. */
+  async end(error: unknown = workerLost(name)): Promise<void> {
+    const worker = this.#worker;
+    this.#worker = null;
+    this.#cancelEnd?.();
+    this.#finish({ error: errorData(error) });
+    await worker?.kill();
+  }
+
+  #finish(outcome: JobOutcome): void {
+    this.#job = Promise.withResolvers();
+    this.#outcome?.resolve(outcome);
+    this.#outcome = null;
+  }
+
+  #endAfter(delayMs: number): void {
+    this.#cancelEnd?.();
+    this.#cancelEnd = this.#o.clock.after(delayMs, () => void this.end());
+  }
+
+  async #start(): Promise<void> {
+    const { clock, log } = this.#o;
+    const entry = new URL('./worker.ts', import.meta.url);
+    const heapMegabytesMax = Math.max(heapMegabytes.min, scaledToMemory(heapMegabytes.max));
+    const worker: EdgeWorker = new EdgeWorker({ name, entry, clock, log, heapMegabytesMax }, (reason) => {
+      if (this.#worker !== worker) return;
+      log.error({ thread: name, reason }, 'the indexer thread crashed');
+      void this.end();
+    });
+    this.#worker = worker;
+    await worker.start(this.#targetOf(worker), null).catch((error: unknown) => {
+      if (this.#worker === worker) throw error;
+    });
+  }
+
+  #targetOf(worker: EdgeWorker): CoreTarget {
+    const { target, pace, isOutOfMemory } = this.#o;
+    const methods = new Map([
+      threadPort.next.handledBy((outcome) => {
+        if (outcome !== null) {
+          this.#finish(outcome);
+          this.#endAfter(idleMs);
+        }
+        return this.#job.promise;
+      }),
+      threadPort.rest.handledBy((workMs) => {
+        if (this.#outcome !== null) this.#endAfter(silentMsMax);
+        return isOutOfMemory() ? this.end() : pace.rest(workMs, this.#isLate);
+      }),
+    ]);
+    return {
+      shardCount: target.shardCount,
+      ask: (request, settle) =>
+        target.ask(request, (outcome) => {
+          if (outcome.ok) pace.count(-1);
+          settle(outcome);
+        }),
+      query: (request, settle) => target.query(request, settle),
+      readBody: (hash, range) => target.readBody(hash, range),
+      subscribe: (topic, listener) => target.subscribe(topic, listener),
+      count: (metric, labels, by) => target.count(metric, labels, by),
+      inspect: async (topic, argument) => {
+        if (this.#worker !== worker) throw workerLost(name);
+        return await (methods.get(topic)?.(argument) ?? target.inspect(topic, argument));
+      },
+    };
+  }
+}

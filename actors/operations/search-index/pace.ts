@@ -1,0 +1,51 @@
+/**
+ * Makes indexing yield to mail. The rest after a piece of work grows with the square of the rate of changes on this node.
+ *
+ *     changes a second     10    50   100   200   350 and more
+ *     share of the time   96 %  50 %  20 %   6 %   2 %
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
+
+const halfShareRate = 50;
+/** Work that has waited long gets a fifth of the time, so that a permanent load cannot starve it. */
+const restPerWorkMax = { usual: 49, late: 4 } as const;
+const decayMs = 500;
+const checkMs = 100;
+/** Below the deadline of a call from a worker. */
+const restMsMax = 20_000;
+
+export class Pace {
+  readonly #clock: Clock;
+  /** The recent changes. Each fades with its age. */
+  #weight = 0;
+  #weighedMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** @param changes negative to take back those that the indexer has caused itself */
+  count(changes: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#weight = Math.max(0, this.#weight * Math.exp((this.#weighedMs - nowMs) / decayMs) + changes);
+    this.#weighedMs = nowMs;
+  }
+
+  restMs(workMs: number, isLate = false): number {
+    this.count(0);
+    const rate = (this.#weight * 1_000) / decayMs;
+    const restPerWork = Math.min((rate / halfShareRate) ** 2, restPerWorkMax[isLate ? 'late' : 'usual']);
+    return Math.min(restMsMax, workMs * restPerWork);
+  }
+
+  /** Resolves early if the load ends. */
+  async rest(workMs: number, isLate: boolean): Promise<void> {
+    const startedMs = this.#clock.monotonicMs();
+    for (;;) {
+      const leftMs = startedMs + this.restMs(workMs, isLate) - this.#clock.monotonicMs();
+      if (leftMs < 1) return;
+      await sleep(this.#clock, Math.min(checkMs, leftMs));
+    }
+  }
+}

@@ -1,0 +1,276 @@
+/**
+ * Keeps the indexes of the mailboxes that this node leads up to date, or removes them while the index is off.
+ *
+ *     a commit ----> changed ---+
+ *                               +--> a check of two rows --> backlog.ts --> one job at a time
+ *     a sweep of each shard ----+
+ *
+ * The words of deleted mail are gone within 24 hours. A purge is due after 6, a sweep notices that within 3, and an index that then
+ * cannot be rewritten for 12 more is removed.
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { hourMs } from '../../../runtime/base/durations.ts';
+import { type ErrorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
+import { Sleeper } from '../../../runtime/base/waiting.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import type { IndexState } from '../../user-data/mailbox/protocol.ts';
+import { Backlog, type Entry, isFailing } from './backlog.ts';
+import type { Pace } from './pace.ts';
+import {
+  type IndexProgress,
+  type Job,
+  type JobOutcome,
+  type RequestState,
+  segmentBytesOf,
+  type Shortage,
+} from './protocol.ts';
+
+/** The mailboxes as this node stores them. */
+export interface LedMailboxes {
+  shards(): readonly number[];
+  shardOf(mailboxId: string): number;
+  after(shard: number, mailboxId: string | null): string | undefined;
+  /** Returns null for a mailbox that is damaged. */
+  state(mailboxId: string): IndexState | null;
+  mayHaveDeletedWords(mailboxId: string, state: IndexState): boolean;
+  dropIndex(mailboxId: string): Promise<unknown>;
+}
+
+export interface SchedulerOptions {
+  readonly mailboxes: LedMailboxes;
+  readonly pace: Pace;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn'>;
+  /** False removes the indexes. */
+  readonly isOn: boolean;
+  /** True once all nodes know the rows of the index. */
+  readonly isSupported: () => boolean;
+  readonly shortage: () => Shortage | null;
+  readonly keepTextBytesMin: () => number;
+  readonly run: (job: Job, isLate: boolean) => Promise<JobOutcome>;
+}
+
+interface Sweep {
+  dueMs: number;
+  after: string | null;
+  sweptBytes: number;
+  /** The size of the shard's segments at the last sweep, plus what jobs have added. */
+  bytes: number;
+}
+
+const tickMs = { busy: 100, idle: 2_000 } as const;
+/** With about 20 µs for each, a sweep takes 1 % of the core thread, and 200 s for 100,000 mailboxes. */
+const checksPerTick = 50;
+/** A start or a failover is over by then. */
+const firstSweepMs = 15_000;
+const sweepEveryMs = 3 * hourMs;
+const lateMs = hourMs;
+const dropAfterMs = 12 * hourMs;
+
+export class Scheduler {
+  readonly #o: SchedulerOptions;
+  readonly #backlog: Backlog;
+  readonly #sleeper: Sleeper;
+  readonly #changed = new Set<string>();
+  /** One for each shard that this node leads. */
+  readonly #sweeps = new Map<number, Sweep>();
+  #reviewedMs = -Infinity;
+  #isWorking = false;
+  #isStopped = false;
+  #indexed = 0;
+
+  constructor(options: SchedulerOptions) {
+    this.#o = options;
+    this.#backlog = new Backlog(options.clock, options.keepTextBytesMin);
+    this.#sleeper = new Sleeper(options.clock);
+    for (const shard of options.mailboxes.shards()) this.gained(shard);
+  }
+
+  /** Resolves after `stop`. */
+  async run(): Promise<void> {
+    while (!this.#isStopped) {
+      const isBusy = this.#o.isSupported() && (await this.#tick());
+      if (!this.#isStopped) await this.#sleeper.sleep(isBusy ? tickMs.busy + this.#o.pace.restMs(4) : tickMs.idle);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#sleeper.wake();
+  }
+
+  changed(mailboxId: string): void {
+    this.#changed.add(mailboxId);
+  }
+
+  gained(shard: number): void {
+    const dueMs = this.#o.clock.monotonicMs() + firstSweepMs;
+    this.#sweeps.set(shard, { dueMs, after: null, sweptBytes: 0, bytes: 0 });
+  }
+
+  /** Makes the mailbox due now. Returns false if the caller should not wait for it, because it cannot be indexed. */
+  hurry(mailboxId: string): boolean {
+    const entry = this.#backlog.hurry(mailboxId);
+    if (!this.#isWorking) this.#sleeper.wake();
+    return !isFailing(entry) && !(this.#overdueMs(entry) > lateMs && this.#o.shortage() !== null);
+  }
+
+  /** Like `hurry`, but also ends the back-off, verifies the segments and purges deleted mail. */
+  request(mailboxId: string): void {
+    const entry = this.#backlog.schedule(mailboxId, 0);
+    entry.requests++;
+    entry.verifyFrom = 0;
+    entry.notBeforeMs = 0;
+    entry.error = null;
+    this.hurry(mailboxId);
+  }
+
+  requestState(mailboxId: string): RequestState {
+    const entry = this.#backlog.entries.get(mailboxId);
+    if (entry === undefined || entry.requests === 0) return { isPending: false, error: null };
+    const shortage = this.#isWorking ? null : this.#o.shortage();
+    if (shortage !== null) return { isPending: true, error: indexingPaused(shortage) };
+    return { isPending: true, error: isFailing(entry) ? entry.error : null };
+  }
+
+  get unindexedMessages(): number {
+    return [...this.#backlog.entries.values()].reduce((sum, { unindexed }) => sum + unindexed, 0);
+  }
+
+  get indexBytes(): number {
+    return [...this.#sweeps.values()].reduce((sum, { bytes }) => sum + Math.max(0, bytes), 0);
+  }
+
+  /** A short tail that is not due yet is no backlog. */
+  progress(): IndexProgress | null {
+    const nowMs = this.#o.clock.monotonicMs();
+    const due = [...this.#backlog.entries.values()].filter(({ dueMs }) => dueMs <= nowMs);
+    if (due.length === 0) return null;
+    return {
+      mailboxes: due.length,
+      unindexedMessages: due.reduce((sum, { unindexed }) => sum + unindexed, 0),
+      indexedMessages: this.#indexed,
+      failingMailboxes: due.filter(isFailing).length,
+      pausedFor: this.#o.shortage(),
+    };
+  }
+
+  #overdueMs({ dueMs }: Entry): number {
+    return this.#o.clock.monotonicMs() - dueMs;
+  }
+
+  /** Returns true if more checks wait. */
+  async #tick(): Promise<boolean> {
+    const nowMs = this.#o.clock.monotonicMs();
+    let checks = 0;
+    for (const mailboxId of this.#changed) {
+      if (checks++ === checksPerTick) break;
+      this.#changed.delete(mailboxId);
+      this.#check(mailboxId);
+    }
+    if (nowMs >= this.#reviewedMs + tickMs.idle / 2) this.#review(nowMs);
+    const isSweeping = await this.#sweep(nowMs);
+    if (!this.#isWorking) void this.#work();
+    return isSweeping || this.#changed.size > 0;
+  }
+
+  #check(mailboxId: string): IndexState | null {
+    const { mailboxes, isOn } = this.#o;
+    const state = this.#sweeps.has(mailboxes.shardOf(mailboxId)) ? mailboxes.state(mailboxId) : null;
+    if (state === null) this.#backlog.forget(mailboxId);
+    else if (isOn) this.#backlog.note(mailboxId, state);
+    return state;
+  }
+
+  /** Forgets the shards that this node no longer leads, and queues the mailboxes that have become due. */
+  #review(nowMs: number): void {
+    this.#reviewedMs = nowMs;
+    const { mailboxes } = this.#o;
+    const led = new Set(mailboxes.shards());
+    const lost = [...this.#sweeps.keys()].filter((shard) => !led.has(shard));
+    for (const shard of lost) this.#sweeps.delete(shard);
+    for (const entry of this.#backlog.entries.values()) {
+      // The check removes the entries of lost shards, a few at a time.
+      if (lost.length > 0) this.#changed.add(entry.mailboxId);
+      this.#backlog.enqueueIfDue(entry, nowMs);
+    }
+  }
+
+  /** Checks the next mailboxes of the shards whose sweep is due. Returns true if there may be more. */
+  async #sweep(nowMs: number): Promise<boolean> {
+    let checks = 0;
+    for (const [shard, sweep] of this.#sweeps) {
+      while (sweep.dueMs <= nowMs) {
+        if (this.#isStopped || checks++ === checksPerTick) return true;
+        const mailboxId = (sweep.after = this.#o.mailboxes.after(shard, sweep.after) ?? null);
+        if (mailboxId === null) {
+          Object.assign(sweep, { dueMs: nowMs + sweepEveryMs, bytes: sweep.sweptBytes, sweptBytes: 0 });
+          break;
+        }
+        const state = this.#check(mailboxId);
+        if (state === null || state.version === '') continue;
+        if (!this.#o.isOn || !this.#ensurePurge(mailboxId, state)) await this.#drop(mailboxId);
+        else sweep.sweptBytes += segmentBytesOf(state);
+      }
+    }
+    return false;
+  }
+
+  /** Lets a purge pass a pause or a long queue. Returns false if only removing the index can still purge it in time. */
+  #ensurePurge(mailboxId: string, state: IndexState): boolean {
+    const entry = this.#backlog.entries.get(mailboxId);
+    if (entry === undefined || !this.#o.mailboxes.mayHaveDeletedWords(mailboxId, state)) return true;
+    entry.mustPurge ||= this.#overdueMs(entry) > lateMs || this.#o.shortage() !== null;
+    return !isFailing(entry) || this.#overdueMs(entry) < dropAfterMs - sweepEveryMs;
+  }
+
+  async #drop(mailboxId: string): Promise<void> {
+    try {
+      await this.#o.mailboxes.dropIndex(mailboxId);
+    } catch (error) {
+      if (!(error instanceof OperationError)) throw error;
+      this.#o.log.warn({ mailboxId, code: error.code }, 'could not remove a search index; the next sweep will retry');
+    }
+  }
+
+  async #work(): Promise<void> {
+    this.#isWorking = true;
+    for (let skipped = 0; !this.#isStopped && skipped < checksPerTick; ) {
+      const entry = this.#backlog.next(() => this.#o.shortage() !== null);
+      if (entry === undefined) break;
+      const state = this.#check(entry.mailboxId);
+      if (state?.exists === true) await this.#runTurn(entry, state);
+      else skipped++;
+    }
+    this.#isWorking = false;
+  }
+
+  async #runTurn(entry: Entry, before: IndexState): Promise<void> {
+    const { mailboxId, requests, verifyFrom } = entry;
+    const purgeDead = requests > 0 || entry.mustPurge || this.#backlog.isPurgeDue(before);
+    const job = { mailboxId, purgeDead, verifyFrom, keepTextBytesMin: this.#o.keepTextBytesMin() };
+    const outcome = await this.#o.run(job, this.#overdueMs(entry) > lateMs);
+    if (this.#isStopped || this.#backlog.entries.get(mailboxId) !== entry) return;
+    if ('error' in outcome) {
+      this.#backlog.endTurn(entry, outcome.error);
+      if (isFailing(entry)) this.#o.log.warn({ mailboxId, code: outcome.error.code }, 'could not index a mailbox');
+    } else {
+      this.#indexed += outcome.indexed;
+      this.#backlog.endTurn(entry, null);
+      // A request that came during the job needs another one.
+      if (entry.requests === requests) {
+        entry.verifyFrom = outcome.verifyFrom;
+        if (outcome.isDone) this.#backlog.forget(mailboxId);
+      }
+    }
+    const after = this.#check(mailboxId);
+    if (after === null) return;
+    this.#sweeps.get(this.#o.mailboxes.shardOf(mailboxId))!.bytes += segmentBytesOf(after) - segmentBytesOf(before);
+  }
+}
+
+const indexingPaused = (shortage: Shortage): ErrorData =>
+  tryLater('indexingPaused', {
+    problem: `Indexing is paused, because the node that leads the mailbox is short of ${shortage}.`,
+    fix: 'free some on that node. Indexing then continues by itself.',
+  }).data;

@@ -1,0 +1,51 @@
+/** The entry file of the indexer thread. It takes jobs from the core, and lets the core decide how long it rests. */
+import { systemClock as clock } from '../../../runtime/base/clock.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { systemRandom as random } from '../../../runtime/base/random.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
+import { indexMailbox } from '../../user-data/search/indexer/index-mailbox.ts';
+import { type Job, type JobOutcome, threadPort } from './protocol.ts';
+
+const sliceMs = 10;
+/** The length of a mailbox's turn: about 4,000 messages. */
+const stepsMax = 4;
+
+async function runJob(core: CoreApi, { mailboxId, ...options }: Job): Promise<JobOutcome> {
+  let restedMs = clock.monotonicMs();
+  const rest = async (workMsMin: number): Promise<void> => {
+    const workMs = clock.monotonicMs() - restedMs;
+    if (workMs < workMsMin) return;
+    await threadPort.rest.call(core, workMs);
+    restedMs = clock.monotonicMs();
+  };
+  try {
+    const result = await indexMailbox(core, mailboxId, {
+      ...options,
+      clock,
+      random,
+      stepsMax,
+      pace: () => rest(sliceMs),
+    });
+    const { isDone, indexed, verifyFrom } = result;
+    core.count('ringpost_search_indexed_messages_total', {}, indexed);
+    core.count('ringpost_search_skipped_attachments_total', {}, result.skippedAttachments);
+    core.count('ringpost_search_rebuilt_segments_total', {}, result.rebuiltSegments);
+    await rest(0);
+    return { isDone, indexed, verifyFrom };
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    return { error: error.data };
+  }
+}
+
+/** An unexpected error ends the thread. */
+async function runJobs(core: CoreApi): Promise<never> {
+  let outcome: JobOutcome | null = null;
+  for (;;) outcome = await runJob(core, await threadPort.next.call(core, outcome));
+}
+
+runEdgeWorker(async (core) => {
+  void runJobs(core);
+  return { stop: async () => undefined, stats: async () => ({}), reloadCertificate: async () => undefined };
+});

@@ -1,0 +1,201 @@
+/** The scheduling of index jobs, on a fake clock, with mailboxes that are only their states. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Pace } from '../../../../actors/operations/search-index/pace.ts';
+import type { Job, JobOutcome, Shortage } from '../../../../actors/operations/search-index/protocol.ts';
+import { Scheduler } from '../../../../actors/operations/search-index/scheduler.ts';
+import type { IndexState } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { hourMs, minuteMs } from '../../../../runtime/base/durations.ts';
+import { workerLost } from '../../../../runtime/threads/codes.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+
+interface Mailbox {
+  messages: number;
+  indexed: number;
+  deadSinceMs: number | null;
+  isBroken: boolean;
+}
+
+const keptBytesMin = 1_000;
+
+const stateOf = ({ messages, indexed, deadSinceMs }: Mailbox): IndexState => ({
+  exists: true,
+  highestModSeq: messages,
+  messages,
+  version: indexed === 0 ? '' : 'v',
+  epoch: '',
+  mustDrop: null,
+  hasLooseRows: false,
+  manifest: {
+    checkpoint: indexed,
+    removedSince: indexed,
+    nextDocumentId: indexed + 1,
+    segments: [
+      { id: 's', sizeBytes: 10 * indexed, firstId: 1, lastId: indexed, documents: indexed, references: indexed },
+    ],
+    indexedMessages: indexed,
+    deadSinceMs,
+    keptBytesMin,
+  },
+});
+
+/** The id of a mailbox is its position. A job indexes up to 1,000 messages. */
+class World {
+  readonly clock = new FakeClock();
+  readonly mailboxes: Mailbox[];
+  readonly turns: number[] = [];
+  scheduler: Scheduler;
+  shortage: Shortage | null = null;
+  shards = [0];
+  isSupported = true;
+  reads = 0;
+
+  constructor(mailboxes: readonly Partial<Mailbox>[], isOn = true) {
+    this.mailboxes = mailboxes.map((each) => ({
+      messages: 0,
+      indexed: 0,
+      deadSinceMs: null,
+      isBroken: false,
+      ...each,
+    }));
+    this.scheduler = this.#start(isOn);
+  }
+
+  restart(): void {
+    this.scheduler.stop();
+    this.scheduler = this.#start(true);
+  }
+
+  async pass(ms: number): Promise<void> {
+    const stepMs = Math.max(100, ms / 500);
+    for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
+      this.clock.advance(stepMs);
+      await new Promise(setImmediate);
+    }
+  }
+
+  #start(isOn: boolean): Scheduler {
+    const scheduler = new Scheduler({
+      clock: this.clock,
+      pace: new Pace(this.clock),
+      log: { warn: () => undefined },
+      isOn,
+      isSupported: () => this.isSupported,
+      shortage: () => this.shortage,
+      keepTextBytesMin: () => keptBytesMin,
+      run: async (job) => this.#run(job),
+      mailboxes: {
+        shards: () => this.shards,
+        shardOf: () => 0,
+        after: (_shard, id) =>
+          Number(id ?? -1) + 1 < this.mailboxes.length ? String(Number(id ?? -1) + 1) : undefined,
+        state: (id) => {
+          this.reads++;
+          return stateOf(this.mailboxes[Number(id)]!);
+        },
+        mayHaveDeletedWords: (_id, { manifest }) => manifest.deadSinceMs !== null,
+        dropIndex: async (id) => Object.assign(this.mailboxes[Number(id)]!, { indexed: 0, deadSinceMs: null }),
+      },
+    });
+    void scheduler.run();
+    return scheduler;
+  }
+
+  #run({ mailboxId, purgeDead }: Job): JobOutcome {
+    this.turns.push(Number(mailboxId));
+    const mailbox = this.mailboxes[Number(mailboxId)]!;
+    if (mailbox.isBroken) return { error: workerLost('indexer').data };
+    const indexed = Math.min(1_000, mailbox.messages - mailbox.indexed);
+    mailbox.indexed += indexed;
+    if (purgeDead) mailbox.deadSinceMs = null;
+    return { isDone: mailbox.indexed === mailbox.messages, indexed, verifyFrom: undefined };
+  }
+}
+
+void test('a long tail is indexed within seconds, a short one after minutes, and an empty mailbox never', async () => {
+  const world = new World([{ messages: 3 }, { messages: 60 }, {}]);
+  for (const id of ['0', '1', '2']) world.scheduler.changed(id);
+  await world.pass(10_000);
+  assert.deepEqual(world.turns, [1]);
+  await world.pass(4 * minuteMs);
+  assert.deepEqual([world.turns, world.scheduler.unindexedMessages, world.scheduler.progress()], [[1], 3, null]);
+  await world.pass(7 * hourMs);
+  assert.deepEqual([world.turns, world.scheduler.unindexedMessages, world.scheduler.indexBytes], [[1, 0], 0, 630]);
+});
+
+void test('mailboxes take turns, and a broken one backs off and stops holding its bodies', async () => {
+  const world = new World([{ messages: 100, isBroken: true }, { messages: 3_000 }, { messages: 2_000 }]);
+  await world.pass(22_000);
+  assert.deepEqual(world.turns, [0, 1, 2, 1, 2, 1]);
+  assert.equal(world.scheduler.hurry('0'), true);
+  await world.pass(hourMs);
+  assert.ok(world.turns.length < 20);
+  assert.equal(world.scheduler.hurry('0'), false);
+  assert.equal(world.scheduler.progress()?.failingMailboxes, 1);
+  world.scheduler.request('0');
+  await world.pass(1_000);
+  assert.equal(world.scheduler.requestState('0').error?.code, 'workerLost');
+});
+
+void test('the sweep of 100,000 mailboxes starts late, is paced, and reads each once', async () => {
+  const world = new World(Array.from({ length: 100_000 }, () => ({ messages: 1, indexed: 1 })));
+  await world.pass(14_000);
+  assert.equal(world.reads, 0);
+  await world.pass(11_000);
+  assert.ok(world.reads <= 5_000);
+  for (let round = 0; round < 5; round++) await world.pass(50_000);
+  assert.deepEqual([world.reads, world.turns], [100_000, []]);
+});
+
+void test('nothing runs before the release level, in a lost shard, or during a shortage', async () => {
+  const world = new World([{ messages: 100 }]);
+  world.isSupported = false;
+  await world.pass(minuteMs);
+  Object.assign(world, { isSupported: true, shortage: 'memory' });
+  world.scheduler.request('0');
+  await world.pass(2 * hourMs);
+  assert.equal(world.scheduler.requestState('0').error?.code, 'indexingPaused');
+  assert.equal(world.scheduler.hurry('0'), false);
+  Object.assign(world, { shards: [], shortage: null });
+  await world.pass(hourMs);
+  assert.deepEqual([world.turns, world.scheduler.progress()], [[], null]);
+  world.shards = [0];
+  world.scheduler.gained(0);
+  await world.pass(minuteMs);
+  assert.deepEqual(world.turns, [0]);
+});
+
+const hourlyTroubles: Record<string, (world: World) => unknown> = {
+  restarts: (world) => world.restart(),
+  'a clock that goes back': (world) => world.clock.jump(-1_000 * hourMs),
+  'restarts on a full disk': (world) => Object.assign(world, { shortage: 'disk space' }).restart(),
+  'an indexer that always fails': (world) => Object.assign(world.mailboxes[0]!, { isBroken: true }),
+};
+for (const [name, trouble] of Object.entries(hourlyTroubles)) {
+  void test(`the words of deleted mail are gone within 24 hours, despite ${name}`, async () => {
+    const world = new World([{ messages: 9, indexed: 9, deadSinceMs: new FakeClock().nowMs() }]);
+    for (let hour = 0; hour < 23; hour++) {
+      trouble(world);
+      await world.pass(hourMs);
+    }
+    assert.equal(world.mailboxes[0]!.deadSinceMs, null);
+  });
+}
+
+void test('with the index off, the sweep removes indexes and runs no job', async () => {
+  const world = new World([{ messages: 100, indexed: 9 }], false);
+  await world.pass(hourMs);
+  assert.deepEqual([world.mailboxes[0]!.indexed, world.turns], [0, []]);
+});
+
+void test('indexing gets 2 % of the time in a burst, 20 % when it is late, and all of it afterwards', () => {
+  const clock = new FakeClock();
+  const pace = new Pace(clock);
+  for (let ms = 0; ms < 500; ms++) {
+    pace.count(1);
+    clock.advance(1);
+  }
+  assert.deepEqual([pace.restMs(10), pace.restMs(10, true)], [490, 40]);
+  clock.advance(3_000);
+  assert.ok(pace.restMs(10) < 1);
+});
