@@ -3,7 +3,8 @@
  *
  * A message whose segment is gone or damaged is answered like one that was never indexed, so the result stays complete.
  */
-import type { NumberColumn, StringColumn } from '../index-types.ts';
+import { createdOf, identityFrom, mayHoldAny, takeDocuments } from '../copies.ts';
+import type { DocumentId, NumberColumn, StringColumn } from '../index-types.ts';
 import type { MailboxIndex } from './mailbox-index.ts';
 import {
   evaluate,
@@ -30,7 +31,7 @@ export interface Columns<Numbers extends NumberColumn, Strings extends StringCol
 const viewMessagesAtOnce = 8_192;
 /** Merges that one pass follows. It scans what a further merge takes away. */
 const reloadsMax = 3;
-const emailIdsAtOnce = 50_000;
+const emailIdsAtOnce = 16_384;
 
 export class FolderSearch {
   readonly run: SearchRun;
@@ -134,24 +135,22 @@ export class FolderSearch {
     const { documentIds, savedSeconds } = await this.placement();
     let isFound = false;
     for (let from = 0; from < positions.length; from += emailIdsAtOnce) {
-      const sought = new Map<string | null, number[]>();
+      const wanted = new Map<string, string>();
+      const identities = new Map<number, string>();
       for (const group of rowGroupsOf(this.run, this.view, positions.subarray(from, from + emailIdsAtOnce))) {
-        await group.visit((facts, at) => {
-          const copies = sought.get(facts.strings.emailId) ?? [];
-          copies.push(at);
-          sought.set(facts.strings.emailId, copies);
-          savedSeconds[at] = facts.savedSeconds;
+        await group.visit(({ strings: { emailId, threadId }, numbers, savedSeconds: saved }, at) => {
+          wanted.set(emailId!, createdOf(emailId!));
+          identities.set(at, identityFrom(emailId!, threadId!, numbers.size, numbers.arrival));
+          savedSeconds[at] = saved;
         });
         await this.run.rest();
       }
-      await this.index.eachSegment(segments.toReversed(), async (segment) => {
-        if (sought.size === 0) return;
-        for (const [emailId, documentId] of await segment.documentsOf(sought)) {
-          for (const at of sought.get(emailId) ?? []) documentIds[at] = documentId;
-          sought.delete(emailId);
-          isFound = true;
-        }
+      const found = new Map<string, DocumentId>();
+      await this.index.eachSegment(segments, async (segment) => {
+        if (mayHoldAny(segment.entry, wanted)) await takeDocuments(await segment.reader(), wanted, found);
       });
+      for (const [at, identity] of identities) documentIds[at] = found.get(identity) ?? documentIds[at]!;
+      isFound ||= found.size > 0;
     }
     return isFound;
   }

@@ -4,7 +4,7 @@
  * A segment never changes and its id is random, so its cached parts and results are never stale.
  */
 import type { SegmentEntry } from '../../mailbox/protocol.ts';
-import type { DocumentId, NumberColumn, StringColumn } from '../index-types.ts';
+import type { NumberColumn, StringColumn } from '../index-types.ts';
 import { SegmentReader } from '../segment/reader.ts';
 import { maybe, type MessageTest, type StringTest, type Verdicts, yes } from './plan.ts';
 import type { Group } from './rows.ts';
@@ -21,8 +21,6 @@ export interface Placement {
 type Read = (offset: number, length: number) => Promise<Uint8Array>;
 
 const noSlot = 0xffff_ffff;
-/** Up to here, scanning the column for each id costs less than decoding it. */
-const scannedIdsMax = 8;
 
 /** A segment during one step of a search. It reads nothing for a cached result. */
 export class OpenSegment {
@@ -60,19 +58,6 @@ export class OpenSegment {
       const { positions, isExact } = await find(reader, test);
       return marked(reader.ids.length, positions, isExact ? yes : maybe);
     });
-  }
-
-  /** Returns the documents whose email ids are keys of `sought`. */
-  async documentsOf(sought: ReadonlyMap<string | null, unknown>): Promise<(readonly [string | null, DocumentId])[]> {
-    const reader = await this.reader();
-    if (sought.size <= scannedIdsMax) {
-      let matches = 0;
-      for (const id of sought.keys()) matches += (await reader.match('emailId', id ?? '')).length;
-      if (matches === 0) return [];
-    }
-    return (await reader.strings('emailId')).flatMap((id, slot) =>
-      sought.has(id) ? [[id, reader.ids[slot]!] as const] : [],
-    );
   }
 
   async #result<Value extends ArrayBufferView>(name: string, compute: () => Promise<Value>): Promise<Value> {

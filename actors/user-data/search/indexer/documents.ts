@@ -2,6 +2,7 @@
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../../runtime/base/invariant.ts';
 import { indexBatchBytes, type Message, type SegmentEntry } from '../../mailbox/protocol.ts';
+import { createdOf, identityFrom, mayHoldAny, takeDocuments } from '../copies.ts';
 import { documentOf, factsOf } from '../document.ts';
 import type { DocumentId, Facts } from '../index-types.ts';
 import { encodeText, readText } from '../message-text.ts';
@@ -24,12 +25,8 @@ interface Content {
   readonly text: Awaited<ReturnType<typeof readText>>;
 }
 
-/** An email id starts with its time of creation, so new mail lies outside the ranges of the older segments. */
-const createdOf = (emailId: string): string => emailId.slice(0, 10);
-
-/** Copies keep all of these. The email id alone is not enough, because the `restore` command accepts any. */
 const identityOf = ({ emailId, threadId, sizeBytes, internalDateMs }: Message): string =>
-  `${emailId} ${threadId} ${sizeBytes} ${Math.floor(internalDateMs / 1_000)}`;
+  identityFrom(emailId, threadId, sizeBytes, Math.floor(internalDateMs / 1_000));
 
 export class DocumentBatch {
   readonly texts: KeptText[] = [];
@@ -167,23 +164,9 @@ export class DocumentBatch {
     const unclaimed = this.#segments.filter(({ references = 0, documents }) => references < documents);
     let lookupsLeft = this.#isPass ? lookupsInPassMax : Infinity;
     for (const segment of new Set([...unclaimed, ...this.#segments.toReversed()])) {
-      const [min, max] = segment.created ?? ['', ''];
-      if (![...wanted.values()].some((created) => min <= created && created <= max)) continue;
+      if (!mayHoldAny(segment, wanted)) continue;
       if (segment.deadSinceMs === undefined && lookupsLeft-- <= 0) continue;
-      await this.#rows.withSegment(segment, async (reader) => {
-        const emailIds = await reader.strings('emailId');
-        const found = [...emailIds.keys()].filter((at) => wanted.has(emailIds[at]!));
-        if (found.length === 0) return;
-        const [threadIds, sizes, arrivals] = await Promise.all([
-          reader.strings('threadId'),
-          reader.numbers('size'),
-          reader.numbers('arrival'),
-        ]);
-        for (const at of found) {
-          this.#ids.set(`${emailIds[at]} ${threadIds[at]} ${sizes[at]} ${arrivals[at]}`, reader.ids[at]!);
-          wanted.delete(emailIds[at]!);
-        }
-      });
+      await this.#rows.withSegment(segment, (reader) => takeDocuments(reader, wanted, this.#ids));
     }
   }
 }

@@ -49,11 +49,24 @@ class World {
     const mail = sampleMail({ sizeBytes: raw.length });
     this.#bodies.set(mail.body.hash, raw);
     const message = { ...mail, header: headerFacts(raw).facts, structure: packStructure(structureOf(raw)) };
-    this.box.ask({ kind: 'append', folder, message, flags: [], internalDateMs: arrival * 1_000, fingerprint: null, createFolder: false });
+    this.box.ask({
+      kind: 'append',
+      folder,
+      message,
+      flags: [],
+      internalDateMs: arrival * 1_000,
+      fingerprint: null,
+      createFolder: false,
+    });
   }
 
   async index(keepTextBytesMin = 1_000): Promise<this> {
-    await indexMailbox(this.core, 'box', { clock: this.clock, random: systemRandom, keepTextBytesMin, purgeDead: true });
+    await indexMailbox(this.core, 'box', {
+      clock: this.clock,
+      random: systemRandom,
+      keepTextBytesMin,
+      purgeDead: true,
+    });
     this.calls = [];
     return this;
   }
@@ -84,7 +97,10 @@ function withoutBodies(call: string): void {
 void test('words and sort keys of indexed mail need no row and no body, and a phrase reads only its candidates', async () => {
   const world = await new World().index();
   assert.deepEqual(await world.find(body('PPL')), [1, 2, 4]);
-  const criteria = [{ key: 'size', isReverse: true }, { key: 'subject', isReverse: false }] as const;
+  const criteria = [
+    { key: 'size', isReverse: true },
+    { key: 'subject', isReverse: false },
+  ] as const;
   assert.deepEqual([...(await world.engine.sort(scope, world.view(), all(), criteria))], [3, 2, 1, 0]);
   assert.deepEqual(new Set(world.calls), new Set(['indexState', 'indexBlocks', 'segmentBytes']));
   assert.deepEqual(await world.find({ kind: 'not', condition: body('red apple') }), [2, 3]);
@@ -96,7 +112,10 @@ void test('under an older leader, each body is read once for all terms, and the 
   world.intercept = (call) => {
     if (call.startsWith('index')) throw refused('unknownCommand', 'Unknown.');
   };
-  assert.deepEqual(await world.find(all(body('red'), body('apple'), { kind: 'header', field: 'X-Tag', text: 'pie' })), [4]);
+  assert.deepEqual(
+    await world.find(all(body('red'), body('apple'), { kind: 'header', field: 'X-Tag', text: 'pie' })),
+    [4],
+  );
   assert.equal(world.bodyReads, 4);
   const readsRows = async (): Promise<boolean> => {
     assert.deepEqual(await world.find({ kind: 'header', field: 'Subject', text: 'pear' }), [3]);
@@ -198,7 +217,8 @@ void test('a search ends when its client has gone', async () => {
 void test('only a sort by text has a limit, which applies before anything is read', async () => {
   const world = new World([]);
   const view = { ...world.view(), uids: new Uint32Array(300_001).map((_, at) => at + 1) };
-  const sort = (key: 'from' | 'date'): Promise<unknown> => world.engine.sort(scope, view, all(), [{ key, isReverse: false }]);
+  const sort = (key: 'from' | 'date'): Promise<unknown> =>
+    world.engine.sort(scope, view, all(), [{ key, isReverse: false }]);
   world.intercept = () => Promise.reject(new Error('reads'));
   await assert.rejects(sort('from'), { code: 'tooManyToSort' });
   await assert.rejects(sort('date'), /reads/);
@@ -212,7 +232,10 @@ void test('a repeated search that exceeds the cache finds its first entries and 
     first.set('bulk', key, true, 99_000);
     first.set('result', `r${key}`, true, 1_000);
   }
-  assert.deepEqual(keys.filter((key) => second.get('bulk', key)), keys.slice(0, 7));
+  assert.deepEqual(
+    keys.filter((key) => second.get('bulk', key)),
+    keys.slice(0, 7),
+  );
   assert.ok(keys.every((key) => second.get('result', `r${key}`)));
   assert.equal(cache.share('another').get('bulk', '0'), undefined);
 });
