@@ -62,8 +62,10 @@ export interface Settings {
   readonly roundTripMs: number;
   /** backup: the size of the stored mail, in units of 10^9 bytes. */
   readonly gigabytes: number;
-  /** storage-disk, storage-cpu: the directory of the SpamAssassin corpus. */
+  /** search, storage-disk, storage-cpu: the directory of the SpamAssassin corpus. */
   readonly corpus: string;
+  /** search: a second mailbox of ours has this many times the messages. */
+  readonly scale: number;
   /** smtp-out: ours signs with DKIM what is submitted. */
   readonly signs: boolean;
   /** smtp-out: how Postfix's queue is held while it fills. */
@@ -115,7 +117,8 @@ export const usage = `npm run bench -- <scenario> [flags]
   --entries 50              campaign: recipients per SendBulkEmail call
   --round-trip 200          round-trips: milliseconds between regions and back; --mails (10): messages of each kind
   --gigabytes 0.5           backup, object-storage: size of the stored mail
-  --corpus DIR              storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
+  --corpus DIR              search, storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
+  --scale 10                search: also measure Ringpost with this many times the --messages (60460)
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
   --signed                  smtp-out, cost: Ringpost signs with DKIM (the peer does not)
   --without-ringpost        load only the peers
@@ -166,6 +169,7 @@ const flags = {
   entries: { type: 'string', default: '50' },
   'round-trip': { type: 'string', default: '200' },
   gigabytes: { type: 'string', default: '0.5' },
+  scale: { type: 'string' },
   corpus: { type: 'string', default: '' },
   signed: { type: 'boolean', default: false },
   'postfix-hold': { type: 'string', default: 'defer' },
@@ -253,6 +257,7 @@ export function parseSettings(
     roundTripMs: number('--round-trip', values['round-trip'], 2, 2000),
     gigabytes: number('--gigabytes', values.gigabytes, 0.001, 1000),
     corpus: values.corpus,
+    scale: Math.round(number('--scale', values.scale ?? '1', 1, 100)),
     signs: values.signed,
     postfixHold: oneOf('--postfix-hold', values['postfix-hold'], ['defer', 'stop'] as const),
     json: values.json,
@@ -277,6 +282,7 @@ const scenariosByFlag: Readonly<Record<string, readonly string[]>> = {
   'slow-clock': ['cluster-scaling'],
   'without-roles': ['cluster-scaling'],
   content: ['cluster-scaling', 'cost', 'failover', 'small-machine', 'emulation-check'],
+  scale: ['search'],
   memory: ['small-machine'],
   backup: ['small-machine'],
   rest: ['cost', 'small-machine'],

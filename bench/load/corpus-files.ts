@@ -1,7 +1,8 @@
 /** Reads real mail: one message per file, in subdirectories with "spam" or "ham" in their names. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { withCrlf } from '../../actors/admin/mailbox/mail-files/file-message.ts';
+import { BenchUsageError } from '../settings.ts';
 
 export interface CorpusFile {
   /** Relative to the corpus. */
@@ -19,4 +20,11 @@ export function readCorpusFiles(root: string): CorpusFile[] {
       const text = readFileSync(join(root, path), 'latin1').replace(/^From .*\n/, '');
       return { path, bytes: withCrlf(Buffer.from(text, 'latin1')) };
     });
+}
+
+/** Returns the messages of `--corpus`. @throws {BenchUsageError} */
+export function corpusMessages(corpus: string): Buffer[] {
+  const files = existsSync(corpus) && statSync(corpus).isDirectory() ? readCorpusFiles(corpus) : [];
+  if (files.length > 0) return files.map(({ bytes }) => Buffer.from(bytes));
+  throw new BenchUsageError(`--corpus must be a directory with subdirectories such as easy-ham-1, not "${corpus}".`);
 }

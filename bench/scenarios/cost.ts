@@ -18,6 +18,7 @@ import type { ReportTable, Verdict } from '../report.ts';
 import { checkoutsOf } from '../scaling/checkouts.ts';
 import type { Checkout } from '../scaling/measure.ts';
 import { tailMs } from '../scaling/slow-clock.ts';
+import { measureIndexing, runOn } from '../search/indexing.ts';
 import type { Settings } from '../settings.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
 import { spawnSink } from '../sink/spawn.ts';
@@ -25,7 +26,7 @@ import { clusterLoad } from './cluster-load.ts';
 import { electionsOf, lookAtNodes } from './node-costs.ts';
 import { outboundOf, submissionLoad } from './outbound-round.ts';
 import type { Scenario } from './scenario.ts';
-import { makeDataDir, removeDataDir, withSimultaneousServers } from './servers.ts';
+import { makeDataDir, removeDataDir, withServer, withSimultaneousServers } from './servers.ts';
 
 const sampleEveryMs = 100;
 /** The wait after the warm-up and after the last round, for work that a node defers by seconds. */
@@ -72,6 +73,7 @@ export const cost: Scenario = {
       verdicts.push(...(await measureReceiving(run, nodes)));
       if (nodes === 1) await measureSending(run);
     }
+    if (settings.nodes.includes(1)) tables.push(await indexingTable({ ...settings, nodes: [1] }, progress));
     return { servers: versions.map((version) => `ringpost ${version}`), tables, verdicts, data };
   },
 };
@@ -140,6 +142,22 @@ function measureReceiving(run: Run, nodes: number): Promise<Verdict[]> {
     return [
       { holds: sum(counts) === 0, text: `${what}: ${counts.join(' and ')} elections or leader transfers (target: 0)` },
     ];
+  });
+}
+
+/** Indexing waits until a burst is over, so the rounds of receiving see little of it. */
+function indexingTable(settings: Settings, progress: Run['progress']): Promise<ReportTable> {
+  progress('indexing');
+  return withServer(settings, 'ringpost', 1, async (server) => {
+    await runOn(server, 'set', 'search.index', 'off');
+    const load = { ...clusterLoad({ ...settings, recipients: 1 }), mails: settings.mails * settings.rounds };
+    mustBeClean('indexing', await runLoad({ ...load, host: '127.0.0.1', port: server.smtpPort }));
+    const { cpuUsPerMessage, coreUsPerMessage, bytesPerMessage, peakMib } = await measureIndexing(server);
+    return {
+      title: 'indexing of one mailbox on 1 node, this checkout',
+      heads: ['CPU µs per message', 'of that, core thread', 'index bytes per message', 'MiB, peak'],
+      rows: [[cpuUsPerMessage, coreUsPerMessage, bytesPerMessage, peakMib]],
+    };
   });
 }
 

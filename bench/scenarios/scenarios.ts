@@ -26,6 +26,7 @@ import { restart } from './restart.ts';
 import { roundTrips } from './round-trips.ts';
 import type { Scenario } from './scenario.ts';
 import { smallMachine } from './small-machine.ts';
+import { search, searchBurst } from './search.ts';
 import { smtpChecks } from './smtp-checks.ts';
 import { smtpIn } from './smtp-in.ts';
 import { smtpOut } from './smtp-out.ts';
@@ -45,6 +46,8 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['imap', imap],
   ['imap-large', imapLarge],
   ['imap-idle', imapIdle],
+  ['search', search],
+  ['search-burst', searchBurst],
   ['logins', logins],
   ['log-shipping', logShipping],
   ['restart', restart],

@@ -4,7 +4,7 @@
  * Two nodes receive the same messages at the same time, so that noise affects them alike. One of them uses neither.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { nodeProgram } from '../../drill/harness/child.ts';
@@ -13,13 +13,13 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { pause } from '../../drill/harness/wait.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
 import { formatStoreKey, generateStoreKey } from '../../runtime/store/sealing/store-key.ts';
-import { readCorpusFiles } from '../load/corpus-files.ts';
+import { corpusMessages } from '../load/corpus-files.ts';
 import { benchAddress } from '../load/recipients.ts';
 import { ringpostVersion } from '../measure/machine.ts';
 import { median } from '../measure/medians.ts';
 import { ringpostProgram } from '../peers/ringpost-cli.ts';
 import type { RunningServer } from '../peers/server.ts';
-import { BenchUsageError, type Settings } from '../settings.ts';
+import type { Settings } from '../settings.ts';
 import { targets } from '../targets.ts';
 import type { Scenario } from './scenario.ts';
 import { costOf, makeDataDir, removeDataDir, withServer } from './servers.ts';
@@ -36,7 +36,7 @@ export const storageDisk: Scenario = {
   what: 'bytes on disk per byte of the mail in --corpus, with and without encryption and compression',
   defaults,
   async run(settings, progress) {
-    const messages = messagesOf(settings);
+    const messages = corpusMessages(settings.corpus);
     const rows = await withPair(settings, (pair) => {
       progress(`delivering ${messages.length} messages`);
       return Promise.all(pair.map((server) => measureDisk(server, messages, settings)));
@@ -57,7 +57,7 @@ export const storageCpu: Scenario = {
   what: 'CPU per message of --corpus with encryption and compression, against neither',
   defaults,
   async run(settings, progress) {
-    const messages = messagesOf(settings);
+    const messages = corpusMessages(settings.corpus);
     const rounds: { offUs: number; onUs: number; percent: number }[] = [];
     await withPair(settings, async (pair) => {
       // The rounds divide the corpus evenly, because a repeated body is stored once. The first only warms up the compiler.
@@ -86,12 +86,6 @@ export const storageCpu: Scenario = {
 };
 
 const servers = (): string[] => [`ringpost ${ringpostVersion()}`];
-
-function messagesOf({ corpus }: Settings): Buffer[] {
-  const files = existsSync(corpus) && statSync(corpus).isDirectory() ? readCorpusFiles(corpus) : [];
-  if (files.length > 0) return files.map(({ bytes }) => Buffer.from(bytes));
-  throw new BenchUsageError(`--corpus must be a directory with subdirectories such as easy-ham-1, not "${corpus}".`);
-}
 
 async function withPair<Result>(settings: Settings, use: (pair: Pair) => Promise<Result>): Promise<Result> {
   const directory = makeDataDir(settings, 'ringpost');
