@@ -41,6 +41,7 @@ export default {
   },
   lifeCycle: async () => [
     (await import('../../actors/admin/mailbox/mail-holding.ts')).mailHolding,
+    (await import('../../actors/admin/mailbox/mail-holding.ts')).metadataHolding,
     (await import('../../actors/admin/mailbox/recovery/holdings.ts')).deletedMailHolding,
   ],
 } satisfies Feature;

@@ -17,9 +17,12 @@ import { idle } from './commands/idle.ts';
 import { list, lsub } from './commands/list.ts';
 import { login } from './commands/login.ts';
 import { logout } from './commands/logout.ts';
+import { getMetadata, setMetadata } from './commands/metadata.ts';
 import { namespace } from './commands/namespace.ts';
 import { check, noop } from './commands/noop.ts';
+import { notify } from './commands/notify.ts';
 import { getQuota, getQuotaRoot, setQuota } from './commands/quota.ts';
+import { replace } from './commands/replace.ts';
 import { search } from './commands/search.ts';
 import { examine, select } from './commands/select.ts';
 import { sort } from './commands/sort.ts';
@@ -53,6 +56,9 @@ export const commands: ReadonlyMap<string, Command> = new Map([
   ['ESEARCH', esearch],
   ['APPEND', append],
   ['IDLE', idle],
+  ['NOTIFY', notify],
+  ['GETMETADATA', getMetadata],
+  ['SETMETADATA', setMetadata],
   ['GETQUOTA', getQuota],
   ['GETQUOTAROOT', getQuotaRoot],
   ['SETQUOTA', setQuota],
@@ -74,4 +80,5 @@ export const commands: ReadonlyMap<string, Command> = new Map([
   ['STORE', store],
   ['COPY', copy],
   ['MOVE', move],
+  ['REPLACE', replace],
 ]);

@@ -11,6 +11,7 @@ import type { LoginLog } from '../listener/login-log.ts';
 import type { MailMemory } from '../listener/mail-memory.ts';
 import type { EdgeLog } from '../smtp/dialogue.ts';
 import type { FlagResponses } from './flag-responses.ts';
+import type { Notifier } from './notify/notifier.ts';
 import type { ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import type { NumberRange, SelectedFolder } from './mirror/selected-folder.ts';
@@ -78,7 +79,11 @@ export interface Dialogue {
   /** Null before the log-in. */
   account: Account | null;
   selection: Selection | null;
+  /** Null without NOTIFY SET. Setting it stops the previous one. */
+  notifier: Notifier | null;
 
+  /** Makes a session that waits for input check its notifier. */
+  wake(): void;
   enable(extension: Extension): void;
   /** An untagged answer without its `* ` and line end, as a byte string (`syntax/response.ts`). */
   untagged(text: string): void;
@@ -115,6 +120,10 @@ export interface UpdateOptions {
   /** Of a changed message: false when the client knows it already. */
   readonly isNews?: (sequence: number) => boolean;
   readonly withUid?: boolean;
+  /** Announces new messages even while an expunge is withheld. */
+  readonly mustAdd?: boolean;
+  /** Leaves changes of flags for a later call. */
+  readonly withholdsFlags?: boolean;
 }
 
 /** Thrown where a session waits for a client that is gone, or that is let go. */

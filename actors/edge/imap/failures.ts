@@ -21,6 +21,7 @@ const codes: ReadonlyMap<string, string> = new Map([
   ['tooManyFolderRights', 'LIMIT'],
   ['tooManyChanges', 'LIMIT'],
   ['tooManyShares', 'LIMIT'],
+  ['tooMuchMetadata', 'METADATA TOOMANY'],
   ['featureOff', 'UNAVAILABLE'],
   ['folderSpent', 'LIMIT'],
   ['overQuota', 'OVERQUOTA'],

@@ -9,6 +9,8 @@ import type { ArgumentReader } from './syntax/argument-reader.ts';
 const plainKinds = ['selected', 'selected-delayed', 'inboxes', 'personal', 'subscribed'] as const;
 const namingKinds = ['subtree', 'subtree-one', 'mailboxes'] as const;
 
+type FolderPlace = Pick<ListedFolder['folder'], 'mailboxId' | 'folderId'>;
+
 export interface MailboxFilter {
   readonly kind: (typeof plainKinds | typeof namingKinds)[number];
   /** Folder names, in which `*` and `%` are no wildcards. Empty for the kinds that take none. */
@@ -31,9 +33,12 @@ export function readMailboxFilter(reader: ArgumentReader): MailboxFilter {
 
 /** Lists the folders with the right `l`. Other mailboxes are queried only if a filter can match there. */
 export function listingFor(dialogue: Dialogue, filters: readonly MailboxFilter[]): Promise<Listing> {
+  return listFolders(dialogue, reachesSharedFolders(filters) ? ['*'] : []);
+}
+
+export function reachesSharedFolders(filters: readonly MailboxFilter[]): boolean {
   const isShared = (name: string): boolean => foldName(name).split('/', 1)[0] === foldName(sharedRoot);
-  const reachesShared = filters.some(({ kind, names }) => kind === 'subscribed' || names.some(isShared));
-  return listFolders(dialogue, reachesShared ? ['*'] : []);
+  return filters.some(({ kind, names }) => kind === 'subscribed' || names.some(isShared));
 }
 
 /** Returns a test for the folders that at least one of the filters names. The caller checks the right `r`. */
@@ -41,7 +46,7 @@ export function filterTest(
   dialogue: Dialogue,
   filters: readonly MailboxFilter[],
   subscriptions: Listing['subscriptions'],
-): (listed: ListedFolder) => boolean {
+): (listed: { readonly name: string; readonly folder: FolderPlace }) => boolean {
   const kinds = new Set(filters.map(({ kind }) => kind));
   const namesOf = (...wanted: readonly MailboxFilter['kind'][]): ReadonlySet<string> =>
     new Set(filters.flatMap(({ kind, names }) => (wanted.includes(kind) ? names.map(foldName) : [])));
@@ -62,6 +67,6 @@ export function filterTest(
   };
 }
 
-export function isSelected({ selection }: Dialogue, { mailboxId, folderId }: ListedFolder['folder']): boolean {
+export function isSelected({ selection }: Dialogue, { mailboxId, folderId }: FolderPlace): boolean {
   return selection?.folder.mailboxId === mailboxId && selection.folder.folderId === folderId;
 }

@@ -170,6 +170,8 @@ class MessageWriter {
         return `MODSEQ (${folder.modSeqAt(number)})`;
       case 'internalDate':
         return `INTERNALDATE ${formatDateTime(message.internalDateMs)}`;
+      case 'saveDate':
+        return `SAVEDATE ${formatDateTime(message.savedMs ?? message.internalDateMs)}`;
       case 'size':
         return `RFC822.SIZE ${message.sizeBytes}`;
       case 'emailId':

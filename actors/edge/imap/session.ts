@@ -18,6 +18,8 @@ import type { Connection, ConnectionHost } from '../listener/connection.ts';
 import { capabilitiesOf } from './capabilities.ts';
 import { commands } from './command-table.ts';
 import { appendMail } from './commands/append.ts';
+import { reportExpunges } from './commands/expunge.ts';
+import { replacing } from './commands/replace.ts';
 import {
   type Account,
   type Command,
@@ -29,6 +31,7 @@ import {
   SessionOver,
 } from './dialogue.ts';
 import { failureText } from './failures.ts';
+import type { Notifier } from './notify/notifier.ts';
 import { highestModSeqCode, updateLines } from './update-lines.ts';
 import { updateRecent } from './recent-messages.ts';
 import { confirmRights, confirmRightsOrLeave, rightsAgeMsMax } from './sharing/selection-rights.ts';
@@ -58,6 +61,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   account: Account | null = null;
   tag = '*';
   #selection: Selection | null = null;
+  #notifier: Notifier | null = null;
   #enabled: Set<Extension> | null = null;
   readonly #facts: SessionFacts;
   readonly #connection: Connection;
@@ -89,7 +93,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   async serve(): Promise<void> {
     this.untagged(`OK [CAPABILITY ${capabilitiesOf(this)}] ${this.edge.hostname} Ringpost`);
     try {
-      for (;;) await this.#deal(await this.#next());
+      for (;;) await this.#deal(await this.#next('command'));
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       if (error instanceof SessionOver) return;
@@ -140,6 +144,22 @@ export class ImapSession implements Dialogue, ConnectionHost {
     this.#selection = this.#isOver ? null : selection;
     // The client went while its folder was being opened, and nobody else would close it.
     if (this.#isOver) selection?.folder.close();
+    this.#notifier?.follow(this.#selection);
+  }
+
+  get notifier(): Notifier | null {
+    return this.#notifier;
+  }
+
+  set notifier(notifier: Notifier | null) {
+    this.#notifier?.stop();
+    this.#notifier = this.#isOver ? null : notifier;
+    if (this.#isOver) notifier?.stop();
+    else notifier?.follow(this.#selection);
+  }
+
+  wake(): void {
+    this.#wake();
   }
 
   get options(): AskOptions {
@@ -178,7 +198,11 @@ export class ImapSession implements Dialogue, ConnectionHost {
   }
 
   async rest(): Promise<void> {
-    if (this.#connection.isFull && !(await this.#connection.drained())) throw new SessionOver();
+    if (this.#connection.isFull) {
+      const sinceMs = this.edge.clock.monotonicMs();
+      if (!(await this.#connection.drained())) throw new SessionOver();
+      this.#notifier?.noteStall(this.edge.clock.monotonicMs() - sinceMs);
+    }
     if (this.#isOver) throw new SessionOver();
     if (this.#hasStaleRights()) await confirmRightsOrLeave(this);
     const { clock } = this.edge;
@@ -190,7 +214,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   async askLine(text: string): Promise<string> {
     this.#stream.expectLine();
     this.#connection.write(`+ ${text}\r\n`);
-    const input = await this.#next();
+    const input = await this.#next('line');
     if (input.kind === 'line') return input.text;
     throw new BadSyntax(input.kind === 'bad' ? input.text : 'Expected a continuation line');
   }
@@ -200,6 +224,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
     const selection = this.#selection;
     if (selection === null || this.#connection.isFull) return;
     if (selection.rightsReadMs !== null) this.send(selection.flags.takeAnnouncement());
+    const { lastUid } = selection.folder;
     let characters = 0;
     for (const line of updateLines(selection, options, this.enabled)) {
       this.send(line);
@@ -208,6 +233,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
       characters = 0;
       await this.rest();
     }
+    if (this.#notifier !== null) await this.#notifier.sendNewMessages(selection, lastUid + 1);
     if (this.enabled.has('IMAP4REV2')) return;
     const recent = await updateRecent(this, selection);
     if (recent !== selection.reportedRecent) this.untagged(`${recent} RECENT`);
@@ -260,6 +286,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   closed(): void {
     this.#isOver = true;
     this.selection = null;
+    this.notifier = null;
     this.#facts.forget(this);
     this.#wake();
   }
@@ -285,7 +312,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   // ---- within ----------------------------------------------------------------------------------------------------
 
   /** @throws {SessionOver} */
-  async #next(): Promise<Input> {
+  async #next(awaited: 'command' | 'line' | 'upload'): Promise<Input> {
     for (;;) {
       if (this.#isOver) throw new SessionOver();
       const input = this.#stream.next();
@@ -312,6 +339,11 @@ export class ImapSession implements Dialogue, ConnectionHost {
       this.#connection.resume();
       // Since the last input that was whole: who sends a byte now and then keeps a session no longer than who sends none.
       this.#waitsSinceMs ??= this.edge.clock.monotonicMs();
+      if (this.#notifier?.isDue === true && awaited !== 'upload') {
+        // After the login, only IDLE waits for a line.
+        await this.#notifier.push(awaited === 'line');
+        continue;
+      }
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -324,11 +356,14 @@ export class ImapSession implements Dialogue, ConnectionHost {
         await this.#run(input.command);
         break;
       case 'upload': {
-        const { tag } = input.command;
+        const { tag, name, isUid } = input.command;
         this.#isUploading = true;
-        await this.#answer(tag, 'APPEND', async () => {
-          const said = await appendMail(this, input, this.#stream, () => this.#next());
+        await this.#answer(tag, name, async () => {
+          const steps = name === 'REPLACE' ? replacing(this, isUid) : undefined;
+          const said = await appendMail(this, input, this.#stream, () => this.#next('upload'), steps);
           await confirmRightsOrLeave(this);
+          if (steps !== undefined && this.#selection !== null)
+            return await reportExpunges(this, this.#selection, isUid, said);
           await this.sendUpdates({ mayExpunge: true });
           return said;
         });

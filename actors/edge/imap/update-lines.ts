@@ -5,10 +5,11 @@ import { formatRanges, rangesOf } from './syntax/sequence-set.ts';
 /** Applies the changes to the session's view: from here on the sequence numbers are the new ones. */
 export function* updateLines(
   selection: Selection,
-  { mayExpunge, isNews, withUid = false }: UpdateOptions,
+  options: UpdateOptions,
   enabled: ReadonlySet<Extension>,
 ): Iterable<string> {
-  const { expunged, vanished, exists, flags } = selection.folder.refresh({ mayExpunge });
+  const { isNews, withUid = false } = options;
+  const { expunged, vanished, exists, flags } = selection.folder.refresh(options);
   if (enabled.has('QRESYNC')) {
     if (vanished.length > 0) yield `* VANISHED ${formatRanges(rangesOf(vanished))}\r\n`;
   } else for (const number of expunged) yield `* ${number} EXPUNGE\r\n`;

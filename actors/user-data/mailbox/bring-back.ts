@@ -12,7 +12,7 @@ import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
 import { folderNamed, parseSpecialUse } from './folders.ts';
 import { addMessage } from './messages.ts';
-import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
+import { countFolderChange, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import {
   type MailboxAnswers,
   type MailboxCommand,
@@ -69,6 +69,7 @@ function restoreUse(box: OpenMailbox, folder: OpenFolder, use: string | null): v
   // Delivery prefers the default name, so this folder would draw new mail away from the one that clients know.
   if (defaultFolders.get(pathOf(box, folder)) === use && findSpecialFolder(box, use) !== null) return;
   folder.row.specialUse = use;
+  countFolderChange(box.head);
   box.changed(folder);
 }
 

@@ -209,7 +209,11 @@ function record(turn: Turn, message: IncomingMessage, kind: string, detail: Acto
   });
 }
 
-export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'append' }): MailboxAnswers['append'] {
+export function append(
+  turn: Turn,
+  command: MailboxCommand & { readonly kind: 'append' },
+  { isExemptFromQuota = false } = {},
+): MailboxAnswers['append'] {
   const { message, keptUid } = command;
   const box = openMailbox(turn);
   const known = knownDelivery(box, command.fingerprint);
@@ -224,7 +228,7 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
   }
   const flags = normaliseFlags(command.flags);
   const folder = appendFolder(box, command);
-  checkRoom(box.head, message.body.sizeBytes);
+  if (!isExemptFromQuota) checkRoom(box.head, message.body.sizeBytes);
   const content = contentOf(box, message, new Uint8Array(0), '');
   const wanted = keptUid !== undefined && canKeepUid(folder.row, keptUid.source, keptUid.uid) ? keptUid.uid : undefined;
   const uid = addMessage(box, folder, { ...content, flags, internalDateMs: command.internalDateMs }, wanted);

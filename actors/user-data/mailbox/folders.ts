@@ -10,7 +10,8 @@ import { messagesPerTurnMax, rowBytes, rowsKept, runBulk } from './bulk.ts';
 import { childOf, depthMax, foldName, fullNameOf, parseFolderName } from './folder-names.ts';
 import { freshUidValidity, renewIfShared } from './kept-uids.ts';
 import { removeMessage } from './messages.ts';
-import { findMailbox, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
+import { forgetFolderMetadata } from './metadata.ts';
+import { countFolderChange, findMailbox, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import type { FolderId, MailboxCommand } from './protocol.ts';
 import {
   badFolderName,
@@ -22,7 +23,7 @@ import {
   tooMuchDeletedMail,
 } from './refusals.ts';
 import { adoptRetention, isKeptFull, keepMessage } from './retention.ts';
-import { forgetRights, inheritRights } from './rights.ts';
+import { forgetRights, grants, inheritRights } from './rights.ts';
 import { folderNameKey, inboxId, type MessageRow, rootId, sweepKey, type SweepRow } from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
@@ -69,6 +70,7 @@ export function newFolder(box: OpenMailbox, parentId: FolderId, name: string, sp
   if (head.folders >= foldersMax) throw tooManyFolders();
   inheritRights(turn, parentId, head.nextFolderId);
   head.folders++;
+  countFolderChange(head);
   const id = head.nextFolderId++;
   turn.put(folderNameKey(parentId, foldName(name)), id);
   return box.addFolder(id, {
@@ -103,6 +105,7 @@ export function renameFolder(turn: Turn, { folderId, name }: Command<'renameFold
   turn.put(folderNameKey(parentId, foldName(own)), folderId);
   folder.row.parentId = parentId;
   folder.row.name = own;
+  countFolderChange(box.head);
   if (box.head.hasAdoptedUids === true) for (const id of levels.flat()) renewIfShared(box, id);
   box.changed(folder);
   box.save();
@@ -119,7 +122,9 @@ export function deleteFolder(
   // RFC 9051 §6.3.5 leaves the choice; without them the names below would hang in the air.
   if (turn.range({ prefix: ['fn', folderId], limit: 1 }).length > 0) throw folderHasChildren();
   turn.delete(folderNameKey(folder.row.parentId, foldName(folder.row.name)));
+  forgetFolderMetadata(box, folderId, grants(turn));
   forgetRights(turn, folderId);
+  countFolderChange(box.head);
   if (folder.row.messages === 0) {
     box.dropFolder(folder);
   } else {

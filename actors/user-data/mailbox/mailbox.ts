@@ -34,6 +34,7 @@ import { commitIndex, dropIndex, pruneIndex, stageSegment } from './index-comman
 import { awaitsIndex, indexBlocks, indexState, keptTexts, segmentBytes } from './index-queries.ts';
 import { adoptUidNext, adoptUids } from './kept-uids.ts';
 import { leaps } from './messages.ts';
+import { metadata, metadataVersions, setMetadata } from './metadata.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
 import { addAddress, create, purge, purgeOn, purgeTimer, removeAddress, setQuota } from './provision.ts';
 import {
@@ -47,6 +48,7 @@ import {
   summary,
 } from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
+import { replace } from './replace.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
 import { isIndexKey } from './rows.ts';
@@ -60,6 +62,8 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   deliver,
   append,
   appendMany,
+  replace,
+  setMetadata,
   claimRecent,
   setFlags,
   copy: transfer,
@@ -125,6 +129,8 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   script,
   filter,
   filterMarks,
+  metadata,
+  metadataVersions,
   listing,
   grants,
   sharedFolders,

@@ -45,8 +45,9 @@ export const leaps = {
   h(head: HeadRow): HeadRow {
     const modSeq = head.modSeq + leap;
     const skippedUids = (head.skippedUids ?? 0) + leap;
+    const folderChanges = (head.folderChanges ?? 0) + leap;
     // The lost messages have no tombstones. A client that resynchronizes must be told of every absent UID.
-    return { ...head, modSeq, forgottenModSeq: modSeq, recoveredModSeq: modSeq, skippedUids };
+    return { ...head, modSeq, forgottenModSeq: modSeq, recoveredModSeq: modSeq, skippedUids, folderChanges };
   },
 };
 

@@ -81,6 +81,11 @@ export class OpenMailbox {
   }
 }
 
+/** Changes the head, which wakes the sessions that follow the list of folders. Leaves `save` to the caller. */
+export function countFolderChange(head: Mutable<HeadRow>): void {
+  head.folderChanges = (head.folderChanges ?? 0) + 1;
+}
+
 /** @throws {OperationError} `noSuchMailbox` */
 export function openMailbox(turn: Turn): OpenMailbox {
   const box = findMailbox(turn);

@@ -6,6 +6,7 @@ import type { HeaderFacts, IncomingMessage, Recipient } from '../../mail/message
 import type { PackedStructure } from '../../mail/mime/packed.ts';
 import type { FilterAnswers, FilterCommand, FilterQuery } from './filter-protocol.ts';
 import type { BlockPage, IndexAnswers, IndexCommand, IndexQuery } from './index-protocol.ts';
+import type { MetadataAnswers, MetadataCommand, MetadataQuery } from './metadata-protocol.ts';
 import type { Rights, RightsAnswers, RightsCommand, RightsQuery } from './rights-protocol.ts';
 import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
@@ -49,6 +50,7 @@ export {
   type SharedName,
   type ShareLink,
 } from './rights-protocol.ts';
+export { isSharedEntry, type MetadataEntry, metadataLimits, type MetadataVersions } from './metadata-protocol.ts';
 export {
   digestOfBody,
   type Origin,
@@ -205,6 +207,7 @@ export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'mod
 export type MailboxCommand =
   | SyncCommand
   | IndexCommand
+  | MetadataCommand
   | FilterCommand
   | RightsCommand
   /** `quotaBytes` 0: no limit. Who asks takes it from the setting `mailbox.quotaBytes` where nobody said otherwise. */
@@ -233,6 +236,17 @@ export type MailboxCommand =
     }
   /** Adds all messages or none. They must fit into one turn. */
   | { readonly kind: 'appendMany'; readonly folder: string; readonly messages: readonly AppendedMessage[] }
+  /** The ids name the original, which may be in another mailbox. It is kept as in `expunge`. Needs the level 0.2.0. */
+  | {
+      readonly kind: 'replace';
+      readonly replacement: MailboxCommand & { readonly kind: 'append' };
+      readonly mailboxId: string;
+      readonly folderId: FolderId;
+      readonly uid: Uid;
+      readonly emailId: string;
+      readonly keepMs?: number;
+      readonly keptQuotasMax?: number;
+    }
   /** Moves the \Recent boundary up to `uid`, and answers with the previous boundary. */
   | { readonly kind: 'claimRecent'; readonly folderId: FolderId; readonly uid: Uid }
   | {
@@ -317,6 +331,7 @@ interface Progress {
 export type MailboxQuery =
   | SyncQuery
   | IndexQuery
+  | MetadataQuery
   | FilterQuery
   | RightsQuery
   | { readonly kind: 'summary'; readonly withAddresses?: true }
@@ -384,7 +399,7 @@ export type MailboxNotice =
       readonly store: SharedStore;
       readonly isKept: boolean;
     }
-  /** Another mailbox has stored these messages for a MOVE. */
+  /** Another mailbox has stored these messages for a MOVE, or a replacement of them. */
   | {
       readonly kind: 'movedOut';
       readonly folderId: FolderId;
@@ -398,7 +413,7 @@ export interface Uids {
   readonly uidValidity: number;
 }
 
-export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswers, IndexAnswers {
+export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswers, IndexAnswers, MetadataAnswers {
   create: { readonly created: boolean };
   /** `mailId` of the first delivery when this is a resend of it. */
   deliver: { readonly uid: Uid; readonly folderId: FolderId; readonly mailId: string; readonly resend: boolean };
@@ -411,6 +426,8 @@ export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswer
     readonly isGone: boolean;
   };
   appendMany: readonly MailboxAnswers['append'][];
+  /** Null if the original is gone. Nothing is stored then. */
+  replace: MailboxAnswers['append'] | null;
   claimRecent: RecentBoundary;
   recentBoundary: RecentBoundary;
   setFlags: { readonly changed: readonly Uid[]; readonly modified: readonly Uid[]; readonly modSeq: ModSeq };

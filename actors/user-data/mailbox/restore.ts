@@ -63,6 +63,7 @@ async function advanceCounters(actor: RestoredActor): Promise<void> {
   if (stored === undefined) return;
   const head: Mutable<HeadRow> = { ...stored };
   head.modSeq += sizeOfGap(modSeqGap, lag);
+  head.folderChanges = (head.folderChanges ?? 0) + sizeOfGap(modSeqGap, lag);
   head.skippedUids = (head.skippedUids ?? 0) + sizeOfGap(uidGap, lag);
   head.nextFolderId += sizeOfGap(folderIdGap, lag);
   head.lastUidValidity = Math.max(head.lastUidValidity, Math.floor(nowMs / 1000)) + sizeOfGap(uidValidityGap, lag);

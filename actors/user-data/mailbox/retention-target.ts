@@ -13,7 +13,12 @@ export interface RetentionSources {
   readonly isSupported: () => boolean;
 }
 
-const deletions: ReadonlySet<string> = new Set<MailboxCommand['kind']>(['expunge', 'deleteFolder', 'copyIn']);
+const deletions: ReadonlySet<string> = new Set<MailboxCommand['kind']>([
+  'expunge',
+  'deleteFolder',
+  'copyIn',
+  'replace',
+]);
 const principal = { kind: 'node', id: 'settings' } as const;
 
 export function withRetention(target: CoreTarget, { settings, isSupported }: RetentionSources): CoreTarget {

@@ -7,6 +7,7 @@
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { childOf, parseFolderName } from './folder-names.ts';
+import { forgetAccountMetadata } from './metadata.ts';
 import { type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import type { FolderId, MailboxAnswers, MailboxCommand, MailboxQuery } from './protocol.ts';
 import { folderOf, folders } from './queries.ts';
@@ -82,8 +83,13 @@ const isEmpty = (grant: GrantRow): boolean => grant.rights === '' && grant.folde
 
 function store(turn: Turn, accountId: string, grant: GrantRow, passedOn: readonly PassedOnRights[]): void {
   const { rights, folders: entries } = grant;
-  if (isEmpty(grant)) turn.delete(grantKey(accountId));
+  if (isEmpty(grant)) removeGrant(turn, accountId);
   else turn.put(grantKey(accountId), { rights, folders: entries, ...(passedOn.length > 0 && { passedOn }) });
+}
+
+function removeGrant(turn: Turn, accountId: string): void {
+  turn.delete(grantKey(accountId));
+  forgetAccountMetadata(turn, accountId);
 }
 
 /** Changes the head, which wakes the sessions that idle in this mailbox. */
@@ -95,7 +101,7 @@ function announce(box: OpenMailbox): void {
 export function revokeRights(turn: Turn, { accountId }: Command<'revokeRights'>): MailboxAnswers['revokeRights'] {
   const box = openMailbox(turn);
   if (grantOf(turn, accountId) === null) return { revoked: false };
-  turn.delete(grantKey(accountId));
+  removeGrant(turn, accountId);
   announce(box);
   return { revoked: true };
 }

@@ -62,6 +62,8 @@ export const adoptedKey = (uidValidity: number, nameDigest: string): Key => ['v'
 export const linkKey = (link: string): Key => ['sl', link];
 /** A message of another server -> where it was stored. */
 export const originKey = (link: string, id: OriginId): Key => ['so', link, ...id];
+/** The annotations of a folder: the private ones of an account, or the shared ones. */
+export const metadataKey = (accountId: string, folderId: FolderId): Key => ['md', accountId, folderId];
 /** The rights of another account on this mailbox. */
 export const grantKey = (accountId: string): Key => ['acl', accountId];
 /** Another mailbox on which the owner of this one may have rights. */
@@ -130,6 +132,10 @@ export interface HeadRow {
   readonly skippedUids?: number;
   /** Counts the changes of rights, so that each one is published as a change of the head. */
   readonly rightsChanges?: number;
+  /** Grows when a folder is created, renamed or deleted, and with each special use, subscription or share link that is set. */
+  readonly folderChanges?: number;
+  /** Grows when an annotation is set or removed. */
+  readonly metadataChanges?: number;
   /** The folder that last had each special use. It is only a hint, and is checked when it is read. */
   readonly specialFolders?: Readonly<Record<string, FolderId>>;
 }
@@ -220,6 +226,7 @@ export type FingerprintRow = readonly [
 export type TransferRow = readonly [next: number, pairs: readonly (readonly [Uid, Uid])[]];
 export type ThreadRow = readonly [threadId: string, messages: number];
 export type SubscriptionRow = readonly [name: string, isSubscribed: boolean];
+export type MetadataRow = readonly (readonly [name: string, value: string, version: number])[];
 export type GrantRow = Omit<Grant, 'accountId'>;
 export type ShareRow = Omit<ShareLink, 'mailboxId'>;
 export type LinkRow = readonly [folderId: FolderId, isSubscribed: boolean];

@@ -1,7 +1,7 @@
 /** The other mailboxes in which the owner of this one may have rights, and the owner's subscriptions there. */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
-import { openMailbox } from './open-mailbox.ts';
+import { countFolderChange, openMailbox } from './open-mailbox.ts';
 import type { MailboxAnswers, MailboxCommand, ShareLink } from './protocol.ts';
 import { folders } from './queries.ts';
 import { badId, tooManyShares, tooManySubscriptions } from './refusals.ts';
@@ -20,7 +20,7 @@ function keyOf(mailboxId: string): Key {
 }
 
 export function linkShare(turn: Turn, { mailboxId, hasPassedOn }: Command<'linkShare'>): Record<string, never> {
-  openMailbox(turn);
+  const box = openMailbox(turn);
   const stored = turn.get<ShareRow>(keyOf(mailboxId));
   if (stored === undefined && links(turn).length >= sharesMax) throw tooManyShares(sharesMax);
   turn.put(keyOf(mailboxId), {
@@ -29,6 +29,8 @@ export function linkShare(turn: Turn, { mailboxId, hasPassedOn }: Command<'linkS
     ...(hasPassedOn && { hasPassedOn }),
     linkedMs: turn.nowMs,
   } satisfies ShareRow);
+  countFolderChange(box.head);
+  box.save();
   return {};
 }
 

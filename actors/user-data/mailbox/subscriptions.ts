@@ -6,7 +6,7 @@
  */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { findFolder, foldName, parseFolderName } from './folder-names.ts';
-import { openMailbox } from './open-mailbox.ts';
+import { countFolderChange, openMailbox } from './open-mailbox.ts';
 import type { Folder, MailboxCommand } from './protocol.ts';
 import { folders } from './queries.ts';
 import { badFolderName, noSuchFolder, tooManySubscriptions } from './refusals.ts';
@@ -37,6 +37,7 @@ export function subscribe(
   if (there === undefined && subscriptions >= subscriptionsMax) throw tooManySubscriptions();
   if (there === undefined) box.head.subscriptions = subscriptions + 1;
   turn.put(key, [whole, isSubscribed] satisfies SubscriptionRow);
+  countFolderChange(box.head);
   box.save();
   return {};
 }
@@ -64,6 +65,7 @@ export function subscribeIfPossible(
     head.subscriptions = rows + 1;
   }
   turn.put(subscriptionKey(folded), [name, true] satisfies SubscriptionRow);
+  countFolderChange(head);
 }
 
 /** Returns the state that a client has set for a name, or null if none has. */

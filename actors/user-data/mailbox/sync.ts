@@ -10,7 +10,7 @@ import { combineFlags, flagsMax, normaliseFlags } from './flag-names.ts';
 import { fullNameOf, parseFolderName } from './folder-names.ts';
 import { folderNamed, parseSpecialUse } from './folders.ts';
 import { changeFlags } from './messages.ts';
-import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
+import { countFolderChange, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import {
   digestOfBody,
   type MailboxAnswers,
@@ -49,6 +49,7 @@ function linkNewFolder(box: OpenMailbox, { name, specialUse, specialUseHolder }:
   // Clients know the folder by the source's spelling, such as "SENT" for the default folder "Sent".
   if (folder.row.uidNext === 1) folder.row.name = parseFolderName(name).at(-1) as string;
   box.changed(folder);
+  countFolderChange(box.head);
   const holder = specialUseHolder === null ? null : box.folderOrRemains(specialUseHolder);
   if (specialUse === null || (holder !== null && holder.row.messages > 0)) return folder;
   if (holder !== null) {

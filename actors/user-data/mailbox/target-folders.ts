@@ -6,7 +6,7 @@
  */
 import { findFolder } from './folder-names.ts';
 import { folderNamed } from './folders.ts';
-import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
+import { countFolderChange, type OpenFolder, type OpenMailbox } from './open-mailbox.ts';
 import { type FolderRow, inboxId, rootId } from './rows.ts';
 import { chosenSubscription, subscribeIfPossible } from './subscriptions.ts';
 
@@ -35,6 +35,7 @@ export function specialFolder(box: OpenMailbox, use: string, name: string): Open
   const found = named?.row.specialUse === use ? named : findSpecialFolder(box, use);
   if (found !== null) return found;
   const folder = named ?? subscribedFolder(box, name);
+  if (folder.row.specialUse === null) countFolderChange(box.head);
   folder.row.specialUse ??= use;
   box.changed(folder);
   box.head.specialFolders = { ...box.head.specialFolders, [use]: folder.id };

@@ -7,6 +7,7 @@ import type { TestContext } from 'node:test';
 import { until } from '../../../drill/harness/wait.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
+import { appending, messagesIn, ok } from '../../actors/edge/imap/sharing/team.ts';
 import { ImapClient } from '../../support/imap-client.ts';
 import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
 import { account, type ClientWorld, testPassword } from './world.ts';
@@ -30,20 +31,35 @@ export async function takeover(world: ClientWorld, t: TestContext): Promise<void
     ...[await logIn(here, address), await logIn(here, address), await logIn(here, address)],
     await logIn(there, address),
   ] as const;
+  const notified = await logIn(there, address);
   try {
+    await ok(notified, 'SELECT Drafts');
+    await ok(notified, appending('Drafts'));
+    await ok(notified, 'SETMETADATA Drafts (/private/comment "kept")');
+    await ok(reader, 'CREATE Old');
+    await ok(notified, 'NOTIFY SET (personal (MessageNew MessageExpunge MailboxName))');
+    const drafter = await logIn(here, address);
+    t.after(() => drafter.hangUp());
+    await ok(drafter, 'SELECT Drafts');
     t.diagnostic(`news of another node came after ${(await newsCome(idle, other)).join(', ')} ms`);
     const before = await listed(reader);
     const died = { atMs: 0 };
     const appended = appendOn(writer, died);
     const read = readOn(reader, died);
+    const replaced = replaceOn(drafter, died);
     await until('some were appended', () => appended.uids.length >= 5, 30_000);
     died.atMs = systemClock.monotonicMs();
     await leader.kill();
-    await Promise.all([appended.done, read]);
+    await Promise.all([appended.done, read, replaced]);
     t.diagnostic(`the longest APPEND over the death took ${Math.round(appended.longestMs)} ms`);
     await idle.until(new RegExp(`\\* ${before.messages.size + appended.uids.length} EXISTS`));
     idle.write('DONE\r\n');
     await idle.until(/i OK/);
+    await notified.until(new RegExp(`\\* STATUS "INBOX" \\(MESSAGES ${before.messages.size + appended.uids.length} `));
+    await ok(reader, 'RENAME Old New');
+    await notified.until(/\* LIST .* "New" \("OLDNAME" \("Old"\)\)/);
+    assert.match(await ok(reader, 'GETMETADATA Drafts /private/comment'), /"kept"/);
+    assert.equal(await messagesIn(reader, 'Drafts'), 1);
 
     const after = await listed(reader);
     assert.equal(after.uidValidity, before.uidValidity);
@@ -52,7 +68,7 @@ export async function takeover(world: ClientWorld, t: TestContext): Promise<void
     assert.deepEqual(uids.slice(before.messages.size), appended.uids, 'each once, under the UID that was said');
     assert.deepEqual(after, await listed(other), 'the same by another node');
   } finally {
-    for (const client of [idle, reader, writer, other]) client.hangUp();
+    for (const client of [idle, reader, writer, other, notified]) client.hangUp();
   }
   await leader.start();
   await world.served();
@@ -109,6 +125,14 @@ function appendOn(client: ImapClient, died: { readonly atMs: number }) {
     }
   })();
   return appended;
+}
+
+async function replaceOn(client: ImapClient, died: { readonly atMs: number }): Promise<void> {
+  for (let left = roundsAfter, uid = 1; left > 0; uid++) {
+    const draft = `Subject: draft ${uid}\r\n\r\n`;
+    await ok(client, `UID REPLACE ${uid} Drafts {${draft.length}+}\r\n${draft}`);
+    if (died.atMs > 0) left--;
+  }
 }
 
 async function readOn(client: ImapClient, died: { readonly atMs: number }): Promise<void> {

@@ -5,6 +5,7 @@
  * client waits. Bytes count against the shared upload memory as they arrive, and a client that sends too slowly is cut off. OK
  * is sent when the messages are on the disks of a majority.
  */
+import type { AskOptions } from '../../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { UploadGuard } from '../../../../runtime/threads/memory-pressure.ts';
@@ -36,6 +37,23 @@ interface Received extends AppendOptions {
   readonly body: CollectedBody;
 }
 
+/** The received messages and their target. `options` has their bodies. */
+export interface PreparedUpload {
+  readonly mailboxId: string;
+  readonly folder: string;
+  readonly rights: Rights;
+  readonly messages: readonly AppendedMessage[];
+  readonly options: AskOptions;
+}
+
+/** The steps in which APPEND and REPLACE differ. */
+export interface UploadCommand {
+  /** Reads the argument of REPLACE before the folder name. */
+  readOriginal?(reader: ArgumentReader): Promise<void>;
+  /** Returns the text of the tagged OK. */
+  commit(upload: PreparedUpload): Promise<string>;
+}
+
 /** The limits of one MULTIAPPEND, which is one turn of the mailbox and one log entry. */
 const messagesMax = 1_000;
 const totalBytesMax = 64 * 1024 * 1024;
@@ -58,11 +76,12 @@ export async function appendMail(
   upload: Upload,
   stream: CommandStream,
   next: () => Promise<Input>,
+  steps: UploadCommand = { commit: (prepared) => commit(dialogue, prepared) },
 ): Promise<string> {
-  const receiver = new AppendReceiver(dialogue, stream, next);
+  const receiver = new AppendReceiver(dialogue, stream, next, steps);
   try {
     await receiver.receiveAll(upload);
-    return await commit(dialogue, receiver.folder, receiver.messages);
+    return await steps.commit(await prepare(dialogue, receiver.folder, receiver.messages));
   } finally {
     receiver.release();
   }
@@ -75,11 +94,13 @@ class AppendReceiver {
   readonly #dialogue: Dialogue;
   readonly #stream: CommandStream;
   readonly #next: () => Promise<Input>;
+  readonly #steps: UploadCommand;
   readonly #collectors: BodyCollector[] = [];
   readonly #guard = new UploadGuard();
   #totalBytes = 0;
 
-  constructor(dialogue: Dialogue, stream: CommandStream, next: () => Promise<Input>) {
+  constructor(dialogue: Dialogue, stream: CommandStream, next: () => Promise<Input>, steps: UploadCommand) {
+    this.#steps = steps;
     this.#dialogue = dialogue;
     this.#stream = stream;
     this.#next = next;
@@ -137,6 +158,9 @@ class AppendReceiver {
     const { accountId } = requireAccount(dialogue).facts;
     const isFirst = this.messages.length === 0;
     const reader = this.#readerAfterMessage(sent.arguments);
+    const isReplacement = this.#steps.readOriginal !== undefined;
+    if (isReplacement && !isFirst) throw new BadSyntax('REPLACE takes exactly one message');
+    if (isReplacement) await this.#steps.readOriginal?.(reader);
     if (isFirst) this.folder = reader.mailboxName();
     const options = parseAppendOptions(reader);
     this.#requireSize(sizeBytes);
@@ -147,7 +171,8 @@ class AppendReceiver {
     if (!isFirst && (this.messages.length >= messagesMax || this.#totalBytes + sizeBytes > bytesMax))
       throw tooLargeBatch(bytesMax);
     if (!dialogue.edge.uploads.findRoom(accountId, sizeBytes)) throw tooMany();
-    await requireRoom(dialogue, this.folder, sizeBytes, isWaiting);
+    // The quota applies to the net change of a replacement, which only the commit knows.
+    if (!isReplacement) await requireRoom(dialogue, this.folder, sizeBytes, isWaiting);
     return options;
   }
 
@@ -222,15 +247,23 @@ async function targetOf(
   return await requireSharedFolder(dialogue, shared, 'i', 'TRYCREATE');
 }
 
-async function commit(dialogue: Dialogue, name: string, received: readonly Received[]): Promise<string> {
-  const { core, limits } = dialogue.edge;
+async function prepare(dialogue: Dialogue, name: string, received: readonly Received[]): Promise<PreparedUpload> {
+  const { limits } = dialogue.edge;
   const described = await describe(dialogue, received);
   const { mailboxId, name: folder, rights } = await targetOf(dialogue, name);
   const messages = described.map((each) => ({ ...each, flags: permittedFlags(rights, each.flags) }));
-  const ref = mailboxes.ref(mailboxId);
   const bodies = [...new Map(received.map(({ body }) => [body.hash, body])).values()];
   const sizeBytes = bodies.reduce((sum, { bytes }) => sum + bytes.length, 0);
   const options = { ...dialogue.options, timeoutMs: commitMsFor(limits.addingMsMax, sizeBytes), bodies };
+  return { mailboxId, folder, rights, messages, options };
+}
+
+async function commit(
+  dialogue: Dialogue,
+  { mailboxId, folder, rights, messages, options }: PreparedUpload,
+): Promise<string> {
+  const { core } = dialogue.edge;
+  const ref = mailboxes.ref(mailboxId);
   // A single message uses the command that every release knows.
   const single = { ...messages[0]!, kind: 'append', folder, fingerprint: null, createFolder: false } as const;
   const asked =
@@ -241,12 +274,14 @@ async function commit(dialogue: Dialogue, name: string, received: readonly Recei
     throw refusalOf(error);
   });
   const { uidValidity, folderId } = added[0]!;
+  const uids = added.map(({ uid }) => uid);
+  dialogue.notifier?.noteOwnMessages({ mailboxId, folderId }, uids);
   // RFC 9051 §6.3.12: a client that has the folder open is told of the mail.
   const selected = dialogue.selection?.folder;
   if (selected?.mailboxId === mailboxId && selected.folderId === folderId) await selected.syncIfPossible();
   // RFC 4315 §3: UIDs are not revealed to a user who may not select the folder.
   if (!rights.includes('r')) return 'APPEND completed';
-  return `[APPENDUID ${uidValidity} ${formatRanges(rangesOf(added.map(({ uid }) => uid)))}] APPEND completed`;
+  return `[APPENDUID ${uidValidity} ${formatRanges(rangesOf(uids))}] APPEND completed`;
 }
 
 async function describe(dialogue: Dialogue, received: readonly Received[]): Promise<readonly AppendedMessage[]> {
@@ -272,7 +307,7 @@ async function describe(dialogue: Dialogue, received: readonly Received[]): Prom
   return messages;
 }
 
-function refusalOf(error: unknown): unknown {
+export function refusalOf(error: unknown): unknown {
   if (!(error instanceof OperationError)) return error;
   if (error.code === 'noSuchFolder') return noFolder();
   if (error.code === 'turnTooLarge') return tooLargeBatch();

@@ -37,6 +37,7 @@ function transferring(kind: 'copy' | 'move'): Command {
       await folder.syncIfPossible();
       const uids = pairs.map(([from]) => from);
       const copies = pairs.map(([, to]) => to);
+      dialogue.notifier?.noteOwnMessages(target, copies);
       const said = `[COPYUID ${target.uidValidity} ${formatRanges(rangesOf(uids))} ${formatRanges(rangesOf(copies))}]`;
       // RFC 4315 §3: UIDs are not revealed to a user who may not select the target.
       const hasUids = pairs.length > 0 && target.rights.includes('r');

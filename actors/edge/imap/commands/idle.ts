@@ -9,6 +9,11 @@ export const idle = command({
   async run(dialogue) {
     const folder = dialogue.selection?.folder;
     await folder?.sync();
+    if (dialogue.notifier !== null) {
+      // RFC 5465 §4: only the events of NOTIFY are sent, and delayed expunges are now allowed.
+      dialogue.notifier.checkSelected();
+      return await waitForDone(dialogue);
+    }
     const updates = new IdleUpdates(dialogue);
     const end = folder?.onUpdate(() => updates.tell());
     // A change of rights changes no message, so the mirror does not report it.
@@ -19,8 +24,7 @@ export const idle = command({
     try {
       updates.tell();
       await updates.told;
-      const line = await dialogue.askLine('idling');
-      if (line.trim().toUpperCase() !== 'DONE') throw new BadSyntax('Expected DONE to end IDLE');
+      await waitForDone(dialogue);
     } finally {
       end?.();
       endWatch?.();
@@ -28,6 +32,11 @@ export const idle = command({
     }
   },
 });
+
+async function waitForDone(dialogue: Dialogue): Promise<void> {
+  const line = await dialogue.askLine('idling');
+  if (line.trim().toUpperCase() !== 'DONE') throw new BadSyntax('Expected DONE to end IDLE');
+}
 
 /** One piece of news behind the other: each moves the numbers of messages. */
 class IdleUpdates {

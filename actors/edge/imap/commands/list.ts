@@ -94,7 +94,7 @@ async function entriesOf(
   });
 }
 
-function namesAbove(names: Iterable<string>): ReadonlySet<string> {
+export function namesAbove(names: Iterable<string>): ReadonlySet<string> {
   const above = new Set<string>();
   for (const name of names) {
     for (let end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {

@@ -13,7 +13,8 @@ import type { Folder, FolderId, MessageFacts, ModSeq, Uid } from '../../../user-
 import { hasNumber, mergeRanges, type Range, resolveSequenceSet } from '../syntax/sequence-set.ts';
 import type { MailboxMirror, MirroredFolder } from '../../../user-data/mirror/mailbox-mirror.ts';
 import type { KnownMessages } from './message-cache.ts';
-import type { MessageColumns } from '../../../user-data/mirror/message-columns.ts';
+import type { UpdateOptions } from '../dialogue.ts';
+import { MessageColumns } from '../../../user-data/mirror/message-columns.ts';
 
 /** Of sequence numbers or UIDs, from the first to the last. `Infinity` is `*`: the last message there is. */
 export type NumberRange = Range;
@@ -94,8 +95,13 @@ export class SelectedFolder {
 
   /** The last UID of this view, if messages up to it may still become recent; else null. */
   get undecidedRecentUid(): Uid | null {
-    const uid = this.messages === 0 ? 0 : this.uidAt(this.messages);
+    const uid = this.lastUid;
     return uid > Math.max(this.#recentDecidedUid, this.#folder.claimedUid) ? uid : null;
+  }
+
+  /** 0 if the view is empty. */
+  get lastUid(): Uid {
+    return this.messages === 0 ? 0 : this.uidAt(this.messages);
   }
 
   get recentCount(): number {
@@ -245,20 +251,21 @@ export class SelectedFolder {
   }
 
   /** Takes over what is known by now. `mayExpunge` false: no number moves (during FETCH, STORE, SEARCH). */
-  refresh({ mayExpunge }: { readonly mayExpunge: boolean }): FolderUpdates {
+  refresh({ mayExpunge, mustAdd = false, withholdsFlags = false }: UpdateOptions): FolderUpdates {
     const { messages: latest, flagsModSeq, highestModSeq } = this.#folder;
     const since = this.#toldModSeq;
     const updates = { expunged: [] as number[], vanished: [] as Uid[], exists: null as number | null };
     if (latest !== this.#shown && mayExpunge) this.#forgetGone(latest, updates);
+    const hasWithheldFlags = withholdsFlags && flagsModSeq > since;
     if (latest === this.#shown) {
       if (latest.length > this.messages) updates.exists = latest.length;
-      if (highestModSeq > this.highestModSeq) this.highestModSeq = highestModSeq;
+      if (highestModSeq > this.highestModSeq && !hasWithheldFlags) this.highestModSeq = highestModSeq;
       if (latest.lastUid >= this.uidNext) this.uidNext = latest.lastUid + 1;
-    }
+    } else if (mustAdd && latest.lastUid > this.lastUid) updates.exists = this.#addNew(latest);
     // Before the new ones count: they are read by the client anyway.
-    const flags = flagsModSeq > since ? this.changedSince(since) : [];
+    const flags = flagsModSeq > since && !withholdsFlags ? this.changedSince(since) : [];
     if (updates.exists !== null) this.messages = updates.exists;
-    this.#toldModSeq = this.#source.mirror.modSeq;
+    if (!hasWithheldFlags) this.#toldModSeq = this.#source.mirror.modSeq;
     return { ...updates, flags };
   }
 
@@ -300,6 +307,21 @@ export class SelectedFolder {
     const { messages } = this.#folder;
     const at = messages === this.#shown ? sequence - 1 : messages.indexOf(this.uidAt(sequence));
     return at < 0 ? [this.#shown, sequence - 1] : [messages, at];
+  }
+
+  /** Shows the new messages of `latest` after all present ones, including the removed. Returns the new count. */
+  #addNew(latest: MessageColumns): number {
+    const firstNew = latest.placeOf(this.lastUid + 1);
+    const shown = new MessageColumns(latest.sets, this.messages + latest.length - firstNew);
+    const copy = ({ uids, modSeqs, flags, sets }: MessageColumns, from: number, to: number): void => {
+      for (let at = from; at < to; at++)
+        shown.push(uids[at]!, modSeqs[at]!, sets === shown.sets ? flags[at]! : shown.sets.indexOf(sets.at(flags[at]!)));
+    };
+    copy(this.#shown, 0, this.messages);
+    copy(latest, firstNew, latest.length);
+    this.#shown = shown;
+    this.uidNext = Math.max(this.uidNext, latest.lastUid + 1);
+    return shown.length;
   }
 
   /** Numbers are those of `latest` from here on. */

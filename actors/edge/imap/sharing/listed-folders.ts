@@ -48,7 +48,7 @@ function reachesShared(pattern: string): boolean {
   return start.startsWith(sharedRoot) || sharedRoot.startsWith(start);
 }
 
-async function ownListing(dialogue: Dialogue): Promise<MailboxAnswers['listing']> {
+export async function ownListing(dialogue: Dialogue): Promise<MailboxAnswers['listing']> {
   const { core } = dialogue.edge;
   const ref = mailboxes.ref(ownMailboxId(dialogue));
   const listing = await core.query(ref, { kind: 'listing' }, dialogue.options).catch(nullIfUnsupported);
@@ -64,7 +64,7 @@ async function ownListing(dialogue: Dialogue): Promise<MailboxAnswers['listing']
  * Fails if the mailbox cannot be reached. A client would take a shorter list for a deletion and discard its cache.
  * @param taken the folded names of the user's own folders
  */
-async function foldersBehind(
+export async function foldersBehind(
   dialogue: Dialogue,
   link: ShareLink,
   taken: ReadonlySet<string>,

@@ -115,6 +115,12 @@ export class ArgumentReader {
     return text;
   }
 
+  /** An nstring or a literal8 (RFC 3516), with one character per byte. */
+  binaryString(): string | null {
+    if (this.isNext('"')) return this.#quoted();
+    return this.#literal() ?? this.nstring();
+  }
+
   /** 0 to 4294967295. */
   number(): number {
     const number = Number(this.#match(digits, 'a number'));
@@ -192,9 +198,12 @@ export class ArgumentReader {
   }
 
   #tryString(): string | null {
-    if (this.isNext('"')) return this.#quoted();
-    if (this.isNext('{') || this.isNext('~')) return this.#literal();
-    return null;
+    if (this.isNext('"')) return this.#decode(this.#quoted());
+    const text = this.isNextOf('{~') ? this.#literal() : null;
+    if (text === null) return null;
+    // RFC 9051 §9 CHAR8.
+    if (text.includes('\0')) throw new BadSyntax('Only a message literal may contain NUL');
+    return this.#decode(text);
   }
 
   #quoted(): string {
@@ -207,7 +216,7 @@ export class ArgumentReader {
       text += escaped + this.#run(plainText);
     }
     if (!this.take('"')) throw this.#expected('a closing quote');
-    return this.#decode(text);
+    return text;
   }
 
   /** Null when it only begins like one: `~` may begin an atom. */
@@ -219,10 +228,7 @@ export class ArgumentReader {
     const to = from + Number(found[1]);
     if (to > this.#text.length) throw new BadSyntax('Literal is shorter than its declared size');
     this.#at = to;
-    const text = this.#text.slice(from, to);
-    // RFC 9051 §9 CHAR8.
-    if (text.includes('\0')) throw new BadSyntax('Only a message literal may contain NUL');
-    return this.#decode(text);
+    return this.#text.slice(from, to);
   }
 
   #match(pattern: RegExp, what: string): string {

@@ -39,7 +39,7 @@ export type Input =
   /** The client waits for leave to send a literal: say `+ …`, then go on. */
   | { readonly kind: 'continue' }
   /**
-   * APPEND has come as far as its mail. `command.arguments` is what stands before it, with a space at the end. Answer by
+   * APPEND or REPLACE has come as far as its mail. `command.arguments` is what stands before it, with a space at the end. Answer by
    * `acceptUpload()` (and `+ …` if `isWaiting`) or `refuseUpload()`, then go on. RFC 3502: each further message of the command
    * comes as another `upload` in place of `uploaded`, with what stands between the two messages.
    */
@@ -78,6 +78,11 @@ const literalMarkLengthMax = 26;
 const tagLengthMax = 255;
 const commandTag = /^([!#$&',\-./0-9:;<=>?@A-Z[\]^_`a-z|}~]{1,255}) /;
 const commandName = / *(UID +)?([A-Z][A-Z\d-]{0,39})(?: |(?=\r?\n))/iy;
+/** Matches the arguments of a command once they include the folder name, which may be a literal too. */
+const beforeMessage: ReadonlyMap<string, RegExp> = new Map([
+  ['APPEND', /\S/],
+  ['REPLACE', /\S +\S/],
+]);
 
 export class CommandStream {
   readonly #limits: CommandLimits;
@@ -264,8 +269,7 @@ export class CommandStream {
     const sizeBytes = Number(mark[2]);
     const isWaiting = mark[3] === '';
     const text = this.#before + line;
-    // The first argument of APPEND is the name of a mailbox, which may be a literal too.
-    if (this.#isUploading || (head.name === 'APPEND' && text.slice(head.length).trim() !== '')) {
+    if (this.#isUploading || beforeMessage.get(head.name)?.test(text.slice(head.length)) === true) {
       this.#leftBytes = sizeBytes;
       this.#line = '';
       this.#askedUpload = { isWaiting };

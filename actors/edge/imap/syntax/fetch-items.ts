@@ -1,4 +1,4 @@
-/** The arguments of FETCH (RFC 9051 §6.4.5, RFC 7162 §3.1.4, RFC 8474 §5.3, RFC 8970). */
+/** The arguments of FETCH (RFC 9051 §6.4.5, RFC 7162 §3.1.4, RFC 8474 §5.3, RFC 8514, RFC 8970, RFC 9394). */
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 import { type PartNumbers, readSection, type Section, wholeMessage } from './section.ts';
@@ -13,6 +13,7 @@ type FactKind =
   | 'flags'
   | 'uid'
   | 'internalDate'
+  | 'saveDate'
   | 'size'
   | 'envelope'
   | 'body'
@@ -59,6 +60,7 @@ const facts: ReadonlyMap<string, FactKind> = new Map([
   ['FLAGS', 'flags'],
   ['UID', 'uid'],
   ['INTERNALDATE', 'internalDate'],
+  ['SAVEDATE', 'saveDate'],
   ['RFC822.SIZE', 'size'],
   ['ENVELOPE', 'envelope'],
   ['BODY', 'body'],
@@ -91,6 +93,13 @@ export function parseFetch(reader: ArgumentReader): FetchRequest {
   if (modifiers.changedSince !== null) add(factItem('MODSEQ'));
   if (items.size > itemsMax) throw new BadSyntax(`FETCH is limited to ${itemsMax} items`);
   return { items: [...items.values()], ...modifiers };
+}
+
+/** Reads the attributes of a MessageNew event (RFC 5465 §5.2). UID is always among them. @throws {BadSyntax} */
+export function parseFetchList(reader: ArgumentReader): readonly FetchItem[] {
+  const items = new Map([factItem('UID'), ...readItems(reader)].map((item) => [item.label, item]));
+  if (items.size > itemsMax) throw new BadSyntax(`FETCH is limited to ${itemsMax} items`);
+  return [...items.values()];
 }
 
 const factItem = (name: string): FetchItem => ({ kind: facts.get(name)!, label: name });

@@ -142,6 +142,16 @@ export const samples: Readonly<Record<string, Sample>> = {
       await ask(context, mailboxes.ref(account.mailboxId), { kind: 'expunge', folderId, uids: [1], keepMs: dayMs });
     },
   },
+  imapMetadata: {
+    endsAt: 'remove',
+    give: (context, { accountId, mailboxId }) =>
+      ask(context, mailboxes.ref(mailboxId), {
+        kind: 'setMetadata',
+        accountId,
+        folderId: 1,
+        entries: [['/private/telltale', 'telltale']],
+      }),
+  },
   aliases: { endsAt: 'remove', isRestored: true, give: by('address-add', newAlias('a.smith@a.example', ann)) },
   memberships: { endsAt: 'offboard', give: by('address-add', newAlias('team@a.example', ann, bob)) },
   domainRoles: { endsAt: 'remove', give: by('domain-set', { domain: 'a.example', policy: { postmaster: ann } }) },

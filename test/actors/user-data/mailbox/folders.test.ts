@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { HeadRow } from '../../../../actors/user-data/mailbox/rows.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { inbox, MailboxBench } from '../../../support/mailbox-bench.ts';
 
@@ -21,6 +22,26 @@ void test('a new mailbox has the usual folders, INBOX first, each with its speci
   assert.equal(new Set(validities).size, 6);
   assert.ok(validities.every((value) => value > 0 && value < 2 ** 32));
   assert.ok(box.folders().every(({ highestModSeq }) => highestModSeq > 0));
+});
+
+void test('the head counts every change of the folder list, and no delivery', () => {
+  const box = new MailboxBench();
+  const count = (): number => box.rows<HeadRow>().find(({ key }) => key[0] === 'h')!.value.folderChanges!;
+  const folderId = make(box, 'A');
+  for (const command of [
+    { kind: 'createFolder', name: 'C', specialUse: null },
+    { kind: 'renameFolder', folderId, name: 'B' },
+    { kind: 'subscribe', name: 'B' },
+    { kind: 'unsubscribe', name: 'B' },
+    { kind: 'deleteFolder', folderId },
+    { kind: 'linkShare', mailboxId: 'other' },
+    { kind: 'subscribeShared', mailboxId: 'other', folderId, isSubscribed: false },
+  ] as const) {
+    const before = count();
+    box.deliver();
+    box.ask(command);
+    assert.equal(count(), before + 1, command.kind);
+  }
 });
 
 void test('a folder is made with those above it, and a final separator is no part of its name', () => {

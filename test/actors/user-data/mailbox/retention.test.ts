@@ -99,6 +99,7 @@ void test('a node adds the retention time to deletions only when all nodes suppo
   assert.deepEqual(sent('deleteFolder', on, true), { kind: 'deleteFolder', keepMs: 5000 });
   const bounded = { ...on, 'mailbox.keepDeletedQuotas': { value: '3', isDefault: false } };
   assert.deepEqual(sent('expunge', bounded, true), { kind: 'expunge', keepMs: 5000, keptQuotasMax: 3 });
+  assert.deepEqual(sent('replace', bounded, true), { kind: 'replace', keepMs: 5000, keptQuotasMax: 3 });
   assert.deepEqual(sent('move', on, true), { kind: 'move' });
   assert.deepEqual(sent('expunge', on, false), { kind: 'expunge' });
   assert.deepEqual(sent('expunge', null, true, { ok: true, answer: on }), { kind: 'expunge', keepMs: 5000 });
