@@ -43,6 +43,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'actors/directory/{account/app-password,login-failures/lock-out}.test.ts',
     'actors/edge/http/{admin-v1/app,auth/*,self-service/endpoints,ses/resources,v1/json-bound}.test.ts',
     'actors/edge/imap/{append,endings,search/content,session,shared-folder,sharing/namespace}.test.ts',
+    'actors/edge/imap/{metadata,notify,replace}.test.ts',
     'actors/edge/{listener/connection,managesieve/session,smtp/{auth,body-collector,limits,overload}}.test.ts',
     'cluster/{admin/cli/*,identity/{founding,renewal},membership/liveness/random,rpc/remote-bodies}.test.ts',
     'cluster/replication/{damage,snapshot-throttle}.test.ts',

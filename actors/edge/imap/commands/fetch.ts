@@ -1,5 +1,5 @@
 /**
- * FETCH and UID FETCH (RFC 9051 §6.4.5, RFC 7162 §3.1.4, §3.2.6).
+ * FETCH and UID FETCH (RFC 9051 §6.4.5, RFC 7162 §3.1.4, §3.2.6, RFC 9394 §3.3).
  *
  * Flags, UIDs and mod-sequences come from memory. Other items read the message's row, and only content items read its body.
  * `../message-answers.ts` formats the responses.
@@ -23,13 +23,16 @@ export const fetch = command({
     reader.space();
     return { set, ...parseFetch(reader) };
   },
-  async run(dialogue, { set, items: asked, changedSince, isVanishedWanted }, isUid) {
+  async run(dialogue, { set, items: asked, changedSince, isVanishedWanted, page }, isUid) {
     const selection = requireSelection(dialogue);
     const { folder } = selection;
     // RFC 7162 §3.2.6.
     if (isVanishedWanted && !(isUid && dialogue.enabled.has('QRESYNC')))
       throw new BadSyntax('VANISHED requires UID FETCH and ENABLE QRESYNC');
+    if (page !== null && !isUid) throw new BadSyntax('PARTIAL requires UID FETCH');
     let chosen = chosenMessages(selection, set, isUid);
+    // RFC 9394 §3.4: the page is chosen before CHANGEDSINCE applies.
+    if (page !== null) chosen = pageOf(chosen, page);
     if (asked.some(({ kind }) => kind === 'modSeq')) dialogue.enable('CONDSTORE');
     if (changedSince !== null) {
       // The client may take the result as complete up to a HIGHESTMODSEQ from STATUS or from another node.
@@ -51,6 +54,18 @@ export const fetch = command({
 });
 
 const isOfFolder = (kind: FetchItem['kind']): boolean => kind === 'flags' || kind === 'uid' || kind === 'modSeq';
+
+function pageOf(ranges: readonly NumberRange[], page: readonly [number, number]): readonly NumberRange[] {
+  const count = ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0);
+  const indexes = page.map((position) => (position > 0 ? position - 1 : count + position));
+  const [first, last] = [Math.min(...indexes), Math.max(...indexes)];
+  let passed = 0;
+  return ranges.flatMap(([from, to]): NumberRange[] => {
+    const [start, end] = [Math.max(from, from + first - passed), Math.min(to, from + last - passed)];
+    passed += to - from + 1;
+    return start <= end ? [[start, end]] : [];
+  });
+}
 
 /** @param numbers ascending */
 function both(ranges: readonly NumberRange[], numbers: readonly number[]): readonly NumberRange[] {

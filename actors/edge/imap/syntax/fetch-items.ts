@@ -1,6 +1,7 @@
 /** The arguments of FETCH (RFC 9051 §6.4.5, RFC 7162 §3.1.4, RFC 8474 §5.3, RFC 8514, RFC 8970, RFC 9394). */
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
+import { readPartialRange } from './search-keys.ts';
 import { type PartNumbers, readSection, type Section, wholeMessage } from './section.ts';
 
 /** `<offset.length>`, in bytes. */
@@ -51,6 +52,8 @@ export interface FetchRequest {
   readonly changedSince: number | null;
   /** RFC 7162 §3.2.6: also tell what is gone. */
   readonly isVanishedWanted: boolean;
+  /** RFC 9394 §3.3 PARTIAL: positions among the messages of the set. Negative ones count from the last. */
+  readonly page: readonly [number, number] | null;
 }
 
 /** A body may be asked for in as many ways as fit on a line; nobody needs more than a few. */
@@ -159,23 +162,28 @@ function readPartial(reader: ArgumentReader): Partial {
   return { offset, length };
 }
 
-const noModifiers = { changedSince: null, isVanishedWanted: false };
+const noModifiers = { changedSince: null, isVanishedWanted: false, page: null };
 
 /** @param hasPreview the list may be that of a PREVIEW without parentheses around it; then another may follow */
 function readModifiers(reader: ArgumentReader, hasPreview: boolean): Omit<FetchRequest, 'items'> {
   let changedSince: number | null = null;
   let isVanishedWanted = false;
+  let page: FetchRequest['page'] = null;
   reader.listOf(() => {
     const name = reader.keyword();
     if (name === 'VANISHED') isVanishedWanted = true;
     else if (name === 'CHANGEDSINCE') {
       reader.space();
       changedSince = reader.modSeq();
+    } else if (name === 'PARTIAL') {
+      reader.space();
+      page = readPartialRange(reader);
     } else if (!hasPreview || name !== 'LAZY')
-      throw new BadSyntax(`Unknown FETCH modifier ${shown(name)}; expected CHANGEDSINCE or VANISHED`);
+      throw new BadSyntax(`Unknown FETCH modifier ${shown(name)}; expected CHANGEDSINCE, VANISHED or PARTIAL`);
   }, true);
-  if (hasPreview && changedSince === null && !isVanishedWanted && reader.take(' ')) return readModifiers(reader, false);
+  if (hasPreview && changedSince === null && page === null && !isVanishedWanted && reader.take(' '))
+    return readModifiers(reader, false);
   // RFC 7162 §3.2.6.
   if (isVanishedWanted && changedSince === null) throw new BadSyntax('VANISHED requires CHANGEDSINCE');
-  return { changedSince, isVanishedWanted };
+  return { changedSince, isVanishedWanted, page };
 }

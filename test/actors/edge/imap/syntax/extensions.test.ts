@@ -14,7 +14,7 @@ for (const [parse, valid] of [
   [parseGetMetadata, '(MAXSIZE 10 DEPTH infinity) INBOX (/private/a "/shared/b c")'],
   [parseSetMetadata, '"" (/private/a NIL /shared/b {3}\r\na\0b /shared/c "\\"")'],
   [parseNotify, 'SET STATUS (selected (MessageNew (UID BODY[1]) MessageExpunge)) (subtree (a b) NONE)'],
-  [parseFetch, 'PREVIEW (LAZY) (CHANGEDSINCE 7)'],
+  [parseFetch, 'PREVIEW (LAZY) (PARTIAL -1:-30 CHANGEDSINCE 7)'],
 ] as const) {
   void test(`${parse.name} accepts damaged arguments or refuses them in one line`, () => {
     parse(new ArgumentReader(valid));
