@@ -5,6 +5,7 @@ import { invoke } from '../../../../actors/admin/access/invoke.ts';
 import { foldersOf, mailboxSearch } from '../../../../actors/admin/mailbox/mailbox-admin.ts';
 import { headerFacts } from '../../../../actors/mail/header-facts.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { indexMailbox } from '../../../../actors/user-data/search/indexer/index-mailbox.ts';
 import { MailboxSearch } from '../../../../actors/user-data/search/mailbox-search.ts';
 import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import { sampleMail } from '../../../support/mail-samples.ts';
@@ -52,6 +53,7 @@ async function checkResults(): Promise<void> {
   for (const [parameters, expected] of [
     [{ q: 'voic' }, 'CAB'],
     [{ q: 'gateway' }, ''],
+    [{ q: 'holiday.png' }, 'D'],
     [{ q: '“cafe invoice' }, 'A'],
     [{ q: 'from:me OR has:attachment' }, 'CD'],
     [{ q: '-in:trash is:unread' }, 'CA'],
@@ -76,7 +78,10 @@ async function checkResults(): Promise<void> {
   }
 }
 
-void test('queries and single criteria find their messages in order, page by page', async () => {
+void test('queries and single criteria find their messages in order, with and without an index', async () => {
+  await checkResults();
+  const { core, clock, random } = world.admin.context;
+  await indexMailbox(core, (await world.accountOf(ann)).mailboxId, { clock, random });
   await checkResults();
 });
 
