@@ -43,6 +43,13 @@ void test('HTTP API: a program with a token sends, follows and reads a mail', as
   equal(page.json.messages[0].subject, 'by HTTP');
   const raw = await call(node, `/v1/folders/1/messages/${page.json.messages[0].uid}/raw`, auth);
   match(raw.text, /^Return-Path: <ann@example\.org>\r\nDelivered-To: .*\r\nReceived: by \S+ with HTTP id /);
+  const snippet = { text: 'hello', matches: [{ from: 1, to: 4 }] };
+  for (const consistency of ['strong', 'local'])
+    deepEqual(
+      (await call(node, `/v1/search?q=ell&consistency=${consistency}`, auth)).json.messages[0].snippet,
+      snippet,
+    );
+  match(String(expectDone(await node.cli(['mailbox', 'search', ann, '-is:read', 'ell']), 'search')), /by HTTP +hello/);
   const described = await call(node, '/openapi.json', '');
   equal(described.json.openapi, '3.1.0');
   equal((await send(node, 'Bearer rp_wrong', 'no', 'k2')).status, 401);

@@ -32,6 +32,7 @@ const descriptions: Readonly<Record<string, string>> = {
   badFile: 'Names the file and says why it cannot be used.',
   badMove: 'Says why the replica cannot be moved.',
   badPasswordHash: 'Says why the password hash cannot be used.',
+  badQuery: 'Names the invalid part of the search query, or the limit that it exceeds.',
   badRequest: 'Names the invalid part of the request.',
   badToken: 'Says what is wrong with the join token.',
   workerLost: 'Says why a worker thread ended while it was starting.',
