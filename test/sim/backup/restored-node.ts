@@ -51,7 +51,7 @@ async function check(world: SimWorld, origin: SimWorld, edge: Edge, { expected }
   }
 }
 
-function readerOf({ cutId, facts, startedMs, shards, bodies }: SimBackup): BackupReader {
+export function readerOf({ cutId, facts, startedMs, shards, bodies }: SimBackup): BackupReader {
   const sizes = { bodies: bodies.size, dataBytes: 0, addedBytes: 0 };
   const times = { startedMs, finishedMs: startedMs };
   return {

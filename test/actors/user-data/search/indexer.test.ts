@@ -1,0 +1,249 @@
+/** The cost and the schedule of indexing. `test/sim/search/` checks the results of searches. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type MailboxCommand, mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { blockKey, chunkKey, textsPrefix } from '../../../../actors/user-data/mailbox/rows.ts';
+import { indexMailbox, type IndexOptions } from '../../../../actors/user-data/search/indexer/index-mailbox.ts';
+import { decodeText } from '../../../../actors/user-data/search/message-text.ts';
+import { Dice } from '../../../../library/simulator/random.ts';
+import type { ActorRef } from '../../../../runtime/actor/actor.ts';
+import { tryLater } from '../../../../runtime/base/errors.ts';
+import { zipped } from '../../../support/attached-files.ts';
+import { BenchCore } from '../../../support/bench-core.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+import { appendCommand, plainSegment } from '../../../support/indexed-mail.ts';
+import { filePart, multipart } from './sample-message.ts';
+
+const hourMs = 3_600_000;
+
+class IndexedMailbox extends BenchCore {
+  readonly box = this.bench(mailboxes.ref('box'));
+  readonly clock = new FakeClock();
+  readonly random = new Dice('indexer');
+  /** Bodies in a bucket that does not answer. */
+  readonly unreachable = new Set<string>();
+  /** The commands and the reads of the last call. */
+  commands: MailboxCommand[] = [];
+  bodyReads = 0;
+  isFull = false;
+  commandsMax = Infinity;
+
+  constructor(count: number) {
+    super();
+    this.box.ask({ kind: 'create', accountId: 'ann', quotaBytes: 0 });
+    for (let left = count; left > 0; left--) this.append();
+  }
+
+  /** By default, the message with UID 7 has the word `word7x`. */
+  append(source = `Subject: hello\r\n\r\nword${this.bodies.size + 1}x\r\n`): string {
+    const command = appendCommand(Buffer.from(source), 'INBOX', 5_000);
+    this.bodies.set(command.message.body.hash, Buffer.from(source));
+    this.box.ask(command);
+    return command.message.body.hash;
+  }
+
+  expunge(...uids: number[]): void {
+    this.box.ask({ kind: 'expunge', folderId: 1, uids });
+  }
+
+  index(options: Partial<IndexOptions> = {}) {
+    this.commands = [];
+    this.bodyReads = 0;
+    this.calls.length = 0;
+    return indexMailbox(this, 'box', { clock: this.clock, random: this.random, keepTextBytesMin: 0, ...options });
+  }
+
+  /** Returns the numbers of the words in all rows of segments and kept text. */
+  storedWords(): number[] {
+    const chunks = Map.groupBy(this.box.rows<Uint8Array>('x', 's'), ({ key }) => key[2]);
+    const segments = [...chunks.values()].map((rows) => plainSegment(Buffer.concat(rows.map(({ value }) => value))));
+    const words = JSON.stringify([segments, this.texts()]).match(/(?<=word)\d+(?=x)/g);
+    return [...new Set(words)].map(Number).sort((a, b) => a - b);
+  }
+
+  texts() {
+    return this.box.rows<Uint8Array>(...textsPrefix).map(({ value }) => decodeText(value)!);
+  }
+
+  override async ask(ref: ActorRef, command: { readonly kind: string }): Promise<never> {
+    if (this.isFull && ['stageSegment', 'commitIndex'].includes(command.kind)) throw tryLater('storageFull', 'Full.');
+    if (this.commands.push(command as MailboxCommand) > this.commandsMax) throw tryLater('stopping', 'Stopped.');
+    return await super.ask(ref, command);
+  }
+
+  override async query(ref: ActorRef, query: { readonly kind: string; readonly hash?: string }): Promise<never> {
+    return this.unreachable.has(query.hash ?? '') ? (new Uint8Array(1) as never) : await super.query(ref, query);
+  }
+
+  override async readBody(hash: string, { offset, length } = { offset: 0, length: Infinity }): Promise<Uint8Array> {
+    this.bodyReads++;
+    if (this.unreachable.has(hash)) throw tryLater('objectStoreDown', 'No answer.');
+    return (await super.readBody(hash)).subarray(offset, offset + length);
+  }
+}
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
+
+void test('an empty or current mailbox costs one query', async () => {
+  const mail = new IndexedMailbox(0);
+  await mail.index();
+  assert.deepEqual(mail.calls, ['indexState']);
+  mail.append();
+  assert.equal((await mail.index()).indexed, 1);
+  await mail.index({ purgeDead: true });
+  assert.deepEqual(mail.calls, ['indexState']);
+});
+
+void test('a shuffled feed is indexed in bounded steps, and a new message then reads no segment', async () => {
+  const mail = new IndexedMailbox(2_200);
+  const uids = mail.random.some(upTo(2_200), 2_200);
+  mail.box.ask({ kind: 'setFlags', folderId: 1, uids, mode: 'add', flags: ['a'], unchangedSince: null });
+  const first = await mail.index({ stepsMax: 1 });
+  assert.deepEqual([first.indexed, first.isDone], [1_024, false]);
+  const { indexed, state } = await mail.index();
+  assert.deepEqual([indexed, mail.bodyReads, state.manifest.indexedMessages], [1_176, 1_176, 2_200]);
+  mail.append();
+  await mail.index();
+  assert.deepEqual(mail.calls, ['indexState', 'feed', 'indexBlocks', 'messagesIn', 'stageSegment', 'commitIndex']);
+});
+
+void test('a step changes a bounded number of blocks, also in a repair', async () => {
+  const mail = new IndexedMailbox(1);
+  for (const name of upTo(70)) {
+    const { folderId: toFolderId } = mail.box.ask({ kind: 'createFolder', name: `f${name}`, specialUse: null });
+    mail.box.ask({ kind: 'copy', folderId: 1, uids: [1], toFolderId });
+  }
+  for (const rebuilt of [0, 1]) {
+    const { state, rebuiltSegments } = await mail.index();
+    assert.deepEqual([state.manifest.indexedMessages, mail.bodyReads, rebuiltSegments], [71, 1, rebuilt]);
+    assert.ok(mail.commands.every((command) => command.kind !== 'commitIndex' || command.blocks!.length <= 32));
+    mail.box.ask({ kind: 'pruneIndex', version: state.version, segmentIds: [state.manifest.segments[0]!.id] });
+  }
+});
+
+void test('single messages give few segments, and each is rewritten a logarithmic number of times', async () => {
+  const mail = new IndexedMailbox(0);
+  const written = new Map<string, number>();
+  for (let left = 128; left > 0; left--) {
+    mail.append();
+    const { segments } = (await mail.index()).state.manifest;
+    assert.ok(segments.length <= 10);
+    for (const { id, documents } of segments) written.set(id, documents);
+  }
+  assert.ok([...written.values()].reduce((sum, documents) => sum + documents) <= 128 * 7);
+});
+
+void test('copies, moves and rebuilt blocks read no body, unless only the email id is equal', async () => {
+  const mail = new IndexedMailbox(3);
+  await mail.index();
+  mail.box.ask({ kind: 'copy', folderId: 1, uids: [1], toFolderId: 2 });
+  mail.box.ask({ kind: 'move', folderId: 1, uids: [2], toFolderId: 2 });
+  const { manifest } = (await mail.index()).state;
+  assert.deepEqual([mail.bodyReads, manifest.indexedMessages, manifest.deadSinceMs], [0, 4, null]);
+  mail.box.restoredActor().put(blockKey(2, 0), new Uint8Array(3));
+  assert.equal((await mail.index({ verifyFrom: 0 })).state.manifest.indexedMessages, 4);
+  assert.deepEqual([mail.bodyReads, mail.commands[0]!.kind], [0, 'dropIndex']);
+  const message = { ...mail.box.query({ kind: 'message', folderId: 1, uid: 3 })!, internalDateMs: 9_000 };
+  mail.box.ask({ kind: 'restore', folder: 'INBOX', message, fingerprint: 'f' });
+  assert.equal((await mail.index()).indexed, 1);
+});
+
+void test('deleted words go after 12 hours, after the clock is set back, or when many are dead', async () => {
+  const mail = new IndexedMailbox(100);
+  await mail.index();
+  for (const [uid, jumpMs] of [
+    [100, 12 * hourMs],
+    [99, -hourMs],
+  ] as const) {
+    mail.expunge(uid);
+    await mail.index();
+    assert.deepEqual(mail.storedWords(), upTo(uid));
+    mail.clock.jump(jumpMs);
+    await mail.index();
+    assert.deepEqual(mail.storedWords(), upTo(uid - 1));
+  }
+  mail.expunge(...upTo(97));
+  await mail.index();
+  assert.deepEqual(mail.storedWords(), [98]);
+});
+
+void test('a full disk drops the segment of deleted mail, and the rest returns later', async () => {
+  const mail = new IndexedMailbox(4);
+  await mail.index({ stepMessagesMax: 2 });
+  mail.isFull = true;
+  mail.expunge(1);
+  await assert.rejects(mail.index(), { code: 'storageFull' });
+  assert.deepEqual(mail.storedWords(), upTo(4));
+  await assert.rejects(mail.index({ purgeDead: true }), { code: 'storageFull' });
+  assert.deepEqual(mail.storedWords(), [3, 4]);
+  mail.isFull = false;
+  await mail.index();
+  assert.deepEqual(mail.storedWords(), [2, 3, 4]);
+});
+
+void test('a check finds a missing chunk, and only that segment is rebuilt', async () => {
+  const mail = new IndexedMailbox(6);
+  const { segments } = (await mail.index({ stepMessagesMax: 2 })).state.manifest;
+  mail.box.restoredActor().delete(chunkKey(segments[1]!.id, 0));
+  const { indexed, rebuiltSegments } = await mail.index({ verifyFrom: 0 });
+  assert.deepEqual([indexed, rebuiltSegments, mail.storedWords()], [2, 1, upTo(6)]);
+});
+
+void test('unreachable bodies hold up no others, and are tried again at growing intervals', async () => {
+  const mail = new IndexedMailbox(0);
+  for (let left = 40; left > 0; left--) mail.unreachable.add(mail.append());
+  mail.append();
+  const { indexed, unreadable, isDone } = await mail.index();
+  assert.deepEqual([indexed, unreadable, isDone, mail.bodyReads], [1, 40, true, 17]);
+  const tried: number[] = [];
+  for (const minute of upTo(16)) {
+    mail.clock.jump(60_000);
+    if ((await mail.index()).unreadable > 0) tried.push(minute);
+  }
+  assert.deepEqual(tried, [1, 3, 7, 15]);
+  mail.unreachable.clear();
+  mail.clock.jump(-1_000 * hourMs);
+  const { manifest } = (await mail.index()).state;
+  assert.deepEqual([manifest.indexedMessages, manifest.retry], [41, null]);
+});
+
+void test('a lower threshold adds kept text, also for a message that moves behind the pass', async () => {
+  const mail = new IndexedMailbox(4);
+  mail.box.ask({ kind: 'move', folderId: 1, uids: upTo(4), toFolderId: 2 });
+  const late = mail.append();
+  await mail.index({ keepTextBytesMin: 1_000 });
+  assert.equal(mail.texts().length, 0);
+  mail.unreachable.add(late);
+  assert.equal((await mail.index({ stepsMax: 1, stepMessagesMax: 2 })).state.manifest.keptBytesMin, 1_000);
+  mail.box.ask({ kind: 'move', folderId: 2, uids: [4], toFolderId: 1 });
+  assert.deepEqual([(await mail.index()).state.manifest.keptBytesMin, mail.texts().length], [0, 4]);
+  mail.unreachable.clear();
+  mail.clock.jump(hourMs);
+  assert.deepEqual([(await mail.index()).indexed, mail.bodyReads, mail.texts().length], [0, 1, 5]);
+});
+
+void test('large texts leave no row behind, whichever command is interrupted', async () => {
+  const noise = Buffer.from(new Dice('noise').bytes(1_100_000)).toString('base64');
+  for (const commandsMax of [1, 2, 3]) {
+    const mail = new IndexedMailbox(0);
+    mail.append(`\r\nword1x ${noise}`);
+    mail.commandsMax = commandsMax;
+    await assert.rejects(mail.index(), { code: 'stopping' });
+    assert.equal(mail.texts().length, 1);
+    mail.commandsMax = Infinity;
+    if (commandsMax === 3) assert.deepEqual([(await mail.index()).indexed, mail.texts().length], [1, 1]);
+    mail.expunge(1);
+    await mail.index({ purgeDead: true });
+    assert.deepEqual(mail.box.rows('x'), []);
+  }
+});
+
+void test('the text of an attached file is kept, and bounded by the size of its message', async () => {
+  const mail = new IndexedMailbox(0);
+  const file = zipped('word/document.xml', `<t>${'word1x '.repeat(100_000)}</t>`);
+  const source = multipart([filePart('application/msword', file)]);
+  mail.append(source);
+  assert.equal((await mail.index({ keepTextBytesMin: Infinity })).extractedAttachments, 1);
+  assert.deepEqual(mail.storedWords(), [1]);
+  assert.ok(mail.texts()[0]!.attachment.length <= 8 * source.length);
+});
