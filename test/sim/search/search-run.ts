@@ -318,6 +318,8 @@ export class SearchRun {
   async #checkCompleteIndex(): Promise<void> {
     // A deleted folder loses its messages on a timer.
     await this.#world.timeline.sleep(1_000);
+    // The wait for a retry starts when the current repair ends.
+    await this.#index({}, 0);
     this.#indexerClock.jump(keepMs);
     const { manifest } = (await this.#index({ purgeDead: true, verifyFrom: 0 }, 0)).state;
     const { folders, messages } = await this.#scan();

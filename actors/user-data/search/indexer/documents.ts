@@ -116,7 +116,9 @@ export class DocumentBatch {
     this.#builder.add(id, documentOf(facts, text));
     this.#ids.set(identityOf(message), id);
     this.#created.push(createdOf(message.emailId));
-    if (text.files.extracted > 0 || message.body.sizeBytes >= this.#keptBytesMin) this.#keep(id, content);
+    // Without kept text, each snippet would extract the files again, also those that fail.
+    const hasFiles = text.files.extracted + text.files.failed > 0;
+    if (hasFiles || message.body.sizeBytes >= this.#keptBytesMin) this.#keep(id, content);
     counts.indexed++;
     counts.extractedAttachments += text.files.extracted;
     counts.skippedAttachments += text.files.failed;

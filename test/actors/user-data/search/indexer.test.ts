@@ -95,13 +95,13 @@ void test('an empty or current mailbox costs one query', async () => {
 });
 
 void test('a shuffled feed is indexed in bounded steps, and a new message then reads no segment', async () => {
-  const mail = new IndexedMailbox(2_200);
-  const uids = mail.random.some(upTo(2_200), 2_200);
+  const mail = new IndexedMailbox(1_200);
+  const uids = mail.random.some(upTo(1_200), 1_200);
   mail.box.ask({ kind: 'setFlags', folderId: 1, uids, mode: 'add', flags: ['a'], unchangedSince: null });
   const first = await mail.index({ stepsMax: 1 });
   assert.deepEqual([first.indexed, first.isDone], [1_024, false]);
   const { indexed, state } = await mail.index();
-  assert.deepEqual([indexed, mail.bodyReads, state.manifest.indexedMessages], [1_176, 1_176, 2_200]);
+  assert.deepEqual([indexed, mail.bodyReads, state.manifest.indexedMessages], [176, 176, 1_200]);
   mail.append();
   await mail.index();
   assert.deepEqual(mail.calls, ['indexState', 'feed', 'indexBlocks', 'messagesIn', 'stageSegment', 'commitIndex']);
@@ -223,7 +223,7 @@ void test('a lower threshold adds kept text, also for a message that moves behin
 });
 
 void test('large texts leave no row behind, whichever command is interrupted', async () => {
-  const noise = Buffer.from(new Dice('noise').bytes(1_100_000)).toString('base64');
+  const noise = Buffer.from(new Dice('noise').bytes(1_600_000)).toString('base64');
   for (const commandsMax of [1, 2, 3]) {
     const mail = new IndexedMailbox(0);
     mail.append(`\r\nword1x ${noise}`);
