@@ -89,6 +89,7 @@ void describe('what SEARCH is asked', () => {
     );
     assert.deepEqual(parseSearch(read('RETURN () MODSEQ "/flags/\\\\draft" all 620')), {
       returns: ['all'],
+      partial: null,
       hasModSeq: true,
       key: { kind: 'modSeq', modSeq: 620 },
     });
