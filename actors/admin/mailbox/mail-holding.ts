@@ -1,9 +1,9 @@
 /** The messages and annotations in the mailbox of an account. */
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
-import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { mailboxes, nullIfUnsupported } from '../../user-data/mailbox/protocol.ts';
 import { query } from '../directory.ts';
-import { type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { type Holding, keptById } from '../life-cycle/holding.ts';
 
 export const mailHolding: Holding = {
   ...keptById,
@@ -33,11 +33,12 @@ export const metadataHolding: Holding = {
   bound:
     '1,000 private entries of 256 KiB together, and as many shared ones. In each mailbox on which it has rights, ' +
     '1,000 private entries of 64 KiB together, which end with those rights.',
-  list: listIfOn('0.2.0', async (context, { accountId, mailboxId }) => {
+  async list(context, { accountId, mailboxId }) {
     const request = { kind: 'metadataVersions', accountId, knownVersion: null } as const;
-    const count = (await query(context, mailboxes.ref(mailboxId), request))?.entries.length ?? 0;
+    const found = await query(context, mailboxes.ref(mailboxId), request).catch(nullIfUnsupported);
+    const count = found?.entries.length ?? 0;
     return count === 0 ? [] : [{ id: 'entries', label: formatPlural(count, 'annotation') }];
-  }),
+  },
   secure: { unchanged: 'The server does not act on them.' },
   offboard: { unchanged: 'They stay with the folders.' },
 };
