@@ -122,10 +122,11 @@ void test('mail in object storage, during an outage and after a restore', async 
   const client = await logIn(t, node);
   await startOutage(node, minio, client);
 
-  await t.test('attributes, searches of them, SORT and THREAD need no object', async () => {
+  await t.test('attributes, indexed searches, SORT and THREAD need no object', async () => {
     const answer = await client.ask('FETCH 1:2 (FLAGS RFC822.SIZE ENVELOPE BODYSTRUCTURE)');
     match(answer, /^\* 1 FETCH .*"plain".*"0\.pdf".*\r\n\* 2 FETCH .*"intricate".*"399\.pdf".*\r\nt OK/);
     match(await client.ask('SEARCH SUBJECT intricate FROM eve LARGER 1000'), /^\* SEARCH 2\r\nt OK/);
+    match(await client.ask('SEARCH NOT BODY absentword'), /^\* SEARCH 1 2\r\nt OK/);
     match(await client.ask('SORT (SUBJECT) UTF-8 ALL'), /^\* SORT 2 1\r\nt OK/);
     match(await client.ask('THREAD REFERENCES UTF-8 ALL'), /^\* THREAD \(1\)\(2\)\r\nt OK/);
   });
@@ -141,7 +142,7 @@ void test('mail in object storage, during an outage and after a restore', async 
 
   await t.test('content fails with a temporary error, and nothing changes', async () => {
     match(await client.ask('FETCH 1 BODY[]'), /^t NO \[UNAVAILABLE\]/);
-    match(await client.ask('SEARCH NOT BODY absent'), /^t NO \[UNAVAILABLE\]/);
+    match(await client.ask('SEARCH HEADER Content-Type multipart'), /^t NO \[UNAVAILABLE\]/);
     doesNotMatch(await client.ask('FETCH 1:2 FLAGS'), /Seen|EXPUNGE/);
     const [raw, exported] = await Promise.all([
       fetch(`http://127.0.0.1:${node.httpPort}/v1/folders/1/messages/1/raw`, {
