@@ -29,7 +29,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'actors/inbound/inspect/authentication/leniency.test.ts',
     'actors/edge/http/v1/{changes,send}.test.ts',
     'actors/user-data/search/indexer.test.ts',
-    'actors/user-data/search/{message-text,attachments/extract}.test.ts',
+    'actors/user-data/search/{message-text,text-memory,attachments/extract}.test.ts',
     'runtime/threads/limited-thread.test.ts',
     'actors/edge/imap/{large-folders,search/{search,search-cache},sharing/{cross-copy,rights}}.test.ts',
     'cluster/identity/{authority-keeper,join,join-fitness,join-refusals}.test.ts',

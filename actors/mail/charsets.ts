@@ -8,6 +8,7 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import { createRequire } from 'node:module';
 import { TextDecoder } from 'node:util';
 import type iconvLite from 'iconv-lite';
+import { convertInPieces, TextBuilder } from './long-text.ts';
 
 export type Decode = (bytes: Uint8Array) => string;
 
@@ -77,8 +78,12 @@ function unlabelledText(bytes: Uint8Array): string {
   const buffer = bufferOf(bytes);
   if (isAscii(buffer) && buffer.includes('\x1b$B')) return iso2022JpText(buffer);
   if (isUtf8(buffer)) return buffer.toString('utf8');
-  // A Latin-1 footer under UTF-8 text, or a character that was cut, must not garble the rest.
-  const text = buffer.toString('latin1').replace(utf8Sequences, (run) => Buffer.from(run, 'latin1').toString('utf8'));
+  return convertInPieces(buffer.toString('latin1'), /[^\x80-\xbf]|(?<=[\x80-\xbf]{3})/g, mixedText);
+}
+
+/** A Latin-1 footer under UTF-8 text, or a character that was cut, must not garble the rest. */
+function mixedText(bytes: string): string {
+  const text = bytes.replace(utf8Sequences, (run) => Buffer.from(run, 'latin1').toString('utf8'));
   return text.replace(/[\x80-\x9f]/g, (control) => windows1252.charAt(control.charCodeAt(0) - 0x80));
 }
 
@@ -90,16 +95,21 @@ const base64Digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
 
 /** RFC 2152; Exchange writes its bounces in it. iconv-lite takes seconds for a large text of many short runs. */
 function utf7Text(bytes: Uint8Array): string {
-  return unlabelledText(bytes).replace(/\+([A-Za-z\d+/]*)-?/g, (_, digits: string) => {
-    let text = digits === '' ? '+' : '';
+  return convertInPieces(unlabelledText(bytes), /(?<=[^A-Za-z\d+/])/g, utf7Piece);
+}
+
+function utf7Piece(piece: string): string {
+  return piece.replace(/\+([A-Za-z\d+/]*)-?/g, (_, digits: string) => {
+    if (digits === '') return '+';
+    const text = new TextBuilder();
     for (let at = 0, bits = 0, count = 0; at < digits.length; at++) {
       bits = (bits << 6) | base64Digits.indexOf(digits.charAt(at));
       count += 6;
       if (count < 16) continue;
       count -= 16;
-      text += String.fromCharCode((bits >> count) & 0xffff);
+      text.add(String.fromCharCode((bits >> count) & 0xffff));
     }
-    return text;
+    return text.text();
   });
 }
 

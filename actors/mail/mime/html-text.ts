@@ -1,6 +1,7 @@
 /** The visible text of an HTML part, in time linear in its length. The result is plain text, not sanitised HTML. */
 import { createRequire } from 'node:module';
 import type * as Entities from 'entities/decode';
+import { convertInPieces, TextBuilder } from '../long-text.ts';
 
 const invisible: ReadonlySet<string> = new Set(['script', 'style', 'title']);
 /** Elements that may stand within a word. All others separate words. */
@@ -68,7 +69,7 @@ const withAttributes: ReadonlySet<string> = new Set(['a', 'area', 'img', 'input'
 export function searchableHtml(html: string, attributes: Set<string>): string {
   const opening = /<(?:!--|[!?]|\/?([a-z][^\s/<>]*))/gi;
   const unclosed = new Set<RegExp>();
-  let text = '';
+  const text = new TextBuilder();
   let at = 0;
   for (let tag = opening.exec(html); tag !== null; tag = opening.exec(html)) {
     const name = tag[1]?.toLowerCase() ?? tag[0];
@@ -77,8 +78,8 @@ export function searchableHtml(html: string, attributes: Set<string>): string {
       ? opening.lastIndex
       : readTag(html, opening.lastIndex, withAttributes.has(name) ? attributes : null);
     if (end < 0) break;
-    text += withoutReferences(html.slice(at, tag.index));
-    if (separating.has(name)) text += ' ';
+    text.add(withoutReferences(html.slice(at, tag.index)));
+    if (separating.has(name)) text.add(' ');
     at = end;
     const hiddenEnd = tag[0][1] === '/' || html[end - 2] === '/' ? undefined : hiddenEnds.get(name);
     if (hiddenEnd !== undefined && !unclosed.has(hiddenEnd)) {
@@ -89,7 +90,8 @@ export function searchableHtml(html: string, attributes: Set<string>): string {
     }
     opening.lastIndex = at;
   }
-  return text + withoutReferences(html.slice(at));
+  text.add(withoutReferences(html.slice(at)));
+  return text.text();
 }
 
 /** The end of a tag, or an attribute's value. A quoted value may contain `>` only if its closing quote is in a plausible place. */
@@ -116,5 +118,5 @@ function withoutReferences(text: string, decode: 'decodeHTML' | 'decodeHTMLAttri
   if (!text.includes('&')) return text;
   // Loaded on first use: it holds the table of all named character references.
   entities ??= createRequire(import.meta.url)('entities/decode') as typeof Entities;
-  return entities[decode](text);
+  return convertInPieces(text, /&/g, entities[decode]);
 }

@@ -2,6 +2,7 @@
  * Normalises texts before one is searched for in another, so that letter case, accents, compatibility forms and runs of
  * white space make no difference (RFC 9051 §6.4.4).
  */
+import { convertInPieces, TextBuilder } from '../../mail/long-text.ts';
 
 /** Folded at a time: normalising makes up to 18 characters of one. */
 const pieceCharacters = 64 * 1024;
@@ -15,23 +16,26 @@ const fieldCharactersMax = 4 * 1024 * 1024;
 /** Separates the texts of a field. No folded term contains it, so a match never spans two texts. */
 export const textSeparator = '\0';
 
+const withoutSeparators = (text: string): string =>
+  text.includes(textSeparator) ? convertInPieces(text, /[^]/g, (piece) => piece.split(textSeparator).join(' ')) : text;
+
 export const joinTexts = (texts: readonly string[]): string =>
   texts
     .filter((text) => text !== '')
-    .map((text) => text.replaceAll(textSeparator, ' '))
+    .map(withoutSeparators)
     .join(textSeparator)
     .toWellFormed();
 
 /** Folds the result of `joinTexts` and keeps its separators. Text beyond the limit is left out, and costs nothing. */
 export function foldedField(text: string, charactersMax = fieldCharactersMax): string {
-  let result = '';
+  const result = new TextBuilder();
   for (let from = 0; from < text.length && result.length < charactersMax; ) {
     const end = from + pieceCharacters;
     const to = end + Math.max(0, text.slice(end, end + goesOnMax).search(beginsAnew));
-    result += foldedPiece(text.slice(from, to));
+    result.add(foldedPiece(text.slice(from, to)));
     from = to;
   }
-  return result.slice(0, charactersMax).toWellFormed();
+  return result.text().slice(0, charactersMax).toWellFormed();
 }
 
 /** Both the text that is searched for and the one that is searched in. */

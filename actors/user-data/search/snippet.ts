@@ -1,4 +1,5 @@
 /** A short piece of a message's original text around the first match of a search. It is plain text on one line, without markup. */
+import { convertInPieces } from '../../mail/long-text.ts';
 import { folded, textSeparator } from './fold.ts';
 
 /** Offsets in UTF-16 code units. `to` is excluded. */
@@ -31,10 +32,7 @@ export function snippetOf(fields: readonly string[], terms: readonly string[]): 
   const overlap = 4 * Math.max(0, ...sought.map((term) => term.length));
   let first = '';
   for (const source of fields.flatMap((field) => field.split(textSeparator))) {
-    const text = source
-      .replace(/[\u00ad\u200b\ufeff]|\u034f/g, '')
-      .replace(/[\s\p{Cc}]{2,}|[^\S ]|\p{Cc}/gu, ' ')
-      .trim();
+    const text = convertInPieces(source, /[\p{L}\p{N}\p{P}\p{S}]/gu, onOneLine).trim();
     first ||= text;
     for (let from = 0; from < text.length && sought.length > 0; from += windowCharacters) {
       const [match] = matchesIn(text.slice(from, from + windowCharacters + overlap), sought);
@@ -43,6 +41,9 @@ export function snippetOf(fields: readonly string[], terms: readonly string[]): 
   }
   return excerpt(first, { from: 0, to: 0 }, []);
 }
+
+const onOneLine = (text: string): string =>
+  text.replace(/[\u00ad\u200b\ufeff]|\u034f/g, '').replace(/[\s\p{Cc}]{2,}|[^\S ]|\p{Cc}/gu, ' ');
 
 function excerpt(source: string, first: Match, terms: readonly string[]): Snippet {
   let from = Math.max(0, first.from - leadCharacters);

@@ -1,0 +1,39 @@
+/**
+ * Builds long texts in memory that is proportional to their length.
+ *
+ * V8 keeps the result of `+=` and of a global `replace` as a tree, with up to 64 bytes for each match. A few megabytes of short
+ * lines would fill the heap of a thread. `join` gives a flat string.
+ */
+const pieceCharacters = 64 * 1024;
+
+export class TextBuilder {
+  length = 0;
+  #flat = '';
+  #pieces: string[] = [];
+
+  add(piece: string): void {
+    if (piece === '') return;
+    this.#pieces.push(piece);
+    this.length += piece.length;
+    // `join` returns a single piece unchanged.
+    if (this.#pieces.length < 2 || this.length - this.#flat.length < pieceCharacters) return;
+    this.#flat = this.text();
+    this.#pieces = [];
+  }
+
+  text(): string {
+    return this.#flat + this.#pieces.join('');
+  }
+}
+
+/** @param boundary a global pattern that matches where the text can be cut without changing the result */
+export function convertInPieces(text: string, boundary: RegExp, convert: (piece: string) => string): string {
+  if (text.length <= pieceCharacters) return convert(text);
+  const result = new TextBuilder();
+  for (let from = 0, to = 0; from < text.length; from = to) {
+    boundary.lastIndex = from + pieceCharacters;
+    to = boundary.exec(text)?.index ?? text.length;
+    result.add(convert(text.slice(from, to)));
+  }
+  return result.text();
+}
