@@ -34,6 +34,8 @@ export interface StoredRow {
 }
 
 const sampleRows = 8;
+/** Large rows may follow small ones. */
+const stepRowsMax = 32;
 
 /** Reads a range in ascending order, and stops once it has `bytesMax`. The size of the latest rows decides how many are read next. */
 export function rangeUpTo<Row extends StoreOp>(
@@ -43,7 +45,7 @@ export function rangeUpTo<Row extends StoreOp>(
 ): { readonly rows: readonly Row[]; readonly isAll: boolean } {
   const rows: Row[] = [];
   for (let from = start, step = sampleRows, bytesLeft = bytesMax; rows.length < limit && bytesLeft > 0; ) {
-    const wanted = Math.min(step, limit - rows.length);
+    const wanted = Math.min(step, stepRowsMax, limit - rows.length);
     const found = from < end ? read({ start: from, end, limit: wanted }) : [];
     rows.push(...found);
     if (found.length < wanted) return { rows, isAll: true };

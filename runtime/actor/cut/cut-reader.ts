@@ -125,10 +125,10 @@ export class CutReader {
     const { store, rows, attempt } = this.#o;
     const prefix = rows.imagePrefix(attempt, 'key');
     const keyOf = (image: StoredRow): RowKey => image.key.slice(prefix.length) as RowKey;
-    const images = store
-      .range({ ...imageBounds(prefix, start, live.end), limit: pageRowsMax })
-      .filter((image) => keyOf(image) < live.end);
-    const end = images.length < pageRowsMax ? live.end : after(keyOf(images.at(-1)!));
+    const bounds = imageBounds(prefix, start, live.end);
+    const read = rangeUpTo(pageBytesMax, (part) => store.range(part), { ...bounds, limit: pageRowsMax });
+    const images = read.rows.filter((image) => keyOf(image) < live.end);
+    const end = read.isAll || images.length < read.rows.length ? live.end : after(keyOf(images.at(-1)!));
     for (const { key, value } of live.rows) if (key < end) found.set(key, value);
     for (const image of images) found.set(keyOf(image), valueOf(this.#decode(image)));
     for (const row of this.#longImages()) {

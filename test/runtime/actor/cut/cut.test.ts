@@ -252,6 +252,21 @@ void test('large rows are not read again for each page', async (t) => {
   assert.ok(rowsRead < 90, `${rowsRead} rows were read`);
 });
 
+void test('large rows that follow small ones are read a few at a time, and so are their before-images', async (t) => {
+  const cut = await CutWorld.open();
+  const large = names(60, 'large');
+  await cut.change('a', { put: names(10, 'first').map((name) => [name, Buffer.alloc(1)]) });
+  await cut.change('a', { put: large.map((name) => [name, Buffer.alloc(64 * 1024)]) });
+  const expected = cut.liveRows();
+  await cut.run(cut.source.begin('c'));
+  const range = t.mock.method(cut.world.store, 'range');
+  assert.deepEqual(await cut.read('c'), expected);
+  await cut.change('a', { put: large.map((name) => [name, Buffer.alloc(1)]) });
+  assert.deepEqual(await cut.read('c'), expected);
+  const largeRead = range.mock.calls.map(({ result }) => result!.filter(({ value }) => value.length > 60_000).length);
+  assert.ok(Math.max(...largeRead) <= 32, `${Math.max(...largeRead)} large rows were read at once`);
+});
+
 void test('the references of all shards cost one scan', async (t) => {
   const cut = await CutWorld.open();
   const bodies = names(4_000, 'body').map(bodyOf);
