@@ -110,6 +110,7 @@ export function pruneIndex(turn: Turn, command: Command<'pruneIndex'>): IndexSta
   requireCounts(named);
   const removed = row.manifest.segments.filter(({ id }) => segmentIds.includes(id));
   const manifest = { ...row.manifest, segments: row.manifest.segments.filter((each) => !removed.includes(each)) };
+  if (command.lacksText === true) manifest.retry = { atMs: turn.nowMs, attempts: 0, lacksText: true };
   const loose = looseTexts(turn, manifest, indexRowsPerTurnMax, progress);
   for (const segment of [...removed, ...row.staged]) removeChunks(turn, segment);
   for (const key of [...loose, ...named.map(textKey)]) turn.delete(key);

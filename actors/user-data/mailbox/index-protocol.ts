@@ -107,6 +107,8 @@ export type IndexCommand =
       readonly segmentIds?: readonly string[];
       /** Any number of dead documents, with or without kept text. */
       readonly documentIds?: readonly number[];
+      /** A kept text is corrupt. Makes a repair due, which writes it again if its body is large. */
+      readonly lacksText?: boolean;
       /** Set by the actor: the last loose text that an earlier turn has removed. */
       readonly progress?: number;
     }
@@ -146,5 +148,9 @@ export interface IndexAnswers {
    */
   segmentBytes: readonly (Uint8Array | null)[];
   /** The first texts, as many as fit and at least one. Null means that the document has no intact kept text. */
-  keptTexts: { readonly epoch: string; readonly texts: readonly (Uint8Array | null)[] };
+  keptTexts: {
+    readonly epoch: string;
+    readonly texts: readonly (Uint8Array | null)[];
+    readonly corruptIds: readonly number[];
+  };
 }

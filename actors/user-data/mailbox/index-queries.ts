@@ -140,14 +140,16 @@ export function keptTexts(view: View, { documentIds }: Query<'keptTexts'>): Inde
   requireCounts(documentIds);
   const { epoch, manifest } = indexState(view);
   const texts: IndexBytes[] = [];
+  const corruptIds: number[] = [];
   let bytes = 0;
   for (const id of documentIds.slice(0, itemsAnsweredMax)) {
-    const text = id < manifest.nextDocumentId ? (view.get<IndexBytes>(textKey(id)) ?? null) : null;
-    texts.push(text);
+    const text = id < manifest.nextDocumentId ? view.get<IndexBytes>(textKey(id)) : undefined;
+    if (text === null) corruptIds.push(id);
+    texts.push(text ?? null);
     bytes += text?.length ?? 0;
     if (bytes >= indexBatchBytes) break;
   }
-  return { epoch, texts };
+  return { epoch, texts, corruptIds };
 }
 
 export function awaitsIndex(view: View, { tag, sizeBytes }: Query<'awaitsIndex'>): boolean {

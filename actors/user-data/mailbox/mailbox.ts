@@ -176,8 +176,11 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'dropIndex',
     ].includes(command),
   leaps,
+  // The rows of the search index, and annotations, which are the only lists of tuples.
   isLargeRow: (value) =>
-    value instanceof Uint8Array || (typeof value === 'object' && value !== null && 'manifest' in value),
+    value instanceof Uint8Array ||
+    (Array.isArray(value) && Array.isArray(value[0])) ||
+    (typeof value === 'object' && value !== null && 'manifest' in value),
   isDerivedRow: isIndexKey,
   bodyHeldSinceMs,
   command(turn, command) {

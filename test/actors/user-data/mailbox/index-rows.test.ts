@@ -280,3 +280,12 @@ void test('COPY and MOVE renew the saved time and keep the created MODSEQ, and t
   box.ask({ kind: 'copy', folderId: inbox, uids: [2], toFolderId });
   assert.deepEqual(factsIn(toFolderId).slice(4), [box.nowMs, undefined]);
 });
+
+void test('index rows and annotations do not stay in memory between turns, unlike the other rows', () => {
+  const box = indexed(new MailboxBench(), 'a');
+  const { accountId } = box.restoredActor().get<HeadRow>(headKey)!;
+  box.deliver();
+  box.ask({ kind: 'setMetadata', accountId, folderId: inbox, entries: [['/private/comment', 'text']] });
+  for (const { key, value } of box.rows())
+    assert.equal(mailbox.isLargeRow!(value), isIndexKey(key) || key[0] === 'md', key.join());
+});
