@@ -50,7 +50,6 @@ export interface Turn extends View {
 }
 
 /** The type of an input without an annotation, as in plain JavaScript. */
-// oxlint-disable-next-line typescript/no-explicit-any
 type Unchecked = any;
 
 /** Synchronous functions by name, each with at most one input. */
