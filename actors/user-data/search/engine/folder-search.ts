@@ -28,7 +28,7 @@ export interface Columns<Numbers extends NumberColumn, Strings extends StringCol
   readonly strings: Readonly<Record<Strings, readonly (string | null)[]>>;
 }
 
-const viewMessagesAtOnce = 8_192;
+const viewMessagesAtOnce = 16_384;
 /** Merges that one pass follows. It scans what a further merge takes away. */
 const reloadsMax = 3;
 const emailIdsAtOnce = 16_384;

@@ -37,6 +37,12 @@ interface FolderBlocks {
   readonly blocks: readonly Block[];
 }
 
+interface WaitingRead {
+  readonly range: SegmentRange;
+  readonly resolve: (bytes: Uint8Array | null) => void;
+  readonly reject: (error: unknown) => void;
+}
+
 const segmentsAtOnce = 16;
 const segmentBytesAtOnce = 32 * 1024 * 1024;
 const blockEntryBytes = 16;
@@ -46,7 +52,8 @@ export class MailboxIndex {
   #state: State | null = null;
   readonly #failedIds = new Set<string>();
   #hasNewFailure = false;
-  #batch: { readonly reads: SegmentRange[]; readonly answers: Promise<readonly (Uint8Array | null)[]> } | null = null;
+  /** The ranges that the next query will ask for. */
+  #waiting: WaitingRead[] = [];
 
   constructor(run: SearchRun) {
     this.run = run;
@@ -164,32 +171,34 @@ export class MailboxIndex {
 
   /** Returns no bytes if a chunk is missing. */
   async #read(segmentId: string, offset: number, length: number): Promise<Uint8Array> {
-    if (this.#batch === null) {
-      const reads: SegmentRange[] = [];
-      this.#batch = { reads, answers: this.#send(reads) };
+    if (this.#waiting.length === 0) void this.#send();
+    const reads: Promise<Uint8Array | null>[] = [];
+    for (let done = 0; done < length; done += indexBatchBytes) {
+      const range = [segmentId, offset + done, Math.min(indexBatchBytes, length - done)] as const;
+      reads.push(new Promise((resolve, reject) => void this.#waiting.push({ range, resolve, reject })));
     }
-    const { reads, answers } = this.#batch;
-    const first = reads.length;
-    for (let done = 0; done < length; done += indexBatchBytes)
-      reads.push([segmentId, offset + done, Math.min(indexBatchBytes, length - done)]);
-    const end = reads.length;
-    const pieces = (await answers).slice(first, end);
+    const pieces = await Promise.all(reads);
     await this.run.nextTurn();
     if (!pieces.every((piece) => piece !== null)) return new Uint8Array(0);
     return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
   }
 
-  async #send(reads: readonly SegmentRange[]): Promise<readonly (Uint8Array | null)[]> {
+  /** Passes each answer on at once, so that this thread decodes it while the core reads the next. */
+  async #send(): Promise<void> {
     const { core, mailbox, options } = this.run;
     // The other segments have their turns first, and add their reads.
     await this.run.nextTurn();
-    this.#batch = null;
-    const answers: (Uint8Array | null)[] = [];
-    while (answers.length < reads.length) {
-      const query = { kind: 'segmentBytes', reads: reads.slice(answers.length) } as const;
-      answers.push(...((await core.query(mailbox, query, options).catch(nullIfUnsupported)) ?? [null]));
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    try {
+      while (waiting.length > 0) {
+        const query = { kind: 'segmentBytes', reads: waiting.map(({ range }) => range) } as const;
+        const answers = await core.query(mailbox, query, options).catch(nullIfUnsupported);
+        for (const bytes of answers ?? [null]) waiting.shift()!.resolve(bytes);
+      }
+    } catch (error) {
+      for (const { reject } of waiting) reject(error);
     }
-    return answers;
   }
 }
 

@@ -18,7 +18,7 @@ const textMessagesMax = 300_000;
 /** A thread runs one larger request at a time. */
 const smallMessagesMax = 10_000;
 const radix = 2 ** 13;
-const itemsPerStep = 8_192;
+const itemsPerStep = 32_768;
 
 const isNumberKey = (key: string): key is NumberKey => key === 'arrival' || key === 'date' || key === 'size';
 

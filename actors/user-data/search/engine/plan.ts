@@ -105,6 +105,13 @@ function keepLower(verdicts: Verdicts, others: Verdicts): void {
 export function positionsOf(verdicts: Verdicts, lowest: number, highest = lowest): Uint32Array {
   if (!verdicts.includes(lowest) && !verdicts.includes(highest)) return new Uint32Array(0);
   const positions = new Uint32Array(verdicts.length);
+  // For few results, the native search is faster than a loop that V8 has yet to compile.
+  const fewMax = lowest === highest ? verdicts.length >> 5 : -1;
+  for (let count = 0, at = -1; count <= fewMax; count++) {
+    at = verdicts.indexOf(lowest, at + 1);
+    if (at < 0) return positions.subarray(0, count);
+    positions[count] = at;
+  }
   return positions.subarray(0, listPositions(verdicts, lowest, highest, positions));
 }
 

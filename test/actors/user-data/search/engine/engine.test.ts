@@ -9,6 +9,7 @@ import type { MailboxCommand, MailboxQuery } from '../../../../../actors/user-da
 import { SearchCache } from '../../../../../actors/user-data/search/engine/cache.ts';
 import { type Cursor, type FolderView, SearchEngine } from '../../../../../actors/user-data/search/engine/engine.ts';
 import { radixSorted } from '../../../../../actors/user-data/search/engine/order.ts';
+import type { PageRequest } from '../../../../../actors/user-data/search/engine/page.ts';
 import { runSteps } from '../../../../../actors/user-data/search/engine/steps.ts';
 import type { Condition } from '../../../../../actors/user-data/search/index-types.ts';
 import { indexMailbox } from '../../../../../actors/user-data/search/indexer/index-mailbox.ts';
@@ -148,6 +149,14 @@ void test('a search continues in the segment that a merge has put in the place o
   assert.deepEqual(await world.find(body('apple')), [1, 4]);
 });
 
+void test('a segment that cannot be reached fails the search, and is not taken for damaged', async () => {
+  const world = await new World().index();
+  world.intercept = (call) =>
+    call === 'segmentBytes' ? Promise.reject(tryLater('noLeader', 'No leader.')) : undefined;
+  await assert.rejects(world.find(body('apple')), { code: 'noLeader' });
+  assert.equal(world.box.query({ kind: 'indexState' }).manifest.segments.length, 1);
+});
+
 void test('the mail of a damaged segment is scanned, and then indexed again', async () => {
   const world = await new World().index();
   world.intercept = (call) => (call === 'segmentBytes' ? [new Uint8Array(100)] : undefined);
@@ -183,7 +192,7 @@ void test('pages run newest first over folders, read only what they need, and ig
   let after: Cursor | null = null;
   for (const reads of [5, 10, 12]) {
     const views = [world.view(world.other), world.view()];
-    const request = { limit: 5, after: after as Cursor | null, snippetOf };
+    const request: PageRequest<number> = { limit: 5, after, snippetOf };
     const page = await world.engine.page(scope, views, body('red apple'), request);
     seen.push(...page.hits.map(({ snippet }) => snippet));
     after = page.next;
