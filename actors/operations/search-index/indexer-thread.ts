@@ -117,7 +117,7 @@ export class IndexerThread {
       count: (metric, labels, by) => target.count(metric, labels, by),
       inspect: async (topic, argument) => {
         if (this.#worker !== worker) throw workerLost(name);
-        return await (methods.get(topic)?.(argument) ?? target.inspect(topic, argument));
+        return methods.get(topic)?.(argument) ?? (await target.inspect(topic, argument));
       },
     };
   }
