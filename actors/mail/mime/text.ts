@@ -15,7 +15,9 @@ export const fieldText = (bytes: string): string => decodeFieldBytes(bytes);
 /** Decodes a header or some of its fields: unfolded, one line per field. */
 export function headerText(bytes: Uint8Array): string {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
-  return fieldText(text.replace(/\r?\n(?=[ \t])/g, ''));
+  const lines = text.replace(/\r?\n(?=[ \t])/g, '');
+  // Raw ISO-2022-JP is recognised only in 7-bit text, and another field may have 8-bit bytes.
+  return lines.includes('\x1b') ? lines.split('\n').map(fieldText).join('\n') : fieldText(lines);
 }
 
 /** Text parts, and reports such as message/delivery-status (RFC 3464) and message/disposition-notification (RFC 8098). */

@@ -6,7 +6,7 @@ import { searchableHtml } from '../../../../actors/mail/mime/html-text.ts';
 import { bodyOutline } from '../../../../actors/mail/mime/outline.ts';
 import { factsOf } from '../../../../actors/user-data/search/document.ts';
 import { folded, foldedField } from '../../../../actors/user-data/search/fold.ts';
-import { decodeText, encodeText, readText } from '../../../../actors/user-data/search/message-text.ts';
+import { decodeText, encodeText, readField, readText } from '../../../../actors/user-data/search/message-text.ts';
 import { snippetOf } from '../../../../actors/user-data/search/snippet.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { cpuBudget } from '../../../support/cpu-time.ts';
@@ -160,4 +160,10 @@ void test('a snippet of any text is short, and each of its ranges holds the term
     }),
     seeded,
   );
+});
+
+void test('the indexed header has the words that a scan finds in a field, whatever the charsets of the others', async () => {
+  const { core, message } = sampleMessage('Organization: \x1b$BF|K\\\x1b(B\r\nX-Note: caf\xe9\r\n\r\nHi');
+  assert.deepEqual(await readField(core, message, 'organization'), ['日本']);
+  assert.equal(foldedField((await readText(core, message)).header), 'organization: 日本 x-note: cafe ');
 });
