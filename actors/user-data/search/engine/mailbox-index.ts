@@ -114,12 +114,14 @@ export class MailboxIndex {
   /** Omits the documents that have no kept text. */
   async keptTexts(ids: readonly DocumentId[]): Promise<ReadonlyMap<DocumentId, Uint8Array>> {
     const { core, mailbox, options } = this.run;
-    const { epoch } = await this.state();
+    const { epoch, version } = await this.state();
     const found = new Map<DocumentId, Uint8Array>();
     for (let documentIds = ids.filter((id) => id !== 0); documentIds.length > 0; ) {
       const answer = await core.query(mailbox, { kind: 'keptTexts', documentIds }, options).catch(nullIfUnsupported);
       if (answer?.epoch !== epoch) break;
       for (const [i, text] of answer.texts.entries()) if (text !== null) found.set(documentIds[i]!, text);
+      if (answer.corruptIds.length > 0)
+        await this.#removeDamaged({ kind: 'pruneIndex', version, documentIds: answer.corruptIds, lacksText: true });
       documentIds = documentIds.slice(answer.texts.length);
     }
     return found;

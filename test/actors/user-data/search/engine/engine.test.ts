@@ -6,6 +6,7 @@ import { headerFacts } from '../../../../../actors/mail/header-facts.ts';
 import { packStructure } from '../../../../../actors/mail/mime/packed.ts';
 import { structureOf } from '../../../../../actors/mail/mime/read-structure.ts';
 import type { MailboxCommand, MailboxQuery } from '../../../../../actors/user-data/mailbox/protocol.ts';
+import { textKey } from '../../../../../actors/user-data/mailbox/rows.ts';
 import { SearchCache } from '../../../../../actors/user-data/search/engine/cache.ts';
 import { type Cursor, type FolderView, SearchEngine } from '../../../../../actors/user-data/search/engine/engine.ts';
 import { radixSorted } from '../../../../../actors/user-data/search/engine/order.ts';
@@ -165,6 +166,16 @@ void test('the mail of a damaged segment is scanned, and then indexed again', as
   world.intercept = () => undefined;
   await world.index();
   assert.deepEqual([await world.find(body('apple')), world.bodyReads], [[1, 2, 4], 0]);
+});
+
+void test('a corrupt kept text that a search meets is built again, from that body alone', async () => {
+  const world = await new World().index(0);
+  world.box.restoredActor().put(textKey(4), null);
+  assert.deepEqual([await world.find(body('red apple')), world.bodyReads], [[1, 4], 1]);
+  const { segments } = world.box.query({ kind: 'indexState' }).manifest;
+  await world.index(0);
+  assert.deepEqual([await world.find(body('red apple')), world.bodyReads], [[1, 4], 0]);
+  assert.deepEqual(world.box.query({ kind: 'indexState' }).manifest.segments, segments);
 });
 
 for (const moment of ['indexBlocks', 'keptTexts']) {
