@@ -7,7 +7,7 @@
  * never looks into it. Most mails have neither Sender nor Reply-To, for which IMAP repeats From: that list stands there once.
  */
 import { structureOf } from './read-structure.ts';
-import type { EnvelopeFields, Part, Structure } from './structure.ts';
+import type { Part, Structure } from './structure.ts';
 import { envelopeTexts, formatPart } from './structure-text.ts';
 import { readEnvelope, readPart, StructureTextReader } from './structure-text-reader.ts';
 
@@ -69,12 +69,6 @@ export function isUsable(packed: PackedStructure): boolean {
 const numbersWithoutRevision = 5;
 /** The first bytes of a UTF-8 character, then a space or the end of a literal. */
 const cutCharacter = /(?:[\xc2-\xdf]|[\xe0-\xef][\x80-\xbf]?|[\xf0-\xf4][\x80-\xbf]{0,2})[ )]/;
-
-/** The envelope alone. Null as for `unpackStructure`. */
-export function unpackEnvelope(packed: PackedStructure): EnvelopeFields | null {
-  const text = envelopeText(packed);
-  return text === null ? null : readEnvelope(new StructureTextReader(text));
-}
 
 /**
  * What stands behind `ENVELOPE ` in a FETCH response, literals included; one character a byte (send as latin1).

@@ -12,16 +12,6 @@ import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
 export { type FilterChange, type ScriptEntry, scriptLimits, type VacationNotice } from './filter-protocol.ts';
 export {
-  type BlockEntry,
-  blockOf,
-  decodeBlock,
-  encodeBlock,
-  entriesOf,
-  type FolderBlock,
-  omittedFlags,
-  uidsPerBlock,
-} from './folder-block.ts';
-export {
   type BlockId,
   type BlockPage,
   indexBatchBytes,

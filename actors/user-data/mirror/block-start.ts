@@ -4,7 +4,8 @@
  * The indexer may rewrite blocks between two pages. They only become newer within an epoch, so the feed from the checkpoint of the
  * first page brings all of them up to date.
  */
-import { type BlockId, type BlockPage, decodeBlock, type FolderId, omittedFlags } from '../mailbox/protocol.ts';
+import type { BlockId, BlockPage, FolderId } from '../mailbox/protocol.ts';
+import { decodeBlock, omittedFlags } from './folder-block.ts';
 import type { FlagSets } from './flag-sets.ts';
 import { MessageColumns } from './message-columns.ts';
 

@@ -9,13 +9,13 @@ import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import {
   type BlockId,
   type BlockPage,
-  decodeBlock,
   indexBatchBytes,
   type IndexCommand,
   nullIfUnsupported,
   type SegmentEntry,
   type SegmentRange,
 } from '../../mailbox/protocol.ts';
+import { decodeBlock } from '../../mirror/folder-block.ts';
 import type { DocumentId } from '../index-types.ts';
 import { bufferOf, isSegmentDamaged } from '../segment/format.ts';
 import { allFinished, type FolderView, type SearchRun } from './run.ts';

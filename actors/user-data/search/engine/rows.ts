@@ -1,5 +1,6 @@
 /** Reads the rows of messages, and answers for the messages that are not indexed. Their facts are cached by ranges of UIDs. */
-import { blockOf, type Message, type MessageFacts, type Uid } from '../../mailbox/protocol.ts';
+import type { Message, MessageFacts, Uid } from '../../mailbox/protocol.ts';
+import { blockOf } from '../../mirror/folder-block.ts';
 import { factsOf } from '../document.ts';
 import type { Facts, NumberColumn, StringColumn } from '../index-types.ts';
 import { maybe, type MessageTest, no, type Verdicts, yes } from './plan.ts';

@@ -4,20 +4,22 @@
  * A step writes its blocks, its segment and its position in one commit, so the `references` of the segments are always exact.
  */
 import {
-  type BlockEntry,
   type BlockId,
-  blockOf,
-  encodeBlock,
-  entriesOf,
-  type FolderBlock,
   indexBatchBytes,
   type IndexManifest,
   type SegmentEntry,
   type StoredBlock,
   type Uid,
   type UidRange,
-  uidsPerBlock,
 } from '../../mailbox/protocol.ts';
+import {
+  type BlockEntry,
+  blockOf,
+  encodeBlock,
+  entriesOf,
+  type FolderBlock,
+  uidsPerBlock,
+} from '../../mirror/folder-block.ts';
 import type { DocumentId } from '../index-types.ts';
 import { DocumentBatch } from './documents.ts';
 import { IndexDamage, type IndexRows, type KeptText } from './index-rows.ts';

@@ -7,8 +7,6 @@ import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import {
   type BlockId,
   type BlockPage,
-  decodeBlock,
-  type FolderBlock,
   indexBatchBytes,
   type IndexManifest,
   type IndexState,
@@ -18,6 +16,7 @@ import {
   type SegmentEntry,
   type StoredBlock,
 } from '../../mailbox/protocol.ts';
+import { decodeBlock, type FolderBlock } from '../../mirror/folder-block.ts';
 import type { DocumentId } from '../index-types.ts';
 import { isSegmentDamaged } from '../segment/format.ts';
 import { SegmentReader } from '../segment/reader.ts';

@@ -1,5 +1,6 @@
 /** The steps that rewrite, check and remove segments. They keep the document ids, so they change no block. */
-import { blockOf, type FeedPage, type FolderBlock, type SegmentEntry } from '../../mailbox/protocol.ts';
+import type { FeedPage, SegmentEntry } from '../../mailbox/protocol.ts';
+import { blockOf, type FolderBlock } from '../../mirror/folder-block.ts';
 import type { DocumentId } from '../index-types.ts';
 import { mergeSegments } from '../segment/builder.ts';
 import { bufferOf, decodePart, decodeTable } from '../segment/format.ts';

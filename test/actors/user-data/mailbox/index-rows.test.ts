@@ -6,15 +6,12 @@ import { readMailbox } from '../../../../actors/admin/mailbox/recovery/backed-up
 import { mailbox } from '../../../../actors/user-data/mailbox/mailbox.ts';
 import { leaps } from '../../../../actors/user-data/mailbox/messages.ts';
 import {
-  decodeBlock,
-  encodeBlock,
-  entriesOf,
   indexChunkBytes,
   type IndexState,
   type MailboxCommand,
   type MailboxQuery,
-  omittedFlags,
 } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { decodeBlock, encodeBlock, entriesOf, omittedFlags } from '../../../../actors/user-data/mirror/folder-block.ts';
 import { rebuildMailbox } from '../../../../actors/user-data/mailbox/restore-rebuild.ts';
 import {
   blockKey,

@@ -2,13 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import {
-  blockOf,
-  encodeBlock,
-  type MailboxQuery,
-  omittedFlags,
-  type StoredBlock,
-} from '../../../../actors/user-data/mailbox/protocol.ts';
+import type { MailboxQuery, StoredBlock } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { blockOf, encodeBlock, omittedFlags } from '../../../../actors/user-data/mirror/folder-block.ts';
 import { folderKey, type FolderRow } from '../../../../actors/user-data/mailbox/rows.ts';
 import { MailboxMirror } from '../../../../actors/user-data/mirror/mailbox-mirror.ts';
 import { refused } from '../../../../runtime/base/errors.ts';

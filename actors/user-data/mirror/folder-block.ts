@@ -5,7 +5,7 @@
  * mostly take one byte. The row that stores the block has the checksum.
  */
 import { pack, unpack } from '../../../runtime/codec/codec.ts';
-import type { ModSeq, Uid } from './protocol.ts';
+import type { ModSeq, Uid } from '../mailbox/protocol.ts';
 
 const format = 1;
 export const uidsPerBlock = 1024;
