@@ -3,7 +3,13 @@
  * overlap. One engine and one mirror keep their caches through all of it.
  */
 import assert from 'node:assert/strict';
-import { type MailboxCommand, mailboxes, type MailboxQuery } from '../../../actors/user-data/mailbox/protocol.ts';
+import {
+  decodeBlock,
+  entriesOf,
+  type MailboxCommand,
+  mailboxes,
+  type MailboxQuery,
+} from '../../../actors/user-data/mailbox/protocol.ts';
 import { MailboxMirror } from '../../../actors/user-data/mirror/mailbox-mirror.ts';
 import { type Cursor, SearchEngine, viewOf } from '../../../actors/user-data/search/engine/engine.ts';
 import { indexMailbox, type IndexOptions } from '../../../actors/user-data/search/indexer/index-mailbox.ts';
@@ -69,7 +75,9 @@ export class SearchRun {
     ask: (to, command, options) => this.#edge.core.ask(to, command, options),
     query: (to, query, options) => {
       if (query.kind === 'messagesIn') this.#mailReads++;
-      return this.#edge.core.query(to, query, options);
+      // Short pages make the mailbox look large: they split moves, and a new mirror starts from the blocks.
+      const limit = query.kind === 'feed' ? { limit: this.#dice.whole(5, 40) } : {};
+      return this.#edge.core.query(to, { ...query, ...limit }, options);
     },
     // `SimCore` reports an unreachable body as lost, which a search would accept.
     readBody: (hash) => {
@@ -274,7 +282,6 @@ export class SearchRun {
     const dice = this.#dice;
     const { folders, messages } = await this.#scan();
     if (messages.length === 0) return;
-    // A new mirror starts from the folder blocks.
     const mirror = dice.chance(0.5) ? this.#mirror : new MailboxMirror(mailboxId, this.#core);
     await mirror.sync();
     const views = folders.map((folder) => viewOf(mirror, folder));
@@ -324,6 +331,11 @@ export class SearchRun {
     const { manifest } = (await this.#index({ purgeDead: true, verifyFrom: 0 }, 0)).state;
     const { folders, messages } = await this.#scan();
     assert.deepEqual([manifest.indexedMessages, manifest.deadSinceMs, manifest.retry], [messages.length, null, null]);
+    const { blocks } = await this.#query({ kind: 'indexBlocks' });
+    const entries = blocks.flatMap(([, , bytes]) => entriesOf(decodeBlock(bytes)!));
+    const listed = (all: readonly Pick<Scanned, 'uid' | 'modSeq' | 'flags'>[]): string[] =>
+      all.map(({ uid, modSeq, flags }) => [modSeq, uid, ...flags].join()).sort();
+    assert.deepEqual(listed(entries), listed(messages));
     await this.#mirror.sync();
     this.#mailReads = 0;
     for (const folder of folders) {

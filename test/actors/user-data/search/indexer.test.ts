@@ -234,7 +234,7 @@ void test('large texts leave no row behind, whichever command is interrupted', a
     if (commandsMax === 3) assert.deepEqual([(await mail.index()).indexed, mail.texts().length], [1, 1]);
     mail.expunge(1);
     await mail.index({ purgeDead: true });
-    assert.deepEqual(mail.box.rows('x'), []);
+    assert.equal(mail.box.rows('x').length, 0);
   }
 });
 
