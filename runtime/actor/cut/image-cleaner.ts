@@ -3,6 +3,7 @@ import { after, keyParts, keyspace, type RowKey } from '../../store/keys.ts';
 import type { BodyHold, ShardLog } from '../log.ts';
 import type { ShardState } from '../shard-state.ts';
 import type { ReadableStore } from '../../store/layered-store.ts';
+import { rangeUpTo } from '../../store/store.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ShardId } from '../../base/ids.ts';
 import type { CutRows } from './cut-rows.ts';
@@ -20,6 +21,7 @@ export interface ImageCleanerOptions {
 }
 
 const pageRows = 200;
+const pageBytesMax = 4 * 1024 * 1024;
 /** Many shards are cleaned at once, and mail must get its turns between them. */
 const pageDelayMs = 50;
 
@@ -59,7 +61,8 @@ export class ImageCleaner {
     const { store, log, rows, liveAttempt, entryTime } = this.#o;
     const { shard } = this.#o.shard;
     if (pass !== this.#pass) return;
-    const keys = store.range({ start, end: rows.images(liveAttempt()).end, limit: pageRows }).map(({ key }) => key);
+    const range = { start, end: rows.images(liveAttempt()).end, limit: pageRows };
+    const keys = rangeUpTo(pageBytesMax, (part) => store.range(part), range).rows.map(({ key }) => key);
     const last = keys.at(-1);
     if (last === undefined) return;
     const holds = keys.flatMap((key) => this.#releaseOf(key));

@@ -1,12 +1,12 @@
 /** Collects the writes of a restore into transactions of bounded size, and reads through them. */
 import { after, type RowKey } from '../../store/keys.ts';
-import type { Store, StoredRow, StoreOp } from '../../store/store.ts';
+import { rangeUpTo, type Store, type StoredRow, type StoreOp } from '../../store/store.ts';
 
 /** Each row may dirty a page of its own, and LMDB keeps the dirty pages of a transaction in memory. */
 const batchRowsMax = 4_000;
 const batchBytesMax = 16 * 1024 * 1024;
-/** Rows can have a megabyte. */
 const pageRows = 200;
+const pageBytesMax = 4 * 1024 * 1024;
 
 export interface KeyBounds {
   readonly start: RowKey;
@@ -16,9 +16,9 @@ export interface KeyBounds {
 /** Yields the committed rows between two keys. No cursor stays open, so the store may be written in between. */
 export function* pagesOf(store: Pick<Store, 'range'>, { start, end }: KeyBounds): Iterable<readonly StoredRow[]> {
   for (let from = start; ; ) {
-    const rows = store.range({ start: from, end, limit: pageRows });
+    const { rows, isAll } = rangeUpTo(pageBytesMax, (part) => store.range(part), { start: from, end, limit: pageRows });
     if (rows.length > 0) yield rows;
-    if (rows.length < pageRows) return;
+    if (isAll) return;
     from = after(rows.at(-1)!.key);
   }
 }

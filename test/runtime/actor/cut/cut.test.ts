@@ -87,6 +87,18 @@ void test('a released body stays until its shard is released, and then nothing o
   await assert.rejects(cut.source.readRows('c', shardOfTable('a'), 'rows', null), { code: 'cutLost' });
 });
 
+void test('large before-images are deleted a few at a time', async (t) => {
+  const cut = await CutWorld.open();
+  for (const name of names(20)) await cut.change('a', { put: [[name, new Uint8Array(600_000)]] });
+  await cut.run(cut.source.begin('c'));
+  await cut.change('a', { delete: names(20) });
+  const append = t.mock.method(cut.world.log, 'append');
+  await cut.run(cut.source.release('c', shardOfTable('a')));
+  await cut.advance(1_000);
+  assert.equal(cut.leftovers(), 0);
+  assert.equal(Math.max(...append.mock.calls.map((call) => call.arguments[1].rows.length)), 8);
+});
+
 void test('a row whose key has the maximum length gets a before-image, and can end a page', async (t) => {
   const cut = await CutWorld.open();
   const room = keyBytesMax - rowOf('a', 'x').length + 1;

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { pagesOf } from '../../../../runtime/backup/restore/batched-store.ts';
 import type { QueueSummary, Work } from '../../../../actors/delivery/delivery-domain/protocol.ts';
 import type { FeedPage, Folder, Message } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { checkStore } from '../../../../runtime/backup/restore/check-store.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { shardId } from '../../../../runtime/base/ids.ts';
 import { bodyKey, readBody } from '../../../../runtime/store/body-rows.ts';
-import { keyParts } from '../../../../runtime/store/keys.ts';
+import { keyspace, rowKey, below, keyParts } from '../../../../runtime/store/keys.ts';
 import { MemoryStore } from '../../../../runtime/store/memory-store.ts';
 import { readApplied } from '../../../../cluster/replication/log/applied-rows.ts';
 import { type EngineWorld, shardCount } from '../../../support/engine-world.ts';
@@ -200,4 +201,14 @@ void test('the check of a restored store finds a changed body and a changed row'
   await store.write([row.key, bodyKey(1, 0)].map((key) => ({ key, value: flip(store.get(key)!) })));
   assert.equal((await problemsOf(store)).length, 2);
   assert.ok(readBody(await storeOf(result), mailOf('one').hash));
+});
+
+void test('large rows are read a few at a time', async () => {
+  const store = new MemoryStore();
+  const value = new Uint8Array(600_000);
+  await store.write(Array.from({ length: 20 }, (_, at) => ({ key: rowKey([keyspace.state, at]), value })));
+  assert.deepEqual(
+    Array.from(pagesOf(store, below(rowKey([keyspace.state]))), (page) => page.length),
+    [8, 8, 4],
+  );
 });
