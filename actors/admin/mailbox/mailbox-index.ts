@@ -87,6 +87,7 @@ const index: CliRow = {
   summary: 'Show, update or rebuild the search index of a mailbox',
   details:
     'Mail is indexed in the background, and a search also finds the mail that is not indexed yet.\n' +
+    'The size (indexBytes) counts the segments of the index, without kept text and folder blocks.\n' +
     '--wait and --rebuild need the permission account.write.',
   args: [{ name: '<address>', summary: 'an address of the mailbox' }],
   options: [

@@ -32,7 +32,7 @@ export interface Entry {
 const batchChanges = 48;
 const batchMs = 2_000;
 const trickleMs = 5 * minuteMs;
-const purgeAfterMs = 6 * hourMs;
+export const purgeAfterMs = 6 * hourMs;
 const backOffMs = { first: 5_000, max: hourMs } as const;
 const failingFrom = 3;
 
@@ -117,10 +117,14 @@ export class Backlog {
     this.#entries.delete(mailboxId);
   }
 
-  isPurgeDue({ manifest: { deadSinceMs } }: IndexState): boolean {
-    if (deadSinceMs === null) return false;
+  isPurgeDue({ manifest }: IndexState): boolean {
+    return this.isOlder(manifest.deadSinceMs, purgeAfterMs);
+  }
+
+  isOlder(deletedMs: number | null, ageMs: number): boolean {
+    if (deletedMs === null) return false;
     const time = timeRangeOf(this.#clock);
-    return deadSinceMs + purgeAfterMs <= time.latestMs || isFuture(time, deadSinceMs);
+    return deletedMs + ageMs <= time.latestMs || isFuture(time, deletedMs);
   }
 
   #delayMs(state: IndexState): number | null {

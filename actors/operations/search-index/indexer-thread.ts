@@ -2,9 +2,10 @@
  * The core's side of the indexer thread. The thread starts with the first job, and ends when it has been idle for a while.
  *
  * A thread that crashes, hangs or brings the node near its memory limit fails its job, and the next job starts a new one.
+ * The next jobs of that mailbox report each body before they read it. After another crash, the last one is skipped for a day.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { minuteMs } from '../../../runtime/base/durations.ts';
+import { dayMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import { workerLost } from '../../../runtime/threads/codes.ts';
@@ -21,6 +22,11 @@ export interface IndexerThreadOptions {
   readonly isOutOfMemory: () => boolean;
 }
 
+interface Crashes {
+  readonly untilMs: number;
+  readonly skippedHashes: Set<string>;
+}
+
 const name = 'indexer';
 /** Below the deadline of the call in which the thread waits for a job. */
 const idleMs = 15_000;
@@ -35,6 +41,9 @@ export class IndexerThread {
   #job = Promise.withResolvers<Job>();
   #outcome: PromiseWithResolvers<JobOutcome> | null = null;
   #isLate = false;
+  /** By mailbox. */
+  readonly #crashes = new Map<string, Crashes>();
+  #running: { readonly mailboxId: string; lastHash?: string } | null = null;
   #cancelEnd: (() => void) | undefined;
 
   constructor(options: IndexerThreadOptions) {
@@ -46,7 +55,10 @@ export class IndexerThread {
     const outcome = (this.#outcome = Promise.withResolvers());
     this.#isLate = isLate;
     this.#endAfter(silentMsMax);
-    this.#job.resolve(job);
+    const { mailboxId } = job;
+    for (const [id, { untilMs }] of this.#crashes) if (untilMs <= this.#o.clock.monotonicMs()) this.#crashes.delete(id);
+    this.#running = { mailboxId };
+    this.#job.resolve({ ...job, hasCrashed: this.#crashes.has(mailboxId) });
     if (this.#worker === null) {
       await this.#o.pace.rest(startWorkMs, isLate);
       if (this.#outcome === outcome) this.#start().catch((error: unknown) => this.end(error));
@@ -59,11 +71,23 @@ export class IndexerThread {
     const worker = this.#worker;
     this.#worker = null;
     this.#cancelEnd?.();
+    this.#recordCrash();
     this.#finish({ error: errorData(error) });
     await worker?.kill();
   }
 
+  #recordCrash(): void {
+    if (this.#running === null) return;
+    const { mailboxId, lastHash } = this.#running;
+    const skippedHashes = this.#crashes.get(mailboxId)?.skippedHashes ?? new Set<string>();
+    this.#crashes.set(mailboxId, { untilMs: this.#o.clock.monotonicMs() + dayMs, skippedHashes });
+    if (lastHash === undefined) return;
+    skippedHashes.add(lastHash);
+    this.#o.log.warn({ mailboxId }, 'the indexer thread ended while it read a message, which stays unindexed');
+  }
+
   #finish(outcome: JobOutcome): void {
+    this.#running = null;
     this.#job = Promise.withResolvers();
     this.#outcome?.resolve(outcome);
     this.#outcome = null;
@@ -98,6 +122,12 @@ export class IndexerThread {
           this.#endAfter(idleMs);
         }
         return this.#job.promise;
+      }),
+      threadPort.mayRead.handledBy((hash) => {
+        const running = this.#running!;
+        if (this.#crashes.get(running.mailboxId)!.skippedHashes.has(hash)) return false;
+        running.lastHash = hash;
+        return true;
       }),
       threadPort.rest.handledBy((workMs) => {
         if (this.#outcome !== null) this.#endAfter(silentMsMax);

@@ -90,13 +90,7 @@ export class NodeIndexing {
       shardOf: (mailboxId) => shardOf(mailboxes.kind, mailboxId, api.shardCount),
       after: (shard, mailboxId) => firstActor(core.store, shardId(shard), mailboxes.kind, mailboxId)?.key,
       state: (mailboxId) => this.#query(mailboxId, { kind: 'indexState' }),
-      mayHaveDeletedWords: (mailboxId, { highestModSeq, manifest: { deadSinceMs, removedSince } }) => {
-        if (deadSinceMs !== null || removedSince === null) return true;
-        // From that MODSEQ on, the feed has at most one item that is not a removal.
-        const since = highestModSeq - 1;
-        const page = this.#query(mailboxId, { kind: 'feed', since, removedSince, limit: 2, folder: null });
-        return page?.flags.includes(-1) ?? true;
-      },
+      firstRemovalMs: (mailboxId, since) => this.#query(mailboxId, { kind: 'firstRemovalMs', since }),
       dropIndex: (mailboxId) =>
         api.ask(mailboxes.ref(mailboxId), { kind: 'dropIndex', version: null, what: 'all' }, { principal }),
     };

@@ -44,6 +44,8 @@ export interface Job {
   readonly purgeDead: boolean;
   /** Where the check of all segments continues. Undefined checks none. */
   readonly verifyFrom: number | undefined;
+  /** The thread has recently crashed in this mailbox, so it must call `mayRead`. */
+  readonly hasCrashed?: boolean;
 }
 
 interface JobResult extends Pick<Job, 'verifyFrom'> {
@@ -59,6 +61,8 @@ export const threadPort = {
   next: coreMethod<JobOutcome | null, Job>('indexerNext'),
   /** Reports the milliseconds of work since the last call, and resolves when the work may go on. */
   rest: coreMethod<number, void>('indexerRest'),
+  /** Reports the hash of the next body. Returns false if the thread has crashed on it. */
+  mayRead: coreMethod<string, boolean>('indexerMayRead'),
 };
 
 export const segmentBytesOf = ({ manifest }: IndexState): number =>

@@ -5,8 +5,8 @@
  *                               +--> a check of two rows --> backlog.ts --> one job at a time
  *     a sweep of each shard ----+
  *
- * The words of deleted mail are gone within 24 hours. A purge is due after 6, a sweep notices that within 3, and an index that then
- * cannot be rewritten for 12 more is removed.
+ * The words of deleted mail are gone within 24 hours. A purge is due after 6, a sweep notices that within 3, and an index that still
+ * fails after 18 is removed. These ages come from stored times, so a restart or failover does not extend them.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { hourMs } from '../../../runtime/base/durations.ts';
@@ -14,7 +14,7 @@ import { type ErrorData, OperationError, tryLater } from '../../../runtime/base/
 import { Sleeper } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { IndexState } from '../../user-data/mailbox/protocol.ts';
-import { Backlog, type Entry, isFailing } from './backlog.ts';
+import { Backlog, type Entry, isFailing, purgeAfterMs } from './backlog.ts';
 import type { Pace } from './pace.ts';
 import {
   type IndexProgress,
@@ -32,7 +32,7 @@ export interface LedMailboxes {
   after(shard: number, mailboxId: string | null): string | undefined;
   /** Returns null for a mailbox that is damaged. */
   state(mailboxId: string): IndexState | null;
-  mayHaveDeletedWords(mailboxId: string, state: IndexState): boolean;
+  firstRemovalMs(mailboxId: string, since: number): number | null;
   dropIndex(mailboxId: string): Promise<unknown>;
 }
 
@@ -65,7 +65,7 @@ const checksPerTick = 50;
 const firstSweepMs = 15_000;
 const sweepEveryMs = 3 * hourMs;
 const lateMs = hourMs;
-const dropAfterMs = 12 * hourMs;
+const dropAfterMs = 18 * hourMs;
 
 export class Scheduler {
   readonly #o: SchedulerOptions;
@@ -219,9 +219,14 @@ export class Scheduler {
   /** Lets a purge pass a pause or a long queue. Returns false if only removing the index can still purge it in time. */
   #ensurePurge(mailboxId: string, state: IndexState): boolean {
     const entry = this.#backlog.entries.get(mailboxId);
-    if (entry === undefined || !this.#o.mailboxes.mayHaveDeletedWords(mailboxId, state)) return true;
-    entry.mustPurge ||= this.#overdueMs(entry) > lateMs || this.#o.shortage() !== null;
-    return !isFailing(entry) || this.#overdueMs(entry) < dropAfterMs - sweepEveryMs;
+    if (entry === undefined || state.version === '') return true;
+    const { deadSinceMs, removedSince } = state.manifest;
+    // Without blocks, the segments may hold deleted mail of any age.
+    const unseenMs = removedSince === null ? 0 : this.#o.mailboxes.firstRemovalMs(mailboxId, removedSince);
+    if (deadSinceMs === null && unseenMs === null) return true;
+    const isOlder = (ageMs: number): boolean => [deadSinceMs, unseenMs].some((ms) => this.#backlog.isOlder(ms, ageMs));
+    entry.mustPurge ||= isOlder(purgeAfterMs) || this.#o.shortage() !== null;
+    return !isFailing(entry) || !isOlder(dropAfterMs);
   }
 
   async #drop(mailboxId: string): Promise<void> {
@@ -266,6 +271,8 @@ export class Scheduler {
     const after = this.#check(mailboxId);
     if (after === null) return;
     this.#sweeps.get(this.#o.mailboxes.shardOf(mailboxId))!.bytes += segmentBytesOf(after) - segmentBytesOf(before);
+    // The node may restart before its next sweep.
+    if (isFailing(entry) && !this.#ensurePurge(mailboxId, after)) await this.#drop(mailboxId);
   }
 }
 

@@ -1,4 +1,5 @@
 /** The entry file of the indexer thread. It takes jobs from the core, and lets the core decide how long it rests. */
+import { constants, setPriority } from 'node:os';
 import { systemClock as clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { systemRandom as random } from '../../../runtime/base/random.ts';
@@ -11,7 +12,7 @@ const sliceMs = 10;
 /** The length of a mailbox's turn: about 4,000 messages. */
 const stepsMax = 4;
 
-async function runJob(core: CoreApi, { mailboxId, ...options }: Job): Promise<JobOutcome> {
+async function runJob(core: CoreApi, { mailboxId, hasCrashed, ...options }: Job): Promise<JobOutcome> {
   let restedMs = clock.monotonicMs();
   const rest = async (workMsMin: number): Promise<void> => {
     const workMs = clock.monotonicMs() - restedMs;
@@ -26,6 +27,7 @@ async function runJob(core: CoreApi, { mailboxId, ...options }: Job): Promise<Jo
       random,
       stepsMax,
       pace: () => rest(sliceMs),
+      ...(hasCrashed === true && { mayRead: (hash: string) => threadPort.mayRead.call(core, hash) }),
     });
     const { isDone, indexed, verifyFrom } = result;
     core.count('ringpost_search_indexed_messages_total', {}, indexed);
@@ -45,7 +47,17 @@ async function runJobs(core: CoreApi): Promise<never> {
   for (;;) outcome = await runJob(core, await threadPort.next.call(core, outcome));
 }
 
+/** Pacing counts changes, so it misses a few large messages. Only Linux gives each thread a priority of its own. */
+function lowerPriority(): void {
+  try {
+    if (process.platform === 'linux') setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
+  } catch {
+    // The priority is lower already, or a system call filter forbids the change.
+  }
+}
+
 runEdgeWorker(async (core) => {
+  lowerPriority();
   void runJobs(core);
   return { stop: async () => undefined, stats: async () => ({}), reloadCertificate: async () => undefined };
 });

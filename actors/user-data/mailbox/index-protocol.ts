@@ -126,6 +126,8 @@ export type SegmentRange = readonly [segmentId: string, offset: number, length: 
 export type IndexQuery =
   /** Reads two rows. */
   | { readonly kind: 'indexState' }
+  /** The time of the first removal of a message after that MODSEQ, or null. */
+  | { readonly kind: 'firstRemovalMs'; readonly since: ModSeq }
   /** In the order of folders and UIDs. Without `folderId`, it reads all folders. */
   | { readonly kind: 'indexBlocks'; readonly folderId?: FolderId; readonly after?: BlockId; readonly limit?: number }
   /** Each range has at most `indexBatchBytes`, and lies within its segment. */
@@ -142,6 +144,7 @@ export interface IndexAnswers {
   indexState: IndexState;
   indexBlocks: BlockPage;
   awaitsIndex: boolean;
+  firstRemovalMs: number | null;
   /**
    * The first ranges, as many as fit and at least one. Null means a missing or corrupt chunk: the segment is damaged if the
    * manifest still lists it, and otherwise it was replaced.

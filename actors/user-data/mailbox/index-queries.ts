@@ -24,6 +24,8 @@ import {
   messageKeyOfTag,
   type MessageRow,
   textKey,
+  tombstoneKey,
+  type TombstoneRow,
 } from './rows.ts';
 
 type Query<Kind> = IndexQuery & { readonly kind: Kind };
@@ -72,6 +74,11 @@ export function indexState(view: View): IndexState {
     mustDrop,
     hasLooseRows: staged.length > 0 || hasLooseTexts,
   };
+}
+
+export function firstRemovalMs(view: View, { since }: Query<'firstRemovalMs'>): number | null {
+  requireCounts([since]);
+  return view.range<TombstoneRow>({ prefix: ['g'], from: tombstoneKey(since), limit: 1 })[0]?.value[2] ?? null;
 }
 
 export function indexBlocks(view: View, { folderId, after, limit = Infinity }: Query<'indexBlocks'>): BlockPage {

@@ -31,7 +31,7 @@ import { fingerprintTimer, forgetFingerprints } from './fingerprints.ts';
 import { setFlags } from './flags.ts';
 import { createFolder, deleteFolder, renameFolder, sweep, sweepTimer } from './folders.ts';
 import { commitIndex, dropIndex, pruneIndex, stageSegment } from './index-commands.ts';
-import { awaitsIndex, indexBlocks, indexState, keptTexts, segmentBytes } from './index-queries.ts';
+import { awaitsIndex, firstRemovalMs, indexBlocks, indexState, keptTexts, segmentBytes } from './index-queries.ts';
 import { adoptUidNext, adoptUids } from './kept-uids.ts';
 import { leaps } from './messages.ts';
 import { metadata, metadataVersions, setMetadata } from './metadata.ts';
@@ -140,6 +140,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   indexBlocks,
   segmentBytes,
   keptTexts,
+  firstRemovalMs,
   awaitsIndex,
 };
 

@@ -37,7 +37,9 @@ export async function followFeed(rows: IndexRows): Promise<boolean> {
   const { checkpoint: since, removedSince } = rows.manifest;
   const page = await rows.query({ kind: 'feed', since, removedSince, limit: feedChangesMax, folder: null });
   if (!page.isComplete) throw new IndexDamage(null);
-  const update = new BlockUpdate(rows, removedSince === null || since < removedSince);
+  const hasRemovals = removedSince !== null && page.flags.includes(-1);
+  const removedMs = hasRemovals ? await rows.query({ kind: 'firstRemovalMs', since: removedSince }) : null;
+  const update = new BlockUpdate(rows, removedSince === null || since < removedSince, removedMs);
   let at = 0;
   for (; at < page.uids.length; at++) {
     const [uid, modSeq, flags] = [page.uids[at]!, page.modSeqs[at]!, page.flagSets[page.flags[at]!]];
@@ -117,11 +119,14 @@ class BlockUpdate {
   readonly #changed = new Set<OpenBlock>();
   /** The entries that each document has gained. A move gives 0. */
   readonly #gains = new Map<DocumentId, number>();
+  readonly #deadSinceMs: number;
   #rowsRead = 0;
 
-  constructor(rows: IndexRows, isPass: boolean) {
+  /** @param removedMs the time of the first removal that the step applies */
+  constructor(rows: IndexRows, isPass: boolean, removedMs: number | null = null) {
     const { segments, removedSince } = rows.manifest;
-    const deadSinceMs = rows.occasion.nowMs;
+    const deadSinceMs = Math.min(rows.occasion.nowMs, removedMs ?? Infinity);
+    this.#deadSinceMs = deadSinceMs;
     this.#rows = rows;
     // Without blocks, every document is dead until a message claims it again.
     this.#segments = removedSince === null ? segments.map((old) => ({ deadSinceMs, ...old, references: 0 })) : segments;
@@ -226,7 +231,7 @@ class BlockUpdate {
       references += gain;
       hasLost ||= gain < 0;
     }
-    return { ...(hasLost && { deadSinceMs: this.#rows.occasion.nowMs }), ...segment, references };
+    return { ...(hasLost && { deadSinceMs: this.#deadSinceMs }), ...segment, references };
   }
 
   #retry(isRepairing: boolean): NonNullable<IndexManifest['retry']> | null {

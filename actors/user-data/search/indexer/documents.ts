@@ -79,7 +79,7 @@ export class DocumentBatch {
     let end = 0;
     while (end < messages.length && !this.isFull) {
       const group: number[] = [];
-      const groupMax = Math.min(groupMessagesMax, this.#readsLeft);
+      const groupMax = this.#rows.options.mayRead ? 1 : Math.min(groupMessagesMax, this.#readsLeft);
       for (let bytes = 0; end < messages.length && group.length < groupMax && bytes < groupBytesMax; end++) {
         if (idAt(end) !== 0 && !lacksText.has(idAt(end))) continue;
         group.push(end);
@@ -137,6 +137,7 @@ export class DocumentBatch {
     this.#readsLeft--;
     // Each further read from the bucket could take a full timeout.
     if (this.#isBucketDown && (await this.#rows.query({ kind: 'bodyOutline', hash })) !== null) return null;
+    if ((await this.#rows.options.mayRead?.(hash)) === false) return null;
     this.#bodyBytes += sizeBytes;
     try {
       const text = await readText(this.#core, message, { withAttachments: true });

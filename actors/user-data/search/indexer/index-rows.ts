@@ -32,6 +32,8 @@ export interface IndexOptions {
   readonly keepTextBytesMin?: number;
   /** Awaited every few messages and between segments. It may throw to end the call, which loses only the current step. */
   readonly pace?: () => Promise<void>;
+  /** If set, bodies are read one at a time, each after this call. A body for which it returns false counts as unreadable. */
+  readonly mayRead?: (hash: string) => Promise<boolean>;
   /** By default, the call runs until nothing is due. */
   readonly stepsMax?: number;
   /** The bodies that one step reads at most. */

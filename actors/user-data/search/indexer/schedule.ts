@@ -2,7 +2,7 @@
 import { backoffMs } from '../../../../runtime/base/waiting.ts';
 import type { IndexManifest, IndexState, SegmentEntry } from '../../mailbox/protocol.ts';
 
-/** Half of the 24 hours that the manual states. The other half is for noticing the deletion and the due time. */
+/** Half of the 24 hours that the manual states. The other half is for noticing the due time, and for retries. */
 const purgeAfterMs = 12 * 3_600_000;
 /** Fewer dead documents do not pay for the pass over the blocks. */
 const manyDeadMin = 64;

@@ -14,6 +14,8 @@ interface Mailbox {
   indexed: number;
   deadSinceMs: number | null;
   isBroken: boolean;
+  /** A removal that the index has not seen. */
+  removedMs?: number;
 }
 
 const keptBytesMin = 1_000;
@@ -93,7 +95,7 @@ class World {
           this.reads++;
           return stateOf(this.mailboxes[Number(id)]!);
         },
-        mayHaveDeletedWords: (_id, { manifest }) => manifest.deadSinceMs !== null,
+        firstRemovalMs: (id) => this.mailboxes[Number(id)]!.removedMs ?? null,
         dropIndex: async (id) => Object.assign(this.mailboxes[Number(id)]!, { indexed: 0, deadSinceMs: null }),
       },
     });
@@ -181,6 +183,19 @@ for (const [name, trouble] of Object.entries(hourlyTroubles)) {
     assert.equal(world.mailboxes[0]!.deadSinceMs, null);
   });
 }
+
+void test('a failing index with deleted mail is removed after 18 hours, despite restarts', async () => {
+  const [broken, nowMs] = [{ messages: 10, indexed: 9, isBroken: true }, new FakeClock().nowMs()];
+  const world = new World([{ ...broken, deadSinceMs: nowMs }, { ...broken, removedMs: nowMs }, broken]);
+  for (let hours = 2.5; hours <= 20; hours += 2.5) {
+    world.restart();
+    await world.pass(2.5 * hourMs);
+    assert.deepEqual(
+      world.mailboxes.map(({ indexed }) => indexed),
+      hours < 18 ? [9, 9, 9] : [0, 0, 9],
+    );
+  }
+});
 
 void test('with the index off, the sweep removes indexes and runs no job', async () => {
   const world = new World([{ messages: 100, indexed: 9 }], false);

@@ -43,6 +43,7 @@ class IndexedMailbox extends BenchCore {
   }
 
   expunge(...uids: number[]): void {
+    this.box.nowMs = this.clock.nowMs();
     this.box.ask({ kind: 'expunge', folderId: 1, uids });
   }
 
@@ -167,6 +168,15 @@ void test('deleted words go after 12 hours, after the clock is set back, or when
   assert.deepEqual(mail.storedWords(), [98]);
 });
 
+void test('the age of deleted words counts from the deletion, even if the indexer sees it late', async () => {
+  const mail = new IndexedMailbox(2);
+  await mail.index();
+  mail.expunge(1);
+  mail.clock.jump(12 * hourMs);
+  await mail.index();
+  assert.deepEqual(mail.storedWords(), [2]);
+});
+
 void test('a full disk drops the segment of deleted mail, and the rest returns later', async () => {
   const mail = new IndexedMailbox(4);
   await mail.index({ stepMessagesMax: 2 });
@@ -236,6 +246,13 @@ void test('large texts leave no row behind, whichever command is interrupted', a
     await mail.index({ purgeDead: true });
     assert.equal(mail.box.rows('x').length, 0);
   }
+});
+
+void test('the text of a message is kept if its attached file cannot be parsed', async () => {
+  const mail = new IndexedMailbox(0);
+  mail.append(multipart([filePart('application/pdf', Buffer.from('%PDF-1.4 cut off'))]));
+  const { skippedAttachments } = await mail.index({ keepTextBytesMin: Infinity });
+  assert.deepEqual([skippedAttachments, mail.texts().length], [1, 1]);
 });
 
 void test('the text of an attached file is kept, and bounded by the size of its message', async () => {
