@@ -3,13 +3,8 @@
  * overlap. One engine and one mirror keep their caches through all of it.
  */
 import assert from 'node:assert/strict';
-import {
-  decodeBlock,
-  entriesOf,
-  type MailboxCommand,
-  mailboxes,
-  type MailboxQuery,
-} from '../../../actors/user-data/mailbox/protocol.ts';
+import { type MailboxCommand, mailboxes, type MailboxQuery } from '../../../actors/user-data/mailbox/protocol.ts';
+import { decodeBlock, entriesOf } from '../../../actors/user-data/mirror/folder-block.ts';
 import { MailboxMirror } from '../../../actors/user-data/mirror/mailbox-mirror.ts';
 import { type Cursor, SearchEngine, viewOf } from '../../../actors/user-data/search/engine/engine.ts';
 import { indexMailbox, type IndexOptions } from '../../../actors/user-data/search/indexer/index-mailbox.ts';
