@@ -108,7 +108,14 @@ void test('promotion: new mail gets no UID and no MODSEQ that the lost nodes may
     if (key[0] === 'h')
       return {
         key,
-        value: { ...value, modSeq, forgottenModSeq: modSeq, recoveredModSeq: modSeq, skippedUids: 1_000_000 },
+        value: {
+          ...value,
+          modSeq,
+          forgottenModSeq: modSeq,
+          recoveredModSeq: modSeq,
+          skippedUids: 1_000_000,
+          folderChanges: value.folderChanges! + 1_000_000,
+        },
       };
     return {
       key,
