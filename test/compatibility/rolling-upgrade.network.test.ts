@@ -1,6 +1,6 @@
 /**
  * Three nodes of each release are upgraded one at a time, and get a store key. At each step every node, old or new, serves every
- * mailbox. Until the last upgrade a node can go back, and stores of data format 2 are not converted.
+ * mailbox. Until the last upgrade a node can go back, and stores of data format 2 are not converted. No mail is indexed before it.
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
@@ -25,6 +25,7 @@ import {
   useRelease,
 } from './encryption.ts';
 import { currentProgram, isLatest, type Release, releases } from './releases.ts';
+import { assertNothingIndexed, assertSearches, makeIndexDue, untilIndexed } from './searches.ts';
 import {
   messageOf,
   relayedSubjects,
@@ -47,15 +48,19 @@ interface Account {
 class Traffic {
   readonly #site: Site;
   readonly #users: readonly string[];
-  readonly #token: string;
+  readonly #tokens: ReadonlyMap<string, string>;
   /** Each user's INBOX in UID order, as `subject flag…`. */
   readonly #inbox: string[] = [];
   readonly #relayed: string[] = [];
 
-  constructor(site: Site, users: readonly string[], token: string) {
+  constructor(site: Site, users: readonly string[], tokens: ReadonlyMap<string, string>) {
     this.#site = site;
     this.#users = users;
-    this.#token = token;
+    this.#tokens = tokens;
+  }
+
+  get inboxSize(): number {
+    return this.#inbox.length;
   }
 
   /** Writes through each of `nodes`, then reads through each. */
@@ -68,6 +73,12 @@ class Traffic {
     }
     await until('the relay has all mail', () => this.#site.relay.mails.length >= this.#relayed.length, waitMsMax);
     assert.deepEqual(relayedSubjects(this.#site), this.#relayed.toSorted());
+  }
+
+  async search(nodes: readonly ClusterNode[]): Promise<void> {
+    const subjects = this.#inbox.map((entry) => entry.split(' ')[0]!);
+    for (const user of this.#users)
+      await Promise.all(nodes.map((node) => assertSearches(node, user, this.#tokens.get(user)!, subjects)));
   }
 
   async #write(node: ClusterNode, name: string): Promise<void> {
@@ -86,7 +97,7 @@ class Traffic {
       });
     }
     this.#inbox.push(`smtp-${name} \\Flagged ${name}`, `append-${name} \\Seen`);
-    await sendByHttp(node, this.#token, name);
+    await sendByHttp(node, this.#tokens.get(ann)!, name);
     this.#relayed.push(name);
   }
 
@@ -154,13 +165,16 @@ async function downgradeAndReturn(cluster: ProcessCluster, traffic: Traffic, rel
   await cluster.waitServed({ isAtGoal: true });
 }
 
-async function assertConverted({ nodes }: ProcessCluster, traffic: Traffic, release: Release): Promise<void> {
+async function assertConverted(cluster: ProcessCluster, traffic: Traffic, release: Release): Promise<void> {
+  const { nodes } = cluster;
   for (const node of nodes) {
     await untilStore(node, 'the store is encrypted', ({ encryption }) => encryption === 'on');
     assert.deepEqual(findCanaries(node, canaries), []);
   }
   const [stopped, ...others] = nodes;
-  await stopped!.terminate();
+  await stopped!.kill();
+  await cluster.waitFailedOver();
+  await traffic.search(others);
   await assertReleaseRefuses(stopped!, release);
   await traffic.round('converted', others.slice(0, 1));
 }
@@ -172,13 +186,19 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
   await addAccount(cluster.node('n1').life, ann);
   const accounts = await addLedAccounts(cluster);
   const users = Array.from(accounts.values(), ({ address }) => address);
-  const { token } = await cluster.node('n1').ask<{ token: string }>(['token', 'create', ann, '--scope', 'api']);
-  const traffic = new Traffic(site, users, token);
+  const tokens = new Map<string, string>();
+  for (const user of [ann, ...users]) {
+    const { token } = await cluster.node('n1').ask<{ token: string }>(['token', 'create', user, '--scope', 'api']);
+    tokens.set(user, token);
+  }
+  const traffic = new Traffic(site, users, tokens);
   const enforcement = async (): Promise<string> =>
     (await cluster.node('n1').ask<{ value: string }>(['get', 'inbound.enforce'])).value;
   const hasInboundChecks = release !== releases[0];
   const enforcedBefore = hasInboundChecks ? await enforcement() : 'false';
   await traffic.round('before', nodes);
+  await Promise.all(users.map((user) => makeIndexDue(cluster.node('n1'), user)));
+  const oldMessages = traffic.inboxSize;
   for (const node of nodes) {
     if (node === nodes.at(-1)) await downgradeAndReturn(cluster, traffic, release);
     const check = await runCommand(nodeProgram(), [currentProgram, 'upgrade', 'check', '--data', node.dir]);
@@ -196,10 +216,14 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
       await until(`${id} leads its mailbox`, async () => (await leaderOf(cluster, mailboxId)) === id, waitMsMax, 250);
     }
     await traffic.round(`with-${node.id}`, nodes);
+    if (node === nodes[0]) await traffic.search(nodes);
+    if (node !== nodes.at(-1)) await assertNothingIndexed(cluster.node('n1'), accounts.get('n1')!.address);
     if (node === nodes[0] && !hasInboundChecks)
       assert.match((await node.cli(['set', 'inbound.enforce', 'true'])).stderr, /featureOff/);
   }
   assert.equal(await enforcement(), enforcedBefore, 'an upgrade does not start to refuse mail');
+  for (const user of users) await untilIndexed(cluster.node('n1'), user, oldMessages);
+  await traffic.search(nodes);
   await assertConverted(cluster, traffic, release);
 }
 

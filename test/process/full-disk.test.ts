@@ -149,6 +149,40 @@ void test('full disk: whoever deletes his mail may do so, and makes room for mor
   await until('mail is taken again', async () => (await tryOne(node, numbered(9001))).outcome === 'accepted', 60_000);
 });
 
+void test('full disk: searches and deletion work, and indexing resumes afterwards', requiresMount(), async (t) => {
+  const [address, port] = ['bob@example.org', await steadyPort()];
+  const node = await nodeFor(t, {
+    dataDir: join(smallDisk(t, diskBytes), 'node'),
+    sets: ['store.freeBytesMin=16MiB', `imap.listen=127.0.0.1:${port}`, 'imap.allowClearAuth=true'],
+  });
+  await addAccount(node, address);
+  const imap = new ImapClient(port);
+  atEnd(t, () => imap.hangUp());
+  await imap.until(/\* OK/);
+  const run = async (...commands: string[]): Promise<void> => {
+    for (const command of commands) match(await imap.ask(command), /^t OK/m, command);
+  };
+  const appends = ['walrus', 'walrus', 'herons'].map((word) => `APPEND INBOX {22+}\r\nSubject: a\r\n\r\n${word}\r\n`);
+  const index = () => node.cli(['mailbox', 'index', address, '--wait']);
+  await run(`LOGIN ${address} "${testPassword}"`, ...appends);
+  expectDone(await index(), 'mailbox index');
+  await run(...appends);
+
+  const ballast = await addBallast(node, 2);
+  await until('mail is refused', async () => (await tryOne(node, numbered(1))).outcome === 'refused', 60_000, 250);
+  match((await index()).stderr, /indexingPaused/);
+  await run('SELECT INBOX');
+  match(await imap.ask('UID SEARCH BODY walrus'), /^\* SEARCH 1 2 4 5\r/);
+  await run('STORE 1,4 +FLAGS.SILENT (\\Deleted)', 'EXPUNGE');
+  match(await imap.ask('UID SEARCH BODY walrus'), /^\* SEARCH 2 5\r/);
+  match(String(expectDone(await node.cli(['mailbox', 'search', address, 'eron']), 'search')), /herons.*herons/s);
+
+  rmSync(ballast);
+  const state = () => node.admin<{ indexed: number }>('mailbox-index', { address });
+  await until('the rest is indexed', async () => (await state())?.indexed === 4, 60_000, 100);
+  match(await imap.ask('UID SEARCH BODY walrus'), /^\* SEARCH 2 5\r/);
+});
+
 void test(
   'full disk: space that others took and gave back is noticed without a restart',
   requiresMount(),
