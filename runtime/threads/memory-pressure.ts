@@ -1,7 +1,8 @@
 /**
- * Collects the dead buffers of a thread early, and defers large uploads, while the node is near its memory limit.
+ * Collects the garbage of a thread early, and defers large uploads, while the node is near its memory limit.
  *
  * V8 lets each thread gather 100 MB of dead buffers or more, and large messages produce that within a second.
+ * Parsing text leaves up to 80 MB in each heap.
  */
 import { getHeapStatistics } from 'node:v8';
 import { getEnvironmentData, setEnvironmentData, threadId } from 'node:worker_threads';
@@ -10,8 +11,8 @@ import { processMemoryBytes } from '../config/machine-memory.ts';
 
 /** Sizes are in bytes. */
 export interface ThreadMemory {
-  /** Returns the size of this thread's buffers, including dead ones. */
-  buffers(): number;
+  /** Returns the size of this thread's heap objects and buffers, including dead ones. */
+  thread(): number;
   process(): number;
   collect(): void;
 }
@@ -25,6 +26,19 @@ const checksPerTrim = 5;
 const tightShare = 0.65;
 const growthShare = 1 / 24;
 
+/** Returns a check that collects if this thread has grown while memory is tight. Work that lets no timer run calls it directly. */
+export function pressureCollector(limitBytes: number, memory: ThreadMemory = ownMemory): () => void {
+  let lowestBytes = memory.thread();
+  return () => {
+    const bytes = memory.thread();
+    lowestBytes = Math.min(lowestBytes, bytes);
+    if (bytes - lowestBytes > growthShare * limitBytes && memory.process() > tightShare * limitBytes) {
+      memory.collect();
+      lowestBytes = memory.thread();
+    }
+  };
+}
+
 /** Returns a function that stops it. @param trim given to the one thread that trims the C heap */
 export function watchMemoryPressure(
   clock: Clock,
@@ -33,16 +47,11 @@ export function watchMemoryPressure(
   memory: ThreadMemory = ownMemory,
 ): () => void {
   if (limitBytes > watchedBytesMax) return () => undefined;
-  let lowestBytes = memory.buffers();
+  const collectIfTight = pressureCollector(limitBytes, memory);
   let checks = 0;
   let trimmedBytes = 0;
   const check = (): void => {
-    const bytes = memory.buffers();
-    lowestBytes = Math.min(lowestBytes, bytes);
-    if (bytes - lowestBytes > growthShare * limitBytes && memory.process() > tightShare * limitBytes) {
-      memory.collect();
-      lowestBytes = memory.buffers();
-    }
+    collectIfTight();
     if (trim !== null && ++checks % checksPerTrim === 0) {
       const usedBytes = memory.process();
       trimmedBytes = Math.min(trimmedBytes, usedBytes);
@@ -58,7 +67,10 @@ export function watchMemoryPressure(
 }
 
 const ownMemory: ThreadMemory = {
-  buffers: () => getHeapStatistics().external_memory,
+  thread() {
+    const heap = getHeapStatistics();
+    return heap.used_heap_size + heap.external_memory;
+  },
   process: processMemoryBytes,
   collect() {
     globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'regular' });

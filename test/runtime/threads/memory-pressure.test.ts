@@ -13,7 +13,7 @@ function actions(limitMib: number, usedMib: number, grownMib: number): number[] 
   const clock = new FakeClock();
   let [buffers, collections, trims] = [0, 0, 0];
   watchMemoryPressure(clock, limitMib * mebibyte, () => void trims++, {
-    buffers: () => buffers,
+    thread: () => buffers,
     process: () => usedMib * mebibyte,
     collect: () => void collections++,
   });

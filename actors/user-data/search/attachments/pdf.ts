@@ -1,11 +1,14 @@
 /** The text of a PDF file, read by PDF.js. No script of the file runs, no image is decoded, and nothing is fetched. */
 import { getDocument } from 'unpdf/pdfjs';
+import { memoryLimitBytes } from '../../../../runtime/base/memory.ts';
+import { pressureCollector } from '../../../../runtime/threads/memory-pressure.ts';
 
 const streamBytesMax = 32 * 2 ** 20;
 /** PDF.js allocates 16 bytes for each character of a line. */
 const stringCharactersMax = 2 ** 20;
 /** These scripts have no spaces, so a line may end within a word. */
 const wrappedWord = /(?<=[\u0e00-\u0e7f\u2e80-\u9fff])\n(?=[\u0e00-\u0e7f\u2e80-\u9fff])/g;
+const collectIfTight = pressureCollector(memoryLimitBytes());
 
 /** PDF.js catches most errors and continues, so a refused allocation is also noted here. */
 let isOverLimit = false;
@@ -29,6 +32,7 @@ export async function* pdfText(file: Buffer): AsyncGenerator<string> {
       const lines = items.map((item) => ('str' in item ? item.str + (item.hasEOL ? '\n' : '') : ''));
       yield `${lines.join('').replace(wrappedWord, '')}\n`;
       page.cleanup();
+      collectIfTight();
     }
   } finally {
     await task.destroy();
