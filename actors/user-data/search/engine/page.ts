@@ -62,6 +62,8 @@ interface Ranking {
 const verifiedMessagesMax = 10_000;
 const verifiedBytesMax = 32 * 1024 * 1024;
 const messageBytesMax = 8 * 1024 * 1024;
+/** Unindexed attachments can take seconds each, and an HTTP connection closes after a minute of silence. */
+const pageMsMax = 20_000;
 
 const compare = (a: Cursor, b: Cursor): number => a.arrival - b.arrival || a.folderId - b.folderId || a.uid - b.uid;
 
@@ -90,7 +92,8 @@ export async function findPage<Snippet>(
         hits.push(...found[i]!);
         bytes += isCertain ? 0 : Math.min(message.sizeBytes, messageBytesMax);
         const isFull = hits.length >= limit || bytes >= verifiedBytesMax || own + 1 - first >= verifiedMessagesMax;
-        if (isFull && own + 1 < ranking.length) return { hits, next: cursor };
+        const isLate = i === batch.length - 1 && index.run.elapsedMs >= pageMsMax;
+        if ((isFull || isLate) && own + 1 < ranking.length) return { hits, next: cursor };
       }
     }
   }

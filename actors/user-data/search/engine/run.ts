@@ -50,6 +50,7 @@ export class SearchRun {
   readonly cache: CacheShare;
   readonly #shared: Shared;
   readonly #scope: SearchScope;
+  readonly #startMs: number;
   #turnStartMs: number;
   #lastTurn: Promise<void> = Promise.resolve();
 
@@ -61,7 +62,11 @@ export class SearchRun {
     this.cache = shared.cache.share(scope.mailboxId);
     this.#shared = shared;
     this.#scope = scope;
-    this.#turnStartMs = shared.clock.monotonicMs();
+    this.#startMs = this.#turnStartMs = shared.clock.monotonicMs();
+  }
+
+  get elapsedMs(): number {
+    return this.#shared.clock.monotonicMs() - this.#startMs;
   }
 
   /** Yields the thread. Concurrent tasks of a search resume in separate turns, so that their work does not add up. */

@@ -213,6 +213,17 @@ void test('pages run newest first over folders, read only what they need, and ig
   assert.deepEqual([seen, after], [[11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0], null]);
 });
 
+void test('a slow page ends early, and its cursor leads to the rest', async () => {
+  const world = new World(['apple', 'pear']);
+  world.intercept = (call) => void (call === 'body' && world.clock.advance(20_000));
+  const pageAfter = (after: Cursor | null) =>
+    world.engine.page(scope, [world.view()], body('apple'), { limit: 1, after });
+  const first = await pageAfter(null);
+  assert.deepEqual([first.hits, first.next?.uid], [[], 2]);
+  const { hits, next } = await pageAfter(first.next);
+  assert.deepEqual([hits[0]?.message.uid, next], [1, null]);
+});
+
 void test('the stalled searches of one user are bounded, and hold up neither others nor a search for flags', async () => {
   const world = new World(['apple']);
   const [stall, stalled] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
