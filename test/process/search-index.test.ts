@@ -129,6 +129,7 @@ void test('mail is indexed by itself, off removes the index, and a sweep builds 
 
   await run(node, 'set', 'search.index', 'off');
   assert.match((await say(['mailbox', 'index', bob, '--wait', '--data', node.spec.dataDir])).err, /searchIndexOff/);
+  assert.match(await run(node, 'mailbox', 'index', bob), /The index is off/);
   await waitFor('the index is removed', async () => (await indexOf(node)).indexBytes === 0);
   await run(node, 'set', 'search.index', 'on');
   await node.kill();

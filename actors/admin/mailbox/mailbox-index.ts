@@ -35,6 +35,7 @@ const mailboxIndex = adminRow({
     const state = await query(context, mailboxes.ref(mailboxId), { kind: 'indexState' });
     return {
       address: address.normalised,
+      enabled: (await settingOf(context, 'search.index')) !== 'off',
       messages: state.messages,
       // Deleted messages stay in the count until the next update.
       indexed: Math.min(state.messages, state.manifest.indexedMessages),
@@ -105,7 +106,8 @@ const index: CliRow = {
     }
     const { checkpoint: _checkpoint, request, ...state } = await cli.node.call(mailboxIndex, { address });
     const counts = `${formatCount(state.indexed)} of ${formatPlural(state.messages, 'message')}`;
-    const note = request?.isPending === true ? ' Indexing continues in the background.' : '';
+    const pending = request?.isPending === true ? ' Indexing continues in the background.' : '';
+    const note = state.enabled ? pending : ' The index is off. Turn it on with "ringpost set search.index on".';
     await cli.print(state, () => `${state.address}: ${counts} indexed, in ${formatSize(state.indexBytes)}.${note}`);
   },
 };

@@ -56,10 +56,17 @@ const replacements: ReadonlyMap<string, string> = new Map(
   Object.entries({ ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ħ: 'h', ı: 'i', ς: 'σ', '’': "'", '‘': "'" }),
 );
 const replaced = new RegExp(`[${[...replacements.keys()].join('')}]`, 'g');
+const dashes = /[\u2010-\u2015\u2043\u2212]/g;
+/** A Thai tone mark belongs before SARA AM, but looks the same within or after its two decomposed parts. */
+const lateToneMark = /\u0e4d(?:([\u0e48-\u0e4b])\u0e32|\u0e32([\u0e48-\u0e4b]))/g;
 
 function withoutAccents(text: string): string {
   // Normalising takes quadratic time in a run of combining marks, and no language has runs this long.
   const bounded = text.replace(/([\p{M}\uff9e\uff9f]{30})[\p{M}\uff9e\uff9f]+/gu, '$1');
   const bare = bounded.normalize('NFKD').toLowerCase().replace(ignored, '');
-  return bare.replace(replaced, (letter) => replacements.get(letter)!).normalize('NFC');
+  return bare
+    .replace(replaced, (letter) => replacements.get(letter)!)
+    .replace(dashes, '-')
+    .replace(lateToneMark, '$1$2\u0e4d\u0e32')
+    .normalize('NFC');
 }

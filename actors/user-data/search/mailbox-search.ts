@@ -9,7 +9,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Folder, Message, MessageFacts } from '../mailbox/protocol.ts';
+import { type Folder, mailboxes, type Message, type MessageFacts } from '../mailbox/protocol.ts';
 import { MailboxMirror } from '../mirror/mailbox-mirror.ts';
 import { type Cursor, SearchEngine, type SearchScope, viewOf } from './engine/engine.ts';
 import type { Condition } from './index-types.ts';
@@ -29,7 +29,9 @@ export interface SearchFilter {
   readonly accepts?: (message: MessageFacts) => boolean;
 }
 
-interface Request extends Omit<QueryContext, 'folders'> {
+interface Request extends Pick<QueryContext, 'timeZone'> {
+  /** `me` stands for this address and the others of its mailbox, which must be the searched one. */
+  readonly ownAddress: string;
   /** With a query, hits come newest first and have snippets. Without one, they ascend by folder id and UID. */
   readonly query: string | null;
   readonly filter?: SearchFilter;
@@ -56,6 +58,7 @@ const instances = new WeakMap<CoreApi, MailboxSearch>();
 
 export class MailboxSearch {
   readonly #core: CoreApi;
+  readonly #clock: Clock;
   readonly #engine: SearchEngine;
   readonly #mirrors = new LruCache<string, MailboxMirror>(scaledToMemory(mirroredMessagesMax), {
     weigh: ({ messages }) => mirrorWeight + messages,
@@ -63,6 +66,7 @@ export class MailboxSearch {
 
   private constructor(core: CoreApi, clock: Clock) {
     this.#core = core;
+    this.#clock = clock;
     this.#engine = new SearchEngine({ core, clock });
   }
 
@@ -73,11 +77,19 @@ export class MailboxSearch {
     return search;
   }
 
+  async #parse(text: string, { mailboxId, folders, options }: Scope, { ownAddress, timeZone }: Request) {
+    const summary = /\bme\b/i.test(text)
+      ? await this.#core.query(mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true }, options)
+      : null;
+    const ownAddresses = [...new Set([ownAddress, ...(summary?.addresses ?? [])])];
+    return parseQuery(text, { folders, timeZone, ownAddresses, nowMs: this.#clock.nowMs() });
+  }
+
   /** @throws {OperationError} `badQuery`, `badTimeZone`, `badCursor`, `busy`, or the core's error */
   async find(scope: Scope, request: Request): Promise<Found> {
     const { folders, options } = scope;
     const { conditions = [], accepts } = request.filter ?? {};
-    const query = request.query === null ? null : parseQuery(request.query, { ...request, folders });
+    const query = request.query === null ? null : await this.#parse(request.query, scope, request);
     const after = request.cursor === null ? null : parseCursor(request.cursor, query !== null);
     const form =
       query === null

@@ -3,7 +3,7 @@
  *
  *     all  = { any [ "AND" ] }
  *     any  = term { "OR" term }
- *     term = [ "-" ] [ operator ":" ] ( word | phrase | "(" all ")" )
+ *     term = [ "-" | "NOT" ] [ "+" ] [ operator ":" ] ( word | phrase | "(" all ")" )
  *
  * Pasted text is a valid query: an unknown operator is a word, and quotes and parentheses close at the end. An error can quote the
  * query, so only its code may be logged.
@@ -21,7 +21,8 @@ export interface QueryContext {
   /** An IANA name or an offset, for the dates in the query. The default is UTC. */
   readonly timeZone?: string | undefined;
   /** The meaning of `me` in `from:me` and `to:me`. */
-  readonly ownAddress: string;
+  readonly ownAddresses: readonly string[];
+  readonly nowMs: number;
 }
 
 interface Query {
@@ -33,6 +34,8 @@ interface Query {
 const charactersMax = 2_000;
 const termsMax = 50;
 const depthMax = 10;
+/** Each `me` costs one comparison per address, and an account can have 500. */
+const comparisonsMax = 2_500;
 
 /** @throws {OperationError} `badQuery`, `badTimeZone` */
 export function parseQuery(text: string, context: QueryContext): Query {
@@ -59,10 +62,12 @@ const blanks = new RegExp(`[${blank}]+`, 'uy');
 const nonBlanks = new RegExp(`[^${blank}]*`, 'uy');
 /** A keyword needs a term after it. Otherwise it is a word, as in `Portland OR`. */
 const keyword = (name: string): RegExp => new RegExp(`${name}(?:[${blank}]+(?=[^${blank})])|(?=[("“]))`, 'uy');
-const [orKeyword, andKeyword] = [keyword('OR'), keyword('AND')];
+const [orKeyword, andKeyword, notKeyword] = [keyword('OR'), keyword('AND'), keyword('NOT')];
+/** Every term is required anyway. Before a digit, the sign is part of a phone number. */
+const plus = /\+(?=[\p{L}("“])/uy;
 const minus = new RegExp(`[-−－](?=[^${blank})-])`, 'uy');
-const phrase = /["“”„‟＂]([^"“”„‟＂]*)["“”„‟＂]?|[«»]([^«»]*)[«»]?/y;
-const operatorName = /([a-z]+)[:：]/iy;
+const phrase = /["“”„‟＂]([^"“”„‟＂]*)["“”„‟＂]?|[«»]([^«»]*)[«»]?|[「『｢]([^」』｣]*)[」』｣]?/y;
+const operatorName = /([a-z_]+)[:：]/iy;
 /** A blank may follow these operators. After the others, it shows that the text is prose: `your code is: 1234`. */
 const spacedOperator = /(from|to|cc|bcc|subject)[:：]\s+|(before|after|larger|smaller)[:：]\s+(?=\d)/iy;
 
@@ -72,6 +77,7 @@ class QueryParser {
   readonly #context: QueryContext;
   #at = 0;
   #terms = 0;
+  #comparisons = 0;
 
   constructor(text: string, context: QueryContext) {
     this.#text = text;
@@ -94,7 +100,8 @@ class QueryParser {
   #any(operator: Operator, depth: number): Condition | null {
     const parts: (Condition | null)[] = [];
     do {
-      const isNegated = this.#take(minus) !== null;
+      const isNegated = (this.#take(minus) ?? this.#take(notKeyword)) !== null;
+      this.#take(plus);
       const term = this.#term(operator, depth);
       parts.push(isNegated && term !== null ? not(term) : term);
       this.#take(blanks);
@@ -121,10 +128,13 @@ class QueryParser {
   #value(operator: Operator, depth: number): Condition | null {
     if (this.#take(/\(/y) !== null) return this.all(operator, depth + 1);
     const quoted = this.#take(phrase);
-    const value = quoted?.trim() ?? this.#word(depth);
+    const value = quoted?.trim() ?? withoutWildcards(this.#word(depth));
     if (folded(value).trim() === '' || (quoted === null && /^[-–—)]$/.test(value))) return null;
     if (++this.#terms > termsMax) throw tooLarge(`${termsMax} terms`);
-    return operator(value, this.#context, quoted !== null);
+    const condition = operator(value, this.#context, quoted !== null);
+    this.#comparisons += 'conditions' in condition ? condition.conditions.length : 1;
+    if (this.#comparisons > comparisonsMax) throw tooLarge(`${comparisonsMax} addresses and terms`);
+    return condition;
   }
 
   /** A word keeps its own pairs of parentheses, which URLs often have. */
@@ -146,9 +156,12 @@ class QueryParser {
     const match = pattern.exec(this.#text);
     if (match === null) return null;
     this.#at = pattern.lastIndex;
-    return match[1] ?? match[2] ?? match[0];
+    return match[1] ?? match[2] ?? match[3] ?? match[0];
   }
 }
+
+/** A term matches substrings, so an asterisk at either end adds nothing. */
+const withoutWildcards = (word: string): string => word.replace(/^\*|\*$/g, '') || word;
 
 function joined(kind: 'and' | 'or', parts: readonly (Condition | null)[]): Condition | null {
   const conditions = parts.filter((part) => part !== null);
@@ -173,7 +186,7 @@ const anywhere: Operator = (text) => ({
   ],
 });
 
-const states = {
+const states: Readonly<Record<string, Condition>> = {
   read: flag('\\Seen'),
   seen: flag('\\Seen'),
   unread: not(flag('\\Seen')),
@@ -194,28 +207,47 @@ const states = {
 const operators: ReadonlyMap<string, Operator> = new Map<string, Operator>([
   ...addressFields.map((field): [string, Operator] => [
     field,
-    (text, { ownAddress }, isQuoted) => header(field, !isQuoted && /^me$/i.test(text) ? `<${ownAddress}>` : text),
+    (text, { ownAddresses }, isQuoted) =>
+      !isQuoted && /^me$/i.test(text)
+        ? { kind: 'or', conditions: ownAddresses.map((address) => header(field, `<${address}>`)) }
+        : header(field, text),
   ]),
   ['subject', (text) => header('subject', text)],
-  ['has', oneOf('has', { attachment: range('hasAttachment', 1, 1), attachments: range('hasAttachment', 1, 1) })],
-  ['is', oneOf('is', states)],
+  ['body', (text) => ({ kind: 'text', fields: ['content'], text })],
+  ['filename', refuseFilename],
+  ['has', hasAttachment],
+  ['is', inState],
   ['in', inFolder],
   ['label', inFolder],
   ['before', (date, context) => range('arrival', -Infinity, startSeconds(date, context) - 1)],
   ['after', (date, context) => range('arrival', startSeconds(date, context), Infinity)],
+  ['since', (date, context) => range('arrival', startSeconds(date, context), Infinity)],
+  ['older_than', (age, context) => range('arrival', -Infinity, agoSeconds(age, context) - 1)],
+  ['newer_than', (age, context) => range('arrival', agoSeconds(age, context), Infinity)],
   ['larger', (size) => range('size', sizeBytes(size) + 1, Infinity)],
   ['smaller', (size) => range('size', 0, sizeBytes(size) - 1)],
 ]);
 
-function oneOf(name: string, conditions: Readonly<Record<string, Condition>>): Operator {
-  return (value) => {
-    const key = value.toLowerCase();
-    if (Object.hasOwn(conditions, key)) return conditions[key]!;
-    throw badQuery({
-      problem: `${name}: does not take ${shown(value)}.`,
-      fix: `use one of ${Object.keys(conditions).join(', ')}.`,
-    });
-  };
+/** The index has the names and the text of attached files in one field. */
+function refuseFilename(name: string): never {
+  throw badQuery({
+    problem: 'filename: is not supported.',
+    fix: `use has:attachment ${shown(name)}, which also searches the names of files.`,
+  });
+}
+
+function hasAttachment(value: string): Condition {
+  if (/^attachments?$/i.test(value)) return range('hasAttachment', 1, 1);
+  throw badQuery({ problem: `has: does not take ${shown(value)}.`, fix: 'use has:attachment.' });
+}
+
+function inState(value: string): Condition {
+  const key = value.toLowerCase();
+  if (Object.hasOwn(states, key)) return states[key]!;
+  throw badQuery({
+    problem: `is: does not take ${shown(value)}.`,
+    fix: `use one of ${Object.keys(states).join(', ')}.`,
+  });
 }
 
 const specialUseAliases: ReadonlyMap<string, string> = new Map(
@@ -249,6 +281,17 @@ function startSeconds(text: string, { timeZone }: QueryContext): number {
       ? `The form of the date ${shown(text)} is ambiguous, because countries order its parts differently.`
       : `${shown(text)} is not a valid date.`,
     fix: 'write year/month/day, such as 2026/1/5 for 5 January 2026.',
+  });
+}
+
+const unitHours: Readonly<Record<string, number>> = { h: 1, d: 24, w: 7 * 24, m: 30 * 24, y: 365 * 24 };
+
+function agoSeconds(age: string, { nowMs }: QueryContext): number {
+  const match = /^(\d{1,5})([hdwmy])$/.exec(age.toLowerCase());
+  if (match !== null) return Math.floor(nowMs / 1_000) - Number(match[1]) * unitHours[match[2]!]! * 3_600;
+  throw badQuery({
+    problem: `${shown(age)} is not a valid age.`,
+    fix: 'use a value such as 12h, 7d, 2w, 3m (months) or 1y.',
   });
 }
 

@@ -18,6 +18,16 @@ function checkAllocation(size: number, sizeMax: number): void {
   if (size > sizeMax) throw new RangeError('the file expands too far');
 }
 
+/** Thai fonts have shifted forms of these characters in the private use area, from U+F700. */
+const shiftedThai =
+  '\u0e10\u0e34\u0e35\u0e36\u0e37\u0e48\u0e49\u0e4a\u0e4b\u0e4c\u0e48\u0e49\u0e4a\u0e4b\u0e4c' +
+  '\u0e0d\u0e31\u0e4d\u0e47\u0e48\u0e49\u0e4a\u0e4b\u0e4c\u0e38\u0e39\u0e3a';
+/** SARA AM is drawn as two glyphs. The second can come out as a control character or an extra SARA AA, after a false space. */
+const splitSaraAm = /(\u0e33[\u0e48-\u0e4b]?) ?[\0-\x08\x0e-\x1f\u0e32]/g;
+
+const repairThai = (text: string): string =>
+  text.replace(/[\uf700-\uf71a]/g, (form) => shiftedThai[form.charCodeAt(0) - 0xf700]!).replace(splitSaraAm, '$1');
+
 /** Yields page by page. @throws if the file is damaged, needs a password or expands too far */
 export async function* pdfText(file: Buffer): AsyncGenerator<string> {
   isOverLimit = false;
@@ -30,7 +40,7 @@ export async function* pdfText(file: Buffer): AsyncGenerator<string> {
       const { items } = await page.getTextContent();
       if (isOverLimit) throw new RangeError('the file expands too far');
       const lines = items.map((item) => ('str' in item ? item.str + (item.hasEOL ? '\n' : '') : ''));
-      yield `${lines.join('').replace(wrappedWord, '')}\n`;
+      yield `${repairThai(lines.join('')).replace(wrappedWord, '')}\n`;
       page.cleanup();
       collectIfTight();
     }

@@ -35,9 +35,13 @@ before(async () => {
     '2026-01-04T23:30:00.500Z',
     'Subject: A\nFrom: "Joann" <joann@example.org>\nMessage-ID: <11@x>\n\nThe Café invoice',
   );
-  await add(ann, 'INBOX', '1969-01-01T00:00:00Z', 'Subject: B\nCc: invoice@x.example\nMessage-ID: <1@\n x>\n\nOld', [
-    '\\Seen',
-  ]);
+  await add(
+    ann,
+    'INBOX',
+    '1969-01-01T00:00:00Z',
+    'Subject: B\nCc: invoice@x.example\nMessage-ID: <1@\n x>\n\nOld 555\u20111234',
+    ['\\Seen'],
+  );
   await add(ann, 'Sent', '2026-02-01T00:00:00Z', `Subject: C\nFrom: ${ann}\n\nInvoice for the cafe`);
   await add(ann, 'Trash', '1968-01-01T00:00:00Z', 'Subject: D\nContent-Type: image/png; name=holiday.png\n\nx');
 });
@@ -52,6 +56,8 @@ const command = (...words: string[]): string[] => ['mailbox', 'search', ...words
 async function checkResults(): Promise<void> {
   for (const [parameters, expected] of [
     [{ q: 'voic' }, 'CAB'],
+    [{ q: '555-1234 555\u20131234 older_than:1y' }, 'B'],
+    [{ q: 'body:invoice' }, 'CA'],
     [{ q: 'gateway' }, ''],
     [{ q: 'holiday.png' }, 'D'],
     [{ q: '“cafe invoice' }, 'A'],
@@ -152,4 +158,10 @@ void test('an operator needs mail.read in the domain, and is audited without the
   const out = String((await world.admin.cli(['audit', '--json'])).out);
   for (const expected of [/mailbox-search/, /badQuery/, /denied/]) assert.match(out, expected);
   assert.doesNotMatch(out, /lawsuit|invoice/);
+});
+
+void test('me includes the old address after a rename', async () => {
+  await add(bob, 'INBOX', '2026-01-02T00:00:00Z', `Subject: E\nTo: ${bob}\n\nx`);
+  await world.admin.json(['account', 'rename', bob, 'robert@example.org']);
+  assert.equal(subjects(await world.admin.json(command('robert@example.org', 'to:me'))), 'E');
 });

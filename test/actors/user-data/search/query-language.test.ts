@@ -6,7 +6,8 @@ import { parseQuery } from '../../../../actors/user-data/search/query-language.t
 import { errorData } from '../../../../runtime/base/errors.ts';
 
 const context = {
-  ownAddress: 'ann@example.org',
+  ownAddresses: ['ann@example.org', 'old@example.org'],
+  nowMs: 1_000_000_000,
   folders: [
     { folderId: 1, name: 'INBOX', specialUse: null },
     { folderId: 2, name: 'Gesendet', specialUse: '\\Sent' },
@@ -42,7 +43,11 @@ void test('operators, groups and negation', () => {
     'a b OR c AND d': 'and([a] or([b] [c]) [d])',
     '(a)OR(b c) -"d e"': 'and(or([a] and([b] [c])) ![d e])',
     '-FROM:(ann OR "Bob B") subject:(a -b)': 'and(!or(from[ann] from[Bob B]) and(subject[a] !subject[b]))',
-    'to:me cc:"me"': 'and(to[<ann@example.org>] cc[me])',
+    'to:me cc:"me"': 'and(or(to[<ann@example.org>] to[<old@example.org>]) cc[me])',
+    'a NOT b AND NOT(c) NOT': 'and([a] ![b] ![c] [NOT])',
+    'invoic* *.pdf "a*" +b +49 to:+c 「会 議」': 'and([invoic] [.pdf] [a*] [b] [+49] to[+c] [会 議])',
+    'newer_than:7d older_than:1H': 'and(arrival|395200|Infinity arrival|-Infinity|996399)',
+    'body:a since:1970/1/2': 'and(content|a arrival|86400|Infinity)',
     'is:Unread is:starred has:attachment': 'and(!\\Seen \\Flagged hasAttachment|1|1)',
     'in:inbox in:SENT in:\\sent in:spam in:"BU\u0308RO/alte\u00a0post" in:anywhere': 'and(1 2,3 2 4 5 and())',
     'larger:1k smaller: 1.5MB': 'and(size|1025|Infinity size|0|1572863)',
@@ -89,6 +94,8 @@ void test('a bad value or an exceeded limit is refused with its cause', () => {
     [/valid date/, 'after:2026/2/29', 'after:2026/13/1', 'after:2026/1/0', 'after:20260105', 'before:today'],
     [/valid size/, 'larger:none', 'smaller:5x'],
     [/does not take/, 'is:constructor', 'has:wings'],
+    [/valid age/, 'newer_than:7', 'older_than:d'],
+    [/not supported/, 'filename:pdf'],
     [/no folder/, '-in:Büro'],
     [/2000 characters/, 'a'.repeat(2_001)],
     [/50 terms/, 'a '.repeat(51)],
@@ -96,6 +103,8 @@ void test('a bad value or an exceeded limit is refused with its cause', () => {
   ] as const) {
     for (const query of queries) assert.throws(() => parsed(query), { code: 'badQuery', message }, query);
   }
+  const ownAddresses = Array.from({ length: 500 }, (_, i) => `${i}@example.org`);
+  assert.throws(() => parseQuery('to:me '.repeat(6), { ...context, ownAddresses }), /2500 addresses/);
   assert.equal(parseQuery('('.repeat(10) + 'a '.repeat(50).padEnd(1_990), context).terms.length, 1);
 });
 

@@ -88,3 +88,17 @@ void test('a file with random damage is read or counted', async () => {
     { seed: 1, numRuns: 60 },
   );
 });
+
+void test('Thai text of a PDF file matches its typed form', async () => {
+  for (const [drawn, typed] of [
+    ['ประจำ \x10เดือน', 'ประจำเดือน'],
+    ['น\u0e33\u0e49\x10ดื่ม', 'น้ำดื่ม'],
+    ['น\u0e4d\u0e49\u0e32ดื่ม', 'น้ำดื่ม'],
+    ['ใบแจ\uf70bงหนี้', 'ใบแจ้งหนี้'],
+    ['ประจำ เดือน', 'ประจำ เดือน'],
+  ] as const) {
+    const hex = Buffer.from(drawn, 'utf16le').swap16().toString('hex');
+    const file = pdfOf('(a) Tj', `1 beginbfchar <61> <${hex}> endbfchar`);
+    assert.equal((await read(filePart('application/pdf', file))).text, foldedField(typed));
+  }
+});
