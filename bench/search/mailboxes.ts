@@ -33,7 +33,11 @@ export async function withStarted<T>(
     sets: filling.sets,
     hasImap: true,
   });
-  return await use(server).finally(() => server.stop());
+  try {
+    return await use(server);
+  } finally {
+    await server.stop();
+  }
 }
 
 export async function fillRingpost(filling: Filling): Promise<RingpostLoad> {
