@@ -48,6 +48,12 @@ export function decoderFor(label: string): Decode | null {
 export const decodeText = (bytes: Uint8Array, label: string | null): string =>
   ((label === null ? null : decoderFor(label)) ?? unlabelledText)(bytes);
 
+/** True if the charset is unknown, or the bytes are not valid in it. @param text what `decodeText` has returned for them */
+export function isMisencoded(bytes: Uint8Array, label: string | null, text: string): boolean {
+  const decode = label === null ? unlabelledText : decoderFor(label);
+  return decode === unlabelledText ? !isUtf8(bytes) : decode === null || text.includes('\ufffd');
+}
+
 function newDecoder(given: string): Decode | null {
   const plain = given.replace(/^x-|[^a-z\d]/g, '');
   const name = aliases.find(([pattern]) => pattern.test(plain))?.[1] ?? given;

@@ -9,7 +9,7 @@ import MailComposer from 'nodemailer/lib/mail-composer';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { conformantAddress } from './address.ts';
 import { withCrlf } from './crlf.ts';
-import { toEncodedWords } from './transfer-encoding.ts';
+import { extendedParameter, toEncodedWords } from './transfer-encoding.ts';
 
 export interface NamedAddress {
   /** '' for none. */
@@ -122,19 +122,11 @@ function keepNamesLiteral(node: ComposedNode): void {
   const { filename = '' } = node;
   if (looksEncoded(filename)) {
     const disposition = node.getHeader('Content-Disposition') ?? 'attachment';
-    node.setHeader('Content-Disposition', { prepared: true, value: disposition + filenameParameters(filename) });
+    node.setHeader('Content-Disposition', {
+      prepared: true,
+      value: disposition + extendedParameter('filename', filename),
+    });
     node.filename = undefined;
   }
   for (const child of node.childNodes) keepNamesLiteral(child);
-}
-
-/** RFC 2231 §4.1, with every byte escaped. */
-function filenameParameters(filename: string): string {
-  const sections = filename.match(/.{1,16}/gsu) ?? [];
-  return sections
-    .map((section, at) => {
-      const escaped = Buffer.from(section).toString('hex').toUpperCase().replace(/../g, '%$&');
-      return `;\r\n filename*${at}*=${at === 0 ? "utf-8''" : ''}${escaped}`;
-    })
-    .join('');
 }

@@ -30,6 +30,8 @@ export interface Envelope extends WithTlsRequest {
   readonly traceparent?: string;
   /** Present for tracked mail, which needs the feature `sendingAtScale`. */
   readonly tracking?: Tracking;
+  /** The submission record that receives the outcome of each recipient with an `index`. Needs the level 0.2.0. */
+  readonly reportTo?: { readonly mailboxId: string; readonly id: string };
 }
 
 /** Returns the id of the account that submitted the message. Other submitters have a prefix, such as `network:`. */
@@ -55,6 +57,9 @@ export interface HeaderFacts {
   /** Its ancestors, oldest first (`message-ids.ts`). Absent if an earlier release accepted the message. */
   readonly referenceKeys?: readonly string[];
 }
+
+/** The limit of the text that `mime/summary.ts` makes. */
+export const summaryBytesMax = 8 * 1024;
 
 export interface IncomingMessage {
   /** Cluster-unique, names the mail in replies, events and traces. */

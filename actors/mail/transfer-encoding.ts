@@ -70,3 +70,14 @@ export function toEncodedWords(text: string): string {
   }
   return pieces.map((piece) => `=?UTF-8?B?${Buffer.from(piece).toString('base64')}?=`).join(' ');
 }
+
+/** RFC 2231 §4.1, with every byte escaped. Each section starts with a semicolon and a new line. */
+export function extendedParameter(name: string, value: string): string {
+  const sections = value.match(/.{1,16}/gsu) ?? [];
+  return sections
+    .map((section, at) => {
+      const escaped = Buffer.from(section).toString('hex').toUpperCase().replace(/../g, '%$&');
+      return `;\r\n ${name}*${at}*=${at === 0 ? "utf-8''" : ''}${escaped}`;
+    })
+    .join('');
+}

@@ -7,10 +7,10 @@
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import { bodyStructureText, envelopeText, type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';
+import { readPreview } from '../../mail/mime/preview.ts';
 import { type Dialogue, Refusal, type Selection } from './dialogue.ts';
 import { type ContentItem, isContent, needsStructure, type Piece, PieceReader } from './message-pieces.ts';
 import type { MessageFacts, NumberRange } from './mirror/selected-folder.ts';
-import { readPreview } from './search/message-preview.ts';
 import { formatDateTime } from './syntax/date-time.ts';
 import type { FetchItem } from './syntax/fetch-items.ts';
 import { formatString } from './syntax/response.ts';
@@ -156,7 +156,8 @@ class MessageWriter {
   async #preview(message: MessageFacts, packed: PackedStructure | null): Promise<string> {
     const { edge, hasUtf8 } = this.#dialogue;
     const structure = packed === null ? null : unpackStructure(packed);
-    return formatString(structure === null ? '' : await readPreview(edge.core, message, structure), hasUtf8);
+    const read = (offset: number, to: number) => edge.core.readBody(message.body.hash, { offset, length: to - offset });
+    return formatString(structure === null ? '' : await readPreview(read, structure.root), hasUtf8);
   }
 
   #fact(item: FetchItem, number: number, message: MessageFacts, packed: PackedStructure | null): string {

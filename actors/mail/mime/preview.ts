@@ -1,9 +1,27 @@
 /** The short text that a client shows for a message in its list (RFC 8970). Time is linear in the input. */
 import { htmlText } from './html-text.ts';
 import type { Part } from './structure.ts';
+import { partText } from './text.ts';
 
 /** RFC 8970 §3.3 */
 const charactersMax = 200;
+const plainBytesMax = 16 * 1024;
+/** Style sheets often come before the first word. */
+const htmlBytesMax = 128 * 1024;
+
+/** Reads only the beginning of the text. Empty if the message has none. @param read returns a range of the body */
+export async function readPreview(
+  read: (from: number, to: number) => Promise<Uint8Array>,
+  root: Part,
+): Promise<string> {
+  for (const part of previewParts(root)) {
+    const to = Math.min(part.contentTo, part.contentFrom + (part.subtype === 'html' ? htmlBytesMax : plainBytesMax));
+    if (to === part.contentFrom) continue;
+    const preview = previewOf(partText(await read(part.contentFrom, to), part), part);
+    if (preview !== '') return preview;
+  }
+  return '';
+}
 
 /** The first plain text that is not an attachment, then the first such HTML: the parts to try, in this order. */
 export function previewParts(root: Part): readonly Part[] {

@@ -1,0 +1,248 @@
+/** The properties of an email that come from its message (RFC 8621 §4.1.3, §4.1.4). Only the ranges that they need are read. */
+import { z } from 'zod';
+import { decodeText, isMisencoded } from '../../../mail/charsets.ts';
+import { headerForms, isNamedField, type RawField } from '../../../mail/header-forms.ts';
+import { convertInPieces } from '../../../mail/long-text.ts';
+import { type BodyLists, bodyListsOf, fileNameOf, hasAttachment, leavesOf } from '../../../mail/mime/body-lists.ts';
+import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
+import { type OpenMessage, readContent, readContentSize, readFields } from '../../../mail/mime/open-message.ts';
+import { parameterOf } from '../../../mail/mime/parameters.ts';
+import { readPreview } from '../../../mail/mime/preview.ts';
+import type { Part } from '../../../mail/mime/structure.ts';
+import { envelopeField } from '../../../mail/mime/summary.ts';
+import { partBlobId } from '../blobs.ts';
+import { type Call, invalidArguments } from '../call.ts';
+import { type HeaderProperty, headerPropertyOf } from './header-properties.ts';
+
+const propertyNames = z.array(z.string()).max(200).nullish();
+
+/** The arguments that `Email/get` and `Email/parse` share. */
+export const contentArguments = {
+  properties: propertyNames,
+  bodyProperties: propertyNames,
+  fetchTextBodyValues: z.boolean().nullish(),
+  fetchHTMLBodyValues: z.boolean().nullish(),
+  fetchAllBodyValues: z.boolean().nullish(),
+  maxBodyValueBytes: z.int().nonnegative().nullish(),
+};
+
+type ContentArguments = z.output<z.ZodObject<typeof contentArguments>>;
+
+export const metadataNames = ['id', 'blobId', 'threadId', 'mailboxIds', 'keywords', 'size', 'receivedAt'] as const;
+export type MetadataName = (typeof metadataNames)[number];
+
+/** RFC 8621 §4.9 */
+export const defaultContentNames: readonly string[] = [
+  ...['messageId', 'inReplyTo', 'references', 'sender', 'from', 'to', 'cc', 'bcc', 'replyTo', 'subject', 'sentAt'],
+  ...['hasAttachment', 'preview', 'bodyValues', 'textBody', 'htmlBody', 'attachments'],
+];
+const contentNames = [...defaultContentNames, 'headers', 'bodyStructure'];
+/** RFC 8621 §4.2 */
+const defaultPartNames = 'partId blobId size name type charset disposition cid language location'.split(' ');
+const partNames = [...defaultPartNames, 'headers', 'subParts'];
+
+export interface Wanted extends Omit<ContentArguments, 'properties' | 'bodyProperties'> {
+  readonly metadata: readonly MetadataName[];
+  readonly content: readonly string[];
+  readonly parts: readonly string[];
+  readonly headers: ReadonlyMap<string, HeaderProperty>;
+}
+
+/** @throws {JmapError} `invalidArguments` */
+export function wantedBy(args: ContentArguments, properties: readonly string[]): Wanted {
+  const metadata = metadataNames.filter((name) => properties.includes(name));
+  const content = [...new Set(properties)].filter((name) => !metadata.includes(name as MetadataName));
+  const parts = [...new Set(args.bodyProperties ?? defaultPartNames)];
+  const headers = new Map<string, HeaderProperty>();
+  const check = (name: string, known: readonly string[]): void => {
+    const header = headerPropertyOf(name);
+    if (header !== null) headers.set(name, header);
+    if (known.includes(name) || (header !== null && !isNamedField(name))) return;
+    const problem = name.startsWith('header:') ? 'is not a form that this field may have' : 'does not exist';
+    throw invalidArguments(`The property "${name.slice(0, 100)}" ${problem}. See RFC 8621 §4.1.`);
+  };
+  for (const name of content) check(name, contentNames);
+  for (const name of parts) check(name, partNames);
+  return { ...args, metadata, content, parts, headers };
+}
+
+/** What a property costs in a response, besides its text. */
+export const propertyBytes = 24;
+/** No charset and transfer encoding in use needs more for one byte of UTF-8. */
+const encodedBytesPerByteMax = 8;
+
+export class EmailContent {
+  readonly #call: Call;
+  readonly #wanted: Wanted;
+  readonly #message: OpenMessage;
+  readonly #blobId: string;
+  readonly #isUnreadable: boolean;
+  readonly #partIds: ReadonlyMap<Part, string>;
+  readonly #fields = new Map<Part, readonly RawField[]>();
+  readonly #sizes = new Map<Part, number>();
+  #lists: BodyLists | undefined;
+
+  /** @param isUnreadable true if every read returns no bytes. The values are then those that the structure gives. */
+  constructor(call: Call, wanted: Wanted, message: OpenMessage, blobId: string, isUnreadable = false) {
+    this.#call = call;
+    this.#wanted = wanted;
+    this.#message = message;
+    this.#blobId = blobId;
+    this.#isUnreadable = isUnreadable;
+    this.#partIds = new Map(leavesOf(message.root).map((part, at) => [part, `${at + 1}`]));
+  }
+
+  /** Adds the wanted properties that the email does not have yet. */
+  async complete(email: Record<string, unknown>): Promise<void> {
+    for (const name of this.#wanted.content) {
+      if (email[name] !== undefined) continue;
+      email[name] = await this.#property(name);
+    }
+  }
+
+  get #bodyLists(): BodyLists {
+    return (this.#lists ??= bodyListsOf(this.#message.root));
+  }
+
+  async #property(name: string): Promise<unknown> {
+    const { root, read, envelope } = this.#message;
+    switch (name) {
+      case 'hasAttachment':
+        return hasAttachment(root);
+      case 'preview':
+        return (await readPreview(read, root)).toWellFormed();
+      case 'bodyValues':
+        return await this.#bodyValues();
+      case 'bodyStructure':
+        return await this.#part(root);
+      case 'textBody':
+      case 'htmlBody':
+      case 'attachments':
+        return await this.#parts(this.#bodyLists[name]);
+      default:
+        return this.#isUnreadable && isNamedField(name)
+          ? envelopeField(envelope, name)
+          : await this.#header(root, name);
+    }
+  }
+
+  /** @param name `headers`, or a property that stands for one field */
+  async #header(part: Part, name: string): Promise<unknown> {
+    const fields = this.#fields.get(part) ?? (await readFields(this.#message, part));
+    this.#fields.set(part, fields);
+    const property = this.#wanted.headers.get(name);
+    const parsed = ({ name: fieldName, value }: RawField): unknown => {
+      this.#call.spend(propertyBytes + fieldName.length + value.length);
+      return headerForms[property?.form ?? 'Raw'](value);
+    };
+    if (property === undefined) return fields.map((field) => ({ name: field.name, value: parsed(field) }));
+    const found = fields.filter(({ lowerName }) => lowerName === property.lowerName);
+    if (property.isAll) return found.map(parsed);
+    return found.length === 0 ? null : parsed(found.at(-1)!);
+  }
+
+  async #parts(parts: readonly Part[]): Promise<readonly object[]> {
+    const list: object[] = [];
+    for (const part of parts) list.push(await this.#part(part));
+    return list;
+  }
+
+  async #part(part: Part): Promise<object> {
+    await this.#call.pause();
+    const result: Record<string, unknown> = {};
+    for (const name of this.#wanted.parts) {
+      if (name === 'subParts') result[name] = [];
+      else if (name === 'size') result[name] = await this.#size(part);
+      else if (name.startsWith('header')) result[name] = await this.#header(part, name);
+      else result[name] = this.#partFact(part, name);
+      const isText = !name.startsWith('header') && typeof result[name] === 'string';
+      this.#call.spend(propertyBytes + name.length + (isText ? (result[name] as string).length : 0));
+    }
+    // Clients ask for `bodyStructure` with the default `bodyProperties`, and expect the tree.
+    if (part.parts.length > 0) result.subParts = await this.#parts(part.parts);
+    return result;
+  }
+
+  #partFact(part: Part, name: string): unknown {
+    const partId = this.#partIds.get(part) ?? null;
+    const text = (bytes: string | null | undefined): string | null => (bytes ? headerForms.Raw(bytes) : null);
+    switch (name) {
+      case 'partId':
+        return partId;
+      case 'blobId':
+        return partId === null ? null : partBlobId(this.#blobId, partId);
+      case 'name':
+        return fileNameOf(part);
+      case 'type':
+        return text(`${part.type}/${part.subtype}`);
+      case 'charset':
+        return text(parameterOf(part.parameters, 'charset')) ?? (part.type === 'text' ? 'us-ascii' : null);
+      case 'disposition':
+        return text(part.disposition?.type);
+      case 'cid':
+        return part.id === null ? null : (headerForms.URLs(part.id)?.[0] ?? text(part.id));
+      case 'language':
+        return part.languages.length === 0 ? null : part.languages.map(text);
+      default:
+        // RFC 2557 §4.4.2: a long URI is folded.
+        return text(part.location?.replace(/[ \t]+/g, ''));
+    }
+  }
+
+  async #size(part: Part): Promise<number> {
+    if (part.parts.length > 0) return 0;
+    if (this.#isUnreadable)
+      return Math.round((part.contentTo - part.contentFrom) * (part.encoding === 'base64' ? 57 / 78 : 1));
+    const size = this.#sizes.get(part) ?? (await readContentSize(this.#message, part));
+    this.#sizes.set(part, size);
+    return size;
+  }
+
+  async #bodyValues(): Promise<object> {
+    const { fetchTextBodyValues, fetchHTMLBodyValues, fetchAllBodyValues } = this.#wanted;
+    const parts = new Set([
+      ...(fetchAllBodyValues ? this.#partIds.keys() : []),
+      ...(fetchTextBodyValues ? this.#bodyLists.textBody : []),
+      ...(fetchHTMLBodyValues ? this.#bodyLists.htmlBody : []),
+    ]);
+    const values: Record<string, object> = {};
+    for (const part of parts) if (part.type === 'text') values[this.#partIds.get(part)!] = await this.#bodyValue(part);
+    return values;
+  }
+
+  async #bodyValue(part: Part): Promise<object> {
+    if (this.#isUnreadable) return { value: '', isEncodingProblem: true, isTruncated: true };
+    await this.#call.pause();
+    const bytesMax = this.#wanted.maxBodyValueBytes || Number.POSITIVE_INFINITY;
+    const to = Math.min(part.contentTo, part.contentFrom + encodedBytesPerByteMax * bytesMax + 1024);
+    // Before the read, so that the limit also bounds the memory of the reads.
+    this.#call.spend(3 * propertyBytes + Math.min(to - part.contentFrom, bytesMax));
+    const isCut = to < part.contentTo;
+    const content = await readContent(this.#message, part, to);
+    if (!isCut) this.#sizes.set(part, content.length);
+    const bytes = isCut ? withoutLastCharacter(content) : content;
+    const charset = parameterOf(part.parameters, 'charset');
+    const text = convertInPieces(decodeText(bytes, charset), /(?<!\r)/g, (piece) =>
+      piece.replaceAll('\r\n', '\n'),
+    ).toWellFormed();
+    const isTruncated = isCut || Buffer.byteLength(text) > bytesMax;
+    const value = isTruncated ? truncated(text, bytesMax, part.subtype === 'html') : text;
+    const isEncodingProblem = contentDecoder(part.encoding) === null || isMisencoded(bytes, charset, value);
+    return { value, isEncodingProblem, isTruncated };
+  }
+}
+
+/** A read can end within a character of UTF-8, or within an escape of quoted-printable that belongs to one. */
+function withoutLastCharacter(bytes: Uint8Array): Uint8Array {
+  let end = Math.max(0, bytes.length - 3);
+  for (let back = 0; back < 3 && end > 0 && (bytes[end]! & 0xc0) === 0x80; back++) end--;
+  return bytes.subarray(0, end);
+}
+
+/** Cuts neither a character nor an HTML tag (RFC 8621 §4.2). */
+function truncated(text: string, bytesMax: number, isHtml: boolean): string {
+  const room = new Uint8Array(Math.min(bytesMax, Buffer.byteLength(text)));
+  const start = text.slice(0, new TextEncoder().encodeInto(text, room).read);
+  const openTag = isHtml ? start.indexOf('<', start.lastIndexOf('>') + 1) : -1;
+  return openTag < 0 ? start : start.slice(0, openTag);
+}

@@ -1,0 +1,90 @@
+/**
+ * The summary of a message: what a JMAP client lists, as far as the message's row lacks it. With both, a list reads no body.
+ *
+ * Besides the preview, it holds each header property whose value differs from what the row's envelope gives: References, a
+ * Reply-To that repeats From, a repeated field. So its values equal those from the header. The text is stored on disk.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { flatAddresses, headerForms, type NamedField, namedFields } from '../header-forms.ts';
+import { summaryBytesMax } from '../message.ts';
+import { hasAttachment } from './body-lists.ts';
+import { type OpenMessage, openStored, readFields, type StoredMessage, usableStructure } from './open-message.ts';
+import { envelopeText, type PackedStructure } from './packed.ts';
+import { readPreview } from './preview.ts';
+import type { AddressEntry, EnvelopeFields } from './structure.ts';
+import { readEnvelope, StructureTextReader } from './structure-text-reader.ts';
+
+const version = '1';
+/** Stands for a value that did not fit. */
+const omitted = 0;
+
+type Stored = [preview: string, hasAttachment: number, needsEnvelope: number, Partial<Record<NamedField, unknown>>];
+
+export interface Summary {
+  readonly preview: string;
+  readonly hasAttachment: boolean;
+  /** Returns undefined if the header must be read. */
+  field(name: NamedField): unknown;
+}
+
+/** @throws {OperationError} `bodyMissing`, `bodyDamaged`, or a transient error */
+export async function readSummary(core: Pick<CoreApi, 'readBody'>, message: StoredMessage): Promise<string> {
+  return await summaryOf(await openStored(core, message), usableStructure(message));
+}
+
+/** @param structure what the message's row has */
+export async function summaryOf(message: OpenMessage, structure: PackedStructure | null): Promise<string> {
+  const { root, read } = message;
+  const fields = await readFields(message, root);
+  const envelope = structure === null ? null : envelopeOf(structure);
+  const values: Stored[3] = {};
+  const sizes: [NamedField, number][] = [];
+  for (const name of Object.keys(namedFields) as NamedField[]) {
+    const lowerName = namedFields[name][0].toLowerCase();
+    const field = fields.findLast((each) => each.lowerName === lowerName);
+    const value = field === undefined ? null : headerForms[namedFields[name][1]](field.value);
+    if (isDeepStrictEqual(value, envelopeField(envelope, name))) continue;
+    values[name] = value;
+    sizes.push([name, Buffer.byteLength(JSON.stringify(value))]);
+  }
+  const preview = (await readPreview(read, root)).toWellFormed();
+  const stored: Stored = [preview, Number(hasAttachment(root)), Number(envelope !== null), values];
+  for (sizes.sort((a, b) => a[1] - b[1]); ; values[sizes.pop()![0]] = omitted) {
+    const text = version + JSON.stringify(stored);
+    if (Buffer.byteLength(text) <= summaryBytesMax) return text;
+  }
+}
+
+/** Returns null if a later release wrote the text, or if the row no longer has the structure that it relies on. */
+export function parseSummary(text: string, message: Pick<StoredMessage, 'structure'>): Summary | null {
+  if (!text.startsWith(`${version}[`)) return null;
+  const [preview, attachment, needsEnvelope, values] = JSON.parse(text.slice(version.length)) as Stored;
+  const structure = needsEnvelope ? usableStructure(message) : null;
+  if (needsEnvelope && structure === null) return null;
+  let envelope: EnvelopeFields | undefined;
+  const field = (name: NamedField): unknown => {
+    const value = values[name];
+    if (value !== undefined) return value === omitted ? undefined : value;
+    return structure === null ? null : envelopeField((envelope ??= envelopeOf(structure)), name);
+  };
+  return { preview, hasAttachment: attachment === 1, field };
+}
+
+const envelopeOf = (structure: PackedStructure): EnvelopeFields =>
+  readEnvelope(new StructureTextReader(envelopeText(structure)!));
+
+/** The value of a property as far as the envelope tells it. Stored summaries rely on it: a change needs a new `version`. */
+export function envelopeField(envelope: EnvelopeFields | null, name: NamedField): unknown {
+  if (envelope === null || name === 'references') return null;
+  const value = envelope[name === 'sentAt' ? 'date' : name];
+  if (value === null) return null;
+  if (typeof value === 'string') return headerForms[namedFields[name][1]](value);
+  // The envelope fills an absent Sender or Reply-To from From.
+  const isFilled = (name === 'sender' || name === 'replyTo') && isSameList(value, envelope.from);
+  return isFilled || value.length === 0 ? null : flatAddresses(value);
+}
+
+const isSameList = (a: readonly AddressEntry[], b: readonly AddressEntry[]): boolean =>
+  a.length === b.length &&
+  a.every(({ name, mailbox, host }, at) => name === b[at]!.name && mailbox === b[at]!.mailbox && host === b[at]!.host);
