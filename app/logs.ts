@@ -13,6 +13,7 @@ import type { Readings } from '../runtime/observe/metric-table.ts';
 import { shippingPort } from '../runtime/observe/shipping/core-side.ts';
 import { type ShippingOptions, shippingOptions } from '../runtime/observe/shipping/options.ts';
 import { filesSealerOf } from '../runtime/store/sealing/files-key.ts';
+import { jmapThreadName } from '../actors/edge/jmap/protocol.ts';
 import type { CoreApi } from '../runtime/threads/core-api.ts';
 import { coreThreadName, logFeedOf } from '../runtime/threads/log-feed.ts';
 import { LogThread, logThreadName } from '../runtime/threads/log-thread.ts';
@@ -48,7 +49,7 @@ export function composeLogs(config: Config, version: string, log: Logger, worker
   const seed: LogWorkerSeed = { config, shipping: shippingOptions(config, version, process.env) };
   const thread = new LogThread({
     entry: new URL('./log-worker.ts', import.meta.url).href,
-    threads: [coreThreadName, logThreadName, ...workers],
+    threads: [coreThreadName, logThreadName, jmapThreadName, ...workers],
     config: seed,
     clock: systemClock,
     log,

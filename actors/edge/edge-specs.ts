@@ -187,6 +187,7 @@ function httpWorkerConfig({
     dnsServers: dnsServersOf(config),
     clientServices: clientServicesOf(config),
     ownOrigin: ownOriginOf(config),
+    drainDelayMs: drainDelayMsOf(config),
     isOpenToMail: isOpenToMail(config.smtp.listen),
     alerts: { dataPath, isWitness, listener: smtpListeners(config).find(({ role }) => role === undefined) ?? null },
     version,

@@ -20,6 +20,7 @@
  * Every call settles exactly once, errors keep their code, and both ends may call. `core-wire.ts` defines the operations, and
  * `edge-worker.ts` manages the other thread.
  */
+import type { MessagePort } from 'node:worker_threads';
 import type { Copies, Outcome, Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, errorData, OperationError } from '../base/errors.ts';
@@ -28,9 +29,11 @@ import { notSendable, workerLost } from './codes.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { transferable } from './sendable.ts';
 
+type Moved = ArrayBuffer | MessagePort;
+
 /** The part of MessagePort that this file uses. */
 export interface Port {
-  postMessage(value: unknown, transfer: readonly ArrayBuffer[]): void;
+  postMessage(value: unknown, transfer: readonly Moved[]): void;
   on(event: 'message', listener: (value: unknown) => void): unknown;
   on(event: 'close', listener: () => void): unknown;
   close(): void;
@@ -66,7 +69,7 @@ export class BatchPort {
   readonly #o: BatchPortOptions;
   readonly #pending: PendingCalls;
   #batch: Item[] = [];
-  #transfer = new Set<ArrayBuffer>();
+  #transfer = new Set<Moved>();
   /** Calls of the other thread that are not answered yet. */
   #serving = 0;
   #isFlushDue = false;
@@ -114,6 +117,12 @@ export class BatchPort {
     const own = transferable(bytes);
     this.#transfer.add(own.buffer);
     return own;
+  }
+
+  /** Like `giveAway`, for the end of another channel. */
+  giveAwayPort(port: MessagePort): MessagePort {
+    this.#transfer.add(port);
+    return port;
   }
 
   /** Fails pending calls and drops unsent items. Also called when the other end closes. */
@@ -166,11 +175,11 @@ export class BatchPort {
     }
   }
 
-  #sendAlone(item: Item, transfer: readonly ArrayBuffer[]): void {
+  #sendAlone(item: Item, transfer: readonly Moved[]): void {
     try {
       this.#o.port.postMessage(
         [item],
-        transfer.filter((buffer) => !buffer.detached && names(item, buffer)),
+        transfer.filter((moved) => !(moved instanceof ArrayBuffer && moved.detached) && names(item, moved)),
       );
     } catch (error) {
       const refusal = notSendable(`a value (${String(error)})`).data;
@@ -226,9 +235,10 @@ function outcomeOf(item: Item): Outcome {
   return { ok: false, error: item[5] === undefined ? error : { ...error, fix: item[5] as string } };
 }
 
-/** True if `value` contains a view of `buffer`. Used only after a batch has failed. */
-function names(value: unknown, buffer: ArrayBuffer): boolean {
-  if (value instanceof Uint8Array) return value.buffer === buffer;
+/** True if `value` contains the port, or a view of the buffer. Used only after a batch has failed. */
+function names(value: unknown, moved: Moved): boolean {
+  if (value === moved) return true;
+  if (value instanceof Uint8Array) return value.buffer === moved;
   if (typeof value !== 'object' || value === null) return false;
-  return Object.values(value).some((inner) => names(inner, buffer));
+  return Object.values(value).some((inner) => names(inner, moved));
 }

@@ -4,6 +4,7 @@
  *
  * The engine executes the calls, and `edge-worker.ts` manages the worker thread.
  */
+import { MessagePort } from 'node:worker_threads';
 import type { BodyAttachment, Principal } from '../actor/actor.ts';
 import { cutActors } from '../actor/cut/protocol.ts';
 import type { Settle } from '../actor/request.ts';
@@ -183,7 +184,10 @@ export class CoreServer {
 
   #settleLater<T>(promise: Promise<T>, settle: Settle, prepare: (value: T) => unknown): void {
     promise.then(
-      (value) => this.#settlePlain(settle)({ ok: true, answer: prepare(value) }),
+      (value) =>
+        value instanceof MessagePort
+          ? settle({ ok: true, answer: this.#port.giveAwayPort(value) })
+          : this.#settlePlain(settle)({ ok: true, answer: prepare(value) }),
       (error: unknown) => {
         settle({ ok: false, error: errorData(error) });
         if (error instanceof OperationError) return;

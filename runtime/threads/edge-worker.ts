@@ -38,6 +38,7 @@ export interface EdgeWorkerOptions {
   readonly heapMegabytesMax?: number;
   /** Replaces the thread's own limit for collecting its heap under load. */
   readonly heap?: WorkerSeed['heap'];
+  readonly client?: MessagePort;
 }
 
 export class EdgeWorker {
@@ -49,14 +50,15 @@ export class EdgeWorker {
   #reason = 'it exited';
   /** The uncaught error or the exit code that ended the thread, without a stack trace. */
   #cause: string | undefined;
+  #hasCrashed = false;
 
   constructor(options: EdgeWorkerOptions, onEnd: (reason: string) => void) {
-    const { name, entry, clock, log, heap } = options;
+    const { name, entry, clock, log, heap, client } = options;
     this.#o = options;
     const core = new MessageChannel();
     const control = new MessageChannel();
     const permits = new MessageChannel();
-    const ports = { core: core.port2, control: control.port2, permits: permits.port2 };
+    const ports = { core: core.port2, control: control.port2, permits: permits.port2, ...(client && { client }) };
     const seed: WorkerSeed = { name, entry: entry.href, heap, ...ports };
     this.control = new RemoteControl(control.port1, name, clock);
     this.#port = core.port1;
@@ -76,6 +78,7 @@ export class EdgeWorker {
     this.#worker.on('error', (error) => {
       this.#reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
       this.#cause = String(error);
+      this.#hasCrashed = true;
     });
     const { threadId } = this.#worker;
     this.#worker.on('exit', (code) => {
@@ -88,6 +91,11 @@ export class EdgeWorker {
       else this.#server.close();
       onEnd(`${this.#reason} (exit code ${code})`);
     });
+  }
+
+  /** True if an uncaught error or a full heap has ended the thread. */
+  get hasCrashed(): boolean {
+    return this.#hasCrashed;
   }
 
   /** Settles when the edge serves. Called once. @throws {OperationError} what it failed with, `workerLost`, `deadlinePassed` */

@@ -28,6 +28,8 @@ export interface WorkerSeed {
   readonly core: MessagePort;
   readonly control: MessagePort;
   readonly permits: MessagePort;
+  /** The channel to the edge that a side thread works for (`side-thread.ts`). */
+  readonly client?: MessagePort;
 }
 
 /**

@@ -54,6 +54,8 @@ export interface DomainFacts {
   readonly services: readonly ClientService[];
   /** The setting `clients.hostname`. */
   readonly clientHostname?: string;
+  /** The HTTPS origin at which clients reach JMAP. Absent or '' if there is none. */
+  readonly jmapOrigin?: string;
   readonly nowMs: number;
   /** The `_mta-sts` record, which only a running node knows. It is uncertain without the published MX records. */
   readonly sts?: { readonly record: string; readonly isCertain: boolean };
@@ -79,7 +81,9 @@ export function recordsToPublish(facts: DomainFacts): readonly DnsRecord[] {
     ...[...mxHosts, ...sendingHosts].filter((host) => host !== facts.domain).map(hostSpfRecord),
     ...clientHostRecords(facts),
     // A name that has addresses cannot also be an alias.
-    ...[...clientRecords(facts), ...tlsRecords(facts)].filter(({ name }) => name !== facts.clientHostname),
+    ...[...clientRecords(facts), ...jmapRecords(facts), ...tlsRecords(facts)].filter(
+      ({ name }) => name !== facts.clientHostname,
+    ),
   ];
 }
 
@@ -192,6 +196,14 @@ function clientRecords({ domain, hostname: own, clientHostname = '', services }:
       return record('SRV', name, `0 1 ${port} ${host}.`, `lets mail clients discover the ${what} server${how}`);
     }),
   ];
+}
+
+/** RFC 8620 §2.2. The target of an SRV record must be a name (RFC 2782). */
+function jmapRecords({ domain, jmapOrigin = '' }: DomainFacts): DnsRecord[] {
+  const url = URL.parse(jmapOrigin);
+  if (url === null || !/\.[a-z][a-z\d-]*$/.test(url.hostname)) return [];
+  const [value, why] = [`0 1 ${url.port || 443} ${url.hostname}.`, 'lets mail clients discover the JMAP server'];
+  return [{ purpose: 'client', type: 'SRV', name: `_jmap._tcp.${domain}`, value, isNeeded: false, why }];
 }
 
 function tlsRecords({ domain, hostname, clientHostname = '', sts }: DomainFacts): DnsRecord[] {

@@ -6,6 +6,7 @@ import { isPublicName } from '../../base/config/production.ts';
 import { clusterPort, type PublicHost } from '../../../runtime/node/cluster-port.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
 import { clientServicesOf } from '../../base/config/client-services.ts';
+import { sharedOrigin } from '../../base/config/http-listener.ts';
 import { ownStsPolicy } from '../../delivery/own-sts-policy.ts';
 import { isOpenToMail, type MailConfig } from '../../base/config/config.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
@@ -112,7 +113,11 @@ async function factsOf(context: AdminContext, text: string, { nodes, mxOf }: Fac
   const mx = (await mxOf?.(domain)) ?? null;
   const sts = { record: ownStsPolicy(settings, hosts.mxHosts, mx ?? []).record, isCertain: mx !== null };
   const clientHostname = settings['clients.hostname']?.value ?? '';
-  return { domain, hostname, clientHostname, ...hosts, relay, relayTo, sources, keys, services, nowMs, sts };
+  const hasJmap = policy.aliasOf == null && relayTo === null && settings['jmap.enabled']?.value !== 'false';
+  const origin =
+    settings['auth.publicUrl']?.value || sharedOrigin(context.ownOrigin, clientHostname) || context.ownOrigin;
+  const clients = { clientHostname, services, jmapOrigin: hasJmap ? (origin ?? '') : '' };
+  return { domain, hostname, ...clients, ...hosts, relay, relayTo, sources, keys, nowMs, sts };
 }
 
 /** Returns null if DNS does not answer. The check of the MX record reports that. */

@@ -4,6 +4,7 @@
  * /healthz responds as long as this thread runs. /readyz returns 200 only while the core reports ready, and otherwise 503 with the
  * reasons. These two and the metrics routes change nothing and expose no mail.
  */
+import type { Duplex } from 'node:stream';
 import type { HttpBindings } from '@hono/node-server';
 import { type Context, Hono } from 'hono';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -19,6 +20,14 @@ export interface RequestBindings extends HttpBindings {
   readonly client: RequestClient;
   /** The request arrived on a public listener, where responses reveal nothing about the node without a login. */
   readonly isPublic: boolean;
+  /**
+   * Call this before an authenticated response becomes a stream without an end. The stream then has no timeout, and counts
+   * against the limits for streams only. Returns false if there is no room, or if the node is draining.
+   * @param end called when the node drains or stops
+   */
+  readonly keepOpen: (end: () => void) => boolean;
+  /** Set if the request asks for a WebSocket. Calling it takes the connection over, and the route's response is dropped. */
+  readonly upgrade?: (() => { readonly socket: Duplex; readonly head: Buffer }) | undefined;
 }
 
 export interface HttpEnv {
@@ -88,6 +97,9 @@ export function notFound(c: Context<HttpEnv>): Response {
   const hint = c.env.isPublic ? '' : ' Available: /console, /healthz, /readyz, /metrics and /openapi.json.';
   return problem(404, 'not found', `No such endpoint.${hint}`);
 }
+
+/** HTTP/2 names the host in `:authority`, from which the URL is built (RFC 9113 §8.3.1). */
+export const hostHeaderOf = ({ req }: Pick<Context, 'req'>): string => req.header('host') ?? new URL(req.url).host;
 
 const noAnswer = () => tryLater('noAnswer', `The core thread did not respond within ${answerMsMax} ms.`);
 

@@ -2,25 +2,28 @@
  * The HTTP listeners of a node: `http.listen`, `https.listen` and `acme.listen`.
  *
  * Guarantees:
- * - A listener with implicit TLS sends nothing unencrypted.
+ * - A listener with implicit TLS sends nothing unencrypted. It also offers HTTP/2.
  * - Stalled clients are disconnected, and remote clients cannot block local probes.
  * - Every request carries its client (`request-client.ts`).
  *
  * The routes are in `http-app.ts` and `public-apps.ts`. `v1/api.ts` checks logins, request limits and TLS for the API.
  */
+import { createServer, type IncomingMessage } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
-import { createAdaptorServer, type HttpBindings } from '@hono/node-server';
+import { getRequestListener, type HttpBindings } from '@hono/node-server';
 import type { Hono } from 'hono';
 import type { HttpListener } from '../../base/config/http-listener.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import { ListenerCertificate, tlsOptionsOf } from '../listener/certificate.ts';
+import type { DrainOptions } from '../listener/follow-drain.ts';
 import { type ProxyLog, ProxyReader } from '../listener/proxy-reader.ts';
-import { ConnectionSlots, defaultPlaces, type PlaceLimits } from './connection-slots.ts';
-import { type HttpAppOptions, type HttpEnv, httpApp, problem } from './http-app.ts';
-import { isLoopback } from './loopback.ts';
-import { ProxiedPeers } from './proxied-peers.ts';
+import { defaultPlaces, type PlaceLimits } from './connection-slots.ts';
+import { type HttpAppOptions, type HttpEnv, httpApp } from './http-app.ts';
+import { alpnProtocols, serveHttp2 } from './http2.ts';
+import { ListenerClients } from './listener-clients.ts';
+import { OpenStreams } from './open-streams.ts';
 import { noProxies, type ProxyRules, TrustedProxies } from './request-client.ts';
 import { type ClosableServer, closeServer, connectionsOf } from '../../../runtime/http/server-close.ts';
 
@@ -43,6 +46,8 @@ export interface HttpEdgeOptions extends HttpAppOptions {
   readonly tls: CertificateSet;
   readonly proxies?: ProxyRules;
   readonly log?: ProxyLog;
+  /** Without it, open streams ignore a drain. */
+  readonly drain?: DrainOptions;
   /** Required for the roles `https` and `acme`. */
   readonly publicApps?: PublicApps | undefined;
   /** Tests override the defaults. */
@@ -70,14 +75,19 @@ export async function startHttpEdge(options: HttpEdgeOptions): Promise<HttpEdge>
   const hasTls = options.listeners.some(({ tls }) => tls === 'implicit');
   const certificates = new ListenerCertificate(hasTls ? options.tls : null);
   const servers = new Map<ClosableServer, Iterable<Socket>>();
+  const streams = new OpenStreams(options.drain);
+  const closers = [(): void => streams.stop()];
   const stop = async (graceMs: number): Promise<void> => {
+    for (const close of closers) close();
     const closed = [...servers].map(([server, open]) => closeServer(server, options.clock, graceMs, open));
     await Promise.all(closed);
   };
   const addresses: HttpListener[] = [];
   try {
     for (const listener of options.listeners) {
-      const server = makeServer(appFor(listener, routes, options), listener, certificates, options);
+      const app = appFor(listener, routes, options);
+      const [server, closeHttp2] = makeServer(app, listener, { certificates, streams }, options);
+      if (closeHttp2 !== undefined) closers.push(closeHttp2);
       const open = connectionsOf(server);
       addresses.push(await listen(server, listener));
       servers.set(server, open);
@@ -106,88 +116,48 @@ function appFor(
   return role === 'https' ? publicApps.https(routes) : publicApps.acme;
 }
 
+/** Returns the server, and a function that closes its HTTP/2 connections gracefully. */
 function makeServer(
   app: Hono<HttpEnv>,
   { tls, role = 'http', proxiesTrusted = [] }: HttpListener,
-  certificates: ListenerCertificate,
+  shared: { readonly certificates: ListenerCertificate; readonly streams: OpenStreams },
   edge: HttpEdgeOptions,
-): ClosableServer {
+): readonly [ClosableServer, (() => void)?] {
+  const { clock } = edge;
   const { places, headersMsMax } = edge.limits ?? defaultLimits;
-  const proxies = new TrustedProxies(edge.proxies ?? noProxies);
   const bounds = {
     headersTimeout: headersMsMax,
     requestTimeout: requestMsMax,
     connectionsCheckingInterval: lateLookMs,
+    shouldUpgradeCallback: asksForWebSocket,
   };
+  const proxies = new TrustedProxies(edge.proxies ?? noProxies);
+  const clients = new ListenerClients(places, proxies, shared.streams, role !== 'http');
+  const handle = getRequestListener((request, bindings) => clients.serve(app, request, bindings as HttpBindings));
   const secured = {
-    createServer: createTlsServer,
-    serverOptions: {
-      ...bounds,
-      ...tlsOptionsOf(edge.tls),
-      SNICallback: certificates.select,
-      handshakeTimeout: headersMsMax,
-    },
+    SNICallback: shared.certificates.select,
+    ALPNProtocols: alpnProtocols,
+    handshakeTimeout: headersMsMax,
   };
-  const peers = new ProxiedPeers();
-  const handle = withClient(app, peers, proxies, new ConnectionSlots(places), role !== 'http');
-  const options = { fetch: handle, ...(tls === 'implicit' ? secured : { serverOptions: bounds }) };
-  // The adaptor's type also allows HTTP/2, which is not enabled.
-  const server = createAdaptorServer(options) as ClosableServer;
+  const server =
+    tls === 'implicit'
+      ? createTlsServer({ ...bounds, ...tlsOptionsOf(edge.tls), ...secured }, handle)
+      : createServer(bounds, handle);
   server.setTimeout(silenceMsMax);
+  // Before Node 24.9, a listener would receive every offer of an upgrade, and lose the body of its request.
+  if ('shouldUpgradeCallback' in server)
+    server.on('upgrade', (incoming, _socket, head) => void handle(incoming, clients.offerUpgrade(incoming, head)));
   if (role === 'https' && server instanceof TlsServer) edge.publicApps?.answerAlpn(server, headersMsMax);
-  admitBy(new ConnectionSlots(places), peers, proxies, server);
-  if (proxiesTrusted.length > 0) peers.readHeaders(server, new ProxyReader(proxiesTrusted, edge.clock, edge.log));
-  return server;
+  server.on('connection', (socket: Socket) => clients.admit(socket));
+  if (proxiesTrusted.length > 0) clients.peers.readHeaders(server, new ProxyReader(proxiesTrusted, clock, edge.log));
+  return server instanceof TlsServer
+    ? [server, serveHttp2(server, { clock, handle, headersMsMax, silenceMsMax })]
+    : [server];
 }
 
-/** A proxy shares its connections among clients, so the limits on connections apply to their concurrent requests instead. */
-function withClient(
-  app: Hono<HttpEnv>,
-  peers: ProxiedPeers,
-  proxies: TrustedProxies,
-  requests: ConnectionSlots,
-  isPublic: boolean,
-) {
-  return (request: Request, env: unknown): Response | Promise<Response> => {
-    const { incoming, outgoing } = env as HttpBindings;
-    const peer = { ...peers.of(incoming.socket), isEncrypted: 'encrypted' in incoming.socket };
-    const client = proxies.clientOf(peer, incoming.headers);
-    if (client.isForwarded) {
-      const leave = requests.enter(client.address, { isLocal: client.isLocal });
-      if (leave === null) return tooManyRequests();
-      // A response that waits behind a pipelined one emits no event when the connection ends.
-      const { socket } = incoming;
-      const release = (): void => {
-        socket.off('close', release);
-        outgoing.off('close', release);
-        leave();
-      };
-      socket.once('close', release);
-      outgoing.once('close', release);
-    }
-    return app.fetch(request, { incoming, outgoing, client, isPublic });
-  };
-}
-
-function tooManyRequests(): Response {
-  const response = problem(429, 'too many requests', 'Too many concurrent requests. Try again later.');
-  response.headers.set('retry-after', '1');
-  response.headers.set('connection', 'close');
-  return response;
-}
-
-/** Rejects before the handshake, which costs little. */
-function admitBy(places: ConnectionSlots, peers: ProxiedPeers, proxies: TrustedProxies, server: ClosableServer): void {
-  server.on('connection', (socket: Socket) => {
-    const { address, isRemote } = peers.of(socket);
-    const leave = places.enter(address, {
-      isLocal: !isRemote && isLoopback(address),
-      isProxy: proxies.includes(address),
-    });
-    if (leave === null) socket.destroy();
-    else socket.once('close', leave);
-  });
-}
+/** Any other offer, such as the `h2c` of curl and Java, is ignored (RFC 9110 §7.8). */
+const asksForWebSocket = ({ method, headers }: IncomingMessage): boolean =>
+  method === 'GET' && headers.upgrade?.toLowerCase() === 'websocket';
 
 /** @throws what the system says, e.g. EADDRINUSE */
 function listen(server: ClosableServer, listener: HttpListener): Promise<HttpListener> {

@@ -16,7 +16,7 @@ import { ownStsPolicy } from '../../delivery/own-sts-policy.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { domainOrNone } from '../../base/setting-kinds.ts';
-import { problem } from './http-app.ts';
+import { hostHeaderOf, problem } from './http-app.ts';
 
 export interface StsAppContext {
   readonly core: CoreApi;
@@ -45,7 +45,7 @@ export function mtaStsApp({ core, clock, hostname, lookUp, bug }: StsAppContext)
     return problem(503, 'unavailable', 'The policy cannot be determined now. Try again later.');
   });
   return app.get('/.well-known/mta-sts.txt', async (c) => {
-    const named = /^mta-sts\.([^:@]+)(?::\d+)?$/i.exec(c.req.header('host') ?? '')?.[1];
+    const named = /^mta-sts\.([^:@]+)(?::\d+)?$/i.exec(hostHeaderOf(c))?.[1];
     const domain = domainOrNone.canonical(named ?? '');
     if (!domain || !(await core.query(localDomains.ref(domain), { kind: 'policy' }, options)).exists) {
       return problem(404, 'not found', 'The host name must be "mta-sts." followed by a local domain.');

@@ -2,12 +2,8 @@
 import type { Hono } from 'hono';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import { LoginThrottle } from '../../directory/account/login-throttle.ts';
-import { mailEventLogOf } from '../../operations/mail-log/edge-log.ts';
-import { CorrespondentRecorder } from '../../delivery/routing/correspondent-recorder.ts';
-import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
-import { trackedSteps } from '../../delivery/routing/tracked-steps.ts';
-import { Tracker } from '../../delivery/routing/tracker.ts';
 import { LoginLog } from '../listener/login-log.ts';
+import { sendingParts } from '../sending-parts.ts';
 import type { ReportBug } from '../../../runtime/admin/admin-call.ts';
 import { adminNetworkGuard } from './admin-networks.ts';
 import { joinRoutes, routesOnFirstUse } from './on-first-use.ts';
@@ -41,10 +37,7 @@ export async function makePages(
     messageBytesMax: limits.messageBytesMax,
     throttle,
     logins,
-    mailEvents: mailEventLogOf('http'),
-    sendLimiter: new SendLimiter(core, clock, log),
-    tracker: new Tracker(core, clock, random, trackedSteps, config.ownOrigin),
-    correspondents: new CorrespondentRecorder(core, clock, log),
+    ...sendingParts(common, log, 'http', config.ownOrigin),
     budget: new ByteBudget(limits.requestBytesMax),
     bug,
   };

@@ -13,7 +13,7 @@ interface PeerAddress {
 const unknownAddress = '0.0.0.0';
 
 /** A request sees only the TLS socket, which shares nothing public with the TCP socket but its endpoints. */
-const keyOf = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
+export const connectionKeyOf = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
   `${remoteAddress} ${remotePort} ${localAddress}`;
 
 export class ProxiedPeers {
@@ -40,11 +40,11 @@ export class ProxiedPeers {
 
   of(socket: Socket): PeerAddress {
     if (this.#reader?.expectsHeader(socket) !== true) return { address: socket.remoteAddress ?? '', isRemote: false };
-    return this.#byConnection.get(keyOf(socket)) ?? { address: unknownAddress, isRemote: true };
+    return this.#byConnection.get(connectionKeyOf(socket)) ?? { address: unknownAddress, isRemote: true };
   }
 
   #remember(socket: Socket, address: string): void {
-    const key = keyOf(socket);
+    const key = connectionKeyOf(socket);
     const peer = { address, isRemote: !isLoopback(socket.remoteAddress ?? '') };
     this.#byConnection.set(key, peer);
     socket.once('close', () => {

@@ -32,6 +32,8 @@ export interface HttpWorkerConfig {
   readonly clientServices: readonly ClientService[];
   readonly isOpenToMail: boolean;
   readonly alerts: AlertsConfig;
+  /** See `DrainOptions`. */
+  readonly drainDelayMs: number;
   /** Of the program. */
   readonly version: string;
   readonly limits: {
@@ -70,6 +72,7 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
     listeners: config.listeners,
     proxies: config.proxies,
     publicApps,
+    drain: { core, clock: systemClock, drainDelayMs: config.drainDelayMs },
     tls: config.tls,
     clock: systemClock,
     bug,

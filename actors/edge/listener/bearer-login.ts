@@ -26,9 +26,16 @@ interface BearerAttempt {
 }
 
 /** Also logs a failure. @throws {OperationError} transient, if the provider or the cluster cannot be reached */
-export async function authenticateBearer(edge: BearerEdge, attempt: BearerAttempt): Promise<Authentication> {
-  const { mechanism, response, clientAddress } = attempt;
-  const bearer = parseBearer(mechanism, response);
+export function authenticateBearer(edge: BearerEdge, attempt: BearerAttempt): Promise<Authentication> {
+  return authenticateAccessToken(edge, parseBearer(attempt.mechanism, attempt.response), attempt.clientAddress);
+}
+
+/** As `authenticateBearer`. @param bearer null for a malformed attempt */
+export async function authenticateAccessToken(
+  edge: BearerEdge,
+  bearer: BearerResponse | null,
+  clientAddress: string,
+): Promise<Authentication> {
   const answer = await throttled(edge, bearer, clientAddress);
   edge.logins.record({ clientAddress, login: bearer?.login ?? '' }, answer);
   return answer;

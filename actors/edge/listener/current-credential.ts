@@ -1,7 +1,7 @@
 /** Checks whether the credential of an open session is still valid. */
 import type { ReadOptions } from '../../../runtime/actor/read-recent.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { refused } from '../../../runtime/base/errors.ts';
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../directory/account/authenticate.ts';
 import { accounts, bearerCredentialId, type Credential } from '../../directory/account/protocol.ts';
@@ -38,9 +38,11 @@ export async function requireCurrentCredential(
   edge: { readonly core: CoreApi; readonly clock: Clock },
   account: Extract<Authentication, { readonly kind: 'authenticated' }>,
 ): Promise<void> {
-  if ((await currentCredential(edge, account, checkMsMax)) !== null) return;
-  throw refused('credentialRevoked', {
+  if ((await currentCredential(edge, account, checkMsMax)) === null) throw credentialRevoked();
+}
+
+export const credentialRevoked = (): OperationError =>
+  refused('credentialRevoked', {
     problem: 'The password or token of this session is no longer valid.',
     fix: 'log in again.',
   });
-}

@@ -24,7 +24,7 @@ export interface DrainOptions {
  */
 export function followDrain(
   { core, clock, drainDelayMs = 0 }: DrainOptions,
-  admission: Admission,
+  admission: Pick<Admission, 'openTo'>,
   whenClosed?: () => () => void,
 ): () => void {
   let cancel: (() => void) | undefined;

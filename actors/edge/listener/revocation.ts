@@ -26,21 +26,47 @@ const againMs = 5_000;
 const checksMax = 500;
 const askMsMax = 30_000;
 
+interface WatchingEdge {
+  readonly core: CoreApi;
+  readonly clock: Clock;
+}
+
+interface SessionRules<Session> {
+  /** Returns undefined before the login. */
+  accountIdOf(session: Session): string | undefined;
+  /** @throws {OperationError} transient */
+  isValid(session: Session): Promise<boolean>;
+  end(session: Session): void;
+}
+
 /** @param end of a session that may go on no longer. Returns a function that ends the watch. */
 export function watchAccounts<Session extends WatchedSession>(
-  { core, clock }: { readonly core: CoreApi; readonly clock: Clock },
+  edge: WatchingEdge,
   sessions: ReadonlySet<Session>,
   end: (session: Session) => void,
+): () => void {
+  return watchSessions(edge, sessions, {
+    accountIdOf: ({ account }) => account?.facts.accountId,
+    isValid: async ({ account }) => (await currentCredential(edge, account!, askMsMax)) !== null,
+    end,
+  });
+}
+
+/** Like `watchAccounts`, for sessions of any kind. */
+export function watchSessions<Session extends object>(
+  { core, clock }: WatchingEdge,
+  sessions: ReadonlySet<Session>,
+  rules: SessionRules<Session>,
 ): () => void {
   const dueMs = new WeakMap<Session, number>();
   /** Sessions that begun together, as after a restart, are not looked at together ever after. */
   let begun = 0;
   /** Null: whichever. */
   const changed = new Set<string | null>();
-  const check = async (session: Session, account: NonNullable<WatchedSession['account']>) => {
+  const check = async (session: Session) => {
     dueMs.set(session, clock.monotonicMs() + everyMs);
     try {
-      if ((await currentCredential({ core, clock }, account, askMsMax)) === null) end(session);
+      if (!(await rules.isValid(session))) rules.end(session);
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
       dueMs.set(session, clock.monotonicMs() + againMs);
@@ -50,12 +76,12 @@ export function watchAccounts<Session extends WatchedSession>(
     const nowMs = clock.monotonicMs();
     let checks = 0;
     for (const session of sessions) {
-      const { account } = session;
-      if (account === null) continue;
-      if (changed.has(null) || changed.has(account.facts.accountId)) dueMs.set(session, nowMs);
+      const accountId = rules.accountIdOf(session);
+      if (accountId === undefined) continue;
+      if (changed.has(null) || changed.has(accountId)) dueMs.set(session, nowMs);
       const ownMs = dueMs.get(session);
       if (ownMs === undefined) dueMs.set(session, nowMs + everyMs - (begun++ % spreadSeconds) * 1_000);
-      else if (ownMs <= nowMs && checks++ < checksMax) void check(session, account);
+      else if (ownMs <= nowMs && checks++ < checksMax) void check(session);
     }
     changed.clear();
     cancel = clock.after(lookMs, look);

@@ -83,7 +83,7 @@ export function adminApp(options: AdminAppOptions): Hono<HttpEnv> {
     // `invoke` then throws and audits the refusal, and the body stays unread.
     if (!mayCall(row, { ...node, caller })) await run({});
     const { incoming } = c.env;
-    incoming.socket.setTimeout(silenceMsMax);
+    incoming.setTimeout(silenceMsMax);
     const request = { request: c.req.raw, incoming, bytesMax: bodyBytesMaxOf(row), memoryFactor: 1 };
     return await received(receiving, request, async (body) => {
       const result = await runCall({ row, body, run, bug }, c.req.query('arguments'));

@@ -111,9 +111,12 @@ export async function requireSession(
 
 /** Returns the session in any stage. It does not check the CSRF token. */
 export async function findSession(c: EdgeContext, context: SessionContext, realm: Realm): Promise<Current | null> {
-  const { core } = context;
   requireTls(c);
-  const token = readCookie(c, realm);
+  return await sessionOfToken(context, realm, readCookie(c, realm));
+}
+
+export async function sessionOfToken(context: SessionContext, realm: Realm, token: string): Promise<Current | null> {
+  const { core } = context;
   const subject = subjectOfToken(realm, token);
   if (subject === null) return null;
   await requireUpgrade(core);
@@ -163,7 +166,8 @@ export function callerOf(c: EdgeContext, { user, session }: Pick<Current, 'user'
   };
 }
 
-async function touch({ core, clock }: SessionContext, { user, session }: Current): Promise<void> {
+/** Records activity, which postpones the idle timeout. */
+export async function touch({ core, clock }: SessionContext, { user, session }: Current): Promise<void> {
   if (clock.nowMs() - session.lastSeenMs < touchIntervalMs) return;
   try {
     await core.ask(signInOf(user.subject), { kind: 'touch', secretHash: session.secretHash }, signInOptions);

@@ -12,6 +12,7 @@ import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { localDomains } from '../../../directory/local-domain/protocol.ts';
 import { parseDomain } from '../../../mail/address.ts';
 import { readBody } from '../../../../runtime/http/request-body.ts';
+import { hostHeaderOf } from '../http-app.ts';
 import type { ApiEnv } from '../v1/api-context.ts';
 import { problemResponse } from '../v1/problem.ts';
 import { appleProfile, appleProfilePath, profileServers } from './apple-profile.ts';
@@ -94,7 +95,7 @@ const parameter = (c: Context, name: string): string =>
 const domainOf = (address: string): string => address.slice(address.lastIndexOf('@') + 1).toLowerCase();
 
 const domainCalled = (c: Context): string =>
-  (c.req.header('host') ?? '')
+  hostHeaderOf(c)
     .toLowerCase()
     .replace(/:\d+$/, '')
     .replace(/^autoconfig\./, '');

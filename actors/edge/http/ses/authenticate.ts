@@ -17,7 +17,7 @@ import type { ApiContext } from '../v1/api-context.ts';
 import { tlsRequired } from '../v1/codes.ts';
 import { received } from '../v1/receive.ts';
 import type { SesRequest } from './operation.ts';
-import { badSignature, isSignedWith, parseSignature } from './signature.ts';
+import { badSignature, isSignedWith, parseSignature, type SignedRequest } from './signature.ts';
 
 /** Base64 adds a third to a message, and the form encoding of version 1 adds to that. */
 const encodingFactor = 1.5;
@@ -34,7 +34,7 @@ export async function withAuthenticated<Value>(
   const { incoming, client } = c.env;
   const { address: clientAddress, isEncrypted } = client;
   if (!isEncrypted && !client.isLocal) throw tlsRequired();
-  const signed = { method: c.req.method, target: incoming.url ?? '/', headers: incoming.headersDistinct };
+  const signed = { method: c.req.method, target: incoming.url ?? '/', headers: headersOf(incoming.rawHeaders) };
   const signature = parseSignature(signed, context.clock.nowMs());
   const { accessKeyId, region } = signature;
   const failure = async (error: OperationError): Promise<OperationError> => {
@@ -65,6 +65,13 @@ export async function withAuthenticated<Value>(
   // The delay comes after the memory of the body is released.
   if (result === null) throw await failure(wrongSignature());
   return result.value;
+}
+
+/** Under HTTP/2, `:authority` stands for the Host header that the client signed (RFC 9113 §8.3.1). */
+function headersOf(raw: readonly string[]): SignedRequest['headers'] {
+  const headers = Object.create(null) as Record<string, string[]>;
+  for (let at = 0; at < raw.length; at += 2) (headers[raw[at]!.toLowerCase()] ??= []).push(raw[at + 1]!);
+  return { ...headers, host: headers[':authority'] ?? headers['host'] };
 }
 
 const unknownKey = (): OperationError =>

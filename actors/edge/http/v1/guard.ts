@@ -14,15 +14,15 @@ import { missingScope, notAuthenticated, tlsRequired, tooManyFailures } from './
 import { problemResponse } from './problem.ts';
 
 /** RFC 7235 §4.1: both ways in. RFC 7617 §2.1: names and passwords are UTF-8. */
-const challenge = 'Basic realm="Ringpost", charset="UTF-8", Bearer realm="Ringpost"';
-const headerCharactersMax = 4_096;
+export const challenge = 'Basic realm="Ringpost", charset="UTF-8", Bearer realm="Ringpost"';
+const basicCharactersMax = 4_096;
 
 /** @param needs one of these scopes; `api` and `all` are for everything here */
 export function guard(context: ApiContext, needs: readonly Scope[]): MiddlewareHandler<ApiEnv> {
   return async (c, next) => {
     const { address: clientAddress, isEncrypted, isLocal } = c.env.client;
     if (!isEncrypted && !isLocal) return problemResponse(c, tlsRequired());
-    const who = await identify(context, c.req.header('authorization') ?? '', clientAddress);
+    const who = await identify(context, parseAuthorization(c.req.header('authorization') ?? ''), clientAddress);
     if (who.kind === 'tooManyFailures') {
       const retryAfter = String(Math.ceil(who.retryAfterMs / 1_000));
       return problemResponse(c, tooManyFailures(), { 'retry-after': retryAfter });
@@ -48,29 +48,29 @@ export const hasScope = (scopes: readonly Scope[], needs: readonly Scope[]): boo
 const unauthenticated = (c: Context<ApiEnv>): Response =>
   problemResponse(c, notAuthenticated(), { 'www-authenticate': challenge });
 
+export type Authorization = { readonly token: string } | { readonly login: string; readonly password: string };
+
+/** Returns null unless the header has a bearer token (RFC 6750 §2.1), or a name and a password (RFC 7617 §2). */
+export function parseAuthorization(header: string): Authorization | null {
+  const [, scheme = '', given = ''] = /^(\w+) +(\S+) *$/.exec(header) ?? [];
+  if (scheme.toLowerCase() === 'bearer') return { token: given };
+  if (scheme.toLowerCase() !== 'basic') return null;
+  const text = Buffer.from(given.slice(0, basicCharactersMax), 'base64').toString('utf8');
+  const colon = text.indexOf(':');
+  return colon < 0 ? null : { login: text.slice(0, colon), password: text.slice(colon + 1) };
+}
+
 /** @throws {OperationError} transient: the core cannot be asked, or too many passwords are being compared */
-async function identify(
+export async function identify(
   { core, throttle, logins }: ApiContext,
-  header: string,
+  given: Authorization | null,
   clientAddress: string,
 ): Promise<Authentication> {
-  const [, scheme = '', given = ''] = /^(\w+) +(\S+) *$/.exec(header.slice(0, headerCharactersMax)) ?? [];
-  switch (scheme.toLowerCase()) {
-    case 'bearer': {
-      const answer = await authenticateToken(core, { token: given, clientAddress }, throttle);
-      logins.record({ clientAddress, login: '' }, answer);
-      return answer;
-    }
-    case 'basic': {
-      const text = Buffer.from(given, 'base64').toString('utf8');
-      const colon = text.indexOf(':');
-      if (colon < 0) return { kind: 'refused' };
-      const login = { login: text.slice(0, colon), password: text.slice(colon + 1), scope: null, clientAddress };
-      const answer = await authenticate(core, login, throttle);
-      logins.record(login, answer);
-      return answer;
-    }
-    default:
-      return { kind: 'refused' };
-  }
+  if (given === null) return { kind: 'refused' };
+  const answer =
+    'token' in given
+      ? await authenticateToken(core, { ...given, clientAddress }, throttle)
+      : await authenticate(core, { ...given, scope: null, clientAddress }, throttle);
+  logins.record({ clientAddress, login: 'token' in given ? '' : given.login }, answer);
+  return answer;
 }

@@ -46,5 +46,5 @@ export function parsedJson<Schema extends z.ZodType>(bytes: Uint8Array, schema: 
 }
 
 /** RFC 9110 §8.3.1: parameters do not change what it is. */
-export const mediaTypeOf = (c: Context<ApiEnv>): string | undefined =>
+export const mediaTypeOf = (c: Pick<Context, 'req'>): string | undefined =>
   c.req.header('content-type')?.split(';')[0]?.trim().toLowerCase();

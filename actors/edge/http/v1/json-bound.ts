@@ -15,16 +15,30 @@ const backslash = 0x5c;
 const isMark = new Uint8Array(256);
 for (const mark of Buffer.from(',:[{')) isMark[mark] = 1;
 
+const depthChange = new Int8Array(256);
+for (const mark of Buffer.from('[{')) depthChange[mark] = 1;
+for (const mark of Buffer.from(']}')) depthChange[mark] = -1;
+
 /** @throws {OperationError} `tooIntricate` */
 export function boundJson(bytes: Uint8Array): void {
-  let marks = 0;
+  if (measureJson(bytes, jsonMarksMax).marks > jsonMarksMax) throw tooIntricate(jsonMarksMax);
+}
+
+/** Returns the number of marks and the deepest nesting. It stops at the first mark beyond `marksMax`. */
+export function measureJson(bytes: Uint8Array, marksMax: number): { readonly marks: number; readonly depth: number } {
+  let [marks, level, depth] = [0, 0, 0];
   let isInString = false;
-  for (let at = 0; at < bytes.length; at++) {
+  for (let at = 0; at < bytes.length && marks <= marksMax; at++) {
     const byte = bytes[at]!;
     if (byte === quote) isInString = !isInString;
     else if (isInString) {
       // What it escapes ends no string.
       if (byte === backslash) at++;
-    } else if (isMark[byte] === 1 && ++marks > jsonMarksMax) throw tooIntricate(jsonMarksMax);
+    } else {
+      marks += isMark[byte]!;
+      level += depthChange[byte]!;
+      depth = Math.max(depth, level);
+    }
   }
+  return { marks, depth };
 }

@@ -30,7 +30,7 @@ export const minuteMs = 60_000;
 
 const passwordHash = hashPassword(password);
 const remoteClient: RequestClient = { address: '192.0.2.7', isEncrypted: true, isLocal: false, isForwarded: false };
-const incoming = { destroy() {}, socket: { setTimeout() {} } };
+const incoming = { destroy() {}, setTimeout() {} };
 
 class TimedCore extends BenchCore {
   readonly clock = new FakeClock(Date.now());

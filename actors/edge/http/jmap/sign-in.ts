@@ -1,0 +1,145 @@
+/**
+ * Authenticates a JMAP request by a password, a token, an access token of the OpenID Connect provider, or the session cookie.
+ *
+ * Every request reads the credential from its leader, so a revocation applies at once on all nodes. Only the slow step is
+ * remembered: the password hash, or the answer of the provider.
+ */
+import { createHmac } from 'node:crypto';
+import type { Context } from 'hono';
+import { randomText } from '../../../../runtime/base/ids.ts';
+import { LruCache } from '../../../../runtime/base/lru-cache.ts';
+import { type Authenticated, type Authentication, reauthenticate } from '../../../directory/account/authenticate.ts';
+import { accounts, mustChangePassword } from '../../../directory/account/protocol.ts';
+import { parseToken } from '../../../directory/account/token.ts';
+import type { Caller } from '../../jmap/call.ts';
+import { authenticateAccessToken } from '../../listener/bearer-login.ts';
+import { currentCredential } from '../../listener/current-credential.ts';
+import { bearerMechanisms } from '../../listener/sasl-bearer.ts';
+import { readCookie } from '../auth/cookies.ts';
+import { type Current, needsNewPassword, requireCsrfToken, sessionOfToken, touch } from '../auth/session.ts';
+import type { RouteContext } from '../pages.ts';
+import type { RequestClient } from '../request-client.ts';
+import { missingScope, notAuthenticated, tooManyFailures } from '../v1/codes.ts';
+import { type Authorization, hasScope, identify, parseAuthorization } from '../v1/guard.ts';
+import type { JmapEnv, Login } from './context.ts';
+
+const rememberedMax = 10_000;
+/** The provider may revoke an access token before it expires. */
+const rememberedMs = 5 * 60_000;
+const checkMsMax = 20_000;
+
+export class SignIn {
+  readonly #context: RouteContext;
+  readonly #key: string;
+  /** By the HMAC of what the client sent. */
+  readonly #remembered = new LruCache<string, { readonly who: Authenticated; readonly untilMs: number }>(rememberedMax);
+
+  constructor(context: RouteContext) {
+    this.#context = context;
+    this.#key = randomText(context.random, 52);
+  }
+
+  /**
+   * @param mayUseCookie false for a request from a page of another origin
+   * @throws {OperationError} `notAuthenticated`, `tooManyFailures`, `missingScope`, `mustChangePassword`, `badCsrfToken`, or transient
+   */
+  async loginOf(c: Context<JmapEnv>, baseUrl: string, mayUseCookie: boolean): Promise<Login> {
+    const { client } = c.env;
+    const header = c.req.header('authorization');
+    if (header === undefined && mayUseCookie) return await this.#cookieLogin(c, baseUrl);
+    const given = parseAuthorization(header ?? '');
+    if (given === null) throw notAuthenticated();
+    const who = await this.#authenticate(given, client.address);
+    if (who.kind === 'tooManyFailures') {
+      c.header('retry-after', String(Math.ceil(who.retryAfterMs / 1_000)));
+      throw tooManyFailures();
+    }
+    if (who.kind === 'refused') throw who.mustChange === true ? mustChangePassword() : notAuthenticated();
+    if (!hasScope(who.credential.scopes, ['mail'])) throw missingScope(['mail']);
+    return credentialLogin(this.#context, who, client, baseUrl);
+  }
+
+  async #authenticate(given: Authorization, clientAddress: string): Promise<Authentication> {
+    const context = this.#context;
+    const { core, clock, throttle } = context;
+    const isOwnToken = 'token' in given && (parseToken(given.token) !== null || bearerMechanisms(core).length === 0);
+    if (isOwnToken) return await identify(context, given, clientAddress);
+    const key = createHmac('sha256', this.#key)
+      .update(JSON.stringify([clientAddress, given]))
+      .digest('base64');
+    const known = this.#remembered.get(key);
+    if (known !== undefined && clock.monotonicMs() < known.untilMs) {
+      const who =
+        'token' in given
+          ? await refreshed(context, known.who)
+          : await reauthenticate(core, { login: given.login, clientAddress }, known.who, throttle);
+      if (who !== null) return who;
+    }
+    this.#remembered.delete(key);
+    const who =
+      'token' in given
+        ? await authenticateAccessToken(context, { login: null, ...given }, clientAddress)
+        : await identify(context, given, clientAddress);
+    if (who.kind === 'authenticated') this.#remembered.set(key, { who, untilMs: clock.monotonicMs() + rememberedMs });
+    return who;
+  }
+
+  async #cookieLogin(c: Context<JmapEnv>, baseUrl: string): Promise<Login> {
+    const { node } = this.#context;
+    const current = await usableSession(this.#context, readCookie(c, 'account'));
+    if (current === null) throw notAuthenticated();
+    if (needsNewPassword(current)) throw mustChangePassword();
+    if (c.req.method !== 'GET' && c.req.method !== 'HEAD') requireCsrfToken(c, current);
+    // A stream that reconnects by itself is no activity of the user, and neither is an image.
+    if (c.req.method === 'POST' && c.req.header('x-background') === undefined) await touch(node, current);
+    return sessionLogin(this.#context, current, c.env.client, baseUrl);
+  }
+}
+
+async function refreshed(context: RouteContext, who: Authenticated): Promise<Authenticated | null> {
+  const { principal } = who;
+  const [credential, facts] = await Promise.all([
+    currentCredential(context, who, checkMsMax),
+    context.core.query(accounts.ref(who.facts.accountId), { kind: 'facts' }, { principal, timeoutMs: checkMsMax }),
+  ]);
+  return credential === null ? null : { ...who, credential, facts };
+}
+
+function credentialLogin(context: RouteContext, who: Authenticated, client: RequestClient, baseUrl: string): Login {
+  const callerOf = ({ principal, facts, credential: { id, scopes, expiresMs } }: Authenticated): Caller => ({
+    principal,
+    facts,
+    scopes,
+    credential: { kind: 'credential', id, expiresMs },
+    clientAddress: client.address,
+    isEncrypted: client.isEncrypted,
+  });
+  const refresh = async (): Promise<Caller | null> => {
+    const current = await refreshed(context, who);
+    return current && callerOf(current);
+  };
+  return { caller: callerOf(who), baseUrl, refresh };
+}
+
+async function usableSession({ node }: RouteContext, token: string): Promise<Current | null> {
+  const current = await sessionOfToken(node, 'account', token);
+  return current?.session.stage === 'complete' ? current : null;
+}
+
+function sessionLogin(context: RouteContext, first: Current, client: RequestClient, baseUrl: string): Login {
+  const { token } = first;
+  const callerOf = ({ user, session }: Current): Caller => ({
+    principal: { kind: 'account', id: user.subject.id },
+    facts: user.facts!,
+    scopes: ['mail', 'submit'],
+    credential: { kind: 'session', id: session.id, expiresMs: session.expiresMs },
+    clientAddress: client.address,
+    isEncrypted: client.isEncrypted,
+  });
+  const refresh = async (isActive = false): Promise<Caller | null> => {
+    const current = await usableSession(context, token);
+    if (current !== null && isActive) await touch(context.node, current);
+    return current && callerOf(current);
+  };
+  return { caller: callerOf(first), baseUrl, refresh };
+}

@@ -1,0 +1,98 @@
+/** Runs the jobs of the JMAP thread. Each takes the bytes that a client sent, and returns the bytes that it gets. */
+import type { CallLink, SideHandler } from '../../../runtime/threads/side-thread.ts';
+import { readBlob, uploadBlob } from './blobs.ts';
+import type { Arguments, JmapServices } from './call.ts';
+import { parseJson, requestOf } from './parse-request.ts';
+import { type Job, type JobReply, RequestError, unavailable } from './protocol.ts';
+import { methodErrorOf, runRequest, singleCall } from './request.ts';
+import { Sessions } from './session.ts';
+
+interface JobRun {
+  readonly services: JmapServices;
+  readonly sessions: Sessions;
+  readonly job: Job;
+  readonly link: CallLink;
+}
+
+const controlTypes: readonly unknown[] = ['WebSocketPushEnable', 'WebSocketPushDisable'];
+/** The HTTP thread handles these messages. */
+const controlBytesMax = 64 * 1024;
+
+const encoder = new TextEncoder();
+const jsonReply = (status: number, value: object): JobReply => ({
+  status,
+  bytes: encoder.encode(JSON.stringify(value)),
+});
+
+export function jobHandler(services: JmapServices): SideHandler<Job, JobReply> {
+  const sessions = new Sessions(services);
+  return (job, link) =>
+    runJob({ services, sessions, job, link }).catch((error: unknown) => errorReply(services, error));
+}
+
+async function runJob(run: JobRun): Promise<JobReply> {
+  const { services, sessions, job, link } = run;
+  if (job.kind === 'session') return jsonReply(200, await sessions.session(job.caller, job.baseUrl));
+  if (job.kind === 'request') return await runApiRequest(run, parseJson(job.bytes), {});
+  if (job.kind === 'message') return await runMessage(run, job.bytes);
+  const call = singleCall(services, job.caller, link);
+  const account = await call.account(job.accountId);
+  if (job.kind === 'upload') return jsonReply(201, await uploadBlob(call, account, job.bytes, job.type));
+  const bytes = await readBlob(call, account, job.blobId);
+  if (bytes === null) throw new RequestError(404, null, 'The blob does not exist in this account.');
+  // A copy, because the reply takes the buffer away from this thread, where a cache may still hold it.
+  return { status: 200, bytes: new Uint8Array(bytes) };
+}
+
+/** @param envelope further members of the Response object */
+async function runApiRequest(
+  { services, sessions, job, link }: JobRun,
+  json: unknown,
+  envelope: object,
+): Promise<JobReply> {
+  const { core, clock } = services;
+  const request = requestOf(json);
+  const beganMs = clock.monotonicMs();
+  const [{ responses, createdIds }, sessionState] = await Promise.all([
+    runRequest(services, job.caller, request, link),
+    sessions.state(job.caller, job.baseUrl),
+  ]);
+  core.count('ringpost_jmap_request_seconds', {}, (clock.monotonicMs() - beganMs) / 1_000);
+  const list = responses.map(([name, args, callId]) => `[${JSON.stringify(name)},${args},${JSON.stringify(callId)}]`);
+  const rest = JSON.stringify({ ...envelope, createdIds, sessionState });
+  return { status: 200, bytes: encoder.encode(`{"methodResponses":[${list.join()}],${rest.slice(1)}`) };
+}
+
+/** RFC 8887 §4.3 */
+async function runMessage(run: JobRun, bytes: Uint8Array): Promise<JobReply> {
+  let requestId: string | undefined;
+  try {
+    const json = (parseJson(bytes) ?? {}) as Arguments;
+    const { '@type': type, id } = json;
+    if (controlTypes.includes(type) && bytes.length <= controlBytesMax)
+      return { status: 200, bytes: new Uint8Array(0), control: json };
+    if (typeof id === 'string') requestId = id;
+    if (type !== 'Request' || (id !== undefined && requestId === undefined))
+      throw new RequestError(400, 'notRequest', 'A request needs "@type": "Request", and its "id" must be a string.');
+    return await runApiRequest(run, json, { '@type': 'Response', requestId });
+  } catch (error) {
+    return errorReply(run.services, error, { '@type': 'RequestError', requestId: requestId ?? null });
+  }
+}
+
+const statuses: ReadonlyMap<string, number> = new Map([
+  ['accountNotFound', 404],
+  ['serverFail', 500],
+  ['tooLarge', 413],
+  ['requestTooLarge', 413],
+]);
+
+function errorReply(services: JmapServices, error: unknown, envelope: object = {}): JobReply {
+  if (error instanceof RequestError) return jsonReply(error.status, { ...envelope, ...error.toJSON() });
+  const { type: code, message } = methodErrorOf(services, error, false);
+  const refusal =
+    code === 'serverUnavailable'
+      ? unavailable(code)
+      : new RequestError(statuses.get(code) ?? 403, null, message, { code });
+  return errorReply(services, refusal, envelope);
+}

@@ -1,0 +1,198 @@
+/** Runs the method calls of one request in order (RFC 8620 §3), within limits on time and on the size of the response. */
+import { errorData, tryLater } from '../../../runtime/base/errors.ts';
+import type { CallLink } from '../../../runtime/threads/side-thread.ts';
+import { openAccount } from './accounts.ts';
+import {
+  type Account,
+  type Arguments,
+  type Call,
+  type Caller,
+  capability,
+  JmapError,
+  type JmapServices,
+} from './call.ts';
+import { methods } from './methods.ts';
+import { ResultReferences, type SerialisedResponse } from './result-references.ts';
+
+type Invocation = readonly [name: string, args: Arguments, callId: string];
+
+export interface JmapRequest {
+  readonly using: readonly string[];
+  readonly methodCalls: readonly Invocation[];
+  readonly createdIds?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface JmapResponse {
+  readonly responses: readonly SerialisedResponse[];
+  /** Parses `responses`. */
+  readonly methodResponses: readonly Invocation[];
+  readonly createdIds: Readonly<Record<string, string>> | undefined;
+}
+
+export const responseBytesMax = 32 * 1024 * 1024;
+/** Below the minute after which listeners and proxies close a silent connection. */
+export const requestMsMax = 45_000;
+const sliceMs = 10;
+
+/** Bulwark webmail calls these with only the mail capability. They change nothing. */
+const impliedByMail: ReadonlySet<string> = new Set(['Identity/get', 'Quota/get']);
+
+const noLink: CallLink = { isAbandoned: () => false, confirm: () => Promise.resolve() };
+
+export async function runRequest(
+  services: JmapServices,
+  caller: Caller,
+  request: JmapRequest,
+  link: CallLink = noLink,
+): Promise<JmapResponse> {
+  const run = new RequestRun(services, caller, link, request);
+  for (const invocation of request.methodCalls) await run.invoke(invocation);
+  const { responses, createdIds } = run;
+  return {
+    responses,
+    get methodResponses() {
+      return responses.map(([name, json, callId]) => [name, JSON.parse(json) as Arguments, callId] as const);
+    },
+    createdIds: request.createdIds && Object.fromEntries(createdIds),
+  };
+}
+
+/** Returns a call for the work of an upload or a download. */
+export const singleCall = (services: JmapServices, caller: Caller, link: CallLink): Call =>
+  new RequestRun(services, caller, link, { using: [], methodCalls: [] }).newCall(() => undefined);
+
+class RequestRun {
+  readonly responses: SerialisedResponse[] = [];
+  readonly createdIds: Map<string, string>;
+  readonly #services: JmapServices;
+  readonly #caller: Caller;
+  readonly #link: CallLink;
+  readonly #using: readonly string[];
+  readonly #references = new ResultReferences(this.responses);
+  readonly #accounts = new Map<string, Promise<Account>>();
+  readonly #untilMs: number;
+  #yieldedMs: number;
+  #responseBytes = 0;
+
+  constructor(services: JmapServices, caller: Caller, link: CallLink, { using, createdIds = {} }: JmapRequest) {
+    this.#services = services;
+    this.#caller = caller;
+    this.#link = link;
+    this.#using = using;
+    this.createdIds = new Map(Object.entries(createdIds));
+    this.#yieldedMs = services.clock.monotonicMs();
+    this.#untilMs = this.#yieldedMs + requestMsMax;
+  }
+
+  /** @param isImplicit for a call that completes a change, which is neither resolved nor limited */
+  async invoke([name, given, callId]: Invocation, isImplicit = false): Promise<void> {
+    const { core } = this.#services;
+    const following: Invocation[] = [];
+    const call = this.newCall((next, args) => void following.push([next, args, callId]));
+    let mayHaveChanged = false;
+    try {
+      const { run } = methodOf(name, isImplicit ? null : this.#using);
+      core.count('ringpost_jmap_method_calls_total', { method: name }, 1);
+      if (!isImplicit) {
+        call.spend(0);
+        await call.pause();
+      }
+      const args = isImplicit ? given : this.#references.resolve(given);
+      mayHaveChanged = /\/(?:set|copy|import)$/.test(name);
+      this.#respond(name, await run(call, args), callId);
+    } catch (error) {
+      const reported = methodErrorOf(this.#services, error, mayHaveChanged);
+      core.count('ringpost_jmap_method_errors_total', { type: reported.type }, 1);
+      return this.#respond('error', reported, callId);
+    }
+    for (const next of following) await this.invoke(next, true);
+  }
+
+  newCall(follow: Call['follow']): Call {
+    let spentBytes = 0;
+    return {
+      services: this.#services,
+      caller: this.#caller,
+      options: { principal: this.#caller.principal },
+      using: this.#using,
+      createdIds: this.createdIds,
+      account: (id) => this.#account(id),
+      follow,
+      pause: () => this.#pause(),
+      recheck: this.#link.confirm,
+      spend: (bytes) => {
+        spentBytes += bytes;
+        if (this.#responseBytes + spentBytes <= responseBytesMax) return;
+        const problem = `The response would be larger than ${responseBytesMax} bytes.`;
+        throw new JmapError('requestTooLarge', `${problem} Ask for fewer records or properties at a time.`);
+      },
+    };
+  }
+
+  #respond(name: string, args: object, callId: string): void {
+    const json = JSON.stringify(args);
+    this.#responseBytes += json.length;
+    this.responses.push([name, json, callId]);
+  }
+
+  /** The mailbox checks the viewer's rights in every query and command, so one lookup serves the request. */
+  #account(id: string): Promise<Account> {
+    const [services, caller] = [this.#services, this.#caller];
+    const account =
+      this.#accounts.get(id) ??
+      openAccount(services, caller, id, { principal: caller.principal }).catch((error: unknown) => {
+        throw methodErrorOf(services, error, false);
+      });
+    this.#accounts.set(id, account);
+    return account;
+  }
+
+  async #pause(): Promise<void> {
+    const { clock } = this.#services;
+    if (clock.monotonicMs() - this.#yieldedMs >= sliceMs) {
+      await new Promise<void>((resolve) => clock.soon(resolve));
+      this.#yieldedMs = clock.monotonicMs();
+    }
+    if (this.#link.isAbandoned() || clock.monotonicMs() >= this.#untilMs)
+      throw tryLater('deadlinePassed', {
+        problem: 'The request took too long.',
+        fix: 'split it into smaller requests.',
+      });
+  }
+}
+
+function methodOf(name: string, using: readonly string[] | null): (typeof methods)[string] {
+  const method = Object.hasOwn(methods, name) ? methods[name] : undefined;
+  if (method === undefined) throw new JmapError('unknownMethod', 'This method does not exist.');
+  if (using === null || using.includes(method.capability)) return method;
+  if (impliedByMail.has(name) && using.includes(capability.mail)) return method;
+  throw new JmapError('unknownMethod', `This method needs "${method.capability}" in "using".`);
+}
+
+/** The refusals whose text is meant for the user. Any other text can name nodes, shards and paths. */
+const errorTypes: ReadonlyMap<string, string> = new Map([
+  ['stateMismatch', 'stateMismatch'],
+  ['cannotCalculateChanges', 'cannotCalculateChanges'],
+  ['credentialRevoked', 'forbidden'],
+  ['notPermitted', 'forbidden'],
+  ['emailsNotReady', 'serverUnavailable'],
+]);
+
+/** RFC 8620 §3.6.2: only `serverPartialFail` allows that the state has changed. */
+export function methodErrorOf({ bug }: JmapServices, error: unknown, mayHaveChanged: boolean): JmapError {
+  if (error instanceof JmapError) return error;
+  const { code, transient, text } = errorData(error);
+  const type = errorTypes.get(code);
+  if (type !== undefined) return new JmapError(type, text);
+  if (code === 'noSuchMailbox')
+    return new JmapError('accountNotFound', 'The account does not exist, or is not shared with you.');
+  if (code === 'internal') bug('JMAP method', error);
+  if (transient && mayHaveChanged)
+    return new JmapError(
+      'serverPartialFail',
+      `The call was interrupted (${code}). Fetch the changes to see what took effect.`,
+    );
+  return transient && code !== 'internal'
+    ? new JmapError('serverUnavailable', `The call could not be completed (${code}). Try again in a few seconds.`)
+    : new JmapError('serverFail', `The call failed (${code}). Ask an administrator to check the server.`);
+}

@@ -1,0 +1,24 @@
+/** Starts the JMAP thread when the HTTP thread asks for it. */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
+import type { Service } from '../../../runtime/node/service.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import { SideThreadHost } from '../../../runtime/threads/side-thread.ts';
+import { connectJmap, jmapThreadName } from './protocol.ts';
+
+const heapMegabytes = { min: 192, max: 1_024 } as const;
+
+export function jmapService(clock: Clock, log: Logger, logLevel: string): Service {
+  const target = Promise.withResolvers<CoreTarget>();
+  const entry = new URL('./worker.ts', import.meta.url);
+  const heapMegabytesMax = Math.max(heapMegabytes.min, scaledToMemory(heapMegabytes.max));
+  const host = new SideThreadHost({ name: jmapThreadName, entry, clock, log, heapMegabytesMax });
+  return {
+    inspections: [
+      connectJmap.handledBy(async (config) => await host.connect(await target.promise, { ...config, logLevel })),
+    ],
+    start: (_core, started) => target.resolve(started),
+    detach: () => host.stop(),
+  };
+}

@@ -1,0 +1,17 @@
+/** JMAP (RFC 8620 and 8621) on the HTTP listeners. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  settings: async () => [(await import('../../actors/edge/jmap/tables.ts')).jmapSettings],
+  metrics: async () => [(await import('../../actors/edge/jmap/tables.ts')).jmapMetrics],
+  async routes(context) {
+    const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
+    return routesOnFirstUse(['/.well-known/jmap', '/jmap/*'], async () =>
+      (await import('../../actors/edge/http/jmap/app.ts')).jmapApp(context),
+    );
+  },
+  service: async ({ clock, log, config }) =>
+    (await import('../../actors/edge/jmap/service.ts')).jmapService(clock, log, config.log.level),
+  runsInRehearsal: true,
+  lifeCycle: 'Its data is stored in the mailbox, and is removed with it.',
+} satisfies Feature;
