@@ -67,7 +67,7 @@ class RequestRun {
   readonly #services: JmapServices;
   readonly #caller: Caller;
   readonly #link: CallLink;
-  readonly #using: readonly string[];
+  readonly #using: ReadonlySet<string>;
   readonly #references = new ResultReferences(this.responses);
   readonly #accounts = new Map<string, Promise<Account>>();
   readonly #untilMs: number;
@@ -78,7 +78,7 @@ class RequestRun {
     this.#services = services;
     this.#caller = caller;
     this.#link = link;
-    this.#using = using;
+    this.#using = new Set(using);
     this.createdIds = new Map(Object.entries(createdIds));
     this.#yieldedMs = services.clock.monotonicMs();
     this.#untilMs = this.#yieldedMs + requestMsMax;
@@ -161,11 +161,11 @@ class RequestRun {
   }
 }
 
-function methodOf(name: string, using: readonly string[] | null): (typeof methods)[string] {
+function methodOf(name: string, using: ReadonlySet<string> | null): (typeof methods)[string] {
   const method = Object.hasOwn(methods, name) ? methods[name] : undefined;
   if (method === undefined) throw new JmapError('unknownMethod', 'This method does not exist.');
-  if (using === null || using.includes(method.capability)) return method;
-  if (impliedByMail.has(name) && using.includes(capability.mail)) return method;
+  if (using === null || using.has(method.capability)) return method;
+  if (impliedByMail.has(name) && using.has(capability.mail)) return method;
   throw new JmapError('unknownMethod', `This method needs "${method.capability}" in "using".`);
 }
 
