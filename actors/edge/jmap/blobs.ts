@@ -17,7 +17,6 @@ import {
   usableStructure,
 } from '../../mail/mime/open-message.ts';
 import { decodeOutline } from '../../mail/mime/outline.ts';
-import type { Structure } from '../../mail/mime/structure.ts';
 import { type MessageFacts, mailboxes, uploadLimits } from '../../user-data/mailbox/protocol.ts';
 import { commitMsFor } from '../listener/commit-time.ts';
 import {
@@ -34,7 +33,7 @@ import {
   parseArguments,
 } from './call.ts';
 import { readEmails } from './mail/emails.ts';
-import { readScriptBlob } from './sending/sieve.ts';
+import { readScriptBlob } from './sending/script-blob.ts';
 import { requireWritable, SetResults, tooManyObjects } from './standard-methods.ts';
 
 export interface UploadedBlob {
@@ -122,7 +121,7 @@ async function findPart(call: Call, account: Account, blobId: string): Promise<O
   if (outer === undefined || part === undefined) return null;
   await call.pause();
   const blob = blobOf(() => readContent(outer, part));
-  const inner: Structure | null = part.message;
+  const inner = part.message;
   return inner === null
     ? blob
     : { ...blob, message: () => Promise.resolve({ ...inner, prefix: noBytes, read: outer.read }) };

@@ -45,7 +45,9 @@ interface Placement {
 
 const keySet = jsonObject
   .refine((set) => Object.values(set).every((value) => value === true), 'each value must be true')
-  .transform((set) => Object.keys(set));
+  .transform((set) => Object.keys(set))
+  // Far above what an email can have. It bounds the size of the command.
+  .pipe(z.array(z.string()).max(1_000));
 
 const metadata = {
   mailboxIds: keySet.refine((ids) => ids.length > 0, 'an email must be in at least one mailbox'),

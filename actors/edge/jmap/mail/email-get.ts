@@ -150,12 +150,13 @@ class BodyReader {
     this.#call = call;
     this.#account = account;
     this.#wanted = wanted;
-    // A client that opens one email should try again, instead of caching an empty text.
-    this.#mustRead = !isList && wantsText === true;
+    // A client that opens one email should try again, instead of caching incomplete content.
+    this.#mustRead = !isList && !wanted.content.every(isInSummary);
     const late = (): Error => tryLater('deadlinePassed', 'The message was not read in time.');
-    this.#core = wantsText
-      ? core
-      : { readBody: (...range) => withDeadline(clock, listReadMsMax, core.readBody(...range), late) };
+    this.#core =
+      wantsText || this.#mustRead
+        ? core
+        : { readBody: (...range) => withDeadline(clock, listReadMsMax, core.readBody(...range), late) };
   }
 
   async complete(emails: readonly Incomplete[]): Promise<void> {
