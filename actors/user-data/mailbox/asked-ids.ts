@@ -3,7 +3,7 @@
  * would break an invariant and stop the node.
  */
 import { isKeyNumber } from '../../../runtime/store/keys.ts';
-import type { BlockId, FolderId, KeptId, ModSeq, Uid, UidRange } from './protocol.ts';
+import type { FolderId, ModSeq, Uid, UidRange } from './protocol.ts';
 import { badId } from './refusals.ts';
 
 interface Asked {
@@ -14,9 +14,10 @@ interface Asked {
   readonly uids?: readonly Uid[] | null;
   readonly ranges?: readonly UidRange[];
   readonly afterUid?: Uid;
-  readonly id?: KeptId;
-  readonly after?: KeptId | BlockId;
-  readonly since?: ModSeq;
+  readonly id?: unknown;
+  readonly after?: unknown;
+  /** A text is a state of JMAP. */
+  readonly since?: ModSeq | string;
   readonly removedSince?: ModSeq | null;
 }
 
@@ -26,9 +27,12 @@ const soundLists = new WeakSet<readonly Uid[]>();
 /** @throws {OperationError} `badId` */
 export function requireIds(asked: Asked): void {
   const { folderId = 0, toFolderId = 0, uid = 0, uids, ranges = [], afterUid = 0, since = 0, removedSince } = asked;
+  const tuple = asked.id ?? asked.after;
   const areSound =
-    [folderId, toFolderId, uid, afterUid, since, removedSince ?? 0].every(isKeyNumber) &&
-    (asked.id ?? asked.after ?? []).every(isKeyNumber) &&
+    [folderId, toFolderId, uid, afterUid, typeof since === 'string' ? 0 : since, removedSince ?? 0].every(
+      isKeyNumber,
+    ) &&
+    (!Array.isArray(tuple) || tuple.every((part) => typeof part === 'string' || isKeyNumber(part))) &&
     (uids == null || isValidList(uids)) &&
     ranges.every((range) => range.length === 2 && range.every(isKeyNumber));
   if (!areSound) throw badId();

@@ -239,7 +239,7 @@ export function append(
   return { folderId: folder.id, uid, uidValidity: folder.row.uidValidity, resend: false, isGone: false };
 }
 
-function contentOf(box: OpenMailbox, message: IncomingMessage, prefix: Uint8Array, address: string): MessageRow {
+export function contentOf(box: OpenMailbox, message: IncomingMessage, prefix: Uint8Array, address: string): MessageRow {
   // RFC 8474 §5: different content needs different ids, and each delivery has its own prefix.
   const emailId = box.turn.newId();
   return {

@@ -2,7 +2,7 @@
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { type MailboxCommand, mailboxes } from './protocol.ts';
 
-const teaching: ReadonlySet<string> = new Set<MailboxCommand['kind']>(['copy', 'move', 'setFlags']);
+const teaching: ReadonlySet<string> = new Set<MailboxCommand['kind']>(['copy', 'move', 'setFlags', 'changeEmails']);
 
 /** @param isSupported false while an older node may lead the queue of lessons, which it does not know */
 export function withLessons(target: CoreTarget, isSupported: () => boolean): CoreTarget {

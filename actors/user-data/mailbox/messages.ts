@@ -1,7 +1,7 @@
 /**
  * The only place where a message is added, changed or removed.
  *
- * The message row, change feed, tombstones, \Deleted index, thread index, counters and body reference change together. As a
+ * The message row, change feed, tombstones, \Deleted index, thread index, emails, counters and body reference change together. As a
  * result, the counters always match a recount, the feed has exactly one row per message, and a body is held exactly as long as
  * its message exists. UIDs strictly increase and are never reused (RFC 9051 §2.3.1.1).
  */
@@ -75,6 +75,7 @@ export function addMessage(
   indexThread(turn, message);
   turn.holdBody(message.body, bodyTag(folder.id, uid));
   count(box, folder, message, 1);
+  box.emails?.add(folder.id, uid, message);
   folder.row.highestModSeq = head.modSeq;
   box.changed(folder);
   return uid;
@@ -95,6 +96,7 @@ export function changeFlags(
   turn.put(feedKey(changed.modSeq), [folder.id, uid, 'flags', flags] satisfies FeedRow);
   if (isDeleted(changed) && !isDeleted(message)) turn.put(deletedKey(folder.id, uid), true);
   if (!isDeleted(changed) && isDeleted(message)) turn.delete(deletedKey(folder.id, uid));
+  box.emails?.change(folder.id, uid, changed);
   folder.row.unseen += Number(!isSeen(changed)) - Number(!isSeen(message));
   folder.row.highestModSeq = changed.modSeq;
   box.changed(folder);
@@ -107,7 +109,8 @@ export function removeMessage(box: OpenMailbox, folder: OpenFolder, uid: Uid, me
   turn.delete(feedKey(message.modSeq));
   if (isDeleted(message)) turn.delete(deletedKey(folder.id, uid));
   unindexThread(turn, message);
-  folder.row.highestModSeq = rememberTombstone(box, folder.id, uid, message);
+  const emailId = box.emails?.remove(folder.id, uid, message) ?? message.emailId;
+  folder.row.highestModSeq = rememberTombstone(box, folder.id, uid, { ...message, emailId });
   turn.releaseBody(message.body.hash, bodyTag(folder.id, uid));
   count(box, folder, message, -1);
   box.changed(folder);

@@ -4,6 +4,7 @@
  * `save` writes only what changed, and notifies the addresses when usage crosses the quota.
  */
 import type { Turn } from '../../../runtime/actor/actor.ts';
+import { EmailTracker } from './emails/tracker.ts';
 import type { FolderId, ModSeq } from './protocol.ts';
 import { tellIfCrossed } from './quota.ts';
 import { noSuchFolder, noSuchMailbox } from './refusals.ts';
@@ -20,11 +21,17 @@ export class OpenMailbox {
   readonly #before: HeadRow;
   readonly #folders = new Map<FolderId, OpenFolder>();
   readonly #changed = new Set<OpenFolder>();
+  #emails: EmailTracker | undefined;
 
   constructor(turn: Turn, head: HeadRow) {
     this.turn = turn;
     this.head = { ...head };
     this.#before = head;
+  }
+
+  /** Null unless the mailbox is prepared for JMAP, or is being prepared. */
+  get emails(): EmailTracker | null {
+    return this.head.emails === undefined ? null : (this.#emails ??= new EmailTracker(this));
   }
 
   /** @throws {OperationError} `noSuchFolder`, also when it is deleted and only its messages are still there */
@@ -57,6 +64,15 @@ export class OpenMailbox {
     this.#changed.add(folder);
   }
 
+  /** Marks a change that JMAP reports for a folder, other than one of its counts. */
+  touchFolder(folder: OpenFolder): void {
+    const { emails } = this.head;
+    if (emails === undefined) return;
+    folder.row.changedModSeq = this.nextModSeq();
+    this.head.emails = { ...emails, foldersModSeq: folder.row.changedModSeq };
+    this.changed(folder);
+  }
+
   /** Takes the row of a folder away, and the folder out of what `save` writes. */
   dropFolder(folder: OpenFolder): void {
     this.#changed.delete(folder);
@@ -72,6 +88,7 @@ export class OpenMailbox {
   }
 
   save(): void {
+    this.#emails?.save();
     tellIfCrossed(this.turn, this.head);
     for (const folder of this.#changed) this.turn.put(folderKey(folder.id), folder.row);
     const isChanged =

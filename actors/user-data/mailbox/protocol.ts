@@ -4,12 +4,17 @@ import { errorData } from '../../../runtime/base/errors.ts';
 import type { SharedStore } from '../../mail/filter-plan.ts';
 import type { HeaderFacts, IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { PackedStructure } from '../../mail/mime/packed.ts';
+import type { EmailFolderAnswers, EmailFolderCommand, EmailFolderQuery } from './email-folder-protocol.ts';
+import type { EmailAnswers, EmailCommand, EmailQuery, StateChange } from './email-protocol.ts';
 import type { FilterAnswers, FilterCommand, FilterQuery } from './filter-protocol.ts';
 import type { BlockPage, IndexAnswers, IndexCommand, IndexQuery } from './index-protocol.ts';
 import type { MetadataAnswers, MetadataCommand, MetadataQuery } from './metadata-protocol.ts';
 import type { Rights, RightsAnswers, RightsCommand, RightsQuery } from './rights-protocol.ts';
+import type { SubmissionReports } from './sending-protocol.ts';
 import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
+export * from './email-folder-protocol.ts';
+export * from './email-protocol.ts';
 export { type FilterChange, type ScriptEntry, scriptLimits, type VacationNotice } from './filter-protocol.ts';
 export {
   type BlockId,
@@ -40,6 +45,7 @@ export {
   type SharedName,
   type ShareLink,
 } from './rights-protocol.ts';
+export * from './sending-protocol.ts';
 export { isSharedEntry, type MetadataEntry, metadataLimits, type MetadataVersions } from './metadata-protocol.ts';
 export {
   digestOfBody,
@@ -195,6 +201,9 @@ export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'mod
 }
 
 export type MailboxCommand =
+  | EmailCommand
+  | EmailFolderCommand
+  | SubmissionReports
   | SyncCommand
   | IndexCommand
   | MetadataCommand
@@ -319,6 +328,8 @@ interface Progress {
 }
 
 export type MailboxQuery =
+  | EmailQuery
+  | EmailFolderQuery
   | SyncQuery
   | IndexQuery
   | MetadataQuery
@@ -380,6 +391,9 @@ export function currentFolderName(folders: readonly Folder[], name: string): str
 }
 
 export type MailboxNotice =
+  | SubmissionReports
+  /** Another account has changed its subscription of this folder. */
+  | { readonly kind: 'folderTouched'; readonly folderId: FolderId }
   | { readonly kind: 'deliver'; readonly message: IncomingMessage; readonly recipient: Recipient }
   /** The script of the mailbox of `recipient` files a copy here. `isKept`: its own default folder has one too. */
   | {
@@ -403,7 +417,15 @@ export interface Uids {
   readonly uidValidity: number;
 }
 
-export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswers, IndexAnswers, MetadataAnswers {
+export interface MailboxAnswers
+  extends EmailAnswers,
+    EmailFolderAnswers,
+    SyncAnswers,
+    FilterAnswers,
+    RightsAnswers,
+    IndexAnswers,
+    MetadataAnswers {
+  reportSubmissions: StateChange;
   create: { readonly created: boolean };
   /** `mailId` of the first delivery when this is a resend of it. */
   deliver: { readonly uid: Uid; readonly folderId: FolderId; readonly mailId: string; readonly resend: boolean };

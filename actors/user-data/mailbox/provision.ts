@@ -25,6 +25,7 @@ import {
   type MessageRow,
   rootId,
 } from './rows.ts';
+import { dropUpload, type UploadRow, uploadTimer } from './uploads.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
@@ -141,12 +142,21 @@ function removeRows(turn: Turn, after: Key | null): { readonly last: Key | null;
       turn.releaseBody((value as MessageRow).body.hash, bodyTag(key[1] as FolderId, key[2] as number));
     }
     if (key[0] === 'k') dropKept(turn, keptIdOf(key), value as KeptRow);
+    else if (key[0] === 'u') dropUpload(turn, key, value as UploadRow);
     else turn.delete(key);
   }
   if (isMore) return { last: rows.at(-1)?.key ?? null, messages };
   turn.delete(indexKey);
   turn.delete(headKey);
-  for (const timer of [tombstoneTimer, fingerprintTimer, sweepTimer, purgeTimer, retentionTimer, markTimer])
+  for (const timer of [
+    tombstoneTimer,
+    fingerprintTimer,
+    sweepTimer,
+    purgeTimer,
+    retentionTimer,
+    markTimer,
+    uploadTimer,
+  ])
     turn.clearTimer(timer);
   return { last: null, messages };
 }

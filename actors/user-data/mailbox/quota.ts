@@ -24,6 +24,11 @@ export function checkQuota(quotaBytes: number): void {
 /** @throws {OperationError} `overQuota` when so many bytes more do not fit */
 export function checkRoom(head: HeadRow, moreBytes: number): void {
   if (!hasRoom(head, moreBytes)) throw overQuota();
+  checkMessageCount(head);
+}
+
+/** @throws {OperationError} `overQuota` if the quota allows no further message, however small */
+export function checkMessageCount(head: HeadRow): void {
   const messagesMax = Math.max(messagesAlwaysAllowed, Math.floor(head.quotaBytes / messageBytesMin));
   if (head.quotaBytes > 0 && head.messages >= messagesMax) throw tooManyMessages(messagesMax);
 }

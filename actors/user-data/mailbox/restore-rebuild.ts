@@ -5,6 +5,7 @@
  * counters and all indexes are derived again. UIDs and flags do not change.
  */
 import type { RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import { emailRowNames, goneFoldersKey } from './emails/rows.ts';
 import { foldName, fullNames } from './folder-names.ts';
 import { sweepTimer } from './folders.ts';
 import { countedUidValidityMax } from './kept-uids.ts';
@@ -36,6 +37,7 @@ import {
 } from './rows.ts';
 import { indexThread } from './threads.ts';
 import { subscribeIfPossible } from './subscriptions.ts';
+import { type UploadRow, uploadTag, uploadTimer } from './uploads.ts';
 
 export interface MailboxOwner {
   readonly accountId: string;
@@ -48,8 +50,8 @@ interface LostMessage {
   readonly why: string;
 }
 
-/** The first key parts of the feed, the \Deleted index, the thread index and the search index. */
-const derivedRows = ['c', 'd', 'th', 'x'];
+/** The first key parts of the feed, the \Deleted index, the thread index, the search index and the emails. */
+const derivedRows = ['c', 'd', 'th', 'x', ...emailRowNames];
 
 /** The fields of a lost head that the other rows do not determine, and the minimum of those that they do. */
 const emptyHead = {
@@ -68,6 +70,7 @@ export async function rebuildMailbox(actor: RestoredActor, owner: MailboxOwner |
   const box = new Rebuild(actor, owner);
   for (const name of derivedRows) for await (const { key } of actor.rows([name])) actor.delete(key);
   actor.delete(indexKey);
+  actor.delete(goneFoldersKey);
   await box.readFolders();
   for await (const { key, value } of actor.rows<MessageRow>(['m'])) {
     if (!box.addMessage(Number(key[1]), Number(key[2]), value)) actor.delete(key);
@@ -76,6 +79,10 @@ export async function rebuildMailbox(actor: RestoredActor, owner: MailboxOwner |
     // These messages were deleted, so their loss is not reported.
     if (!actor.keepBody(value.message.body, keptTag(keptIdOf(key)))) actor.delete(key);
     else actor.setTimer(retentionTimer, actor.nowMs);
+  }
+  for await (const { key, value } of actor.rows<UploadRow>(['u'])) {
+    if (!actor.keepBody(value.body, uploadTag(key))) actor.delete(key);
+    else actor.setTimer(uploadTimer, actor.nowMs);
   }
   for (const tag of actor.unclaimedTags()) {
     const [, folderId, uid] = /^(\d+):(\d+)$/.exec(tag) ?? [];
@@ -105,12 +112,15 @@ class Rebuild {
     // The timers may be lost too. Without these two flags, they are set again when they are needed.
     const reset = { usedBytes: 0, messages: 0, forgetsFingerprints: false, forgetsTombstones: false };
     this.#head = { ...(head ?? { ...emptyHead, accountId: owner?.accountId ?? '' }), ...reset, hasThreadIndex: true };
+    // The mailbox is prepared for JMAP again at its next use.
+    delete this.#head.emails;
   }
 
   async readFolders(): Promise<void> {
     const actor = this.#actor;
     for await (const { key, value } of actor.rows<FolderRow>(['f'])) {
-      this.#folders.set(Number(key[1]), { ...value, messages: 0, unseen: 0, sizeBytes: 0 });
+      const { emails: _counts, ...row } = value;
+      this.#folders.set(Number(key[1]), { ...row, messages: 0, unseen: 0, sizeBytes: 0 });
     }
     for await (const { key, value } of actor.rows<FolderId>(['fn'])) {
       this.#names.set(value, { parentId: Number(key[1]), name: String(key[2]) });

@@ -19,6 +19,7 @@ import {
   type MessageRow,
   type Mutable,
 } from './rows.ts';
+import { uploadTag } from './uploads.ts';
 
 interface Gap {
   readonly perGeneration: number;
@@ -47,6 +48,7 @@ export function mailboxRestore(ownerOf: (mailboxId: string) => MailboxOwner | un
 
     bodyOf(key, row: MessageRow & KeptRow) {
       if (key[0] === 'm') return { hash: row.body.hash, tag: bodyTag(Number(key[1]), Number(key[2])) };
+      if (key[0] === 'u') return { hash: row.body.hash, tag: uploadTag(key) };
       return key[0] === 'k' ? { hash: row.message.body.hash, tag: keptTag(keptIdOf(key)) } : null;
     },
 

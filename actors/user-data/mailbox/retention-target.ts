@@ -18,6 +18,8 @@ const deletions: ReadonlySet<string> = new Set<MailboxCommand['kind']>([
   'deleteFolder',
   'copyIn',
   'replace',
+  'changeEmails',
+  'destroyEmailFolder',
 ]);
 const principal = { kind: 'node', id: 'settings' } as const;
 

@@ -9,6 +9,7 @@ import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../../runtime/store/keys.ts';
 import type { HeaderFacts } from '../../mail/message.ts';
 import type { PackedStructure } from '../../mail/mime/packed.ts';
+import type { EmailHead, FolderCounts } from './emails/rows.ts';
 import type {
   FolderId,
   Grant,
@@ -138,6 +139,8 @@ export interface HeadRow {
   readonly metadataChanges?: number;
   /** The folder that last had each special use. It is only a hint, and is checked when it is read. */
   readonly specialFolders?: Readonly<Record<string, FolderId>>;
+  /** Present once the mailbox is being prepared for JMAP. */
+  readonly emails?: EmailHead;
 }
 
 export interface FolderRow {
@@ -155,6 +158,12 @@ export interface FolderRow {
   readonly isGone: boolean;
   /** Present if the UIDVALIDITY is that of another server. UIDs below `ownUidsFrom` are reserved for that server's messages. */
   readonly keptUids?: { readonly source: string; readonly ownUidsFrom: Uid };
+  /** These are for JMAP. Each is absent until it first changes in a prepared mailbox. */
+  readonly emails?: FolderCounts;
+  readonly sortOrder?: number;
+  readonly createdModSeq?: ModSeq;
+  /** The last change of its name, parent, use, order or subscription. */
+  readonly changedModSeq?: ModSeq;
 }
 
 export interface MessageRow {

@@ -10,7 +10,7 @@ import { isTeachingItem, type MayTeach, meaningOfTransfer, teach } from './lesso
 import { addMessage, removeMessage } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
 import { allRights, type MailboxCommand, permittedFlags, type Uid, type Uids } from './protocol.ts';
-import { checkRoom } from './quota.ts';
+import { checkMessageCount, checkRoom } from './quota.ts';
 import { createdModSeqOf, type MessageRow, messageKey, sizeOf } from './rows.ts';
 
 /** UIDs that are not there are passed over (RFC 9051 §6.4.9). */
@@ -36,8 +36,9 @@ export function transfer(
     const uid = uids[item] as Uid;
     const message = turn.get<MessageRow>(messageKey(from.id, uid));
     if (message === undefined) return 0;
-    if (command.kind === 'copy') checkRoom(box.head, sizeOf(message));
-    else removeMessage(box, from, uid, message);
+    if (command.kind === 'move') removeMessage(box, from, uid, message);
+    else if (box.emails?.hasRoomForCopy(from.id, uid, message) === true) checkMessageCount(box.head);
+    else checkRoom(box.head, sizeOf(message));
     const flags = permittedFlags(command.rights ?? allRights, message.flags);
     pairs.push([uid, addMessage(box, to, { ...message, flags }, undefined, createdModSeqOf(message))]);
     if (isTeachingItem(item, uids.length)) taught.push(message.body);

@@ -3,31 +3,18 @@
  * overlap. One engine and one mirror keep their caches through all of it.
  */
 import assert from 'node:assert/strict';
-import { type MailboxCommand, mailboxes, type MailboxQuery } from '../../../actors/user-data/mailbox/protocol.ts';
+import { type MailboxCommand, mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { decodeBlock, entriesOf } from '../../../actors/user-data/mirror/folder-block.ts';
 import { MailboxMirror } from '../../../actors/user-data/mirror/mailbox-mirror.ts';
 import { type Cursor, SearchEngine, viewOf } from '../../../actors/user-data/search/engine/engine.ts';
 import { indexMailbox, type IndexOptions } from '../../../actors/user-data/search/indexer/index-mailbox.ts';
 import type { IndexerCore } from '../../../actors/user-data/search/indexer/index-rows.ts';
 import { decodeText } from '../../../actors/user-data/search/message-text.ts';
-import { restoreMailStore } from '../../../app/restore-store.ts';
 import { Dice } from '../../../library/simulator/random.ts';
-import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
-import { shardOf } from '../../../runtime/actor/shard.ts';
 import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
-import { MemoryStore } from '../../../runtime/store/memory-store.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { appendCommand, plainSegment } from '../../support/indexed-mail.ts';
-import { BackupClient } from '../backup/backup-client.ts';
-import { readerOf } from '../backup/restored-node.ts';
-import { Edge } from '../clients/edge.ts';
-import { asOperator } from '../clients/setup.ts';
-import { formCluster } from '../forming.ts';
-import { whatIsMisplaced } from '../oracle/placement-check.ts';
-import { whatIsUnsettled } from '../oracle/replica-check.ts';
-import { runPhase } from '../phase.ts';
-import { drawPlan } from '../plan.ts';
-import { SimWorld } from '../world/sim-world.ts';
+import { MailboxWorld } from '../mailbox-world.ts';
 import {
   drawCondition,
   drawCriteria,
@@ -45,34 +32,21 @@ const ref = mailboxes.ref(mailboxId);
 const scope = { mailboxId, user: 'ann' };
 const keepMs = 86_400_000;
 
-function newWorld(seed: number, nodes: number, skewMs: number): SimWorld {
-  const plan = drawPlan(seed, { nodes, profile: 'quiet', forming: 'founded' });
-  const machines = plan.machines.map((machine) => ({ ...machine, skewMs, isLate: false }));
-  const plain = { shardCount: 1, faults: [], limits: {}, witness: null, isUpgraded: false, attemptMs: 2_000 };
-  const world = new SimWorld({ ...plan, ...plain, machines }, null);
-  // The backup client then makes one backup, and adds no faults.
-  world.isClosing = true;
-  // The ledger of replies knows only the mail of the usual clients.
-  world.oracle.answered = () => undefined;
-  return world;
-}
-
 export class SearchRun {
   /** The situations that this seed has reached. */
   readonly seen = new Set<string>();
-  readonly #seed: number;
   readonly #dice: Dice;
   readonly #samples = new Map<string, Sample>();
   /** The sizes of all segments that were ever sent. */
   readonly #segments = new Map<string, number>();
   readonly #indexerClock = new FakeClock();
   readonly #core: IndexerCore = {
-    ask: (to, command, options) => this.#edge.core.ask(to, command, options),
+    ask: (to, command, options) => this.#world.core.ask(to, command, options),
     query: (to, query, options) => {
       if (query.kind === 'messagesIn') this.#mailReads++;
       // Short pages make the mailbox look large: they split moves, and a new mirror starts from the blocks.
       const limit = query.kind === 'feed' ? { limit: this.#dice.whole(5, 40) } : {};
-      return this.#edge.core.query(to, { ...query, ...limit }, options);
+      return this.#world.core.query(to, { ...query, ...limit }, options);
     },
     // `SimCore` reports an unreachable body as lost, which a search would accept.
     readBody: (hash) => {
@@ -86,71 +60,32 @@ export class SearchRun {
     clock: Object.assign(new FakeClock(), { soon: queueMicrotask }),
   });
   readonly #mirror = new MailboxMirror(mailboxId, this.#core);
-  #world: SimWorld;
-  #edge: Edge;
+  readonly #world: MailboxWorld;
   #mailReads = 0;
 
   constructor(seed: number) {
-    this.#seed = seed;
     this.#dice = new Dice(`search ${seed}`);
-    this.#world = newWorld(seed, 3, 0);
-    this.#edge = new Edge(this.#world, 'search');
+    this.#world = new MailboxWorld(seed, ref, this.#dice);
   }
 
   async run(): Promise<void> {
-    const origin = this.#world;
-    for (const machine of origin.machines) origin.start(machine);
-    await this.#phase(
-      'forming',
-      formCluster(origin, this.#edge.core).then(() => this.#heal()),
-    );
-    await this.#phase('creating', this.#ask({ kind: 'create', accountId: 'ann', quotaBytes: 0 }));
-    await this.#phase('before the backup', this.#rounds(8));
-    const client = new BackupClient(origin);
-    await this.#phase('during the backup', Promise.all([client.run(), this.#rounds(2)]));
-    await this.#phase(
+    const world = this.#world;
+    await world.form();
+    await world.phase('creating', world.ask({ kind: 'create', accountId: 'ann', quotaBytes: 0 }));
+    await world.phase('before the backup', this.#rounds(8));
+    const backup = await world.backUpDuring(this.#rounds(2));
+    await world.phase(
       'after the backup',
       this.#rounds(3).then(() => this.#checkCompleteIndex()),
     );
-
-    this.#world = newWorld(this.#seed + 1_000_000, 1, origin.nowMs);
-    const machine = this.#world.machines[0]!;
-    const store = new MemoryStore({ disk: machine.disk.rows });
-    await restoreMailStore({ reader: readerOf(client.backups[0]!), store, nowMs: this.#edge.clock.nowMs() });
-    await store.close();
-    this.#edge = new Edge(this.#world, 'restored');
-    await this.#phase(
-      'restored',
-      this.#heal().then(() => this.#compare()),
-    );
-    await this.#phase(
+    if (world.failovers > 0) this.seen.add('failover');
+    await world.restore(backup);
+    await world.phase('restored', this.#compare());
+    await world.phase(
       'after the restore',
       this.#rounds(5).then(() => this.#checkCompleteIndex()),
     );
     this.#engine.close();
-  }
-
-  async #phase(name: string, work: Promise<unknown>): Promise<void> {
-    await runPhase(this.#world, name, work, 3_600_000, () => null);
-    if (this.#world.oracle.broken !== null) assert.fail(`seed ${this.#seed}: ${this.#world.oracle.broken}`);
-  }
-
-  async #heal(): Promise<void> {
-    const world = this.#world;
-    for (const machine of world.machines) world.start(machine);
-    do await world.timeline.sleep(200);
-    while (
-      world.machines.some(({ node }) => node === null) ||
-      (whatIsUnsettled(world) ?? whatIsMisplaced(world)) !== null
-    );
-  }
-
-  #ask<const Command extends MailboxCommand>(command: Command, bodies: BodyAttachment[] = []) {
-    return this.#edge.core.ask(ref, command, { ...asOperator, bodies });
-  }
-
-  #query<const Query extends MailboxQuery>(query: Query) {
-    return this.#edge.core.query(ref, query, asOperator);
   }
 
   async #rounds(count: number): Promise<void> {
@@ -158,15 +93,15 @@ export class SearchRun {
       await Promise.all([this.#change(), this.#indexPartly()]);
       if (this.#dice.chance(0.2)) await this.#damageSegment();
       await Promise.all([this.#compare(), this.#indexPartly(), this.#dice.chance(0.2) ? this.#indexPartly() : null]);
-      if (this.#world.machines.some(({ isUp }) => !isUp)) await this.#heal();
+      if (this.#world.hasStoppedNode) await this.#world.heal();
     }
   }
 
   async #scan() {
-    const folders = await this.#query({ kind: 'folders' });
+    const folders = await this.#world.query({ kind: 'folders' });
     const messages: Scanned[] = [];
     for (const { folderId } of folders.filter((folder) => folder.messages > 0)) {
-      const rows = await this.#query({ kind: 'messages', folderId, afterUid: 0, limit: 1_000 });
+      const rows = await this.#world.query({ kind: 'messages', folderId, afterUid: 0, limit: 1_000 });
       messages.push(...rows.map((row, position) => ({ ...row, position, sample: this.#samples.get(row.body.hash)! })));
     }
     return { folders, messages };
@@ -179,7 +114,7 @@ export class SearchRun {
     this.#samples.set(hash, sample);
     // The rows of earlier releases have no structure.
     const message = { ...command.message, ...(this.#dice.chance(0.1) && { structure: null }) };
-    await this.#ask({ ...command, message }, [{ hash, bytes: sample.raw }]);
+    await this.#world.ask({ ...command, message }, [{ hash, bytes: sample.raw }]);
   }
 
   async #change(): Promise<void> {
@@ -190,16 +125,17 @@ export class SearchRun {
       const { folderId } = dice.pick(messages);
       const uids = messages.filter((each) => each.folderId === folderId && dice.chance(0.3)).map(({ uid }) => uid);
       const flags = dice.some(flagNames, dice.whole(0, 2));
-      if (kind === 'setFlags') await this.#ask({ kind, folderId, uids, mode: 'replace', flags, unchangedSince: null });
-      else if (kind === 'expunge') await this.#ask({ kind, folderId, uids, keepMs });
+      if (kind === 'setFlags')
+        await this.#world.ask({ kind, folderId, uids, mode: 'replace', flags, unchangedSince: null });
+      else if (kind === 'expunge') await this.#world.ask({ kind, folderId, uids, keepMs });
       else if (kind === 'undelete') {
-        const kept = await this.#query({ kind: 'keptMessages', after: [0, 0, 0], limit: 2 });
-        for (const { id } of kept.messages) await this.#ask({ kind, id, into: 'INBOX' });
-      } else await this.#ask({ kind, folderId, uids, toFolderId: dice.pick(messages).folderId });
+        const kept = await this.#world.query({ kind: 'keptMessages', after: [0, 0, 0], limit: 2 });
+        for (const { id } of kept.messages) await this.#world.ask({ kind, id, into: 'INBOX' });
+      } else await this.#world.ask({ kind, folderId, uids, toFolderId: dice.pick(messages).folderId });
     }
     const old = folders.find(({ name }) => name === 'Old');
     if (old !== undefined && dice.chance(0.2)) {
-      await this.#ask({ kind: 'deleteFolder', folderId: old.folderId, keepMs });
+      await this.#world.ask({ kind: 'deleteFolder', folderId: old.folderId, keepMs });
       this.seen.add('folder deletion');
     }
     await this.#append('INBOX');
@@ -214,7 +150,8 @@ export class SearchRun {
         const isFailing = dice.chance(faultShare);
         const [answer] = await Promise.all([
           this.#core.ask(to, command, askOptions),
-          isFailing ? this.#killLeader() : null,
+          // It strikes while the command is on its way, being replicated, or just committed.
+          isFailing ? this.#world.killLeader(20) : null,
         ]);
         if (dice.chance(isFailing ? 0.5 : faultShare)) throw tryLater('stopping', 'The indexer has stopped.');
         return answer;
@@ -230,17 +167,6 @@ export class SearchRun {
     if (command.kind === 'stageSegment') this.#segments.set(command.segmentId, command.bytes.length);
     if (command.kind === 'pruneIndex' && command.documentIds?.length) this.seen.add('purge');
     if (command.kind === 'dropIndex') this.seen.add('void blocks');
-  }
-
-  /** Strikes while a command of the indexer is on its way, being replicated, or just committed. */
-  async #killLeader(): Promise<void> {
-    const world = this.#world;
-    await world.timeline.sleep(this.#dice.spread(0.1, 20));
-    const shard = shardOf(ref.kind, ref.key, world.plan.shardCount);
-    const leader = world.machines.find(({ node }) => node?.host.statusOf(shard)?.role === 'leader');
-    if (leader === undefined || world.machines.filter(({ isUp }) => isUp).length < 3) return;
-    world.stop(leader, this.#dice.fraction(), this.#dice.chance(0.3));
-    this.seen.add('failover');
   }
 
   async #indexPartly(): Promise<void> {
@@ -259,18 +185,18 @@ export class SearchRun {
 
   /** Replaces a segment with a copy that has some wrong bytes. */
   async #damageSegment(): Promise<void> {
-    const { version, manifest, mustDrop } = await this.#query({ kind: 'indexState' });
+    const { version, manifest, mustDrop } = await this.#world.query({ kind: 'indexState' });
     if (manifest.segments.length === 0 || mustDrop !== null) return;
     const old = this.#dice.pick(manifest.segments);
     const bytes = new Uint8Array(
-      (await this.#query({ kind: 'segmentBytes', reads: [[old.id, 0, old.sizeBytes]] }))[0]!,
+      (await this.#world.query({ kind: 'segmentBytes', reads: [[old.id, 0, old.sizeBytes]] }))[0]!,
     );
     for (let left = this.#dice.whole(1, 5); left > 0; left--) bytes[this.#dice.whole(0, bytes.length - 1)]!++;
     const id = `${old.id}x`;
     this.#segments.set(id, bytes.length);
-    const staged = await this.#ask({ kind: 'stageSegment', version, segmentId: id, offset: 0, bytes });
+    const staged = await this.#world.ask({ kind: 'stageSegment', version, segmentId: id, offset: 0, bytes });
     const segments = manifest.segments.map((each) => (each === old ? { ...old, id } : each));
-    await this.#ask({ kind: 'commitIndex', version: staged.version, manifest: { ...manifest, segments } });
+    await this.#world.ask({ kind: 'commitIndex', version: staged.version, manifest: { ...manifest, segments } });
   }
 
   async #compare(): Promise<void> {
@@ -319,14 +245,14 @@ export class SearchRun {
   /** A complete index answers a word search alone, and holds the words of exactly the mail that exists. */
   async #checkCompleteIndex(): Promise<void> {
     // A deleted folder loses its messages on a timer.
-    await this.#world.timeline.sleep(1_000);
+    await this.#world.sleep(1_000);
     // The wait for a retry starts when the current repair ends.
     await this.#index({}, 0);
     this.#indexerClock.jump(keepMs);
     const { manifest } = (await this.#index({ purgeDead: true, verifyFrom: 0 }, 0)).state;
     const { folders, messages } = await this.#scan();
     assert.deepEqual([manifest.indexedMessages, manifest.deadSinceMs, manifest.retry], [messages.length, null, null]);
-    const { blocks } = await this.#query({ kind: 'indexBlocks' });
+    const { blocks } = await this.#world.query({ kind: 'indexBlocks' });
     const entries = blocks.flatMap(([, , bytes]) => entriesOf(decodeBlock(bytes)!));
     const listed = (all: readonly Pick<Scanned, 'uid' | 'modSeq' | 'flags'>[]): string[] =>
       all.map(({ uid, modSeq, flags }) => [modSeq, uid, ...flags].join()).sort();
@@ -342,10 +268,10 @@ export class SearchRun {
     await this.#compare();
 
     const documentIds = Array.from({ length: manifest.nextDocumentId }, (_, id) => id);
-    const { texts } = await this.#query({ kind: 'keptTexts', documentIds });
+    const { texts } = await this.#world.query({ kind: 'keptTexts', documentIds });
     let stored = JSON.stringify(texts.map((text) => text && decodeText(text)));
     for (const [id, sizeBytes] of this.#segments) {
-      const [bytes] = await this.#query({ kind: 'segmentBytes', reads: [[id, 0, sizeBytes]] });
+      const [bytes] = await this.#world.query({ kind: 'segmentBytes', reads: [[id, 0, sizeBytes]] });
       if (bytes) stored += plainSegment(bytes);
     }
     assert.deepEqual(new Set(stored.match(/only\d+here/g)), new Set(messages.map(({ sample }) => sample.ownWord)));

@@ -1,5 +1,5 @@
 /** COPY and MOVE, with and without UID (RFC 9051 §6.4.7, §6.4.8): COPYUID says which message became which. */
-import { allRights, mailboxes, type Uid } from '../../../user-data/mailbox/protocol.ts';
+import { allRights, mailboxes, nullIfUnsupported, type Uid } from '../../../user-data/mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
 import { command, type Command, type Dialogue, Refusal, requireSelection } from '../dialogue.ts';
 import { type FoundFolder, requireFolder } from '../folder-names.ts';
@@ -76,6 +76,10 @@ async function requireRoom(dialogue: Dialogue, chosen: readonly NumberRange[], t
   const { quotaBytes, usedBytes } = await dialogue.edge.core.query(ref, { kind: 'summary' }, dialogue.options);
   // Nothing in the mailbox is larger than all of it.
   if (quotaBytes === 0 || (target.mailboxId === folder.mailboxId && 2 * usedBytes <= quotaBytes)) return;
+  // In a mailbox that is prepared for JMAP, the copies of a message count once.
+  const query = { kind: 'emailState', viewer: null } as const;
+  const own = target.mailboxId === folder.mailboxId && dialogue.edge.core.query(ref, query, dialogue.options);
+  if (own && (await own.catch(nullIfUnsupported))?.isReady === true) return;
   let bytes = usedBytes;
   for await (const page of folder.read(chosen)) for (const { sizeBytes } of page) bytes += sizeBytes;
   if (bytes > quotaBytes)

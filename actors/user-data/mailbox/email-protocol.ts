@@ -1,0 +1,263 @@
+/**
+ * The part of the mailbox protocol that presents messages as the emails and threads of JMAP (RFC 8621). It needs the level 0.2.0.
+ *
+ * An email is the set of copies that have one email id. A copy with \Deleted is hidden. Every request names its viewer, and neither
+ * reads nor changes a copy in a folder that the viewer may not read. All but `emailState` and `prepareEmails` are refused with
+ * `emailsNotReady` until the mailbox is prepared, and with `noSuchMailbox` if the viewer has no grant.
+ */
+import type { BodyRef } from '../../../runtime/actor/actor.ts';
+import type { IncomingMessage } from '../../mail/message.ts';
+import type { FilterStates } from './filter-protocol.ts';
+import type { FolderId, Message, ModSeq, Uid } from './protocol.ts';
+
+/** The id of the account whose rights apply, or null for the owner. */
+export type Viewer = string | null;
+
+/** A further copy becomes an email of its own, with a longer id. */
+export const copiesPerEmailMax = 100;
+export const summariesPerCommandMax = 200;
+export const uploadLimits = { count: 1_000, totalBytes: 256 * 1024 * 1024, keptMs: 24 * 3_600_000 } as const;
+/** At its limit, a type of record either refuses a new record with `tooManyRecords`, or drops its oldest. */
+export const recordLimits = {
+  identity: { count: 200, bytes: 64 * 1024, dropsOldest: false },
+  submission: { count: 2_000, bytes: 256 * 1024, dropsOldest: true },
+} as const;
+
+export type RecordType = keyof typeof recordLimits;
+
+/** Each state is an opaque text that changes with its data, and is never issued again after a restore or a quorum recovery. */
+export interface EmailState {
+  readonly ownerId: string;
+  /** False until `prepareEmails` has passed every message. The email and folder states are then empty. */
+  readonly isReady: boolean;
+  /** Whether the viewer may read any folder, and whether it may change anything. */
+  readonly mayRead: boolean;
+  readonly mayWrite: boolean;
+  /** Of emails and threads. */
+  readonly emails: string;
+  readonly folders: string;
+  /** Changes only when an email is added. */
+  readonly deliveries: string;
+  /** True once a copy has become an email of its own. */
+  readonly hasSplitCopies: boolean;
+  /** Null for other viewers than the owner. */
+  readonly own: {
+    readonly usedBytes: number;
+    readonly quotaBytes: number;
+    readonly records: Readonly<Record<RecordType, string>>;
+    readonly filters: FilterStates;
+    /** True while emails are hidden whose removal is not in the change feed yet. */
+    readonly isDeletingFolder: boolean;
+    /** The mailboxes on which the owner may have rights. Only with `withShares`. */
+    readonly shares: readonly string[];
+  } | null;
+}
+
+/** An email without its content. It has at least one place. */
+export interface EmailEntry {
+  readonly id: string;
+  readonly threadId: string;
+  readonly receivedSeconds: number;
+  /** The visible copies. A folder can occur twice. */
+  readonly places: readonly (readonly [FolderId, Uid])[];
+}
+
+export interface Email extends EmailEntry {
+  /** IMAP flags: \Seen if every visible copy has it, and each other flag if any has it. */
+  readonly flags: readonly string[];
+  readonly sizeBytes: number;
+  /** The first visible copy. Null for `isBrief`. */
+  readonly message: Message | null;
+  /** What `putSummaries` or `addEmail` has stored. Null without `withSummaries`, or if there is none. */
+  readonly summary: string | null;
+}
+
+/** The last change of one copy, or its removal, in a folder that the viewer may read. An email can have several. */
+export interface EmailEvent {
+  readonly id: string;
+  readonly threadId: string;
+  readonly folderId: FolderId;
+  /** True if the copy has entered or left its folder. False if only its flags have changed. */
+  readonly isMoved: boolean;
+  readonly email: Presence;
+  readonly thread: Presence;
+}
+
+/**
+ * Compares the present with the client's state.
+ * `unsure`: visible now, and it may have been. `passed`: it appeared and is gone again. `gone`: invisible now, and it may have been visible.
+ */
+export type Presence = 'new' | 'known' | 'unsure' | 'passed' | 'gone';
+
+export type ListCursor = readonly [receivedSeconds: number, id: string];
+
+/** Applies `replace`, then `add` and `remove`. */
+export interface SetChange<Item> {
+  readonly replace?: readonly Item[];
+  readonly add?: readonly Item[];
+  readonly remove?: readonly Item[];
+}
+
+export type EmailChange =
+  | { readonly id: string; readonly flags?: SetChange<string>; readonly folders?: SetChange<FolderId> }
+  | { readonly id: string; readonly destroy: true };
+
+/** The code of a refusal, such as `noSuchEmail`, `notPermitted`, `noSuchFolder`, `noFolderLeft` or `tooManyFlags`. */
+export interface EmailRefusal {
+  readonly code: string;
+  readonly text: string;
+}
+
+export interface StateChange {
+  readonly oldState: string;
+  readonly newState: string;
+}
+
+export interface StoredRecord {
+  readonly id: string;
+  readonly value: unknown;
+  readonly createdModSeq: ModSeq;
+  readonly modSeq: ModSeq;
+}
+
+export interface Upload {
+  readonly body: BodyRef;
+  readonly type: string;
+  /** The mailbox of the JMAP account to which it was uploaded. */
+  readonly mailboxId: string;
+}
+
+/** A command with `ifInState` is refused with `stateMismatch` unless that is the current state. */
+export type EmailCommand =
+  /** Passes the next messages. Any number of callers may repeat it until it answers `isReady`. */
+  | { readonly kind: 'prepareEmails' }
+  /** Adds one email with a copy in each folder. Refused with `overQuota`, `notPermitted`, `noSuchFolder` or `badFlag`. */
+  | {
+      readonly kind: 'addEmail';
+      readonly viewer: Viewer;
+      readonly ifInState: string | null;
+      readonly message: IncomingMessage;
+      readonly folderIds: readonly FolderId[];
+      readonly flags: readonly string[];
+      readonly internalDateMs: number;
+      readonly summary: string | null;
+    }
+  /** Makes the first changes, at least one, each entirely or not at all. The sending node adds `keepMs`, as for `expunge`. */
+  | {
+      readonly kind: 'changeEmails';
+      readonly viewer: Viewer;
+      readonly ifInState: string | null;
+      readonly changes: readonly EmailChange[];
+      readonly keepMs?: number;
+      readonly keptQuotasMax?: number;
+    }
+  /** Stores summaries, and records that the emails up to `upTo` have been visited. */
+  | {
+      readonly kind: 'putSummaries';
+      readonly summaries: readonly (readonly [id: string, summary: string])[];
+      readonly upTo: ModSeq;
+    }
+  /** For the owner. An id has 1 to 255 letters, digits, `-` and `_`. All of at most 50 changes are made, or none. */
+  | {
+      readonly kind: 'setRecords';
+      readonly type: RecordType;
+      readonly ifInState: string | null;
+      /** A null value removes the record. With `ifModSeq`, 0 for a new record, any other is refused with `stateMismatch`. */
+      readonly changes: readonly { readonly id: string; readonly value: unknown; readonly ifModSeq?: ModSeq }[];
+    }
+  /** In the uploader's own mailbox. It drops the oldest uploads beyond `uploadLimits`. */
+  | ({ readonly kind: 'addUpload' } & Upload);
+
+export type EmailQuery =
+  | { readonly kind: 'emailState'; readonly viewer: Viewer; readonly withShares?: boolean }
+  | {
+      readonly kind: 'emails';
+      readonly viewer: Viewer;
+      readonly ids: readonly string[];
+      readonly isBrief?: boolean;
+      readonly withSummaries?: boolean;
+    }
+  /** `after` continues the first of the threads. */
+  | {
+      readonly kind: 'threadEmails';
+      readonly viewer: Viewer;
+      readonly threadIds: readonly string[];
+      readonly after: string | null;
+    }
+  /** The emails of a folder by time of arrival, then by id. It reads one small row for each. */
+  | {
+      readonly kind: 'emailList';
+      readonly viewer: Viewer;
+      readonly folderId: FolderId;
+      readonly isAscending: boolean;
+      readonly after: ListCursor | null;
+      readonly limit: number;
+    }
+  /** All emails by id. */
+  | { readonly kind: 'emailEntries'; readonly viewer: Viewer; readonly after: string | null; readonly limit: number }
+  /** `since` is a state, also an intermediate one. Refused with `cannotCalculateChanges`. */
+  | { readonly kind: 'emailEvents'; readonly viewer: Viewer; readonly since: string; readonly limit: number }
+  | { readonly kind: 'missingSummaries'; readonly limit: number }
+  /** By id. Without `ids`, all of them. */
+  | {
+      readonly kind: 'records';
+      readonly type: RecordType;
+      readonly ids?: readonly string[];
+      readonly after: string | null;
+    }
+  /** Refused with `cannotCalculateChanges`. */
+  | { readonly kind: 'recordChanges'; readonly type: RecordType; readonly since: string; readonly limit: number }
+  | { readonly kind: 'upload'; readonly id: string };
+
+export interface EmailAnswers {
+  prepareEmails: { readonly isReady: boolean; readonly prepared: number; readonly messages: number };
+  addEmail: StateChange & { readonly id: string; readonly threadId: string };
+  /** Null for each change that was made. */
+  changeEmails: StateChange & { readonly refusals: readonly (EmailRefusal | null)[] };
+  putSummaries: Record<string, never>;
+  setRecords: StateChange;
+  addUpload: { readonly id: string };
+  /** Null if the mailbox does not exist, or the viewer has no grant. */
+  emailState: EmailState | null;
+  /** The first emails, as many as fit and at least one. Null for one that is missing or hidden. */
+  emails: { readonly state: string; readonly emails: readonly (Email | null)[] };
+  /** The emails of the first threads, in no order. With `next`, the last of these threads has more. */
+  threadEmails: {
+    readonly state: string;
+    readonly threads: readonly (readonly EmailEntry[])[];
+    readonly next: string | null;
+  };
+  /** A folder that is missing or hidden is empty. The totals are those of the entire folder. */
+  emailList: {
+    readonly state: string;
+    readonly ids: readonly string[];
+    readonly threadIds: readonly string[];
+    readonly next: ListCursor | null;
+    readonly totalEmails: number;
+    readonly totalThreads: number;
+  };
+  /** A page can be empty although `next` is set. */
+  emailEntries: { readonly state: string; readonly entries: readonly EmailEntry[]; readonly next: string | null };
+  /** `states[i]` is the intermediate state after `events[i]`. With `isMore`, `state` is an intermediate one too. */
+  emailEvents: {
+    readonly events: readonly EmailEvent[];
+    readonly states: readonly string[];
+    readonly state: string;
+    readonly isMore: boolean;
+  };
+  /** `upTo` is null if there is nothing to do. */
+  missingSummaries: {
+    readonly emails: readonly { readonly id: string; readonly message: Message }[];
+    readonly upTo: ModSeq | null;
+  };
+  records: { readonly state: string; readonly records: readonly StoredRecord[]; readonly next: string | null };
+  recordChanges: {
+    readonly created: readonly string[];
+    readonly updated: readonly string[];
+    readonly destroyed: readonly string[];
+    readonly state: string;
+    readonly isMore: boolean;
+  };
+  /** Null if it is unknown or has expired. */
+  upload: Upload | null;
+}
