@@ -20,7 +20,7 @@ export interface RemoteRecipient {
   readonly forwarder?: string;
   /**
    * Position in the recipient list of a tracked message. With the mail id it identifies the recipient in the event log. Absent for
-   * untracked mail and for the target of a forward, which have no events.
+   * the target of a forward, which has no events, and for untracked mail without `Envelope.reportTo`.
    */
   readonly index?: number;
   /** Replaces `OutgoingMessage.prefix` for this recipient. Only for tracked mail, which has one queue item per recipient. */

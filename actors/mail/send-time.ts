@@ -4,7 +4,7 @@ import { refused } from '../../runtime/base/errors.ts';
 import { firstFieldValue } from './header-fields.ts';
 
 const fieldName = 'x-ringpost-send-at';
-const aheadDaysMax = 30;
+export const aheadDaysMax = 30;
 const rfc3339 = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
 
 /** Returns the time in the first `X-Ringpost-Send-At` field, or null if there is none. @throws {OperationError} `badSendTime` */

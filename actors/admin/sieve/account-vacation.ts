@@ -6,11 +6,11 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readLines } from '../../../runtime/cli/lines.ts';
 import { formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import type { VacationNotice } from '../../user-data/mailbox/protocol.ts';
+import { vacationLimits, type VacationNotice } from '../../user-data/mailbox/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { storeOf } from './sieve-admin.ts';
 
-const textCharactersMax = 16_000;
+const textCharactersMax = vacationLimits.textCharacters;
 const dayMs = 86_400_000;
 const time = z
   .int()
@@ -19,7 +19,7 @@ const time = z
   .nullable();
 
 export const vacationNotice = z.strictObject({
-  subject: z.string().trim().min(1).max(300).nullable(),
+  subject: z.string().trim().min(1).max(vacationLimits.subjectCharacters).nullable(),
   text: z.string().trim().min(1).max(textCharactersMax),
   fromMs: time,
   untilMs: time,
@@ -52,7 +52,7 @@ export const accountVacation = adminRow({
     if (vacation !== undefined) await store.setVacation(vacation);
     const stored = await store.vacation();
     if (stored === null) return { address, state: 'off', vacation: null };
-    const { fromMs, untilMs, ...rest } = stored;
+    const { fromMs, untilMs, html: _html, isTextDerived: _isDerived, ...rest } = stored;
     const state = nowMs < (fromMs ?? 0) ? 'scheduled' : nowMs < (untilMs ?? Infinity) ? 'on' : 'ended';
     const shown = (ms: number | null): string | null => (ms === null ? null : formatTime(ms));
     return { address, state, vacation: { ...rest, from: shown(fromMs), until: shown(untilMs) } };

@@ -43,7 +43,7 @@ const vacationReply: Holding = {
   kind: 'vacation',
   title: 'Vacation reply',
   group: 'out',
-  bound: 'One reply of 16,000 characters.',
+  bound: 'One reply of 16,000 characters, and 32,000 of HTML.',
   list: listIfOn('sieve', async (context, account) => {
     const { vacation } = await filterOf(context, account);
     const nowMs = timeRangeOf(context.clock).earliestMs;

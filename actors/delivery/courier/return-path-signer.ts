@@ -87,4 +87,5 @@ export class ReturnPathSigner {
   }
 }
 
-const isTracked = ({ recipients }: Job): boolean => recipients.length === 1 && recipients[0]?.index !== undefined;
+const isTracked = ({ envelope, recipients }: Job): boolean =>
+  envelope.tracking !== undefined && recipients.length === 1 && recipients[0]?.index !== undefined;

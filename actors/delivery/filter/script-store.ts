@@ -9,6 +9,7 @@ import { extensionTable } from '../../mail/sieve/extension-table.ts';
 import { compileSieve, type SieveScript } from '../../mail/sieve/script.ts';
 import {
   type FilterChange,
+  type FilterCommand,
   mailboxes,
   type ScriptEntry,
   type VacationNotice,
@@ -26,6 +27,12 @@ export function checkScript(source: string | Uint8Array): SieveScript {
   });
 }
 
+/** Makes the changes of a store conditional, and receives their states. It needs the level 0.2.0. */
+interface StateGuard {
+  readonly ifInState: string | null;
+  note(states: NonNullable<FilterChange['states']>): void;
+}
+
 /**
  * Every method throws `featureOff` until all nodes support Sieve, and otherwise the refusals that
  * `mailbox/filter-protocol.ts` lists.
@@ -34,11 +41,13 @@ export class ScriptStore {
   readonly #core: CoreApi;
   readonly #mailboxId: string;
   readonly #options: AskOptions;
+  readonly #guard: StateGuard | undefined;
 
-  constructor(core: CoreApi, mailboxId: string, options: AskOptions) {
+  constructor(core: CoreApi, mailboxId: string, options: AskOptions, guard?: StateGuard) {
     this.#core = core;
     this.#mailboxId = mailboxId;
     this.#options = options;
+    this.#guard = guard;
   }
 
   async list(): Promise<readonly ScriptEntry[]> {
@@ -54,14 +63,12 @@ export class ScriptStore {
     // An older node could not compile the script, and would deliver without it.
     const levels = [...checkScript(source).extensions].flatMap((each) => extensionTable.get(each)?.since ?? []);
     for (const level of new Set(levels)) await clusterPort.requireFeature.call(this.#core, level);
-    const command = { kind: 'putScript', name, source, activates } as const;
-    await this.#markAddresses(await this.#core.ask(await this.#mailbox(), command, this.#options));
+    await this.#change({ kind: 'putScript', name, source, activates });
   }
 
   /** @param name null deactivates the active script */
   async activate(name: string | null): Promise<void> {
-    const command = { kind: 'activateScript', name } as const;
-    await this.#markAddresses(await this.#core.ask(await this.#mailbox(), command, this.#options));
+    await this.#change({ kind: 'activateScript', name });
   }
 
   /** Returns a line for each missing folder that the script files into, and for each missing script that it needs. */
@@ -74,11 +81,11 @@ export class ScriptStore {
   }
 
   async remove(name: string): Promise<void> {
-    await this.#core.ask(await this.#mailbox(), { kind: 'removeScript', name }, this.#options);
+    await this.#change({ kind: 'removeScript', name });
   }
 
   async rename(name: string, to: string): Promise<void> {
-    await this.#core.ask(await this.#mailbox(), { kind: 'renameScript', name, to }, this.#options);
+    await this.#change({ kind: 'renameScript', name, to });
   }
 
   /** Returns where a script and those that it includes can send mail. One that does not compile sends nothing. */
@@ -111,9 +118,9 @@ export class ScriptStore {
     return (await this.#core.query(await this.#mailbox(), query, this.#options)).vacation;
   }
 
-  async setVacation(vacation: VacationNotice | null): Promise<void> {
-    const command = { kind: 'setVacation', vacation } as const;
-    await this.#markAddresses(await this.#core.ask(await this.#mailbox(), command, this.#options));
+  /** @param disabled a notice to keep while none applies */
+  async setVacation(vacation: VacationNotice | null, disabled?: VacationNotice): Promise<void> {
+    await this.#change({ kind: 'setVacation', vacation, ...(disabled && { disabled }) });
   }
 
   async #mailbox(): Promise<ReturnType<typeof mailboxes.ref>> {
@@ -121,8 +128,12 @@ export class ScriptStore {
     return mailboxes.ref(this.#mailboxId);
   }
 
-  /** The mailbox's notices do the same, but later. With this, the next message after the answer is filtered. */
-  async #markAddresses({ newlyFiltered }: FilterChange): Promise<void> {
+  async #change(change: FilterCommand): Promise<void> {
+    const guarded = { ...change, ...(this.#guard && { ifInState: this.#guard.ifInState }) };
+    const answer: Partial<FilterChange> = await this.#core.ask(await this.#mailbox(), guarded, this.#options);
+    const { states, newlyFiltered = [] } = answer;
+    if (states !== undefined) this.#guard?.note(states);
+    // The mailbox's notices do the same, but later. With this, the next message after the answer is filtered.
     const command = { kind: 'markFiltered', mailboxId: this.#mailboxId } as const;
     await Promise.all(newlyFiltered.map((address) => this.#core.ask(addresses.ref(address), command, this.#options)));
   }

@@ -43,6 +43,7 @@ export function formatReply({ action, to, original, ...origin }: ReplyParts): Ui
     'Auto-Submitted: auto-replied',
   ];
   const reason = linesOf(action.reason);
+  if (action.html !== undefined) return formatMessage(origin, fields, alternatives(reason, linesOf(action.html)));
   return formatMessage(origin, fields, action.isMime ? mimeEntity(reason) : textEntity(reason));
 }
 
@@ -82,6 +83,12 @@ const linesOf = (text: string): Buffer =>
 
 const textEntity = (text: Buffer, type = 'text/plain'): string =>
   `Content-Type: ${type}; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n${quotedPrintable(text)}`;
+
+/** Quoted-printable text cannot contain `=_`, so no content can match the boundary (RFC 2045 §6.7). */
+function alternatives(text: Buffer, html: Buffer): string {
+  const parts = [textEntity(text), textEntity(html, 'text/html')].map((part) => `--=_reply\r\n${part}\r\n`);
+  return `Content-Type: multipart/alternative; boundary="=_reply"\r\n\r\n${parts.join('')}--=_reply--\r\n`;
+}
 
 /** Keeps only the Content fields. A second From, for example, would be signed with the domain's key. */
 function mimeEntity(entity: Buffer): string {

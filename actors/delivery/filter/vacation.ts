@@ -15,11 +15,21 @@ const namedRecipientsMax = 20;
 
 /** Returns the action of an account's vacation notice, or null outside its dates. */
 export function actionOfNotice(notice: VacationNotice, nowMs: number): VacationAction | null {
-  const { subject, text, fromMs, untilMs, days } = notice;
+  const { subject, text, html, fromMs, untilMs, days } = notice;
   if (nowMs < (fromMs ?? -Infinity) || nowMs >= (untilMs ?? Infinity)) return null;
-  const handle = digest([subject ?? '', text, String(fromMs), String(untilMs)]);
+  const handle = digest([subject ?? '', text, String(fromMs), String(untilMs), ...(html === undefined ? [] : [html])]);
   const periodSeconds = days * 86_400;
-  return { kind: 'vacation', reason: text, isMime: false, subject, from: null, addresses: [], periodSeconds, handle };
+  return {
+    kind: 'vacation',
+    reason: text,
+    ...(html !== undefined && { html }),
+    isMime: false,
+    subject,
+    from: null,
+    addresses: [],
+    periodSeconds,
+    handle,
+  };
 }
 
 /** @throws {OperationError} permanent, with the reason, if the message gets no reply */

@@ -23,7 +23,7 @@ export interface RoutedRecipient extends Destinations {
   /** As in `RemoteRecipient`. */
   readonly notify: readonly NotifyOn[] | null;
   readonly orcpt: string | null;
-  /** Set for tracked mail, as in `RemoteRecipient`. */
+  /** As in `RemoteRecipient`. */
   readonly index?: number;
   /** The mailboxes that must store the message whatever their scripts say, because it is not forwarded. */
   readonly keepingMailboxIds?: readonly string[];

@@ -21,7 +21,7 @@ import { parseSender } from '../../mail/address.ts';
 import { type Authors, authorsOf } from '../../mail/authors.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import { withShortLines } from '../../mail/long-lines.ts';
-import { type HeaderFacts, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
+import { type Envelope, type HeaderFacts, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
 import type { DsnRequest, NotifyOn } from '../../mail/dsn-wishes.ts';
 import { tlsRequestOfMessage, type WithTlsRequest } from '../../mail/tls-request.ts';
 import type { TrackingRequest } from '../../mail/tracking.ts';
@@ -42,7 +42,7 @@ import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from '
 import { seenByLine } from './seen-by.ts';
 import type { SendLimiter } from './send-limiter.ts';
 import { homeOf } from './tracked-home.ts';
-import type { Tracker } from './tracker.ts';
+import { deliveredAtOnce, type Tracker } from './tracker.ts';
 
 export interface SubmitContext {
   readonly core: CoreApi;
@@ -98,6 +98,8 @@ export interface Submission extends WithTlsRequest {
   readonly tracking?: TrackingRequest;
   /** The automatic entries of the sender's suppression list that apply. Default: both kinds. */
   readonly suppressionReasons?: readonly ('bounce' | 'complaint')[];
+  /** As in `Envelope`. The routed recipients must be `numbered`. */
+  readonly reportTo?: NonNullable<Envelope['reportTo']>;
   readonly principal: Principal;
   /** The root span, or null if the edge did not sample the message. If it is absent, `submit` starts a trace of its own. */
   readonly span?: Span | null;
@@ -119,6 +121,8 @@ export interface Resolved {
 export interface Submitted extends Taken {
   /** The events of the recipients that get no copy, such as suppressed ones. */
   readonly leftOut: readonly Outcome[];
+  /** The outcomes that no actor reports to `reportTo`. */
+  readonly unreported?: readonly Outcome[];
 }
 
 const resolveMsMax = 20_000;
@@ -136,7 +140,7 @@ export async function submit(context: SubmitContext, submission: Submission): Pr
   const options: AskOptions = { principal: submission.principal, timeoutMs: resolveMsMax };
   const router = new RecipientRouter(context.core, routeLimits, options, null);
   const span = submission.span?.child('route recipients');
-  const routed = await endAfter(span, Promise.all(submission.recipients.map((each) => resolve(router, each))));
+  const routed = await endAfter(span, Promise.all(submission.recipients.map((each) => resolveRecipient(router, each))));
   return submitResolved(context, submission, { routed });
 }
 
@@ -167,6 +171,7 @@ export async function submitResolved(
         stream,
         tags,
         ...(tracking && { tracking }),
+        ...(submission.reportTo && { reportTo: submission.reportTo }),
         ...tlsRequestOfMessage(submission, given),
       },
       submission.span,
@@ -225,7 +230,9 @@ export async function submitResolved(
   // An automatic reply has the null sender, and does not mean that the user knows the recipient.
   if (submission.account !== undefined && reversePath !== '')
     correspondents?.record(submission.account.mailboxId, routed);
-  return { ...taken, leftOut: tracked?.leftOut ?? [] };
+  const unreported = submission.reportTo &&
+    tracked === undefined && { unreported: deliveredAtOnce(routed, local, remote) };
+  return { ...taken, leftOut: tracked?.leftOut ?? [], ...unreported };
 }
 
 /** A forced line break inside an address would change the author after the check of who may send as whom. */
@@ -238,7 +245,11 @@ function withSendableLines(given: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuff
   });
 }
 
-async function resolve(router: RecipientRouter, recipient: Submission['recipients'][number]): Promise<RoutedRecipient> {
+/** @throws {OperationError} as `submit` */
+export async function resolveRecipient(
+  router: RecipientRouter,
+  recipient: Submission['recipients'][number],
+): Promise<RoutedRecipient> {
   const { address: given, notify, orcpt } = recipient;
   const address = parseRecipient(given);
   const route = await router.route(address);

@@ -143,7 +143,7 @@ export class Tracker {
           contentHash,
           recipients,
         }),
-        outcomes: [...leftOut, ...deliveredAtOnce(kept, [...local, ...remote.flatMap((share) => share.recipients)])],
+        outcomes: [...leftOut, ...deliveredAtOnce(kept, local, remote)],
         policy: { ...logPolicyOf(this.#settings.read), ...expiry },
         ...(eventHeader && { header: eventHeader }),
         ...(isRechecked && { recheck: reasons === undefined ? {} : { reasons } }),
@@ -164,24 +164,28 @@ export class Tracker {
 }
 
 /** The numbers follow the sorted addresses, because a resend may list the recipients in another order. */
-function numbered(routed: readonly RoutedRecipient[]): TrackedRecipient[] {
+export function numbered(routed: readonly RoutedRecipient[]): TrackedRecipient[] {
   const byAddress = new Map(routed.toReversed().map((recipient) => [identityOf(recipient), recipient]));
   return [...byAddress.keys()].sort().map((address, index) => ({ ...byAddress.get(address)!, index }));
 }
 
 /** Two spellings that lead to one RCPT command are one recipient. Otherwise the second would count as delivered at once. */
-function identityOf({ given, normalised, remote }: RoutedRecipient): string {
+export function identityOf({ given, normalised, remote }: RoutedRecipient): string {
   const direct = remote.find((each) => each.via === undefined && each.normalised === normalised);
   // A relay host gets the local part as it was given, and may tell its cases apart.
   return direct?.isRelayed === true && given.includes('@') ? conformantAddress(given) : (direct?.address ?? given);
 }
 
 /** A hosted address without a copy of its own, such as a forward, counts as delivered when it is accepted. */
-function deliveredAtOnce(kept: readonly TrackedRecipient[], copies: readonly Pick<Recipient, 'index'>[]): Outcome[] {
-  const carried = new Set(copies.map(({ index }) => index));
-  return kept
-    .filter(({ index }) => !carried.has(index))
-    .map(({ index, given }) => ({ type: 'delivered', index, recipient: given }));
+export function deliveredAtOnce(
+  kept: readonly RoutedRecipient[],
+  local: readonly Recipient[],
+  remote: readonly RemoteShare[],
+): Outcome[] {
+  const carried = new Set([...local, ...remote.flatMap((share) => share.recipients)].map(({ index }) => index));
+  return kept.flatMap(({ index, given }): Outcome[] =>
+    index === undefined || carried.has(index) ? [] : [{ type: 'delivered', index, recipient: given }],
+  );
 }
 
 function checkTags(tags: Readonly<Record<string, string>> = {}): void {

@@ -10,6 +10,7 @@ import { limits } from '../../../runtime/base/limits.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import { type SpoolCommand, spools } from '../spool/protocol.ts';
+import { tellCancelled } from '../../tracking/client/tell-events.ts';
 import { partitionOfAddress, type Suppression, suppressionPartition } from '../../tracking/suppression/protocol.ts';
 import {
   bySendTime,
@@ -174,6 +175,7 @@ function cancel(turn: Turn, row: HeldRow): void {
   // The sender may schedule the same message again.
   turn.delete(knownKey(row.spoolKey));
   recordChange(turn, row, 'cancelled');
+  tellCancelled(turn, row.accept.message);
 }
 
 function setStopped(turn: Turn, row: HeldRow, isStopped: boolean): void {
@@ -264,12 +266,12 @@ function leaveIndexes(turn: Turn, row: HeldRow): void {
   }
 }
 
-/** The spool cannot refuse a message whose sender has been acknowledged. It also sends one notice to the event log. */
+/** The spool cannot refuse a message whose sender has been acknowledged. It also notifies the event log and a submission record. */
 function checkFitsSpool({ message, recipients, remote = [] }: SpoolCommand): void {
   const parts = remote.reduce(
     (sum, share) =>
       sum + Math.ceil(share.recipients.length / enqueueRecipientsMaxOf(message.envelope, share.recipients)),
-    0,
+    Number(message.envelope.reportTo !== undefined),
   );
   if (recipients.length + parts < limits.turnNoticesMax) return;
   throw refused('tooManyRecipients', {

@@ -56,7 +56,8 @@ const commands: CommandTable<Turn, SpoolProtocol['command'], SpoolAnswers> = {
     if (known !== undefined && given.envelope.tracking?.isSingleCall) return { mailId: known.mailId, resend: true };
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
     const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope, share.recipients)));
-    checkRecipients(recipients, remote, parts.length + (acceptance === undefined ? 0 : 1), discarded.length);
+    const reports = acceptance === undefined ? 0 : 1 + Number(message.envelope.reportTo !== undefined);
+    checkRecipients(recipients, remote, parts.length + reports, discarded.length);
     if (callMask !== undefined) claimRecipients(turn, callMask);
     // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
     else if (known === undefined && message.header.messageId !== null) {

@@ -2,10 +2,10 @@
 import { isUtf8 } from 'node:buffer';
 import { type OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { checkScript, ScriptStore } from '../../delivery/filter/script-store.ts';
-import { accounts } from '../../directory/account/protocol.ts';
 import { limits } from '../../mail/sieve/limits.ts';
 import { scriptLimits } from '../../user-data/mailbox/protocol.ts';
 import { requireCurrentCredential } from '../listener/current-credential.ts';
+import { changeScript, type ScriptChange } from '../script-change.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import { literal, statusLine, string } from './responses.ts';
 
@@ -52,43 +52,18 @@ function scriptCommand(
   };
 }
 
-interface ScriptChange {
-  readonly verb: 'putscript' | 'setactive' | 'renamescript';
-  readonly name: string;
-  readonly source: string;
-}
-
-/** Stores, activates or renames a script. A new redirect first gets a notice and an audit record. */
-async function applyScript(
-  dialogue: Dialogue,
+function applyScript(
+  { edge, account, clientAddress }: Dialogue,
   store: ScriptStore,
-  { verb, name, source }: ScriptChange,
-  change: () => Promise<unknown>,
+  change: ScriptChange,
+  apply: () => Promise<unknown>,
 ): Promise<void> {
-  const run = async (): Promise<void> => {
-    await requireCurrentCredential(dialogue.edge, dialogue.account!);
-    await change();
-  };
-  const storedAs = verb === 'setactive' ? null : name;
-  if ((await store.affectedTargets(source, storedAs)).length === 0) return await run();
-  // Most scripts redirect nothing, so the thread loads this code on first use.
-  const { announceRedirects } = await import('../../admin/access/own-changes.ts');
-  const { audited } = await import('../../operations/audit/record.ts');
-  const { edge, clientAddress } = dialogue;
-  const { facts, principal, credential } = dialogue.account!;
-  // The account may have been renamed since the login.
-  const account = await edge.core.query(accounts.ref(facts.accountId), { kind: 'facts' }, { principal, timeoutMs });
-  const { address } = account;
-  const caller = {
-    kind: 'account',
-    name: address,
-    via: 'managesieve',
-    credentialId: credential.id,
-    clientAddress,
-  } as const;
-  const targets = await announceRedirects({ ...edge, account, caller }, store, source, storedAs);
-  const act = { actor: caller, action: `managesieve-${verb}`, args: { address, name, targets } };
-  await (targets.length === 0 ? run() : audited(edge, act, run));
+  const { facts, principal, credential } = account!;
+  const editor = { ...edge, via: 'managesieve', facts, principal, credentialId: credential.id, clientAddress };
+  return changeScript(editor, store, change, async () => {
+    await requireCurrentCredential(edge, account!);
+    await apply();
+  });
 }
 
 /** §1.3. The text has as many warnings as fit into a quoted string, because simple clients read no literal after OK. */
@@ -128,10 +103,9 @@ export const scriptCommands: Readonly<Record<string, Command>> = {
   }),
   RENAMESCRIPT: scriptCommand(['old-name', 'new-name'], async (store, from, to, dialogue) => {
     const [name, source] = [to.toString(), await store.get(from.toString())];
-    const rename = (): Promise<void> => store.rename(from.toString(), name);
-    // A script begins to run when it gets a name that the active one includes.
-    if ((await store.targetsThrough(source, name)).length === 0) await rename();
-    else await applyScript(dialogue, store, { verb: 'renamescript', name, source }, rename);
+    await applyScript(dialogue, store, { verb: 'renamescript', name, source }, () =>
+      store.rename(from.toString(), name),
+    );
   }),
   SETACTIVE: scriptCommand(['name'], async (store, name, _, dialogue) => {
     if (name.length === 0) return await store.activate(null);

@@ -52,6 +52,8 @@ export interface VacationAction {
   readonly reason: string;
   /** The reason is a MIME entity with its own header. */
   readonly isMime: boolean;
+  /** An alternative to `reason`. Only the vacation notice of an account has one. */
+  readonly html?: string;
   /** Free of line breaks. */
   readonly subject: string | null;
   /** A valid mailbox, perhaps with a display name. The caller checks that the user may send as it. */

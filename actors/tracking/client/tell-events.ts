@@ -1,6 +1,10 @@
-/** Reports outcomes to the event log from the turn that commits them. Untracked mail causes no notice. */
+/**
+ * Reports outcomes from the turn that commits them: to the event log for tracked mail, and to the sender's submission record if the
+ * message has one. Other mail causes no notice.
+ */
 import type { Turn } from '../../../runtime/actor/actor.ts';
 import type { IncomingMessage } from '../../mail/message.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import {
   type Acceptance,
   type LogEntry,
@@ -20,6 +24,7 @@ interface OpenNotice {
 
 /** The engine encodes a notice when its turn ends, so later outcomes of the same turn are added to it. */
 const openNotices = new WeakMap<Turn, Map<number, OpenNotice>>();
+const openReports = new WeakMap<Turn, Map<string, Outcome[]>>();
 
 /** For the actor that accepts the message, unless it is a resend. */
 export function tellAccepted(turn: Turn, message: IncomingMessage, acceptance: Acceptance | undefined): void {
@@ -35,7 +40,7 @@ export function tellOutcomes<R extends { readonly address: string; readonly inde
   recipients: readonly R[],
   detailOf: (recipient: R, at: number) => OutcomeDetail,
 ): void {
-  if (message.envelope.tracking === undefined) return;
+  if (message.envelope.tracking === undefined && message.envelope.reportTo === undefined) return;
   const outcomes = recipients.flatMap((each, at): Outcome[] =>
     each.index === undefined ? [] : [{ index: each.index, recipient: each.address, ...detailOf(each, at) }],
   );
@@ -49,9 +54,29 @@ export const duplicate = (firstId: string): OutcomeDetail => ({
   text: `the recipient already has this message as ${firstId}`,
 });
 
+/** For a scheduled message that will not be sent. */
+export function tellCancelled(turn: Turn, { envelope: { reportTo } }: IncomingMessage): void {
+  if (reportTo === undefined) return;
+  turn.tell(mailboxes.ref(reportTo.mailboxId), { kind: 'reportSubmissions', id: reportTo.id, undoStatus: 'canceled' });
+}
+
+function tellRecord(turn: Turn, { envelope: { reportTo } }: IncomingMessage, added: readonly Outcome[]): void {
+  if (reportTo === undefined) return;
+  const { mailboxId, id } = reportTo;
+  let reports = openReports.get(turn);
+  if (reports === undefined) openReports.set(turn, (reports = new Map<string, Outcome[]>()));
+  let outcomes = reports.get(`${mailboxId} ${id}`);
+  if (outcomes === undefined) {
+    reports.set(`${mailboxId} ${id}`, (outcomes = []));
+    turn.tell(mailboxes.ref(mailboxId), { kind: 'reportSubmissions', id, undoStatus: 'final', outcomes });
+  }
+  outcomes.push(...added);
+}
+
 function tell(turn: Turn, message: IncomingMessage, content: Pick<LogEntry, 'outcomes' | 'accepted'>): void {
   const { mailId, receivedAtMs: acceptedAtMs, envelope, header } = message;
   const { reversePath, stream, tags: labels, tracking } = envelope;
+  tellRecord(turn, message, content.outcomes);
   if (tracking === undefined) return;
   const { from, subject, messageId } = header;
   const mail = { mailId, acceptedAtMs, reversePath, from, subject, messageId, stream, labels, tracking };

@@ -10,11 +10,16 @@ export const scriptLimits = {
   nameCharactersMax: 128,
 } as const;
 
+export const vacationLimits = { subjectCharacters: 300, textCharacters: 16_000, htmlCharacters: 32_000 } as const;
+
 export interface ScriptEntry {
   readonly name: string;
   readonly isActive: boolean;
   readonly sizeBytes: number;
   readonly changedMs: number;
+  /** Present for `withIds`. The id survives a rename, and the digest is that of the source. */
+  readonly id?: string;
+  readonly digest?: string;
 }
 
 /** An automatic reply that applies in addition to the active script. */
@@ -27,10 +32,23 @@ export interface VacationNotice {
   readonly untilMs: number | null;
   /** The least time between two replies to one sender. */
   readonly days: number;
+  /** An alternative to `text`. Needs the level 0.2.0. */
+  readonly html?: string;
+  /** Set if the user gave no text, so that `text` was made from `html` or is the default. */
+  readonly isTextDerived?: true;
 }
 
-export type FilterCommand =
-  /** Creates or replaces a script. Refused with `badScriptName` or `tooManyScripts`. */
+/** Each is an opaque text that changes with the scripts or with the vacation notice. */
+export type FilterStates = Readonly<Record<'scripts' | 'vacation', string>>;
+
+/**
+ * A command with `ifInState` needs the level 0.2.0, and its answer has `states`. It is refused with `stateMismatch` unless that is
+ * null or the current state.
+ */
+export type FilterCommand = {
+  readonly ifInState?: string | null;
+} & /** Creates or replaces a script. Refused with `badScriptName` or `tooManyScripts`. */
+(
   | { readonly kind: 'putScript'; readonly name: string; readonly source: string; readonly activates: boolean }
   /** Null deactivates the active script. Refused with `noSuchScript`. */
   | { readonly kind: 'activateScript'; readonly name: string | null }
@@ -38,29 +56,35 @@ export type FilterCommand =
   | { readonly kind: 'removeScript'; readonly name: string }
   /** Refused with `noSuchScript`, `badScriptName` or `scriptExists`. */
   | { readonly kind: 'renameScript'; readonly name: string; readonly to: string }
-  | { readonly kind: 'setVacation'; readonly vacation: VacationNotice | null };
+  /** `disabled` is kept for a client that switches the notice on again, until the next `setVacation`. */
+  | { readonly kind: 'setVacation'; readonly vacation: VacationNotice | null; readonly disabled?: VacationNotice }
+);
 
 export type FilterQuery =
-  | { readonly kind: 'scripts' }
+  | { readonly kind: 'scripts'; readonly withIds?: true }
   /** Changes when any script is stored, renamed or removed. Nodes of version 0.1.0 lack it. */
   | { readonly kind: 'scriptsDigest' }
   /** Refused with `noSuchScript`. */
   | { readonly kind: 'script'; readonly name: string }
   /** What applies to a delivery. The source is omitted if it has the digest `knownDigest`. */
-  | { readonly kind: 'filter'; readonly knownDigest: string | null }
+  | { readonly kind: 'filter'; readonly knownDigest: string | null; readonly withDisabled?: true }
   /** Which of these marks (`mail/filter-plan.ts`) are recorded, other than by the delivery with this fingerprint. */
   | { readonly kind: 'filterMarks'; readonly keys: readonly string[]; readonly fingerprint: string | null };
 
+interface Changed {
+  readonly states?: { readonly oldState: string; readonly newState: string };
+}
+
 /** `newlyFiltered` lists the mailbox's addresses if its mail was not filtered before this command. */
-export interface FilterChange {
+export interface FilterChange extends Changed {
   readonly newlyFiltered: readonly string[];
 }
 
 export interface FilterAnswers {
   putScript: FilterChange;
   activateScript: FilterChange;
-  removeScript: Record<string, never>;
-  renameScript: Record<string, never>;
+  removeScript: Changed;
+  renameScript: Changed;
   setVacation: FilterChange;
   scripts: readonly ScriptEntry[];
   scriptsDigest: string;
@@ -68,6 +92,7 @@ export interface FilterAnswers {
   filter: {
     readonly script: { readonly name: string; readonly digest: string; readonly source: string | null } | null;
     readonly vacation: VacationNotice | null;
+    readonly disabled?: VacationNotice;
   };
   filterMarks: readonly string[];
 }

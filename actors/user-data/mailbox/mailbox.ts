@@ -11,6 +11,17 @@ import { requireIds } from './asked-ids.ts';
 import { identities, keptMessages, repairBody, restore, restoreFolder, undelete } from './bring-back.ts';
 import { copyIn, movedOut } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
+import { addEmail, changeEmails, prepareEmails, putSummaries } from './emails/commands.ts';
+import { emailFolderCommands, emailFolderQueries } from './emails/folders.ts';
+import {
+  emailEntries,
+  emailEvents,
+  emailList,
+  emails,
+  emailState,
+  missingSummaries,
+  threadEmails,
+} from './emails/queries.ts';
 import { expunge } from './expunge.ts';
 import { feed, vanished } from './feed-columns.ts';
 import { changes, forgetTombstones, tombstoneTimer } from './feed.ts';
@@ -48,14 +59,17 @@ import {
   summary,
 } from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
+import { recordChanges, records, setRecords } from './records.ts';
 import { replace } from './replace.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
 import { isIndexKey } from './rows.ts';
-import { linkShare, listing, subscribeShared, unlinkShare } from './share-links.ts';
+import { folderTouched, linkShare, listing, subscribeShared, unlinkShare } from './share-links.ts';
+import { reportSubmissions } from './submission-reports.ts';
 import { subscribe, subscriptions } from './subscriptions.ts';
 import { syncAppend, syncForget, syncLink, syncLinks, syncOrigins, syncUpdate } from './sync.ts';
 import { transfer } from './transfer.ts';
+import { addUpload, expireUploads, upload, uploadTimer } from './uploads.ts';
 
 const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   create,
@@ -105,6 +119,14 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   commitIndex,
   pruneIndex,
   dropIndex,
+  prepareEmails,
+  addEmail,
+  changeEmails,
+  putSummaries,
+  setRecords,
+  reportSubmissions,
+  addUpload,
+  ...emailFolderCommands,
 };
 
 const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
@@ -142,6 +164,17 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   keptTexts,
   firstRemovalMs,
   awaitsIndex,
+  emailState,
+  emails,
+  threadEmails,
+  emailList,
+  emailEntries,
+  emailEvents,
+  missingSummaries,
+  records,
+  recordChanges,
+  upload,
+  ...emailFolderQueries,
 };
 
 const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
@@ -151,6 +184,7 @@ const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
   [purgeTimer, purgeOn],
   [retentionTimer, expireKept],
   [markTimer, expireMarks],
+  [uploadTimer, expireUploads],
 ]);
 
 export const mailbox: ActorKind<MailboxProtocol> = {
@@ -175,13 +209,16 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'setVacation',
       'pruneIndex',
       'dropIndex',
+      'changeEmails',
+      'destroyEmailFolder',
+      'reportSubmissions',
     ].includes(command),
   leaps,
-  // The rows of the search index, and annotations, which are the only lists of tuples.
+  // The rows of the search index, records, and annotations, which are the only lists of tuples.
   isLargeRow: (value) =>
     value instanceof Uint8Array ||
     (Array.isArray(value) && Array.isArray(value[0])) ||
-    (typeof value === 'object' && value !== null && 'manifest' in value),
+    (typeof value === 'object' && value !== null && ('manifest' in value || 'value' in value)),
   isDerivedRow: isIndexKey,
   bodyHeldSinceMs,
   command(turn, command) {
@@ -195,6 +232,8 @@ export const mailbox: ActorKind<MailboxProtocol> = {
   notice(turn, notice) {
     if (notice.kind === 'movedOut') movedOut(turn, notice);
     else if (notice.kind === 'filed') receiveFiled(turn, notice);
+    else if (notice.kind === 'reportSubmissions') reportSubmissions(turn, notice);
+    else if (notice.kind === 'folderTouched') folderTouched(turn, notice);
     else receiveNotice(turn, notice);
   },
   timer: (turn, name) => timers.get(name)?.(turn),

@@ -7,7 +7,7 @@ import { headerFields } from '../../../mail/header-fields.ts';
 import { addressesOf } from '../../../mail/mime/addresses.ts';
 import { readRawMessage } from '../../../mail/raw-message.ts';
 import { fieldText, type SesOptions, takeSesOptions, withoutFields } from '../../../mail/ses-headers.ts';
-import type { Draft } from '../v1/draft.ts';
+import type { Draft } from '../../draft.ts';
 import { invalidRequest } from './errors.ts';
 import { type Destination, recipientsMax, recipientsOf, type HeaderList } from './shapes.ts';
 import { toEncodedWords } from '../../../mail/transfer-encoding.ts';

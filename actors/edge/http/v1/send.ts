@@ -9,17 +9,14 @@ import { errorData } from '../../../../runtime/base/errors.ts';
 import { withDeadline } from '../../../../runtime/base/waiting.ts';
 import type { Span } from '../../../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../../../runtime/observe/tracing/tracer.ts';
-import { formatDate } from '../../../mail/received.ts';
 import { parseSendTime } from '../../../mail/send-time.ts';
-import { foreignAddress } from '../../../delivery/routing/own-address.ts';
-import { authorsToOwn } from '../../../delivery/routing/redirect.ts';
-import { routeLimits, RecipientRouter } from '../../../delivery/routing/recipient-router.ts';
-import { type ReceivedLine, type Submission, type Submitted, submit } from '../../../delivery/routing/submit.ts';
+import { type Submission, type Submitted, submit } from '../../../delivery/routing/submit.ts';
 import { suppressedOf } from '../../../delivery/routing/suppression-step.ts';
+import { type Draft, foreignSender, submissionOf } from '../../draft.ts';
 import type { ApiContext, ApiEnv, Caller } from './api-context.ts';
 import { answerUnknown, messageTooLarge, notYourAddress, unsupportedMediaType } from './codes.ts';
 import type { MailSeed } from '../../../mail/compose.ts';
-import { type Draft, draftOfJson, draftOfRaw } from './draft.ts';
+import { draftOfJson, draftOfRaw } from './draft.ts';
 import { idempotencyKeyOf, once, type Sent } from './idempotency.ts';
 import { mediaTypeOf } from './json-body.ts';
 import { statusOf } from './problem.ts';
@@ -34,7 +31,6 @@ const memoryFactors: Readonly<Record<MediaType, number>> = { 'application/json':
 const jsonBytesMore = 1024 * 1024;
 /** Clients and proxies give up after a minute. */
 export const answerMsMax = 45_000;
-const lookUpMsMax = 10_000;
 
 export async function send(context: ApiContext, c: Context<ApiEnv>) {
   const { core } = context;
@@ -100,13 +96,11 @@ async function sent(context: ApiContext, c: Context<ApiEnv>, span: Span | null, 
 /** @throws {OperationError} `notYourAddress` */
 export async function requireOwnAddresses(
   context: ApiContext,
-  { principal, facts }: Caller,
+  caller: Caller,
   draft: Pick<Draft, 'authors' | 'resenders' | 'reversePath'>,
 ): Promise<void> {
-  const router = new RecipientRouter(context.core, routeLimits, { principal, timeoutMs: lookUpMsMax }, null);
-  const authors = await authorsToOwn(router, context.hostname, draft.authors, draft.resenders);
-  const foreign = await foreignAddress(router, facts.mailboxId, [...authors, draft.reversePath], facts.sendAs);
-  if (foreign !== null) throw notYourAddress(foreign, facts.address);
+  const foreign = await foreignSender(context, caller, draft, [draft.reversePath]);
+  if (foreign !== null) throw notYourAddress(foreign, caller.facts.address);
 }
 
 interface SubmitOptions {
@@ -123,44 +117,23 @@ export async function submitDraft(
   seed: MailSeed,
   { isSecured, span, fields }: SubmitOptions,
 ): Promise<Submitted> {
-  const { principal, facts } = caller;
   await requireOwnAddresses(context, caller, draft);
   const notBeforeMs = draft.sendAt === undefined ? undefined : parseSendTime(draft.sendAt, seed.atMs);
   // The Date field gives the time of sending.
   const bytes = await draft.bytes({ ...seed, atMs: Math.max(seed.atMs, notBeforeMs ?? 0) });
   if (bytes.length > context.messageBytesMax) throw messageTooLarge(context.messageBytesMax);
-  const { reversePath, smtpUtf8, stream, tags, contentHash } = draft;
   const submission: Submission = {
-    reversePath,
-    submitter: facts.accountId,
-    account: facts,
-    recipients: draft.recipients.map((address) => ({ address, notify: null, orcpt: null })),
-    bytes,
-    dsn: { ret: null, envelopeId: null },
-    smtpUtf8,
-    received: receivedBy(context, isSecured),
-    sentCopy: (draft.savesSent ?? facts.savesSent) ? { mailboxId: facts.mailboxId, folder: 'Sent' } : null,
-    signs: true,
-    stream,
-    tags,
+    ...submissionOf(context, caller, draft, bytes, isSecured),
     tracking: {
       origin: 'api',
       // The Message-ID of a composed message comes from its request. A raw message can be sent again on purpose.
-      ...(contentHash === null && { isSingleCall: true }),
+      ...(draft.contentHash === null && { isSingleCall: true }),
       ...(notBeforeMs !== undefined && { notBeforeMs }),
     },
-    ...(contentHash === null ? {} : { contentHash }),
-    principal,
     span,
     ...fields,
   };
   return await submit(context, submission);
-}
-
-/** RFC 5321 §4.4, without `from`: what stands behind the client is a person, whose address is nobody's business. */
-function receivedBy({ hostname, clock }: ApiContext, isSecured: boolean): ReceivedLine {
-  const date = formatDate(clock.nowMs());
-  return (mailId) => `Received: by ${hostname} with HTTP${isSecured ? 'S' : ''} id ${mailId};\r\n\t${date}\r\n`;
 }
 
 /** @throws {OperationError} `unsupportedMediaType` */

@@ -39,7 +39,7 @@ export function sendOnward(
   // Without a submitter, the courier rewrites a foreign reverse-path (SRS) and a report hides the target from the sender.
   // The stream is the sender's choice, and without a submitter it could mark the message as exempt from TLS policies.
   // The redirect belongs to the recipient, so the sender's tracking ends here.
-  const { tracking: _ofSender, ...envelope } = mail.envelope;
+  const { tracking: _ofSender, reportTo: _record, ...envelope } = mail.envelope;
   const leaving = { ...mail, ...outgoing, envelope: { ...withoutSubmitter(envelope), stream: null } };
   for (const { domain, recipients } of remote) {
     turn.tell(deliveryDomains.ref(domain), { kind: 'enqueue', message: leaving, recipients }, [leaving.body]);

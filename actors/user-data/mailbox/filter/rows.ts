@@ -4,6 +4,8 @@ import type { Key } from '../rows.ts';
 
 /** Exists exactly while a script is active or a vacation notice is set. */
 export const filterKey: Key = ['filter'];
+export const filterStatesKey: Key = ['filterStates'];
+export const disabledVacationKey: Key = ['disabledVacation'];
 export const scriptPrefix: Key = ['script'];
 export const scriptKey = (name: string): Key => [...scriptPrefix, name];
 /** Apart from the script's row, so that a listing or a delivery does not read the text. */
@@ -20,6 +22,8 @@ export interface FilterRow {
 }
 
 export interface ScriptRow {
+  /** Absent in rows of earlier releases, whose id follows from the name. */
+  readonly id?: string;
   readonly digest: string;
   readonly sizeBytes: number;
   readonly changedMs: number;

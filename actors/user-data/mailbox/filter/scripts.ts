@@ -8,17 +8,29 @@ import type { Turn, View } from '../../../../runtime/actor/actor.ts';
 import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { addresses } from '../../../directory/address/protocol.ts';
 import { digest } from '../../../mail/fingerprint.ts';
+import { stateMismatch } from '../emails/access.ts';
 import {
   type FilterAnswers,
   type FilterChange,
   type FilterCommand,
   type FilterQuery,
+  type FilterStates,
   scriptLimits,
+  type VacationNotice,
 } from '../filter-protocol.ts';
 import { addressesMax } from '../quota.ts';
 import { noSuchMailbox } from '../refusals.ts';
 import { type HeadRow, headKey } from '../rows.ts';
-import { filterKey, type FilterRow, scriptKey, scriptPrefix, type ScriptRow, sourceKey } from './rows.ts';
+import {
+  disabledVacationKey,
+  filterKey,
+  filterStatesKey,
+  type FilterRow,
+  scriptKey,
+  scriptPrefix,
+  type ScriptRow,
+  sourceKey,
+} from './rows.ts';
 
 type Command<Kind> = FilterCommand & { readonly kind: Kind };
 type Query<Kind> = FilterQuery & { readonly kind: Kind };
@@ -28,58 +40,74 @@ const { scriptsMax, nameCharactersMax } = scriptLimits;
 const scriptName = new RegExp(`^[^\\p{Cc}\\p{Cs}\\p{Zl}\\p{Zp}]{1,${nameCharactersMax}}$`, 'u');
 const unfiltered: FilterRow = { active: null, vacation: null };
 
-export function putScript(turn: Turn, { name, source, activates }: Command<'putScript'>): FilterChange {
+export function putScript(turn: Turn, { name, source, activates, ifInState }: Command<'putScript'>): FilterChange {
   const state = stateOf(turn);
+  const changed = advance(turn, 'scripts', ifInState);
   if (!scriptName.test(name)) throw badScriptName();
-  const isNew = turn.get(scriptKey(name)) === undefined;
-  if (isNew && turn.range({ prefix: scriptPrefix, limit: scriptsMax }).length >= scriptsMax) throw tooManyScripts();
-  const row: ScriptRow = { digest: digest([source]), sizeBytes: Buffer.byteLength(source), changedMs: turn.nowMs };
+  const old = turn.get<ScriptRow>(scriptKey(name));
+  if (old === undefined && turn.range({ prefix: scriptPrefix, limit: scriptsMax }).length >= scriptsMax)
+    throw tooManyScripts();
+  const id = old === undefined ? turn.newId() : idOf(name, old);
+  const row: ScriptRow = { id, digest: digest([source]), sizeBytes: Buffer.byteLength(source), changedMs: turn.nowMs };
   turn.put(scriptKey(name), row);
   turn.put(sourceKey(name), source);
-  return activates ? saveState(turn, { ...state, active: name }) : { newlyFiltered: [] };
+  return { ...changed, ...(activates ? saveState(turn, { ...state, active: name }) : { newlyFiltered: [] }) };
 }
 
-export function activateScript(turn: Turn, { name }: Command<'activateScript'>): FilterChange {
+export function activateScript(turn: Turn, { name, ifInState }: Command<'activateScript'>): FilterChange {
   const state = stateOf(turn);
+  const changed = advance(turn, 'scripts', ifInState);
   if (name !== null) scriptOf(turn, name);
-  return saveState(turn, { ...state, active: name });
+  return { ...changed, ...saveState(turn, { ...state, active: name }) };
 }
 
-export function removeScript(turn: Turn, { name }: Command<'removeScript'>): Record<string, never> {
-  if (stateOf(turn).active === name) throw scriptActive(name);
+export function removeScript(turn: Turn, { name, ifInState }: Command<'removeScript'>): FilterAnswers['removeScript'] {
+  const { active } = stateOf(turn);
+  const changed = advance(turn, 'scripts', ifInState);
+  if (active === name) throw scriptActive(name);
   scriptOf(turn, name);
   turn.delete(scriptKey(name));
   turn.delete(sourceKey(name));
-  return {};
+  return changed;
 }
 
-export function renameScript(turn: Turn, { name, to }: Command<'renameScript'>): Record<string, never> {
+export function renameScript(
+  turn: Turn,
+  { name, to, ifInState }: Command<'renameScript'>,
+): FilterAnswers['renameScript'] {
   const state = stateOf(turn);
+  const changed = advance(turn, 'scripts', ifInState);
   const row = scriptOf(turn, name);
   if (!scriptName.test(to)) throw badScriptName();
   if (turn.get(scriptKey(to)) !== undefined) throw scriptExists(to);
-  turn.put(scriptKey(to), row);
+  turn.put(scriptKey(to), { ...row, id: idOf(name, row) } satisfies ScriptRow);
   turn.put(sourceKey(to), sourceOf(turn, name));
   turn.delete(scriptKey(name));
   turn.delete(sourceKey(name));
   if (state.active === name) saveState(turn, { ...state, active: to });
-  return {};
+  return changed;
 }
 
-export function setVacation(turn: Turn, { vacation }: Command<'setVacation'>): FilterChange {
-  return saveState(turn, { ...stateOf(turn), vacation });
+export function setVacation(turn: Turn, { vacation, disabled, ifInState }: Command<'setVacation'>): FilterChange {
+  const state = stateOf(turn);
+  const changed = advance(turn, 'vacation', ifInState);
+  if (disabled === undefined) turn.delete(disabledVacationKey);
+  else turn.put(disabledVacationKey, disabled);
+  return { ...changed, ...saveState(turn, { ...state, vacation }) };
 }
 
-export function scripts(view: View): FilterAnswers['scripts'] {
+export const filterStates = (view: View): FilterStates =>
+  view.get<FilterStates>(filterStatesKey) ?? { scripts: '0', vacation: '0' };
+
+export function scripts(view: View, { withIds }: Query<'scripts'>): FilterAnswers['scripts'] {
   const { active } = stateOf(view);
-  return view
-    .range<ScriptRow>({ prefix: scriptPrefix, limit: scriptsMax })
-    .map(({ key, value: { sizeBytes, changedMs } }) => ({
-      name: String(key[1]),
-      isActive: key[1] === active,
-      sizeBytes,
-      changedMs,
-    }));
+  return view.range<ScriptRow>({ prefix: scriptPrefix, limit: scriptsMax }).map(({ key, value: row }) => ({
+    name: String(key[1]),
+    isActive: key[1] === active,
+    sizeBytes: row.sizeBytes,
+    changedMs: row.changedMs,
+    ...(withIds && { id: idOf(String(key[1]), row), digest: row.digest }),
+  }));
 }
 
 export function scriptsDigest(view: View): string {
@@ -94,12 +122,14 @@ export function script(view: View, { name }: Query<'script'>): FilterAnswers['sc
 }
 
 /** Never refuses: the delivery that follows reports a missing mailbox. */
-export function filter(view: View, { knownDigest }: Query<'filter'>): FilterAnswers['filter'] {
+export function filter(view: View, { knownDigest, withDisabled }: Query<'filter'>): FilterAnswers['filter'] {
   const { active: name, vacation } = view.get<FilterRow>(filterKey) ?? unfiltered;
+  const disabled = withDisabled && view.get<VacationNotice>(disabledVacationKey);
+  const notices = { vacation, ...(disabled && { disabled }) };
   const row = name === null ? undefined : view.get<ScriptRow>(scriptKey(name));
-  if (name === null || row === undefined) return { script: null, vacation };
+  if (name === null || row === undefined) return { script: null, ...notices };
   const source = row.digest === knownDigest ? null : sourceOf(view, name);
-  return { script: { name, digest: row.digest, source }, vacation };
+  return { script: { name, digest: row.digest, source }, ...notices };
 }
 
 export const isFiltered = (view: View): boolean => view.get(filterKey) !== undefined;
@@ -120,6 +150,23 @@ function stateOf(view: View): FilterRow {
   if (view.get<HeadRow>(headKey)?.isPurging !== false) throw noSuchMailbox();
   return view.get<FilterRow>(filterKey) ?? unfiltered;
 }
+
+/** A state is a new id and not a count, so that none is issued twice after a restore. @throws {OperationError} `stateMismatch` */
+function advance(
+  turn: Turn,
+  part: keyof FilterStates,
+  ifInState: FilterCommand['ifInState'],
+): Pick<FilterChange, 'states'> {
+  const before = filterStates(turn);
+  const [oldState, newState] = [before[part], turn.newId()];
+  if (ifInState != null && ifInState !== oldState) throw stateMismatch();
+  turn.put(filterStatesKey, { ...before, [part]: newState });
+  // Writing the head notifies the sessions that follow the mailbox.
+  turn.put(headKey, turn.get<HeadRow>(headKey));
+  return ifInState === undefined ? {} : { states: { oldState, newState } };
+}
+
+const idOf = (name: string, { id }: ScriptRow): string => id ?? digest([name]).slice(0, 22);
 
 function saveState(turn: Turn, state: FilterRow): FilterChange {
   const wasOn = isFiltered(turn);
