@@ -7,12 +7,13 @@
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { rowsAsked } from './bulk.ts';
+import { setSpecialUse } from './emails/folder-changes.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
 import { folderNamed, parseSpecialUse } from './folders.ts';
 import { addMessage } from './messages.ts';
-import { countFolderChange, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
+import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import {
   type MailboxAnswers,
   type MailboxCommand,
@@ -26,7 +27,6 @@ import {
   contentKeyOf,
   type FeedRow,
   feedKey,
-  inboxId,
   keptIdOf,
   keptKey,
   type KeptRow,
@@ -34,7 +34,7 @@ import {
   type MessageRow,
   sizeOf,
 } from './rows.ts';
-import { chosenSubscription, subscribe } from './subscriptions.ts';
+import { chosenSubscription, isSubscribedByDefault, subscribe } from './subscriptions.ts';
 import { findThread } from './threads.ts';
 import { findSpecialFolder, pathOf, subscribedFolder } from './target-folders.ts';
 
@@ -68,9 +68,7 @@ function restoreUse(box: OpenMailbox, folder: OpenFolder, use: string | null): v
   if (use === null || folder.row.specialUse !== null) return;
   // Delivery prefers the default name, so this folder would draw new mail away from the one that clients know.
   if (defaultFolders.get(pathOf(box, folder)) === use && findSpecialFolder(box, use) !== null) return;
-  folder.row.specialUse = use;
-  countFolderChange(box.head);
-  box.changed(folder);
+  setSpecialUse(box, folder, use);
 }
 
 export function restoreFolder(
@@ -82,7 +80,7 @@ export function restoreFolder(
   const folder = isSubscribed ? subscribedFolder(box, name) : folderNamed(box, name);
   restoreUse(box, folder, parseSpecialUse(specialUse));
   box.save();
-  const byDefault = folder.id === inboxId || folder.row.specialUse !== null;
+  const byDefault = isSubscribedByDefault(folder.id, folder.row);
   const chosen = chosenSubscription(turn, name);
   if ((isAdded || chosen === null) && (chosen ?? byDefault) !== isSubscribed) {
     try {

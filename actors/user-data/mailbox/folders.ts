@@ -7,6 +7,7 @@
  */
 import type { Turn } from '../../../runtime/actor/actor.ts';
 import { messagesPerTurnMax, rowBytes, rowsKept, runBulk } from './bulk.ts';
+import { rememberGone, touchAll, touchWithPeers } from './emails/folder-changes.ts';
 import { childOf, depthMax, foldName, fullNameOf, parseFolderName } from './folder-names.ts';
 import { freshUidValidity, renewIfShared } from './kept-uids.ts';
 import { removeMessage } from './messages.ts';
@@ -31,7 +32,16 @@ type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 /** One query lists them all. */
 const foldersMax = 10_000;
 /** RFC 6154 §2 and RFC 8457 §4. */
-const specialUses = ['\\All', '\\Archive', '\\Drafts', '\\Flagged', '\\Important', '\\Junk', '\\Sent', '\\Trash'];
+export const specialUses = [
+  '\\All',
+  '\\Archive',
+  '\\Drafts',
+  '\\Flagged',
+  '\\Important',
+  '\\Junk',
+  '\\Sent',
+  '\\Trash',
+];
 
 export const sweepTimer = 'sweep';
 
@@ -73,7 +83,7 @@ export function newFolder(box: OpenMailbox, parentId: FolderId, name: string, sp
   countFolderChange(head);
   const id = head.nextFolderId++;
   turn.put(folderNameKey(parentId, foldName(name)), id);
-  return box.addFolder(id, {
+  const folder = box.addFolder(id, {
     parentId,
     name,
     uidValidity: freshUidValidity(box),
@@ -86,6 +96,9 @@ export function newFolder(box: OpenMailbox, parentId: FolderId, name: string, sp
     specialUse,
     isGone: false,
   });
+  touchWithPeers(box, folder);
+  if (folder.row.changedModSeq !== undefined) folder.row.createdModSeq = folder.row.changedModSeq;
+  return folder;
 }
 
 export function renameFolder(turn: Turn, { folderId, name }: Command<'renameFolder'>): Record<string, never> {
@@ -97,19 +110,29 @@ export function renameFolder(turn: Turn, { folderId, name }: Command<'renameFold
   const own = parts.at(-1) as string;
   const there = childOf(turn, parentId, own);
   if (there !== null && there !== folderId) throw folderExists();
-  const levels = levelsOf(turn, folderId);
-  if (parts.length - 1 + levels.length > depthMax) {
-    throw badFolderName(`its subfolders would be more than ${depthMax} levels deep`);
-  }
   turn.delete(folderNameKey(folder.row.parentId, foldName(folder.row.name)));
   turn.put(folderNameKey(parentId, foldName(own)), folderId);
   folder.row.parentId = parentId;
   folder.row.name = own;
+  finishMove(box, folder, parts.length - 1);
+  box.save();
+  return {};
+}
+
+/**
+ * Call it when a folder has its new name and parent. Leaves `save` to the caller.
+ * @param depth the number of folders above it
+ */
+export function finishMove(box: OpenMailbox, folder: OpenFolder, depth: number): void {
+  const levels = levelsOf(box.turn, folder.id);
+  if (depth + levels.length > depthMax)
+    throw badFolderName(`its subfolders would be more than ${depthMax} levels deep`);
   countFolderChange(box.head);
   if (box.head.hasAdoptedUids === true) for (const id of levels.flat()) renewIfShared(box, id);
   box.changed(folder);
-  box.save();
-  return {};
+  touchWithPeers(box, folder);
+  // Subscriptions go by full name, and the nearest parent that another account sees may be a new one.
+  touchAll(box, levels.slice(1).flat());
 }
 
 export function deleteFolder(
@@ -122,7 +145,9 @@ export function deleteFolder(
   // RFC 9051 §6.3.5 leaves the choice; without them the names below would hang in the air.
   if (turn.range({ prefix: ['fn', folderId], limit: 1 }).length > 0) throw folderHasChildren();
   turn.delete(folderNameKey(folder.row.parentId, foldName(folder.row.name)));
-  forgetFolderMetadata(box, folderId, grants(turn));
+  const granted = grants(turn);
+  rememberGone(box, folder, granted);
+  forgetFolderMetadata(box, folderId, granted);
   forgetRights(turn, folderId);
   countFolderChange(box.head);
   if (folder.row.messages === 0) {
@@ -173,7 +198,7 @@ function makeParents(box: OpenMailbox, parts: readonly string[], renamed?: Folde
 }
 
 /** The folder and its subfolders, by level. Stops one level beyond the depth limit. */
-function levelsOf(turn: Turn, folderId: FolderId): readonly (readonly FolderId[])[] {
+export function levelsOf(turn: Turn, folderId: FolderId): readonly (readonly FolderId[])[] {
   const levels = [[folderId]];
   while (levels.length <= depthMax) {
     const below: FolderId[] = [];

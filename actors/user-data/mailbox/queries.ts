@@ -43,9 +43,7 @@ export function folders(view: View): readonly Folder[] {
     if (!value.isGone) rows.set(Number(key[1]), value);
   }
   const names = fullNames(rows);
-  const list: Folder[] = [...rows].map(([folderId, { parentId: _above, isGone: _gone, keptUids: _kept, ...row }]) => {
-    return { ...row, folderId, name: names.get(folderId) as string };
-  });
+  const list = [...rows].map(([folderId, row]) => answerFor(folderId, names.get(folderId)!, row));
   const order = (folder: Folder): string => (folder.folderId === inboxId ? '' : folder.name);
   return list.sort((a, b) => (order(a) < order(b) ? -1 : 1));
 }
@@ -59,8 +57,12 @@ export function folderOf(view: View, name: string): Folder | null {
   for (let above = found.parentId; above !== rootId; above = rows.get(above)!.parentId) {
     rows.set(above, view.get<FolderRow>(folderKey(above))!);
   }
-  const { parentId: _above, isGone: _gone, keptUids: _kept, ...row } = found;
-  return { ...row, folderId, name: fullNames(rows).get(folderId) as string };
+  return answerFor(folderId, fullNames(rows).get(folderId)!, found);
+}
+
+function answerFor(folderId: FolderId, name: string, row: FolderRow): Folder {
+  const { uidValidity, uidNext, highestModSeq, messages, unseen, sizeBytes, specialUse } = row;
+  return { name, uidValidity, uidNext, highestModSeq, messages, unseen, sizeBytes, specialUse, folderId };
 }
 
 export function messages(view: View, { folderId, afterUid, limit }: Query<'messages'>): readonly Message[] {

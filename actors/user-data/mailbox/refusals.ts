@@ -24,6 +24,26 @@ export const folderHasChildren = (): OperationError =>
 export const badFolderName = (what: string): OperationError =>
   refused('badFolderName', `Invalid folder name: ${what}.`);
 
+export const badFolderParent = (what: string): OperationError =>
+  refused('badFolderParent', `Invalid parent folder: ${what}.`);
+
+export const badRole = (what: string): OperationError => refused('badRole', `Invalid role: ${what}.`);
+
+export const folderHasEmails = (): OperationError =>
+  refused('folderHasEmails', { problem: 'The folder has emails.', fix: 'move or delete them first.' });
+
+export const tooManySubfolders = (max: number): OperationError =>
+  refused('tooManySubfolders', {
+    problem: `JMAP can rename or move at most ${max} folders at once, including subfolders.`,
+    fix: 'move some of the subfolders first, or use IMAP.',
+  });
+
+export const notPermitted = (): OperationError =>
+  refused('notPermitted', {
+    problem: 'You lack the rights for this change.',
+    fix: 'ask the owner of the mailbox for them.',
+  });
+
 /** RFC 9051 §6.3.5: an error; RFC 9051 §6.3.6 would empty INBOX into the new name, which is never what was meant. */
 export const inboxStays = (): OperationError =>
   refused('inboxStays', {

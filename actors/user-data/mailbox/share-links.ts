@@ -1,11 +1,11 @@
 /** The other mailboxes in which the owner of this one may have rights, and the owner's subscriptions there. */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
-import { countFolderChange, openMailbox } from './open-mailbox.ts';
-import type { MailboxAnswers, MailboxCommand, ShareLink } from './protocol.ts';
+import { countFolderChange, findMailbox, openMailbox } from './open-mailbox.ts';
+import { type FolderId, type MailboxAnswers, type MailboxCommand, mailboxes, type ShareLink } from './protocol.ts';
 import { folders } from './queries.ts';
 import { badId, tooManyShares, tooManySubscriptions } from './refusals.ts';
-import { type Key, shareKey, type ShareRow } from './rows.ts';
+import { type HeadRow, headKey, type Key, shareKey, type ShareRow } from './rows.ts';
 import { subscriptionsAmong } from './subscriptions.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
@@ -47,8 +47,23 @@ export function subscribeShared(turn: Turn, command: Command<'subscribeShared'>)
   const unsubscribed = [...link.unsubscribed.filter((id) => id !== folderId), ...(isSubscribed ? [] : [folderId])];
   if (unsubscribed.length > unsubscribedMax) throw tooManySubscriptions();
   turn.put(keyOf(mailboxId), { ...link, unsubscribed } satisfies ShareRow);
+  // A prepared mailbox proves that all nodes know the notice.
+  if (link.unsubscribed.includes(folderId) === isSubscribed && turn.get<HeadRow>(headKey)!.emails !== undefined)
+    turn.tell(mailboxes.ref(mailboxId), { kind: 'folderTouched', folderId });
   return {};
 }
+
+/** JMAP shows the subscription of another account as a property of the folder, so the state of the folders must change. */
+export function folderTouched(turn: Turn, { folderId }: { readonly folderId: FolderId }): void {
+  const box = findMailbox(turn);
+  const folder = box?.folderOrRemains(folderId);
+  if (box === null || folder == null || folder.row.isGone) return;
+  box.touchFolder(folder);
+  box.save();
+}
+
+export const unsubscribedShared = (view: View, { mailboxId }: { readonly mailboxId: string }): readonly FolderId[] =>
+  view.get<ShareRow>(keyOf(mailboxId))?.unsubscribed ?? [];
 
 function links(view: View): readonly ShareLink[] {
   const rows = view.range<ShareRow>({ prefix: ['share'], limit: sharesMax });

@@ -6,6 +6,7 @@
  */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { append } from './deliver.ts';
+import { setSpecialUse, touchWithPeers } from './emails/folder-changes.ts';
 import { combineFlags, flagsMax, normaliseFlags } from './flag-names.ts';
 import { fullNameOf, parseFolderName } from './folder-names.ts';
 import { folderNamed, parseSpecialUse } from './folders.ts';
@@ -49,14 +50,12 @@ function linkNewFolder(box: OpenMailbox, { name, specialUse, specialUseHolder }:
   // Clients know the folder by the source's spelling, such as "SENT" for the default folder "Sent".
   if (folder.row.uidNext === 1) folder.row.name = parseFolderName(name).at(-1) as string;
   box.changed(folder);
+  touchWithPeers(box, folder);
   countFolderChange(box.head);
   const holder = specialUseHolder === null ? null : box.folderOrRemains(specialUseHolder);
   if (specialUse === null || (holder !== null && holder.row.messages > 0)) return folder;
-  if (holder !== null) {
-    holder.row.specialUse = null;
-    box.changed(holder);
-  }
-  folder.row.specialUse = parseSpecialUse(specialUse);
+  if (holder !== null) setSpecialUse(box, holder, null);
+  setSpecialUse(box, folder, parseSpecialUse(specialUse));
   return folder;
 }
 

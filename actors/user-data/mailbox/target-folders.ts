@@ -4,26 +4,21 @@
  * A special folder is found by its use (RFC 6154), because users rename it. A new folder is subscribed, because many clients show
  * no others. All functions leave `save` to the caller.
  */
+import { foldersWithUse, setSpecialUse } from './emails/folder-changes.ts';
 import { findFolder } from './folder-names.ts';
 import { folderNamed } from './folders.ts';
-import { countFolderChange, type OpenFolder, type OpenMailbox } from './open-mailbox.ts';
-import { type FolderRow, inboxId, rootId } from './rows.ts';
-import { chosenSubscription, subscribeIfPossible } from './subscriptions.ts';
-
-/** A search through the folders leaves this many reads to the rest of the turn. */
-const rowsReserved = 5_000;
+import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
+import { rootId } from './rows.ts';
+import { chosenSubscription, isSubscribedByDefault, subscribeIfPossible } from './subscriptions.ts';
 
 /** Returns null if no folder has the use. The head remembers the result, so that only the first call reads all folders. */
 export function findSpecialFolder(box: OpenMailbox, use: string): OpenFolder | null {
-  const { turn, head } = box;
-  const hasUse = (row: FolderRow): boolean => row.specialUse === use && !row.isGone;
+  const { head } = box;
   const knownId = head.specialFolders?.[use];
   const known = knownId === undefined ? null : box.folderOrRemains(knownId);
-  if (known !== null && hasUse(known.row)) return known;
-  const rows = turn.range<FolderRow>({ prefix: ['f'], limit: Math.max(1, turn.rowsLeft - rowsReserved) });
-  const found = rows.find(({ value }) => hasUse(value));
-  if (found === undefined) return null;
-  const folderId = Number(found.key[1]);
+  if (known?.row.specialUse === use && !known.row.isGone) return known;
+  const [folderId] = foldersWithUse(box, use);
+  if (folderId === undefined) return null;
   head.specialFolders = { ...head.specialFolders, [use]: folderId };
   return box.folder(folderId);
 }
@@ -35,9 +30,7 @@ export function specialFolder(box: OpenMailbox, use: string, name: string): Open
   const found = named?.row.specialUse === use ? named : findSpecialFolder(box, use);
   if (found !== null) return found;
   const folder = named ?? subscribedFolder(box, name);
-  if (folder.row.specialUse === null) countFolderChange(box.head);
-  folder.row.specialUse ??= use;
-  box.changed(folder);
+  if (folder.row.specialUse === null) setSpecialUse(box, folder, use);
   box.head.specialFolders = { ...box.head.specialFolders, [use]: folder.id };
   return folder;
 }
@@ -50,8 +43,9 @@ export function subscribedFolder(box: OpenMailbox, name: string): OpenFolder {
   const firstNewId = box.head.nextFolderId;
   const folder = folderNamed(box, name);
   for (let id = firstNewId; id < box.head.nextFolderId; id++) subscribeIfPossible(box, pathOf(box, box.folder(id)));
-  const isSettled = folder.id >= firstNewId || folder.id === inboxId || folder.row.specialUse !== null;
-  if (!isSettled && chosenSubscription(box.turn, name) === null) subscribeIfPossible(box, pathOf(box, folder));
+  const isSettled = folder.id >= firstNewId || isSubscribedByDefault(folder.id, folder.row);
+  if (!isSettled && chosenSubscription(box.turn, name) === null && subscribeIfPossible(box, pathOf(box, folder)))
+    box.touchFolder(folder);
   return folder;
 }
 
