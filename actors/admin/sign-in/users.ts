@@ -55,7 +55,7 @@ export async function userOf(
   return { subject, name, roles, permissions, domains, stamp, isFromProvider: source === 'oidc', facts: null };
 }
 
-async function accountUser(core: CoreApi, subject: Subject): Promise<User | null> {
+export async function accountUser(core: CoreApi, subject: Subject): Promise<User | null> {
   const ref = accounts.ref(subject.id);
   const [facts, credentials] = await Promise.all([
     core.query(ref, { kind: 'facts' }, signInOptions),

@@ -1,0 +1,198 @@
+/**
+ * Serves one push subscription: sends its verification code once, then its changes, and destroys it when it has ended.
+ *
+ * The expiry and the credential are checked before every request. Changes that wait are merged into the next request.
+ */
+import type { HeldLease } from '../../../../runtime/actor/lease-runner.ts';
+import { timeRangeOf } from '../../../../runtime/base/clock.ts';
+import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import { backoffMs } from '../../../../runtime/base/waiting.ts';
+import type { Logger } from '../../../../runtime/observe/logger.ts';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import type { Permits } from '../../../../runtime/threads/fair-permits.ts';
+import { accountUser } from '../../../admin/sign-in/users.ts';
+import type { LiveSettings } from '../../../base/live-settings.ts';
+import { accounts, bearerCredentialId } from '../../../directory/account/protocol.ts';
+import { blockedUser, signInOf } from '../../../directory/sign-in/protocol.ts';
+import { pushSubscriptions, type Subscription } from '../../../user-data/push-subscriptions/protocol.ts';
+import type { FollowerOptions, StateFollower } from './follower.ts';
+import type { PushPoster } from './poster.ts';
+import { pushNetworksKey } from './settings.ts';
+import { changesBetween, knownTypes, pushStateOf, type States, statesKnownAt } from './states.ts';
+import { plaintextBytesMax } from './web-push.ts';
+
+/** What the receivers share while this node holds the lease. */
+export interface Sending extends FollowerOptions {
+  readonly log: Pick<Logger, 'info'>;
+  readonly lease: HeldLease;
+  readonly follower: StateFollower;
+  readonly poster: PushPoster;
+  readonly permits: Permits;
+  readonly settings: LiveSettings;
+  /** The push states that the next report stores. */
+  readonly unreported: Map<Receiver, string>;
+  subscriptionCountOf(accountId: string): number;
+}
+
+export const senderOptions = { principal: { kind: 'node', id: 'push' }, timeoutMs: 4_000 } as const;
+
+/** RFC 8620 §8.6: all subscriptions of an account together get one request in this time, on average. */
+const accountIntervalMs = 500;
+const retryMs = { first: 5_000, max: hourMs } as const;
+const unavailableMs = 2_000;
+const unverifiedMsMax = dayMs;
+
+export class Receiver {
+  #subscription: Subscription;
+  readonly #sending: Sending;
+  readonly #unfollow: () => void;
+  #states: States | null = null;
+  /** What the client has been told. */
+  #known: States | null = null;
+  #failures = 0;
+  #notBeforeMs = -Infinity;
+  #isCheckDue = true;
+  #isBusy = false;
+  #isStopped = false;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(sending: Sending, subscription: Subscription) {
+    this.#sending = sending;
+    this.#subscription = subscription;
+    this.#unfollow = sending.follower.follow(subscription, (states) => {
+      this.#states = states;
+      const { pushState } = this.#subscription;
+      if (pushState !== null) this.#known ??= statesKnownAt(pushState, states);
+      this.#schedule();
+    });
+  }
+
+  get subscription(): Subscription {
+    return this.#subscription;
+  }
+
+  /** Checks soon whether the subscription has ended, or has something to send. */
+  check(subscription: Subscription = this.#subscription): void {
+    this.#subscription = subscription;
+    this.#isCheckDue = true;
+    this.#schedule();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer?.();
+    this.#unfollow();
+  }
+
+  #changes(): States | null {
+    const { isVerified, types } = this.#subscription;
+    if (!isVerified || this.#known === null || this.#states === null) return null;
+    return changesBetween(this.#known, this.#states, knownTypes(types));
+  }
+
+  #schedule(): void {
+    if (this.#isBusy || this.#isStopped) return;
+    const { clock, permits, bug } = this.#sending;
+    const hasMessage = this.#known === null ? this.#states !== null : this.#changes() !== null;
+    const waitMs = this.#notBeforeMs - clock.monotonicMs();
+    this.#cancelTimer?.();
+    if (!this.#isCheckDue && !hasMessage) return;
+    if (!this.#isCheckDue && waitMs > 0) {
+      this.#cancelTimer = clock.after(waitMs, () => this.#schedule());
+      return;
+    }
+    this.#isBusy = true;
+    permits.request(this.#subscription.accountId, (release) => {
+      const finish = (): void => {
+        this.#isBusy = false;
+        release!();
+        this.#schedule();
+      };
+      this.#step().then(finish, (error: unknown) => {
+        if (!(error instanceof OperationError)) bug('JMAP push subscription', error);
+        this.#isCheckDue = false;
+        this.#pause(error instanceof OperationError ? unavailableMs : retryMs.max);
+        finish();
+      });
+    });
+  }
+
+  #pause(delayMs: number): void {
+    this.#notBeforeMs = Math.max(this.#notBeforeMs, this.#sending.clock.monotonicMs() + delayMs);
+  }
+
+  async #step(): Promise<void> {
+    if (this.#isStopped) return;
+    const { core, clock } = this.#sending;
+    const { accountId, id, createdMs, expiresMs, isVerified, verificationCode } = this.#subscription;
+    this.#isCheckDue = false;
+    const isValid = await hasValidCredential(core, this.#subscription);
+    const { earliestMs, latestMs } = timeRangeOf(clock);
+    const endMs = Math.min(expiresMs ?? Infinity, isVerified ? Infinity : createdMs + unverifiedMsMax);
+    // A credential can also seem expired by a wrong clock, so nothing is destroyed while the time is in doubt.
+    if (!isValid || endMs <= latestMs)
+      return earliestMs === latestMs ? await this.#destroy() : this.#pause(retryMs.first);
+    const states = this.#states;
+    if (states === null || clock.monotonicMs() < this.#notBeforeMs) return;
+    if (this.#known !== null) return await this.#sendChanges(this.#known, states);
+    const command = { kind: 'beginVerification', accountId, id, pushState: pushStateOf(states) } as const;
+    const isFirst = await core.ask(pushSubscriptions, command, senderOptions);
+    this.#known = isFirst ? states : {};
+    if (isFirst) await this.#post({ '@type': 'PushVerification', pushSubscriptionId: id, verificationCode }, true);
+  }
+
+  async #sendChanges(known: States, states: States): Promise<void> {
+    const all = Object.entries(this.#changes() ?? {});
+    if (all.length === 0) return;
+    // Many shared accounts need several messages. The margin covers the outer object.
+    let bytes = 100;
+    const fitting = all.filter((entry) => (bytes += JSON.stringify(entry).length) <= plaintextBytesMax);
+    const isUrgent = fitting.some(([, types]) => 'EmailDelivery' in types);
+    if (!(await this.#post({ '@type': 'StateChange', changed: Object.fromEntries(fitting) }, isUrgent))) return;
+    const sent = Object.fromEntries(fitting.map(([accountId]) => [accountId, states[accountId]!]));
+    this.#known = fitting.length === all.length ? states : { ...known, ...sent };
+    this.#sending.unreported.set(this, pushStateOf(this.#known));
+  }
+
+  /** Returns true if the push service has accepted the message. */
+  async #post(message: object, isUrgent: boolean): Promise<boolean> {
+    const { core, log, lease, poster, settings } = this.#sending;
+    const { accountId, url } = this.#subscription;
+    if (this.#isStopped || !lease.isHeld) {
+      this.#pause(unavailableMs);
+      return false;
+    }
+    const networks = settings.read(pushNetworksKey);
+    const outcome = await poster.post(this.#subscription, JSON.stringify(message), isUrgent, networks);
+    core.count('ringpost_jmap_push_requests_total', { result: outcome.result }, 1);
+    this.#pause(accountIntervalMs * this.#sending.subscriptionCountOf(accountId));
+    if (outcome.result === 'failed') {
+      if (this.#failures === 0)
+        log.info({ accountId, host: new URL(url).host, reason: outcome.reason }, 'a JMAP push failed');
+      this.#pause(Math.max(backoffMs(retryMs.first, this.#failures++, retryMs.max), Math.min(outcome.waitMs, dayMs)));
+    } else if (outcome.result === 'gone') await this.#destroy();
+    else this.#failures = 0;
+    return outcome.result === 'accepted';
+  }
+
+  async #destroy(): Promise<void> {
+    const { accountId, id } = this.#subscription;
+    await this.#sending.core.ask(pushSubscriptions, { kind: 'remove', accountId, id }, senderOptions);
+    this.stop();
+  }
+}
+
+async function hasValidCredential(core: CoreApi, { accountId, credential }: Subscription): Promise<boolean> {
+  const subject = { realm: 'account', id: accountId } as const;
+  if (credential.kind === 'credential' && credential.id !== bearerCredentialId) {
+    const query = { kind: 'credential', credentialId: credential.id } as const;
+    return (await core.query(accounts.ref(accountId), query, senderOptions)) !== null;
+  }
+  const user = await accountUser(core, subject);
+  if (user === null) return false;
+  if (credential.kind === 'credential')
+    return (await core.query(signInOf(subject), { kind: 'identity' }, senderOptions))?.user !== blockedUser;
+  const sessions = await core.query(signInOf(subject), { kind: 'sessions' }, senderOptions);
+  return sessions.some(({ id, stamp }) => id === credential.id && stamp === user.stamp);
+}

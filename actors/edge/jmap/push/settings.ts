@@ -1,0 +1,39 @@
+/** The setting and the metrics of push subscriptions. */
+import { formatNetwork, networkMatcher, parseNetwork } from '../../../../runtime/base/ip-networks.ts';
+import { isPublicAddress } from '../../../../runtime/http/public-address.ts';
+import type { MetricTable } from '../../../../runtime/observe/metric-table.ts';
+import { orNone, permission, type SettingTable } from '../../../base/setting-kinds.ts';
+
+export const pushNetworksKey = 'jmap.pushNetworks';
+
+export const pushSettings: SettingTable = {
+  [pushNetworksKey]: {
+    is: orNone('IP addresses or networks, such as 10.0.0.5 or 192.168.1.0/24', (text) => {
+      const networks = (text.match(/[^\s,]+/g) ?? []).map(parseNetwork);
+      return networks.every((network) => network !== null) ? networks.map(formatNetwork).join(' ') : null;
+    }),
+    byDefault: '',
+    does:
+      'The private addresses to which JMAP push subscriptions may send, for a push service of your own. Every mail user can ' +
+      'then make the cluster send HTTPS requests to any port of them. Public addresses are always allowed.',
+    permission,
+  },
+};
+
+/** Returns the test for the addresses that receive pushes. @param networks the value of the setting */
+export function pushAddressTest(networks: string): (address: string) => boolean {
+  const isListed = networkMatcher(networks.split(' '));
+  return (address) => isPublicAddress(address) || isListed(address);
+}
+
+export const pushMetrics = {
+  counters: {
+    ringpost_jmap_push_requests_total: {
+      help: 'Requests to the URLs of JMAP push subscriptions, by result: accepted, failed or gone (status 404 or 410).',
+      label: 'result',
+      values: ['accepted', 'failed', 'gone'],
+    },
+  },
+  histograms: {},
+  gauges: {},
+} as const satisfies MetricTable;

@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict';
+import { on, once } from 'node:events';
+import { after, test, type TestContext } from 'node:test';
+import fc from 'fast-check';
+import { WebSocket } from 'ws';
+import { accounts } from '../../../../../../actors/directory/account/protocol.ts';
+import { parseEventSource, serveEventSource } from '../../../../../../actors/edge/http/jmap/push/event-source.ts';
+import { streamsPerAccountMax } from '../../../../../../actors/edge/http/jmap/push/routes.ts';
+import { PushStream } from '../../../../../../actors/edge/http/jmap/push/stream.ts';
+import type { States } from '../../../../../../actors/edge/jmap/push/states.ts';
+import { updatesTopicOf } from '../../../../../../actors/user-data/mailbox/protocol.ts';
+import { FakeClock } from '../../../../../support/fake-clock.ts';
+import { until } from '../../../../../support/smtp-until.ts';
+import { echo, httpWorld } from '../http-world.ts';
+
+const world = await httpWorld();
+const cy = await world.addLogin('cy@example.org');
+after(() => world.stop());
+
+const emailState = async (): Promise<string> => (await cy.call('Email/get', { ids: [] })).state;
+
+async function deliver(): Promise<void> {
+  await cy.append();
+  world.publish(updatesTopicOf(cy.caller.facts.mailboxId), true);
+}
+
+const events = (query: string, headers: object = cy.auth) =>
+  fetch(`${world.base}/jmap/events?${query}`, { headers: { ...headers } });
+
+async function connect(t: TestContext, headers: object = cy.auth, protocol = 'jmap') {
+  const ws = new WebSocket(`${world.base}/jmap/ws`, protocol, { headers: { ...headers } });
+  const messages = on(ws, 'message');
+  await once(ws, 'open');
+  t.after(() => ws.terminate());
+  const send = (message: object): void => ws.send(JSON.stringify(message));
+  const next = async (): Promise<any> => JSON.parse(String((await messages.next()).value[0]));
+  const closed = async (): Promise<number> => (await once(ws, 'close'))[0];
+  return { ws, send, next, closed, request: (id = 'r') => (send({ '@type': 'Request', id, ...echo }), next()) };
+}
+
+test('an event source sends the chosen types, and with Last-Event-ID what was missed', async () => {
+  const query = 'types=Email,Todo&closeafter=state&ping=0';
+  const response = await events(query);
+  assert.equal(response.headers.get('content-type'), 'text/event-stream');
+  await deliver();
+  const parse = (text: string) => /^event: state\nid: (.+)\ndata: (.+)\n\n$/m.exec(text)!;
+  const [, id, data] = parse(await response.text());
+  const change = async () => ({ '@type': 'StateChange', changed: { [cy.accountId]: { Email: await emailState() } } });
+  assert.deepEqual(JSON.parse(data!), await change());
+  await deliver();
+  const resumed = parse(await (await events(query, { ...cy.auth, 'last-event-id': id })).text());
+  assert.deepEqual(JSON.parse(resumed[2]!), await change());
+  const current = await events(query, { ...cy.auth, 'last-event-id': resumed[1] });
+  await deliver();
+  assert.deepEqual(JSON.parse(parse(await current.text())[2]!), await change());
+});
+
+test('pings keep their interval, and changes are merged for a client that does not read', () => {
+  const [clock, written, unsent] = [new FakeClock(), [] as string[], [] as (() => void)[]];
+  let publish!: (states: States) => void;
+  const follower: any = { follow: (_user: unknown, listener: typeof publish) => ((publish = listener), () => {}) };
+  const stream = new PushStream(follower, cy.caller.facts, () => {});
+  const write = (text: string, done?: () => void): void => void (written.push(text), done && unsent.push(done));
+  const response: any = { writeHead() {}, end() {}, write, writableLength: 0 };
+  serveEventSource(clock, stream, response, parseEventSource({ ping: '60' })!, undefined);
+  assert.match(written.pop()!, /^id: .+\n\n$/);
+  clock.advance(59_999);
+  assert.deepEqual(written.splice(0), [':\n']);
+  clock.advance(1);
+  assert.deepEqual(written.splice(0), ['event: ping\ndata: {"interval":60}\n\n']);
+  for (let state = 1; state <= 100; state++) publish({ A1: { Email: String(state), Mailbox: state < 50 ? 'a' : 'b' } });
+  unsent.pop()!();
+  assert.deepEqual([written.length, /"Email":"100","Mailbox":"b"/.test(written[1]!)], [2, true]);
+  stream.close();
+  assert.equal(clock.alarms, 0);
+});
+
+test('the parameters of an event source are bounded or refused', async () => {
+  for (const query of ['types=', 'closeafter=yes', 'ping=-1', 'ping={ping}'])
+    assert.equal((await events(query)).status, 400);
+  const text = fc.oneof(fc.string(), fc.nat().map(String), fc.constantFrom('*', 'Email,Email', 'no', 'state'));
+  const query = fc.record({ types: text, closeafter: text, ping: text }, { requiredKeys: [] });
+  const isBounded = ({ types, pingSeconds } = { types: [] as readonly string[], pingSeconds: 0 }) =>
+    new Set(types).size === types.length && (pingSeconds === 0 || (pingSeconds >= 5 && pingSeconds <= 3_600));
+  fc.assert(
+    fc.property(query, (given) => isBounded(parseEventSource(given) ?? undefined)),
+    { seed: 8620 },
+  );
+});
+
+test('an account has a bounded number of streams', async () => {
+  const { auth } = await world.addLogin('many@example.org');
+  const open = await Promise.all(Array.from({ length: streamsPerAccountMax }, () => events('', auth)));
+  assert.deepEqual(new Set(open.map(({ status }) => status)), new Set([200]));
+  assert.equal((await events('', auth)).status, 429);
+  await open[0]!.body!.cancel();
+  await until(async () => (await events('', auth)).status === 200);
+});
+
+test('a WebSocket answers any number of pipelined requests, and reports bad ones', async (t) => {
+  const { ws, send, next, closed } = await connect(t);
+  assert.equal(ws.protocol, 'jmap');
+  const ids = Array.from({ length: 40 }, (_, at) => `r${at}`);
+  for (const id of ids) send({ '@type': 'Request', id, ...echo });
+  const responses = await Promise.all(ids.map(next));
+  assert.deepEqual(
+    new Set(responses.map((each) => `${each['@type']} ${each.requestId}`)),
+    new Set(ids.map((id) => `Response ${id}`)),
+  );
+  for (const [text, type] of [
+    ['{', 'notJSON'],
+    ['{"@type":"Other"}', 'notRequest'],
+    ['{"@type":"WebSocketPushEnable","dataTypes":7}', 'notRequest'],
+  ]) {
+    ws.send(text!);
+    const error = await next();
+    assert.deepEqual([error['@type'], error.type], ['RequestError', `urn:ietf:params:jmap:error:${type}`]);
+  }
+  ws.ping();
+  await once(ws, 'pong');
+  ws.send(Buffer.of(1));
+  assert.equal(await closed(), 1003);
+});
+
+test('a WebSocket pushes between enable and disable, and resumes from a push state', async (t) => {
+  const { send, next, request } = await connect(t);
+  send({ '@type': 'WebSocketPushEnable', dataTypes: ['Thread'] });
+  await request();
+  await deliver();
+  const { pushState, ...change } = await next();
+  assert.deepEqual(change, { '@type': 'StateChange', changed: { [cy.accountId]: { Thread: await emailState() } } });
+  send({ '@type': 'WebSocketPushDisable' });
+  await request();
+  await deliver();
+  assert.equal((await request())['@type'], 'Response');
+  const other = await connect(t);
+  other.send({ '@type': 'WebSocketPushEnable', dataTypes: null, pushState });
+  const { changed } = await other.next();
+  assert.deepEqual([changed[cy.accountId].Email, changed[cy.accountId].Identity], [await emailState(), undefined]);
+});
+
+test('a WebSocket needs a login, the subprotocol and an allowed origin', async (t) => {
+  await assert.rejects(connect(t, {}), /401/);
+  await assert.rejects(connect(t, cy.auth, 'chat'), /400/);
+  await assert.rejects(connect(t, { ...cy.auth, origin: 'https://other.example' }), /403/);
+});
+
+test('unfinished messages count against the memory budget', async (t) => {
+  const { auth } = await world.addLogin('large@example.org');
+  const sockets = [await connect(t, auth), await connect(t, auth)];
+  for (const { ws } of sockets) ws.send(' '.repeat(5_000_000), { fin: false });
+  assert.ok([1013, 1006].includes(await Promise.race(sockets.map(({ closed }) => closed()))));
+});
+
+test('disabling the account ends its streams', async (t) => {
+  const user = await world.addLogin('gone@example.org');
+  const { accountId } = user.caller.facts;
+  const [response, idle, busy] = [
+    await events('', user.auth),
+    await connect(t, user.auth),
+    await connect(t, user.auth),
+  ];
+  await world.core.ask(accounts.ref(accountId), { kind: 'setEnabled', enabled: false }, user.options);
+  busy.send({ '@type': 'Request', ...echo });
+  assert.equal(await busy.closed(), 1008);
+  world.publish('accountChanged', accountId);
+  await Promise.all([response.text(), idle.closed()]);
+});

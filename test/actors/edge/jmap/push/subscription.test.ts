@@ -1,0 +1,322 @@
+import assert from 'node:assert/strict';
+import { createDecipheriv, createECDH, hkdfSync } from 'node:crypto';
+import { once } from 'node:events';
+import type { IncomingHttpHeaders } from 'node:http';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { after, test, type TestContext } from 'node:test';
+import { importJWK, jwtVerify } from 'jose';
+import { userOf } from '../../../../../actors/admin/sign-in/users.ts';
+import { clusterSettings } from '../../../../../actors/base/settings/protocol.ts';
+import { accounts } from '../../../../../actors/directory/account/protocol.ts';
+import { signInOf } from '../../../../../actors/directory/sign-in/protocol.ts';
+import type { Caller } from '../../../../../actors/edge/jmap/call.ts';
+import { PushSender } from '../../../../../actors/edge/jmap/push/sender.ts';
+import { pushCapabilities } from '../../../../../actors/edge/jmap/push/subscription.ts';
+import { encrypt } from '../../../../../actors/edge/jmap/push/web-push.ts';
+import {
+  creationsPerDayMax,
+  pushSubscriptions,
+  subscriptionsPerAccountMax,
+  subscriptionsTopic,
+} from '../../../../../actors/user-data/push-subscriptions/protocol.ts';
+import { dayMs } from '../../../../../runtime/base/durations.ts';
+import { systemRandom } from '../../../../../runtime/base/random.ts';
+import { issue } from '../../../../support/certificate-authority.ts';
+import { until } from '../../../../support/smtp-until.ts';
+import { type JmapUser, jmapUser } from '../jmap-world.ts';
+import { pushWorld } from './push-world.ts';
+
+const world = await pushWorld();
+const { core } = world;
+const options = { principal: { kind: 'operator', id: 'test' } } as const;
+const bytes = (text: string): Buffer => Buffer.from(text, 'base64url');
+
+/** A push service on loopback. */
+const received: { headers: IncomingHttpHeaders; body: Buffer }[] = [];
+const service = { status: 201, headers: {}, connections: 0 };
+const { certificate, key } = await issue('push.test');
+const server = createServer({ cert: certificate, key }, (request, response) => {
+  void buffer(request).then((body) => {
+    received.push({ headers: request.headers, body });
+    response.writeHead(service.status, service.headers).end();
+  });
+}).on('connection', () => service.connections++);
+await once(server.listen(0, '127.0.0.1'), 'listening');
+const origin = `https://push.test:${(server.address() as AddressInfo).port}`;
+after(async () => {
+  server.close().closeAllConnections();
+  await world.stop();
+});
+
+const results: string[] = [];
+const requested = (count: number) => until(() => results.length >= count).then(world.settle);
+const message = (at: number): any => JSON.parse(String(received.at(at)!.body));
+const stored = ({ caller }: JmapUser) =>
+  core.query(pushSubscriptions, { kind: 'ofAccount', accountId: caller.facts.accountId }, options);
+const allow = (value: string | null) =>
+  core.ask(clusterSettings, { kind: 'set', key: 'jmap.pushNetworks', value }, options);
+const using = (user: JmapUser, credential: Caller['credential']) =>
+  jmapUser(world.services, { ...user.caller, credential });
+
+async function startSender(t: TestContext, node = 'n1'): Promise<PushSender> {
+  const found = { status: 'found', records: ['127.0.0.1'], authenticated: false } as any;
+  const sender = new PushSender({
+    core: { ...world.edge.core, count: (_metric, { result }) => void results.push(result!) },
+    clock: world.clock,
+    random: systemRandom,
+    node,
+    hostname: 'mail.test',
+    resolver: {
+      addresses: async (_host, family) => (family === 4 ? found : { status: 'none' }),
+      local: async () => [],
+    },
+    tls: { ca: certificate },
+    log: { info: () => {}, error: (fields: unknown) => world.services.bug('sender', fields) },
+  });
+  t.after(() => sender.stop());
+  await world.settle();
+  return sender;
+}
+
+let users = 0;
+
+/** Returns a new user, who logs in with the main password. */
+async function newUser(t: TestContext): Promise<JmapUser> {
+  const user = await world.addUser(`user${++users}@example.org`);
+  const { accountId } = user.caller.facts;
+  const [password] = await core.query(accounts.ref(accountId), { kind: 'credentialList' }, options);
+  await allow('127.0.0.1');
+  received.length = results.length = service.connections = 0;
+  Object.assign(service, { status: 201, headers: {} });
+  t.after(async () => {
+    for (const { id } of await stored(user))
+      await core.ask(pushSubscriptions, { kind: 'remove', accountId, id }, options);
+  });
+  return using(user, { kind: 'credential', id: password!.id, expiresMs: null });
+}
+
+async function set(user: JmapUser, args: object): Promise<any> {
+  const response = await user.call('PushSubscription/set', args);
+  await world.publish(subscriptionsTopic, -1);
+  return response;
+}
+
+const create = (user: JmapUser, fields: object = {}) =>
+  set(user, { create: { a: { deviceClientId: 'phone', url: `${origin}/secret`, ...fields } } });
+
+/** Creates a subscription while a sender runs, and verifies it. */
+async function subscribe(user: JmapUser, fields: object = {}): Promise<string> {
+  const count = results.length;
+  const { id } = (await create(user, fields)).created.a;
+  await requested(count + 1);
+  const { verificationCode } = (await stored(user)).find((each) => each.id === id)!;
+  assert.deepEqual((await set(user, { update: { [id]: { verificationCode } } })).updated, { [id]: null });
+  await world.pass(1_000);
+  return id;
+}
+
+const deliver = (user: JmapUser) => user.append().then(() => world.publish());
+
+test('encryption gives the example of RFC 8291 §5', () => {
+  const draws = [bytes('yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw'), bytes('DGv6ra1nlYgDCS1FRnbzlw')];
+  const p256dh = 'BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4';
+  const keys = { p256dh, auth: 'BTBZMqHH6r4Tts7J_aSIgg' };
+  assert.equal(
+    encrypt('When I grow up, I want to be a watermelon', keys, { bytes: () => draws.shift()! }).toString('base64url'),
+    'DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_' +
+      'yl95bQpu6cVPTpK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN',
+  );
+});
+
+test('a subscription is visible only to its credential, and never shows its URL, keys or unconfirmed code', async (t) => {
+  const user = await newUser(t);
+  const { id, expires } = (await create(user)).created.a;
+  assert.deepEqual(await user.call('PushSubscription/get'), {
+    list: [{ id, deviceClientId: 'phone', verificationCode: null, expires, types: null }],
+    notFound: [],
+  });
+  for (const name of ['url', 'keys'])
+    assert.equal(await user.error('PushSubscription/get', { properties: [name] }), 'forbidden');
+  const { credential } = user.caller;
+  for (const other of [using(user, { ...credential, id: 'other' }), using(world.bob, credential)]) {
+    assert.deepEqual(await other.call('PushSubscription/get', { ids: [id] }), { list: [], notFound: [id] });
+    const { notUpdated, notDestroyed } = await set(other, { update: { [id]: { types: [] } }, destroy: [id] });
+    assert.deepEqual([notUpdated[id].type, notDestroyed[id].type], ['notFound', 'notFound']);
+  }
+  for (const patch of [{ verificationCode: 'guess' }, { url: `${origin}/2` }, { keys: {} }, { deviceClientId: 'x' }])
+    assert.deepEqual((await set(user, { update: { [id]: patch } })).notUpdated[id].properties, Object.keys(patch));
+  const response = await set(user, { destroy: [id] });
+  assert.deepEqual([response.destroyed, 'newState' in response, await stored(user)], [[id], false, []]);
+});
+
+test('invalid properties are named', async (t) => {
+  const user = await newUser(t);
+  await allow(null);
+  const loopback = ['127.0.0.1', 'localhost'].map((host) => ({ url: origin.replace('push.test', host) }));
+  const keys = { p256dh: Buffer.alloc(65, 4).toString('base64url'), auth: 'BTBZMqHH6r4Tts7J_aSIgg' };
+  const urls = [{ url: origin.replace('https', 'http') }, { url: origin.replace('//', '//a:b@') }, ...loopback];
+  for (const fields of [
+    ...urls,
+    { keys },
+    { verificationCode: 'x' },
+    { expires: '2001-01-01T00:00:00Z' },
+    { id: 'P1' },
+  ])
+    assert.deepEqual((await create(user, fields)).notCreated.a.properties, Object.keys(fields));
+});
+
+test('a subscription lasts a week, unless its credential expires by itself', async (t) => {
+  const user = await newUser(t);
+  const far = '2099-01-01T00:00:00Z';
+  const days = (expires: string): number => Math.round((Date.parse(expires) - Date.now()) / dayMs);
+  const { id, expires } = (await create(user, { expires: far })).created.a;
+  assert.deepEqual(
+    [expires, (await set(user, { update: { [id]: { expires: null } } })).updated[id].expires].map(days),
+    [7, 7],
+  );
+  const expiresMs = Date.now() + 60_000;
+  assert.equal((await create(using(user, { kind: 'session', id: 's', expiresMs }))).created.a.expires, null);
+  assert.equal(days((await create(using(user, { kind: 'credential', id: 'oidc', expiresMs }))).created.a.expires), 7);
+});
+
+test('the number of subscriptions and the rate of their creation are limited', async (t) => {
+  const user = await newUser(t);
+  const many = (count: number) =>
+    Object.fromEntries(Array.from({ length: count }, (_, at) => [`c${at}`, { deviceClientId: 'd', url: origin }]));
+  await set(user, { create: many(subscriptionsPerAccountMax + 1) });
+  const all = await stored(user);
+  assert.equal(all.length, subscriptionsPerAccountMax);
+  await set(user, { update: Object.fromEntries(all.map(({ id, verificationCode }) => [id, { verificationCode }])) });
+  const { notCreated } = await set(user, { create: many(creationsPerDayMax - subscriptionsPerAccountMax) });
+  const types = Object.values<any>(notCreated).map(({ type }) => type);
+  assert.deepEqual([types[0], ...types.slice(-2)], ['overQuota', 'overQuota', 'rateLimit']);
+});
+
+test('only the verification code is sent until the client confirms it, also after a change of sender', async (t) => {
+  const user = await newUser(t);
+  const first = await startSender(t);
+  const { id } = (await create(user, { types: ['Email', 'Todo'] })).created.a;
+  await requested(1);
+  const { verificationCode, ...rest } = message(0);
+  assert.deepEqual(rest, { '@type': 'PushVerification', pushSubscriptionId: id });
+  await deliver(user);
+  await first.stop();
+  await startSender(t, 'n2');
+  await world.pass(3_000);
+  await set(user, { update: { [id]: { verificationCode } } });
+  await requested(2);
+  await deliver(user);
+  await world.pass(1_000);
+  await requested(3);
+  const { state } = await user.call('Email/get', { ids: [] });
+  assert.deepEqual(message(2), { '@type': 'StateChange', changed: { [user.accountId]: { Email: state } } });
+  assert.equal(received.length, 3);
+});
+
+test('a push is encrypted for the client, and signed with the key of the session', async (t) => {
+  const user = await newUser(t);
+  await startSender(t);
+  const [client, auth] = [createECDH('prime256v1'), Buffer.alloc(16, 7)];
+  await subscribe(user, { keys: { p256dh: client.generateKeys('base64url'), auth: auth.toString('base64url') } });
+  await deliver(user);
+  await requested(2);
+  const { headers, body } = received[1]!;
+  const [salt, sender] = [body.subarray(0, 16), body.subarray(21, 86)];
+  const info = Buffer.concat([Buffer.from('WebPush: info\0'), client.getPublicKey(), sender]);
+  const secret = Buffer.from(hkdfSync('sha256', client.computeSecret(sender), auth, info, 32));
+  const derive = (name: string, size: number) =>
+    Buffer.from(hkdfSync('sha256', secret, salt, `Content-Encoding: ${name}\0`, size));
+  const cipher = createDecipheriv('aes-128-gcm', derive('aes128gcm', 16), derive('nonce', 12)).setAuthTag(
+    body.subarray(-16),
+  );
+  const plain = Buffer.concat([cipher.update(body.subarray(86, -16)), cipher.final()]);
+  assert.ok('EmailDelivery' in JSON.parse(String(plain.subarray(0, -1))).changed[user.accountId]);
+  assert.deepEqual([headers['content-encoding'], headers.ttl, headers.urgency], ['aes128gcm', '86400', 'high']);
+
+  const [, token, k] = /^vapid t=(.+), k=(.+)$/.exec(headers.authorization!)!;
+  assert.deepEqual(await pushCapabilities(world.services, 'https://mail.test'), {
+    'urn:ietf:params:jmap:websocket': { url: 'wss://mail.test/jmap/ws', supportsPush: true },
+    'urn:ietf:params:jmap:webpush-vapid': { applicationServerKey: k },
+  });
+  const [x, y] = [bytes(k!).toString('base64url', 1, 33), bytes(k!).toString('base64url', 33)];
+  await jwtVerify(token!, await importJWK({ kty: 'EC', crv: 'P-256', x, y }, 'ES256'), { audience: origin });
+});
+
+test('one node sends, and its successor sends what has changed in between', async (t) => {
+  const user = await newUser(t);
+  const [first, second] = [await startSender(t, 'n1'), await startSender(t, 'n2')];
+  await subscribe(user);
+  await deliver(user);
+  await requested(2);
+  await first.stop();
+  await world.pass(6_000);
+  await second.stop();
+  await user.append();
+  await startSender(t, 'n3');
+  await requested(3);
+  assert.equal(message(2).changed[user.accountId].Email, (await user.call('Email/get', { ids: [] })).state);
+  assert.equal(received.length, 3);
+});
+
+test('changes are merged while a push waits, Retry-After is obeyed, and 410 destroys the subscription', async (t) => {
+  const user = await newUser(t);
+  await startSender(t);
+  await subscribe(user);
+  Object.assign(service, { status: 429, headers: { 'retry-after': '20' } });
+  await deliver(user);
+  await requested(2);
+  service.status = 201;
+  await deliver(user);
+  await world.pass(19_000);
+  await deliver(user);
+  await world.pass(1_000);
+  await requested(3);
+  assert.equal(message(2).changed[user.accountId].Email, (await user.call('Email/get', { ids: [] })).state);
+  service.status = 410;
+  await deliver(user);
+  await deliver(user);
+  await world.pass(500);
+  await requested(4);
+  assert.deepEqual([results, await stored(user)], [['accepted', 'failed', 'accepted', 'gone'], []]);
+});
+
+test('a name that resolves to a private address gets no connection', async (t) => {
+  const user = await newUser(t);
+  await allow(null);
+  await startSender(t);
+  await create(user);
+  await requested(1);
+  assert.deepEqual([results, service.connections], [['failed'], 0]);
+});
+
+test('a subscription ends with its password, its session, its expiry and the securing of its account', async (t) => {
+  const user = await newUser(t);
+  const { accountId, address } = user.caller.facts;
+  const ids = async (): Promise<string[]> => (await stored(user)).map(({ id }) => id);
+  await startSender(t);
+  const subject = { realm: 'account', id: accountId } as const;
+  const { stamp } = (await userOf(world.admin.context, subject))!;
+  const session = { secretHash: 's', stamp, clientAddress: '', userAgent: '', idleMs: dayMs, lifetimeMs: dayMs };
+  const open = { kind: 'open', session, method: 'password', isMultiFactor: false } as const;
+  const opened = await core.ask(signInOf(subject), open, options);
+  const byProvider = await subscribe(using(user, { kind: 'credential', id: 'oidc', expiresMs: 1 }));
+  const byPassword = await subscribe(user);
+  await subscribe(using(user, { kind: 'session', id: opened.id, expiresMs: opened.expiresMs }));
+  await subscribe(user, { expires: new Date(world.clock.nowMs() + 5_000).toISOString() });
+  await world.pass(6_000);
+  await core.ask(signInOf(subject), { kind: 'revoke', id: opened.id }, options);
+  await deliver(user);
+  await requested(6);
+  assert.deepEqual([await ids(), received.length], [[byProvider, byPassword], 6]);
+  await core.ask(
+    accounts.ref(accountId),
+    { kind: 'removeCredential', credentialId: user.caller.credential.id },
+    options,
+  );
+  await world.publish('accountChanged', accountId);
+  assert.deepEqual(await ids(), [byProvider]);
+  await world.admin.json(['account', 'secure', address, '--yes']);
+  assert.deepEqual(await ids(), []);
+});
