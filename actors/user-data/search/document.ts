@@ -4,17 +4,18 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import { headerBytesMax } from '../../mail/header-fields.ts';
 import type { HeaderFacts } from '../../mail/message.ts';
+import { hasAttachment } from '../../mail/mime/body-lists.ts';
 import { decodeOutline } from '../../mail/mime/outline.ts';
 import { isUsable, packStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
-import type { AddressEntry, Part, Structure } from '../../mail/mime/structure.ts';
-import { fieldText, hasText, parameterTexts } from '../../mail/mime/text.ts';
+import type { AddressEntry, Structure } from '../../mail/mime/structure.ts';
+import { fieldText } from '../../mail/mime/text.ts';
+import { sentDayOf } from '../../mail/sent-date.ts';
 import { mailboxes, type MessageFacts, nullIfUnsupported } from '../mailbox/protocol.ts';
 import { folded, foldedField, textSeparator } from './fold.ts';
 import type { Document, Facts, HeaderField } from './index-types.ts';
 import type { MessageText } from './message-text.ts';
 import { orderFactsOf } from './order-facts.ts';
-import { sentDayOf } from './sent-date.ts';
 
 type Core = Pick<CoreApi, 'readBody' | 'query'>;
 
@@ -113,17 +114,6 @@ async function completeRow(
     structure: (structure === null ? null : unpackStructure(structure)) ?? structureOf(new Uint8Array(0)),
     header,
   };
-}
-
-/** True for a part that a mail client offers as a file. Signatures and the images that HTML embeds do not count. */
-function hasAttachment(part: Part, isInRelated = false): boolean {
-  const { type, subtype, disposition } = part;
-  if (type === 'multipart')
-    return subtype !== 'encrypted' && part.parts.some((inner) => hasAttachment(inner, subtype === 'related'));
-  if (subtype.endsWith('-signature')) return false;
-  if (disposition?.type === 'attachment') return true;
-  if (hasText(part)) return parameterTexts(part).length > 0;
-  return !(type === 'image' && isInRelated);
 }
 
 const column = (field: string | null): string | null =>

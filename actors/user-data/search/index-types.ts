@@ -44,7 +44,9 @@ export type Condition =
   /** Both bounds are included. `saved` is the time in seconds at which the message entered the folder. */
   | { readonly kind: 'range'; readonly column: NumberColumn | 'saved'; readonly min: number; readonly max: number }
   | { readonly kind: 'emailId' | 'threadId'; readonly id: string }
-  | { readonly kind: 'flag'; readonly flag: string }
-  | { readonly kind: 'folder'; readonly folderIds: readonly number[] }
+  /** `inThread` is for searches of emails only. It asks whether some or all emails of the thread have the flag. */
+  | { readonly kind: 'flag'; readonly flag: string; readonly inThread?: 'some' | 'all' }
+  /** `isOutside` asks for any other folder. For an email with several copies, that differs from the negation. */
+  | { readonly kind: 'folder'; readonly folderIds: readonly number[]; readonly isOutside?: true }
   /** A test that only the caller can make, such as for a sequence number. It receives the message's position in the folder, from 0. */
-  | { readonly kind: 'position'; readonly test: (at: number) => boolean };
+  | { readonly kind: 'position'; readonly test: (at: number, folderId: number) => boolean };

@@ -11,13 +11,21 @@ import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type Folder, mailboxes, type Message, type MessageFacts } from '../mailbox/protocol.ts';
 import { MailboxMirror } from '../mirror/mailbox-mirror.ts';
-import { type Cursor, SearchEngine, type SearchScope, viewOf } from './engine/engine.ts';
+import { soughtTexts } from './conditions.ts';
+import {
+  type Cursor,
+  type EmailSearch,
+  type FolderView,
+  SearchEngine,
+  type SearchScope,
+  viewOf,
+} from './engine/engine.ts';
 import type { Condition } from './index-types.ts';
 import type { MessageText } from './message-text.ts';
 import { parseQuery, type QueryContext } from './query-language.ts';
 import { type Snippet, snippetOf } from './snippet.ts';
 
-interface Scope extends Pick<SearchScope, 'mailboxId' | 'check'> {
+export interface Scope extends Pick<SearchScope, 'mailboxId' | 'check'> {
   readonly folders: readonly Folder[];
   /** The searches of its principal share the limits of one user. */
   readonly options: AskOptions;
@@ -29,9 +37,12 @@ export interface SearchFilter {
   readonly accepts?: (message: MessageFacts) => boolean;
 }
 
-interface Request extends Pick<QueryContext, 'timeZone'> {
-  /** `me` stands for this address and the others of its mailbox, which must be the searched one. */
+interface Asker extends Pick<QueryContext, 'timeZone'> {
+  /** `me` stands for this address and the others of its mailbox, which must be that of the scope. */
   readonly ownAddress: string;
+}
+
+interface Request extends Asker {
   /** With a query, hits come newest first and have snippets. Without one, they ascend by folder id and UID. */
   readonly query: string | null;
   readonly filter?: SearchFilter;
@@ -77,7 +88,8 @@ export class MailboxSearch {
     return search;
   }
 
-  async #parse(text: string, { mailboxId, folders, options }: Scope, { ownAddress, timeZone }: Request) {
+  /** @throws {OperationError} `badQuery`, `badTimeZone` */
+  async parse(text: string, { mailboxId, folders, options }: Scope, { ownAddress, timeZone }: Asker) {
     const summary = /\bme\b/i.test(text)
       ? await this.#core.query(mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true }, options)
       : null;
@@ -87,28 +99,43 @@ export class MailboxSearch {
 
   /** @throws {OperationError} `badQuery`, `badTimeZone`, `badCursor`, `busy`, or the core's error */
   async find(scope: Scope, request: Request): Promise<Found> {
-    const { folders, options } = scope;
     const { conditions = [], accepts } = request.filter ?? {};
-    const query = request.query === null ? null : await this.#parse(request.query, scope, request);
+    const query = request.query === null ? null : await this.parse(request.query, scope, request);
     const after = request.cursor === null ? null : parseCursor(request.cursor, query !== null);
     const form =
       query === null
         ? { order: 'uid' as const }
         : { snippetOf: ({ content, attachment }: MessageText) => snippetOf([content, attachment], query.terms) };
     const { hits, next } = await this.#engine.page(
-      { ...scope, user: `${options.principal.kind} ${options.principal.id}` },
-      async () => {
-        const mirror = await this.#currentMirror(scope);
-        return folders.map((folder) => viewOf(mirror, folder));
-      },
+      withUser(scope),
+      () => this.#viewsOf(scope),
       { kind: 'and', conditions: query === null ? conditions : [...conditions, query.condition] },
       { ...form, limit: request.limit, after, accepts },
     );
-    const byId = new Map(folders.map((folder) => [folder.folderId, folder]));
+    const byId = new Map(scope.folders.map((folder) => [folder.folderId, folder]));
     return {
       hits: hits.map(({ folderId, message, snippet }) => ({ folder: byId.get(folderId)!, message, snippet })),
       next: next && [next.folderId, next.uid, ...(query === null ? [] : [next.arrival])].join('.'),
     };
+  }
+
+  /** @throws {OperationError} `tooManyToSort`, `busy`, or the core's error */
+  findEmails(scope: Scope, request: EmailSearch): Promise<void> {
+    return this.#engine.emails(withUser(scope), () => this.#viewsOf(scope), request);
+  }
+
+  /** Returns the snippet of each message whose text can be read. @throws {OperationError} `busy`, or the core's error */
+  async snippets(
+    scope: Omit<Scope, 'folders'>,
+    messages: readonly Message[],
+    condition: Condition,
+  ): Promise<ReadonlyMap<Message, Snippet>> {
+    const terms = soughtTexts(condition);
+    const snippets = new Map<Message, Snippet>();
+    const add = (message: Message, { content, attachment }: MessageText): void =>
+      void snippets.set(message, snippetOf([content, attachment], terms));
+    if (terms.length > 0) await this.#engine.texts(withUser(scope), messages, condition, add);
+    return snippets;
   }
 
   /** Stops the timer of the cache, for a thread that outlives its core. */
@@ -116,7 +143,7 @@ export class MailboxSearch {
     this.#engine.close();
   }
 
-  async #currentMirror({ mailboxId, options }: Scope): Promise<MailboxMirror> {
+  async #viewsOf({ mailboxId, folders, options }: Scope): Promise<FolderView[]> {
     // A replica may be behind a cached mirror, which can only move forward.
     const isCached = options.local === undefined;
     const core: Pick<CoreApi, 'query'> = { query: (ref, query) => this.#core.query(ref, query, options) };
@@ -125,9 +152,14 @@ export class MailboxSearch {
       : new MailboxMirror(mailboxId, core);
     await mirror.sync();
     if (isCached) this.#mirrors.set(mailboxId, mirror);
-    return mirror;
+    return folders.map((folder) => viewOf(mirror, folder));
   }
 }
+
+const withUser = (scope: Omit<Scope, 'folders'>): SearchScope => ({
+  ...scope,
+  user: `${scope.options.principal.kind} ${scope.options.principal.id}`,
+});
 
 function parseCursor(text: string, hasArrival: boolean): Cursor {
   const [, folderId, uid, arrival] = /^(\d{1,10})\.(\d{1,10})(?:\.(-?\d{1,13}))?$/.exec(text) ?? [];

@@ -2,8 +2,8 @@
 import { messageIdKey } from '../../mail/message-ids.ts';
 import type { AddressEntry, EnvelopeFields } from '../../mail/mime/structure.ts';
 import { fieldText } from '../../mail/mime/text.ts';
+import { sentSecondsOf } from '../../mail/sent-date.ts';
 import type { MessageFacts, Uid } from '../mailbox/protocol.ts';
-import { sentSecondsOf } from './sent-date.ts';
 import { baseSubjectOf } from './base-subject.ts';
 
 /** Texts are collation keys: they compare with `<`. Times are in seconds, the precision that IMAP shows. */

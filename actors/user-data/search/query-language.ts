@@ -12,8 +12,9 @@ import { type Explanation, type OperationError, refused } from '../../../runtime
 import { parseSize } from '../../../runtime/base/sizes.ts';
 import { formatIn, instantOf } from '../../../runtime/base/time-zones.ts';
 import type { Folder } from '../mailbox/protocol.ts';
+import { addressFields, anywhere, flag, header, not, range, soughtTexts } from './conditions.ts';
 import { folded } from './fold.ts';
-import type { Condition, NumberColumn } from './index-types.ts';
+import type { Condition } from './index-types.ts';
 
 export interface QueryContext {
   /** The folders that `in:` can name. */
@@ -47,13 +48,7 @@ export function parseQuery(text: string, context: QueryContext): Query {
       problem: 'The query is empty.',
       fix: 'give a word to search for, or in:anywhere for all messages.',
     });
-  return { condition, terms: [...new Set(soughtTexts(condition, false))] };
-}
-
-function soughtTexts(condition: Condition, isNegated: boolean): readonly string[] {
-  if (condition.kind === 'not') return soughtTexts(condition.condition, !isNegated);
-  if ('conditions' in condition) return condition.conditions.flatMap((each) => soughtTexts(each, isNegated));
-  return condition.kind === 'text' && !isNegated ? [condition.text] : [];
+  return { condition, terms: soughtTexts(condition) };
 }
 
 /** Includes the invisible direction marks that surround copied addresses and numbers. */
@@ -169,22 +164,6 @@ function joined(kind: 'and' | 'or', parts: readonly (Condition | null)[]): Condi
 }
 
 type Operator = (value: string, context: QueryContext, isQuoted: boolean) => Condition;
-
-const not = (condition: Condition): Condition => ({ kind: 'not', condition });
-const flag = (name: string): Condition => ({ kind: 'flag', flag: name });
-const header = (field: string, text: string): Condition => ({ kind: 'header', field, text });
-const range = (column: NumberColumn, min: number, max: number): Condition => ({ kind: 'range', column, min, max });
-
-const addressFields = ['from', 'to', 'cc', 'bcc'];
-
-/** Leaves out the text field `header`, in which every message has the names of servers and programs. */
-const anywhere: Operator = (text) => ({
-  kind: 'or',
-  conditions: [
-    ...['subject', ...addressFields].map((field) => header(field, text)),
-    { kind: 'text', fields: ['content', 'attachment'], text },
-  ],
-});
 
 const states: Readonly<Record<string, Condition>> = {
   read: flag('\\Seen'),

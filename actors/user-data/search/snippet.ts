@@ -27,7 +27,7 @@ const windowCharacters = 4_096;
  * @param terms as the user typed them
  */
 export function snippetOf(fields: readonly string[], terms: readonly string[]): Snippet {
-  const sought = [...new Set(terms.map((term) => folded(term).trim()))].filter((term) => term !== '');
+  const sought = foldedTerms(terms);
   // Accents and decomposed syllables make a match longer than its folded term.
   const overlap = 4 * Math.max(0, ...sought.map((term) => term.length));
   let first = '';
@@ -41,6 +41,15 @@ export function snippetOf(fields: readonly string[], terms: readonly string[]): 
   }
   return excerpt(first, { from: 0, to: 0 }, []);
 }
+
+/** Returns a short text in full, with all its matches. */
+export const withMatches = (text: string, terms: readonly string[]): Snippet => ({
+  text,
+  matches: merged(matchesIn(text, foldedTerms(terms))),
+});
+
+const foldedTerms = (terms: readonly string[]): string[] =>
+  [...new Set(terms.map((term) => folded(term).trim()))].filter((term) => term !== '');
 
 const onOneLine = (text: string): string =>
   text.replace(/[\u00ad\u200b\ufeff]|\u034f/g, '').replace(/[\s\p{Cc}]{2,}|[^\S ]|\p{Cc}/gu, ' ');
@@ -56,12 +65,17 @@ function excerpt(source: string, first: Match, terms: readonly string[]): Snippe
   const text = source.slice(from, to);
   // The first match may be longer than the snippet.
   const matches = first.to === 0 ? [] : [{ from: first.from - from, to: Math.min(first.to, to) - from }];
-  for (const match of matchesIn(text, terms)) {
-    const last = matches.at(-1)!;
-    if (match.from > last.to) matches.push({ ...match });
+  return { text, matches: merged([...matches, ...matchesIn(text, terms)]) };
+}
+
+function merged(ascending: Iterable<Match>): Match[] {
+  const matches: { from: number; to: number }[] = [];
+  for (const match of ascending) {
+    const last = matches.at(-1);
+    if (last === undefined || match.from > last.to) matches.push({ ...match });
     else last.to = Math.max(last.to, match.to);
   }
-  return { text, matches };
+  return matches;
 }
 
 const splitsCharacter = (text: string, at: number): boolean => (text.codePointAt(at - 1) ?? 0) > 0xffff;

@@ -9,9 +9,12 @@
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import { FairPermits, withPermit } from '../../../../runtime/threads/fair-permits.ts';
+import type { Message } from '../../mailbox/protocol.ts';
 import type { MailboxMirror } from '../../mirror/mailbox-mirror.ts';
 import type { Condition } from '../index-types.ts';
+import type { MessageText } from '../message-text.ts';
 import { SearchCache } from './cache.ts';
+import { type EmailSearch, findEmails } from './emails.ts';
 import { FolderSearch } from './folder-search.ts';
 import { MailboxIndex } from './mailbox-index.ts';
 import { arrangeThreads, type SortCriterion, sortPositions, type ThreadFacts } from './order.ts';
@@ -19,8 +22,9 @@ import { findPage, type Page, type PageRequest } from './page.ts';
 import { needsOnlyView, planOf } from './plan.ts';
 import { type FolderView, type SearchCore, SearchRun, type SearchScope, type Shared, tooManySearches } from './run.ts';
 import type { Steps } from './steps.ts';
-import { findAll } from './verify.ts';
+import { findAll, readTexts } from './verify.ts';
 
+export type { EmailOrder, EmailSearch, FoundEmail } from './emails.ts';
 export type { Cursor } from './page.ts';
 export type { FolderView, SearchScope };
 
@@ -103,6 +107,21 @@ export class SearchEngine {
     return this.#admit(scope, async (index) =>
       findPage(index, typeof views === 'function' ? await views() : views, planOf(condition), request),
     );
+  }
+
+  /** Passes the matching emails to `request.take`, in order. @throws {OperationError} `tooManyToSort` */
+  emails(scope: SearchScope, views: () => Promise<readonly FolderView[]>, request: EmailSearch): Promise<void> {
+    return this.#admit(scope, async (index) => findEmails(index, await views(), request));
+  }
+
+  /** Passes the text of each message to `use`. It has the text of attachments if the condition searches them. */
+  texts(
+    scope: SearchScope,
+    messages: readonly Message[],
+    condition: Condition,
+    use: (message: Message, text: MessageText) => void,
+  ): Promise<void> {
+    return this.#admit(scope, (index) => readTexts(index, messages, planOf(condition), use));
   }
 
   /** Empties the cache and stops its timer. */

@@ -70,9 +70,11 @@ export class FolderSearch {
 
   judgeView(test: ViewTest, open: Uint8Array, positionOf: (i: number) => number): Verdicts {
     const verdicts = new Uint8Array(open.length);
-    if (test.kind === 'folder') return verdicts.fill(test.folderIds.includes(this.view.folderId) ? yes : no);
+    const { folderId } = this.view;
+    if (test.kind === 'folder')
+      return verdicts.fill(test.folderIds.includes(folderId) !== (test.isOutside ?? false) ? yes : no);
     const matches = test.kind === 'flag' ? flagTest(this.view, test.flag) : test.test;
-    for (let i = 0; i < open.length; i++) if (open[i] !== no && matches(positionOf(i))) verdicts[i] = yes;
+    for (let i = 0; i < open.length; i++) if (open[i] !== no && matches(positionOf(i), folderId)) verdicts[i] = yes;
     return verdicts;
   }
 

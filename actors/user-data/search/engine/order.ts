@@ -2,6 +2,7 @@
 import { refused } from '../../../../runtime/base/errors.ts';
 import type { OrderFacts } from '../order-facts.ts';
 import type { FolderSearch } from './folder-search.ts';
+import type { SearchRun } from './run.ts';
 import { runSteps, sorted, type Steps, visitAll } from './steps.ts';
 
 type NumberKey = 'arrival' | 'date' | 'size';
@@ -20,7 +21,7 @@ const smallMessagesMax = 10_000;
 const radix = 2 ** 13;
 const itemsPerStep = 32_768;
 
-const isNumberKey = (key: string): key is NumberKey => key === 'arrival' || key === 'date' || key === 'size';
+export const isNumberKey = (key: string): key is NumberKey => key === 'arrival' || key === 'date' || key === 'size';
 
 /** Messages that are equal by all criteria keep their order, also under REVERSE (RFC 5256 §3). */
 export async function sortPositions(
@@ -40,7 +41,7 @@ export async function sortPositions(
     }
     return order;
   };
-  return await (textColumns.length === 0 ? sort() : withTexts(folder, found.length, sort));
+  return await (textColumns.length === 0 ? sort() : withTexts(folder.run, found.length, sort));
 }
 
 /** Runs `arrange` on the facts of the messages, in UID order. */
@@ -49,7 +50,7 @@ export function arrangeThreads<Result>(
   found: Uint32Array,
   arrange: (messages: readonly ThreadFacts[]) => Steps<Result>,
 ): Promise<Result> {
-  return withTexts(folder, found.length, async () => {
+  return withTexts(folder.run, found.length, async () => {
     const { numbers, strings } = await folder.columns(
       found,
       ['date', 'isReply'],
@@ -73,7 +74,7 @@ export function arrangeThreads<Result>(
   });
 }
 
-async function withTexts<Result>({ run }: FolderSearch, count: number, work: () => Promise<Result>): Promise<Result> {
+export async function withTexts<Result>(run: SearchRun, count: number, work: () => Promise<Result>): Promise<Result> {
   if (count > textMessagesMax) {
     const problem = `Cannot thread or sort by text ${count} messages: the limit is ${textMessagesMax}.`;
     throw refused('tooManyToSort', `${problem} Narrow the search, or sort by ARRIVAL, DATE or SIZE`);
@@ -81,7 +82,7 @@ async function withTexts<Result>({ run }: FolderSearch, count: number, work: () 
   return await (count <= smallMessagesMax ? work() : run.withPermit('order', work));
 }
 
-function* ranksOf(texts: readonly (string | null)[], positions: Uint32Array): Steps<Float64Array> {
+export function* ranksOf(texts: readonly (string | null)[], positions: Uint32Array): Steps<Float64Array> {
   const rankOf = new Map<string | null, number>();
   yield* visitAll(positions, (at) => rankOf.set(texts[at] ?? null, Number.NaN));
   const distinct = [...rankOf.keys()].filter((text) => text !== null);

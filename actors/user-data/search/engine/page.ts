@@ -3,13 +3,12 @@
  *
  * A cursor names a place in the order, so mail that arrives or is removed between two pages shifts no other message.
  */
-import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { FolderId, Message, Uid } from '../../mailbox/protocol.ts';
 import type { MessageText } from '../message-text.ts';
-import { FolderSearch } from './folder-search.ts';
+import { FolderSet } from './folder-set.ts';
 import type { MailboxIndex } from './mailbox-index.ts';
 import { radixSorted } from './order.ts';
-import { maybe, type Plan, positionsOf, type Verdicts, yes } from './plan.ts';
+import { maybe, type Plan, positionsOf, yes } from './plan.ts';
 import { rowsAtOnce } from './rows.ts';
 import type { FolderView } from './run.ts';
 import { runSteps } from './steps.ts';
@@ -115,12 +114,8 @@ async function hitsOf<Snippet>(
   return await examine(batch, plan, async (reading, candidate) => {
     if (!accepts(candidate.message)) return [];
     if (!candidate.isCertain && !(await reading.matches())) return [];
-    try {
-      return hit(candidate, snippetOf?.(await reading.text()) ?? null);
-    } catch (error) {
-      if (error instanceof OperationError) return hit(candidate, null);
-      throw error;
-    }
+    const text = snippetOf === undefined ? null : await reading.textOrNull();
+    return hit(candidate, text && snippetOf!(text));
   });
 }
 
@@ -130,29 +125,18 @@ async function rankCandidates(
   plan: Plan,
   isNewest: boolean,
 ): Promise<Ranking> {
-  // The messages of all folders are numbered consecutively.
-  const total = views.reduce((sum, { uids }) => sum + uids.length, 0);
-  const verdicts: Verdicts = new Uint8Array(total);
-  const arrivals = new Float64Array(total);
-  const folders: { readonly folder: FolderSearch; readonly start: number }[] = [];
-  let end = 0;
-  for (const view of views.toSorted((a, b) => a.folderId - b.folderId)) {
-    const folder = new FolderSearch(index, view);
-    const own = await folder.filter(plan);
-    verdicts.set(own, end);
-    if (isNewest) arrivals.set((await folder.columns(positionsOf(own, maybe, yes), ['arrival'])).numbers.arrival, end);
-    folders.push({ folder, start: end });
-    end += own.length;
-  }
+  const folders = new FolderSet(index, views);
+  const verdicts = await folders.filter(plan);
   let order = positionsOf(verdicts, maybe, yes);
-  if (isNewest) order = (await runSteps(radixSorted(order, arrivals, false), () => index.run.rest())).reverse();
+  const arrivals = isNewest ? await folders.numbers(order, 'arrival') : null;
+  if (arrivals !== null)
+    order = (await runSteps(radixSorted(order, arrivals, false), () => index.run.rest())).reverse();
   return {
     length: order.length,
     placeAt(rank) {
       const number = order[rank]!;
-      const { folder, start } = folders.findLast((each) => each.start <= number)!;
-      const at = number - start;
-      const cursor = { arrival: arrivals[number]!, folderId: folder.view.folderId, uid: folder.view.uids[at]! };
+      const { folder, at } = folders.placeOf(number);
+      const cursor = { arrival: arrivals?.[number] ?? 0, folderId: folder.view.folderId, uid: folder.view.uids[at]! };
       return { folder, at, cursor, isCertain: verdicts[number] === yes };
     },
   };

@@ -4,6 +4,7 @@
  * A segment never changes and its id is random, so its cached parts and results are never stale.
  */
 import type { SegmentEntry } from '../../mailbox/protocol.ts';
+import { folded } from '../fold.ts';
 import type { NumberColumn, StringColumn } from '../index-types.ts';
 import { SegmentReader } from '../segment/reader.ts';
 import { maybe, type MessageTest, type StringTest, type Verdicts, yes } from './plan.ts';
@@ -73,7 +74,8 @@ export class OpenSegment {
 async function find(reader: SegmentReader, test: StringTest): Promise<{ positions: Uint32Array; isExact: boolean }> {
   if (test.kind === 'text') return await reader.find(test.field, test.term);
   // The index does not record which field contains a word.
-  if (test.kind === 'header') return { ...(await reader.find('header', test.term.trim())), isExact: false };
+  if (test.kind === 'header')
+    return { ...(await reader.find('header', test.term.trim() || folded(test.field))), isExact: false };
   if (test.kind === 'column') return { positions: await reader.match(test.field, test.term), isExact: true };
   const containing = await reader.match(test.kind, test.id);
   const ids = containing.length === 0 ? [] : await reader.strings(test.kind);
@@ -120,8 +122,8 @@ export class SegmentGroup implements Group {
   }
 
   async copyStrings(column: StringColumn, target: (string | null)[]): Promise<void> {
-    const values = await (await this.#segment.reader()).strings(column);
-    this.positions.forEach((at, i) => (target[at] = values[this.#slots[i]!] ?? null));
+    const values = await (await this.#segment.reader()).strings(column, this.#slots);
+    this.positions.forEach((at, i) => (target[at] = values[i] ?? null));
   }
 }
 
@@ -191,7 +193,7 @@ function slotsOf(
 }
 
 /** Returns the first index whose value is at least `sought`. */
-function lowerBound(ascending: Uint32Array, sought: number): number {
+export function lowerBound(ascending: Uint32Array, sought: number): number {
   let low = 0;
   for (let high = ascending.length; low < high; ) {
     const middle = (low + high) >>> 1;

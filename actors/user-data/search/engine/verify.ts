@@ -8,7 +8,8 @@ import type { Message } from '../../mailbox/protocol.ts';
 import { foldedField } from '../fold.ts';
 import type { TextField } from '../index-types.ts';
 import { decodeText, type MessageText, readField, readText } from '../message-text.ts';
-import type { FolderSearch } from './folder-search.ts';
+import { FolderSearch } from './folder-search.ts';
+import type { MailboxIndex } from './mailbox-index.ts';
 import { evaluate, isViewTest, maybe, type MessageTest, no, type Plan, positionsOf, yes } from './plan.ts';
 import { batchesOf, matchesFacts, readRows, type RowFacts, rowFactsOf, rowsAtOnce } from './rows.ts';
 import { allFinished } from './run.ts';
@@ -36,6 +37,28 @@ export async function findAll(folder: FolderSearch, plan: Plan): Promise<Uint32A
     }
   }
   return positionsOf(verdicts, yes);
+}
+
+/** Skips a message whose text cannot be read at the moment. */
+export async function readTexts(
+  index: MailboxIndex,
+  messages: readonly Message[],
+  plan: Plan,
+  use: (message: Message, text: MessageText) => void,
+): Promise<void> {
+  const candidates = [...Map.groupBy(messages, ({ folderId }) => folderId)].flatMap(([folderId, own]) => {
+    const uids = Uint32Array.from(own, ({ uid }) => uid).sort();
+    // The view serves only to find kept text.
+    const folder = new FolderSearch(index, { folderId, uidValidity: 0, uids, flagsAt: () => [] });
+    return own.map((message) => ({ folder, at: uids.indexOf(message.uid), message }));
+  });
+  for (const batch of batchesOf(candidates, ({ message }) => message.sizeBytes)) {
+    await examine(batch, plan, async (reading, { message }) => {
+      const text = await reading.textOrNull();
+      await index.run.nextTurn();
+      if (text !== null) use(message, text);
+    });
+  }
 }
 
 /** Adds the rows, drops the messages that were removed, and keeps the order. */
@@ -109,6 +132,16 @@ class MessageReading {
       noText,
     );
     return this.#text;
+  }
+
+  /** Returns null if the text cannot be read at the moment. */
+  async textOrNull(): Promise<MessageText | null> {
+    try {
+      return await this.text();
+    } catch (error) {
+      if (error instanceof OperationError) return null;
+      throw error;
+    }
   }
 
   async #passes(test: MessageTest): Promise<boolean> {

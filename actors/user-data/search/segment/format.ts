@@ -178,14 +178,13 @@ export function encodeStrings(values: readonly (string | null)[]): Buffer {
   return Buffer.concat([bufferOf(sizes), Buffer.from(values.map((value) => value?.toWellFormed()).join(''))]);
 }
 
-export function decodeStrings(plain: Buffer, count: number): (string | null)[] {
+export function decodeStrings(plain: Buffer, count: number, positions?: Uint32Array): (string | null)[] {
   const sizes = new Uint32Array(plain.buffer, plain.byteOffset, count);
+  const starts = new Uint32Array(count + 1).fill(sizes.byteLength, 0, 1);
+  for (let at = 0; at < count; at++) starts[at + 1] = starts[at]! + Math.max(0, sizes[at]! - 1);
   const values: (string | null)[] = [];
-  for (let position = 0, at = sizes.byteLength; position < count; position++) {
-    const size = sizes[position]!;
-    values.push(size === 0 ? null : plain.toString('utf8', at, at + size - 1));
-    if (size > 0) at += size - 1;
-  }
+  for (const at of positions ?? sizes.keys())
+    values.push(sizes[at] === 0 ? null : plain.toString('utf8', starts[at], starts[at + 1]));
   return values;
 }
 

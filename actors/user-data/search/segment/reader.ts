@@ -69,8 +69,9 @@ export class SegmentReader {
     return decodeNumbers(await this.#parts.load(column));
   }
 
-  async strings(column: StringColumn): Promise<(string | null)[]> {
-    return decodeStrings(await this.#parts.load(column), this.ids.length);
+  /** Returns the values at `positions`, or all. */
+  async strings(column: StringColumn, positions?: Uint32Array): Promise<(string | null)[]> {
+    return decodeStrings(await this.#parts.load(column), this.ids.length, positions);
   }
 
   /** Returns the ascending positions whose value contains the folded term. The empty term matches all but null. */

@@ -6,7 +6,7 @@ import { baseSubjectOf } from '../../../../../../actors/user-data/search/base-su
 import type { OrderFacts } from '../../../../../../actors/user-data/search/order-facts.ts';
 import { sorted, type Steps } from '../../../../../../actors/user-data/search/engine/steps.ts';
 import { threadMessages } from '../../../../../../actors/edge/imap/search/order/thread.ts';
-import { sentSecondsOf } from '../../../../../../actors/user-data/search/sent-date.ts';
+import { sentSecondsOf } from '../../../../../../actors/mail/sent-date.ts';
 import type { ThreadAlgorithm } from '../../../../../../actors/edge/imap/syntax/sort-arguments.ts';
 
 function finish<Result>(steps: Steps<Result>): { readonly result: Result; readonly yields: number } {

@@ -1,0 +1,91 @@
+/** `Email/query` (RFC 8621 §4.4), and the table of the methods that search emails. */
+import { z } from 'zod';
+import type { FoundEmail } from '../../../user-data/search/engine/engine.ts';
+import { type Arguments, type Call, capability, type MethodTable, parseArguments, resolveId } from '../call.ts';
+import { queryArguments, queryIdsMax, windowOf } from '../standard-methods.ts';
+import { emailQueryChanges } from './email-query-changes.ts';
+import { emailQueryOf, queryStateOf, type Reader, readResults } from './email-results.ts';
+import { searchSnippets } from './search-snippet.ts';
+
+export { collationAlgorithms, emailQuerySortOptions } from './email-filter.ts';
+
+const emailQueryArguments = queryArguments.extend({ collapseThreads: z.boolean().nullish() });
+
+export const emailQueryMethods: MethodTable = {
+  'Email/query': { capability: capability.mail, run: emailQuery },
+  'Email/queryChanges': { capability: capability.mail, run: emailQueryChanges },
+  'SearchSnippet/get': { capability: capability.mail, run: searchSnippets },
+};
+
+async function emailQuery(call: Call, given: Arguments): Promise<object> {
+  const args = parseArguments(emailQueryArguments, given);
+  const query = await emailQueryOf(call, args);
+  const { list, collapses } = query;
+  const anchor = args.anchor == null ? null : resolveId(call, args.anchor);
+  const start = (anchor === null ? args.position : args.anchorOffset) ?? 0;
+  const isFromEnd = anchor === null && start < 0;
+  // A list is read backwards for that. The first email of a thread is known only in the forward direction.
+  const isBackwards = isFromEnd && list !== null && !collapses;
+  const limit = Math.min(args.limit ?? Infinity, queryIdsMax);
+  const endOf = (anchorAt: number): number => {
+    if (isFromEnd) return isBackwards ? -start : Infinity;
+    return Math.max(0, anchorAt + start) + limit;
+  };
+  const head = new Head(anchor, endOf, collapses, args.calculateTotal === true && list === null);
+  const reading = await readResults(
+    call,
+    isBackwards ? { ...query, list: { ...list, isAscending: !list.isAscending } } : query,
+    head,
+  );
+  const total = reading.total ?? head.count;
+  const window = windowOf(call, args, isBackwards ? head.ids.reverse() : head.ids);
+  return {
+    accountId: query.account.id,
+    queryState: queryStateOf(query, reading),
+    canCalculateChanges: !query.isTimed,
+    ...window,
+    ...(isBackwards && { position: Math.max(0, total + start) }),
+    ...(args.calculateTotal === true && { total }),
+    collapseThreads: collapses,
+  };
+}
+
+/** Collects the results up to the end of a window. */
+class Head implements Reader {
+  readonly ids: string[] = [];
+  count = 0;
+  readonly #anchor: string | null;
+  readonly #endOf: (anchorAt: number) => number;
+  readonly #threadIds: Set<string> | null;
+  readonly #countsAll: boolean;
+  /** Null until the anchor is found. */
+  #end: number | null;
+  #read = 0;
+
+  constructor(anchor: string | null, endOf: (anchorAt: number) => number, collapses: boolean, countsAll: boolean) {
+    this.#anchor = anchor;
+    this.#endOf = endOf;
+    this.#threadIds = collapses ? new Set() : null;
+    this.#countsAll = countsAll;
+    this.#end = anchor === null ? endOf(0) : null;
+  }
+
+  take(emails: readonly FoundEmail[]): void {
+    this.#read += emails.length;
+    for (const { id, threadId } of emails) {
+      if (this.#threadIds?.has(threadId)) continue;
+      this.#threadIds?.add(threadId);
+      if (this.count < (this.#end ?? Infinity)) this.ids.push(id);
+      if (id === this.#anchor) this.#end = this.#endOf(this.count);
+      this.count++;
+    }
+  }
+
+  wanted(): number {
+    if (this.#countsAll) return Infinity;
+    if (this.#end === null) return Math.max(100, this.#read);
+    const missing = this.#end - this.count;
+    // A further row costs less than a further query, and a long thread must not take many.
+    return missing > 0 && this.#threadIds !== null ? Math.max(2 * missing, this.#read - this.count) : missing;
+  }
+}
