@@ -78,7 +78,7 @@ function iconvDecoder(name: string): Decode | null {
   return library.encodingExists(name) ? (bytes) => library.decode(bufferOf(bytes), name) : null;
 }
 
-const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+export const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 function unlabelledText(bytes: Uint8Array): string {
   const buffer = bufferOf(bytes);

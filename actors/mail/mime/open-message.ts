@@ -4,7 +4,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type RawField, rawFields } from '../header-forms.ts';
 import { contentDecoder } from './content-decoder.ts';
 import { isUsable, type PackedStructure, unpackStructure } from './packed.ts';
-import { structureOf } from './read-structure.ts';
+import { isEncoded, structureOf } from './read-structure.ts';
 import type { Part, Structure } from './structure.ts';
 
 export interface StoredMessage {
@@ -61,12 +61,9 @@ export async function isMessage({ root, read }: OpenMessage): Promise<boolean> {
   return /^(?:\xef\xbb\xbf)?(?:From [^\n]*\n)?[!-9;-~]+[ \t]*:/.test(start.toString('latin1'));
 }
 
-/** An unknown transfer encoding counts as none (RFC 8621 §4.1.4). */
-export const isEncoded = ({ encoding }: Part): boolean => encoding === 'base64' || encoding === 'quoted-printable';
-
-/** Returns the content without its transfer encoding. @param to where to stop reading */
+/** Returns the content without its transfer encoding, if that is a known one. @param to where to stop reading */
 export async function readContent(message: OpenMessage, part: Part, to: number = part.contentTo): Promise<Uint8Array> {
-  if (!isEncoded(part)) return await message.read(part.contentFrom, to);
+  if (!isEncoded(part.encoding)) return await message.read(part.contentFrom, to);
   const pieces: Uint8Array[] = [];
   await decode(message, part, to, (piece) => pieces.push(piece));
   return Buffer.concat(pieces);
@@ -75,7 +72,7 @@ export async function readContent(message: OpenMessage, part: Part, to: number =
 /** Returns the length of `readContent`. */
 export async function readContentSize(message: OpenMessage, part: Part): Promise<number> {
   const encodedBytes = part.contentTo - part.contentFrom;
-  if (!isEncoded(part)) return encodedBytes;
+  if (!isEncoded(part.encoding)) return encodedBytes;
   const isLarge = part.encoding === 'base64' && encodedBytes > smallBodyBytesMax;
   const calculated = isLarge ? await regularBase64Size(message, part) : null;
   if (calculated !== null) return calculated;

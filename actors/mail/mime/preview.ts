@@ -24,7 +24,7 @@ export async function readPreview(
 }
 
 /** The first plain text that is not an attachment, then the first such HTML: the parts to try, in this order. */
-export function previewParts(root: Part): readonly Part[] {
+function previewParts(root: Part): readonly Part[] {
   const texts = inlineTexts(root);
   return ['plain', 'html'].flatMap((subtype) => texts.find((part) => part.subtype === subtype) ?? []);
 }
@@ -35,7 +35,7 @@ function inlineTexts(part: Part): readonly Part[] {
 }
 
 /** One line without markup. Quoted text is used only if there is nothing else. @param text the part's decoded content */
-export function previewOf(text: string, { subtype }: Part): string {
+function previewOf(text: string, { subtype }: Part): string {
   const lines = (subtype === 'html' ? htmlText(text) : text).split('\n');
   return oneLine(lines.filter((line) => !line.startsWith('>'))) || oneLine(lines);
 }

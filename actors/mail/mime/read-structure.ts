@@ -167,7 +167,7 @@ const none: readonly Part[] = [];
 
 const isMail = (type: string): boolean => type === 'message/rfc822' || type === 'message/global';
 /** RFC 2046 §5.2.1: a mail in a part is never encoded; where one is all the same, nothing in it has a place. */
-const isEncoded = (encoding: string): boolean => encoding === 'base64' || encoding === 'quoted-printable';
+export const isEncoded = (encoding: string): boolean => encoding === 'base64' || encoding === 'quoted-printable';
 
 /** A client expects parts of a multipart and the envelope of a mail: what has none is shown as what it can be read as. */
 function typeOfLeaf(type: string): string {

@@ -1,5 +1,6 @@
 /** Writes MIME entities (RFC 2045, RFC 2046), and chooses their transfer encodings. All line ends are CRLF. */
 import { isAscii } from 'node:buffer';
+import { bufferOf } from '../charsets.ts';
 import { withCrlf } from '../crlf.ts';
 import { base64Lines, quotedPrintable } from '../transfer-encoding.ts';
 
@@ -15,8 +16,6 @@ const base64SliceBytes = 57 * 4096;
 /** RFC 5322 §2.1.1 */
 const lineBytesMax = 998;
 const lineEnd = Buffer.from('\r\n');
-
-const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 function encoded(header: string, encoding: string, content: readonly Uint8Array[]): Entity {
   return { header: `${header}Content-Transfer-Encoding: ${encoding}\r\n`, content, is8bit: encoding === '8bit' };

@@ -6,7 +6,7 @@ import { fieldOf, foldedFieldOf, formatAddresses, formatText } from '../../../ac
 
 const { Raw, Text, Addresses, GroupedAddresses, MessageIds, Date: asDate, URLs } = headerForms;
 const pieces = [
-  ...' \t\r\n\0"(),:;<>@[\\]ä😀',
+  ...Array.from(' \t\r\n\0"(),:;<>@[\\]ä😀'),
   '\r\n ',
   '\r\nBcc: x',
   '=?utf-8?q?',

@@ -75,10 +75,13 @@ const emailSchema = z.strictObject({
   textBody: z.array(jsonObject).length(1).nullish(),
   htmlBody: z.array(jsonObject).length(1).nullish(),
   attachments: partList,
-  bodyValues: objectsById.nullish(),
+  bodyValues: objectsById
+    .refine((values) => Object.keys(values).length <= draftLimits.parts, 'has too many parts')
+    .nullish(),
 });
 
-const valueSchema = z.strictObject({
+/** Widely copied sample code adds a `charset` here, so other properties are ignored. */
+const valueSchema = z.object({
   value: z.string(),
   isEncodingProblem: z.literal(false).nullish(),
   isTruncated: z.literal(false).nullish(),
@@ -111,6 +114,7 @@ class DraftReader {
   readonly #problems = new Map<string, string>();
   readonly #values = new Map<string, string>();
   #parts = 0;
+  #fieldCharacters = 0;
 
   /** @throws {JmapError} `invalidProperties`, `tooLarge` */
   read(email: Arguments): { readonly fields: Fields; readonly root: DraftPart } {
@@ -228,6 +232,9 @@ class DraftReader {
       const header = path === '' || property.startsWith('header:') ? headerPropertyOf(property) : null;
       if (header === null) rest.push([property, value]);
       if (header === null || value === null) continue;
+      // Before the value is encoded, which is slow.
+      this.#fieldCharacters += JSON.stringify(value).length;
+      if (this.#fieldCharacters > 2 * headerBytesMax) throw headerTooLarge();
       const { name: fieldName, form, isAll } = header;
       const parsed = z
         .array(formValues[form])
@@ -276,6 +283,8 @@ class DraftReader {
 }
 
 const tooLarge = (description: string): JmapError => new JmapError('tooLarge', description);
+const headerTooLarge = (): JmapError =>
+  tooLarge(`The header fields exceed ${headerBytesMax / 1024} KiB. Shorten them.`);
 
 /** @throws {JmapError} `tooLarge` */
 export function requireMessageSize({ services: { messageBytesMax } }: Call, sizeBytes: number): void {
@@ -307,8 +316,7 @@ export async function composeDraft(call: Call, account: Account, email: Argument
     await call.pause();
     const header = `${before}${textOf(own)}Content-Type: ${type}${parameters}`;
     // Room for the boundary and the transfer encoding.
-    if (Buffer.byteLength(header) > headerBytesMax - 1024)
-      throw tooLarge(`A header may have ${headerBytesMax / 1024 - 1} KiB.`);
+    if (Buffer.byteLength(header) > headerBytesMax - 1024) throw headerTooLarge();
     if ('parts' in content) {
       // No transfer encoding produces "=_", and no content can foresee the rest.
       const boundary = `=_${randomText(random, 24)}`;

@@ -34,7 +34,9 @@ const get = async (id: string, args: object, user = ann): Promise<any> =>
 void test('any tree of parts and any fields come back as they were given', async () => {
   const text = (...more: string[]) =>
     fc
-      .array(fc.constantFrom(...'a "\\,;:<(@ä😀=', '=?utf-8?q?a?=', '--', 'x'.repeat(150), ...more), { maxLength: 6 })
+      .array(fc.constantFrom(...Array.from('a "\\,;:<(@ä😀='), '=?utf-8?q?a?=', '--', 'x'.repeat(150), ...more), {
+        maxLength: 6,
+      })
       .map((list) => list.join(''));
   const name = fc.option(text().map((each) => `a${each}z`));
   const address = fc.record({
@@ -206,7 +208,7 @@ void test('missing blobs are all named, and size, parts and levels are bounded',
   ]);
   const blobId = await upload(Buffer.alloc(400_000));
   const deep = Array.from({ length: 30 }).reduce((inner) => ({ subParts: [inner] }), { blobId });
-  const wide = { subParts: Array(3).fill({ subParts: Array(200).fill({ blobId: 'none' }) }) };
+  const wide = { subParts: Array.from({ length: 300 }, () => ({ subParts: [{ blobId: 'none' }] })) };
   for (const email of [
     { attachments: [{ blobId }, { blobId }] },
     { bodyStructure: deep },

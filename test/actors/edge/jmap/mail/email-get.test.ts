@@ -190,3 +190,13 @@ void test('the nesting of blobs is bounded', async () => {
   assert.deepEqual([...Object.keys(parsed), ...notParsable, ...notFound], blobIds);
   assert.deepEqual([notParsable.length, notFound.length], [1, 1]);
 });
+
+void test('without ids, a mailbox with too many emails is refused', async (t) => {
+  const entries = Array.from({ length: 600 }, (_, at) => ({ id: `${at}` }));
+  t.mock.method(core, 'query', (ref: any, asked: any, options: any) =>
+    asked.kind === 'emailEntries'
+      ? Promise.resolve({ state: '', entries, next: asked.after === null ? '1' : null })
+      : query(ref, asked, options),
+  );
+  assert.equal(await ann.error('Email/get', { ids: null }), 'requestTooLarge');
+});
