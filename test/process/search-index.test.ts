@@ -155,3 +155,26 @@ void test('any node of a cluster can have a mailbox indexed by its leader', only
     assert.equal((await indexOf(cluster.node(`n${count}`).life, '--wait')).indexed, count);
   }
 });
+
+void test('with the index off, a large mailbox is prepared for JMAP before its bodies move', async (t) => {
+  const [{ node, append }, bucket] = await Promise.all([start(t), FakeS3.start(t)]);
+  await run(node, 'set', 'search.index', 'off');
+  await run(node, 'set', 'jmap.enabled', 'false');
+  const mbox = join(tempDir(t), 'small.mbox');
+  const message = (at: number): string => `From a@b Thu Jan  1 00:00:00 2015\nSubject: ${at}\n\ntext\n\n`;
+  writeFileSync(mbox, Array.from({ length: 1_999 }, (_, at) => message(at)).join(''));
+  await run(node, 'mailbox', 'import', bob, mbox);
+  await append(`Subject: large\r\n\r\n${filler}`);
+  assert.doesNotMatch(await run(node, 'mailbox', 'index', bob), /JMAP/);
+  await run(node, 'set', 'jmap.enabled', 'true');
+  assert.match(await run(node, 'mailbox', 'index', bob), /JMAP has 2,000 messages to prepare and 2,000 previews/);
+  const access = { endpoint: bucket.endpoint, accessKeyId: 'id', secretAccessKey: 'secret' };
+  for (const [name, value] of Object.entries({ ...access, after: 'none', minBytes: '1K', url: 's3://bucket/tier' }))
+    await node.admin('settings-set', { key: `objects.${name}`, value });
+  const status = () => node.admin<{ totals: { objects: number } | null }>('objects-status');
+  await waitFor('the body has moved', async () => (await status())?.totals?.objects === 1);
+  assert.doesNotMatch(await run(node, 'mailbox', 'index', bob), /JMAP/);
+  await append('Subject: one more\r\n\r\ntext\r\n');
+  assert.match(await run(node, 'mailbox', 'index', bob), /JMAP has 0 messages to prepare and 1 preview/);
+  assert.doesNotMatch(await run(node, 'mailbox', 'index', bob, '--wait'), /JMAP/);
+});

@@ -1,4 +1,4 @@
-/** `ringpost mailbox index`: shows, updates or rebuilds the search index of a mailbox. */
+/** `ringpost mailbox index`: shows, updates or rebuilds the search index of a mailbox, and its preparation for JMAP. */
 import { z } from 'zod';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -8,8 +8,14 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { ifKnown } from '../../../runtime/admin/status.ts';
-import { searchIndexOff, searchIndexPort, segmentBytesOf } from '../../operations/search-index/protocol.ts';
-import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import {
+  emailWorkOf,
+  emailWorkText,
+  searchIndexOff,
+  searchIndexPort,
+  segmentBytesOf,
+} from '../../operations/search-index/protocol.ts';
+import { type IndexState, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { byAccount } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, ifUnknown, mailboxOf, query, settingOf } from '../directory.ts';
@@ -20,6 +26,13 @@ const pollMs = 200;
 async function callLeader({ core }: AdminContext, mailboxId: string, isNew: boolean) {
   const shard = shardOf(mailboxes.kind, mailboxId, core.shardCount);
   return await ifKnown(searchIndexPort.request.call(core, { shard, mailboxId, isNew }).catch(ifUnknown));
+}
+
+/** Returns null if JMAP is off, or has nothing to do in the background. */
+async function jmapBacklogOf(context: AdminContext, state: IndexState) {
+  const work = emailWorkOf(state);
+  if (work === null || (await settingOf(context, 'jmap.enabled')) === 'false') return null;
+  return { ...work, checkpoint: state.emailBacklog!.checkpoint };
 }
 
 const mailboxIndex = adminRow({
@@ -42,6 +55,7 @@ const mailboxIndex = adminRow({
       indexBytes: segmentBytesOf(state),
       checkpoint: state.manifest.checkpoint,
       request: request ?? null,
+      jmapBacklog: await jmapBacklogOf(context, state),
     };
   },
 });
@@ -55,12 +69,13 @@ const mailboxIndexUpdate = adminRow({
   async run(context, { address, rebuild }) {
     const { mailboxId } = await mailboxOf(context, address);
     await requireFeature(context, '0.2.0');
-    if ((await settingOf(context, 'search.index')) === 'off') throw searchIndexOff();
     const mailbox = mailboxes.ref(mailboxId);
+    const state = await query(context, mailbox, { kind: 'indexState' });
+    const isOff = (await settingOf(context, 'search.index')) === 'off';
+    if (isOff && (rebuild || (await jmapBacklogOf(context, state)) === null)) throw searchIndexOff();
     if (rebuild) await ask(context, mailbox, { kind: 'dropIndex', version: null, what: 'all' });
-    const { highestModSeq } = await query(context, mailbox, { kind: 'indexState' });
     await callLeader(context, mailboxId, true);
-    return { highestModSeq };
+    return { highestModSeq: state.highestModSeq };
   },
 });
 
@@ -69,11 +84,16 @@ async function waitForIndex(cli: Cli, address: string, modSeq: number): Promise<
   try {
     for (;;) {
       await sleep(cli.clock, pollMs);
-      const { messages, indexed, checkpoint, request } = await cli.node.call(mailboxIndex, { address });
-      progress.report(indexed, messages === 0 ? 1 : indexed / messages);
+      const { enabled, messages, indexed, checkpoint, request, jmapBacklog } = await cli.node.call(mailboxIndex, {
+        address,
+      });
+      const left = jmapBacklog == null ? 0 : (jmapBacklog.unpreparedMessages + jmapBacklog.missingPreviews) / 2;
+      const done = Math.floor(Math.min(enabled ? indexed : messages, Math.max(0, messages - left)));
+      progress.report(done, messages === 0 ? 1 : done / messages);
       if (request?.error != null) throw new OperationError(request.error);
       if (request?.isPending === true) continue;
-      if (checkpoint >= modSeq || messages === 0) return;
+      const isIndexed = !enabled || checkpoint >= modSeq || messages === 0;
+      if (isIndexed && (jmapBacklog?.checkpoint ?? modSeq) >= modSeq) return;
       // A new leader does not know the request.
       await cli.node.call(mailboxIndexUpdate, { address, rebuild: false });
     }
@@ -89,6 +109,7 @@ const index: CliRow = {
   details:
     'Mail is indexed in the background, and a search also finds the mail that is not indexed yet.\n' +
     'The size (indexBytes) counts the segments of the index, without kept text and folder blocks.\n' +
+    'It also shows what is left to prepare the mailbox for JMAP, and --wait covers that too.\n' +
     '--wait and --rebuild need the permission account.write.',
   args: [{ name: '<address>', summary: 'an address of the mailbox' }],
   options: [
@@ -108,7 +129,11 @@ const index: CliRow = {
     const counts = `${formatCount(state.indexed)} of ${formatPlural(state.messages, 'message')}`;
     const pending = request?.isPending === true ? ' Indexing continues in the background.' : '';
     const note = state.enabled ? pending : ' The index is off. Turn it on with "ringpost set search.index on".';
-    await cli.print(state, () => `${state.address}: ${counts} indexed, in ${formatSize(state.indexBytes)}.${note}`);
+    const jmap = state.jmapBacklog == null ? '' : `\nJMAP has ${emailWorkText(state.jmapBacklog)}.`;
+    await cli.print(
+      state,
+      () => `${state.address}: ${counts} indexed, in ${formatSize(state.indexBytes)}.${note}${jmap}`,
+    );
   },
 };
 

@@ -14,7 +14,12 @@ import {
   shippingWarnings,
 } from '../../../runtime/observe/shipping/report.ts';
 import type { ShownAlert } from '../../operations/alerts/overview.ts';
-import { type IndexProgress, searchIndexPort } from '../../operations/search-index/protocol.ts';
+import {
+  emailWorkText,
+  type IndexProgress,
+  type PreparationProgress,
+  searchIndexPort,
+} from '../../operations/search-index/protocol.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { firingAlerts } from '../alerts/alerts-admin.ts';
 import { alertsLine } from '../alerts/alerts-cli.ts';
@@ -73,7 +78,7 @@ export const nodeStatus = adminRow({
       .call(context.core)
       .catch(ifUnknown)
       .then((report) => report ?? []);
-    const [overview, queue, backup, acme, logShipping, objects, suggestions, searchIndex] = await Promise.all([
+    const [overview, queue, backup, acme, logShipping, objects, suggestions, searchIndex, jmap] = await Promise.all([
       overviewOf<NodeStatus>(context, shipping.then(shippingWarnings)),
       ifKnown(queueNumbers(context)),
       backupPort.status.call(context.core).catch(ifUnknown),
@@ -82,6 +87,7 @@ export const nodeStatus = adminRow({
       objectsSummary(context),
       suggestionsOf(context),
       searchIndexPort.progress.call(context.core).catch(ifUnknown),
+      searchIndexPort.preparation.call(context.core).catch(ifUnknown),
     ]);
     return {
       ...overview,
@@ -96,6 +102,7 @@ export const nodeStatus = adminRow({
       acmeLine: acme?.line ?? null,
       objects,
       searchIndex: searchIndex ?? null,
+      jmapPreparation: jmap ?? null,
       logShipping,
     };
   },
@@ -117,6 +124,7 @@ export interface StatusScreen extends NodeStatus {
   readonly objects?: ObjectsSummary | null;
   /** Null without a backlog, and absent in earlier releases. */
   readonly searchIndex?: IndexProgress | null;
+  readonly jmapPreparation?: PreparationProgress | null;
   /** Null while ACME is off, and absent in the first release. */
   readonly acmeLine?: string | null;
   /** Absent in the first release. */
@@ -141,6 +149,7 @@ export function formatStatus(status: StatusScreen): string {
     ...runtimeFacts(status),
     ...(objects === null ? [] : [['objects', safeText(objectsLine(objects))] as [string, string]]),
     ...searchIndexFacts(status.searchIndex ?? null),
+    ...preparationFacts(status.jmapPreparation ?? null),
     ...(backupLine === null ? [] : [['backup', safeText(backupLine)] as [string, string]]),
     ...(status.secondBackupLine ? [['backup 2', safeText(status.secondBackupLine)] as [string, string]] : []),
     ...certificateFacts(status.certificate ?? null),
@@ -170,15 +179,25 @@ function certificateFacts(certificate: CertificateSummary | null): [string, stri
 
 function searchIndexFacts(progress: IndexProgress | null): [string, string][] {
   if (progress === null) return [];
-  const { unindexedMessages, mailboxes, indexedMessages, failingMailboxes, pausedFor } = progress;
+  const { unindexedMessages, mailboxes, indexedMessages } = progress;
   const facts = [
     `${formatPlural(unindexedMessages, 'message')} to index in ${formatPlural(mailboxes, 'mailbox', 'mailboxes')}`,
     `${formatCount(indexedMessages)} done`,
-    ...(failingMailboxes > 0 ? [`${formatCount(failingMailboxes)} failing (see "ringpost logs")`] : []),
-    ...(pausedFor === null ? [] : [`paused: short of ${pausedFor}`]),
+    ...troubleFacts(progress),
   ];
   return [['search index', facts.join(' · ')]];
 }
+
+function preparationFacts(progress: PreparationProgress | null): [string, string][] {
+  if (progress === null) return [];
+  const mailboxes = `preparing ${formatPlural(progress.mailboxes, 'mailbox', 'mailboxes')}`;
+  return [['jmap', [mailboxes, emailWorkText(progress), ...troubleFacts(progress)].join(' · ')]];
+}
+
+const troubleFacts = ({ failingMailboxes, pausedFor }: IndexProgress | PreparationProgress): string[] => [
+  ...(failingMailboxes > 0 ? [`${formatCount(failingMailboxes)} failing (see "ringpost logs")`] : []),
+  ...(pausedFor === null ? [] : [`paused: short of ${pausedFor}`]),
+];
 
 function queueText(queue: QueueNumbers): string {
   const { queued, attempting, held, inDoubt, domains, pausedDomains, isPartial } = queue;

@@ -1,6 +1,7 @@
 /**
  * Decides which mailbox is indexed when. It holds only the mailboxes that have work, and stores nothing: a sweep finds them again.
  *
+ * The work for JMAP shares the turns, but has a back-off of its own.
  * All deadlines are on the monotonic clock. The wall clock only dates deleted mail, and a date in the future counts as old.
  */
 import { type Clock, timeRangeOf } from '../../../runtime/base/clock.ts';
@@ -10,6 +11,7 @@ import { isFuture } from '../../../runtime/base/time-range.ts';
 import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { IndexState } from '../../user-data/mailbox/protocol.ts';
 import { hasIndexWork } from '../../user-data/search/indexer/schedule.ts';
+import { type EmailWork, emailWorkOf, type Job } from './protocol.ts';
 
 export interface Entry {
   readonly mailboxId: string;
@@ -17,6 +19,9 @@ export interface Entry {
   /** The end of the back-off. */
   notBeforeMs: number;
   unindexed: number;
+  /** False if it is here only for JMAP. */
+  isForIndex: boolean;
+  emailWork: EmailWork | null;
   /** An operator or object storage waits for it. */
   isUrgent: boolean;
   /** The requests of operators that no finished job has covered. */
@@ -28,6 +33,16 @@ export interface Entry {
   error: ErrorData | null;
 }
 
+export interface BacklogOptions {
+  readonly clock: Clock;
+  /** False removes the indexes. */
+  readonly isOn: boolean;
+  readonly preparesEmails: boolean;
+  readonly keepTextBytesMin: () => number;
+}
+
+type BackOff = Pick<Entry, 'notBeforeMs' | 'failures' | 'error'>;
+
 /** A search scans a shorter tail in a few milliseconds. */
 const batchChanges = 48;
 const batchMs = 2_000;
@@ -35,20 +50,24 @@ const trickleMs = 5 * minuteMs;
 export const purgeAfterMs = 6 * hourMs;
 const backOffMs = { first: 5_000, max: hourMs } as const;
 const failingFrom = 3;
+/** After about two and a half hours, unavailable bodies no longer hold up the summaries of later mail. */
+const skippingFrom = 11;
 
-export const isFailing = ({ failures }: Entry): boolean => failures >= failingFrom;
+export const isFailing = ({ failures }: BackOff): boolean => failures >= failingFrom;
 
 export class Backlog {
+  readonly #o: BacklogOptions;
   readonly #clock: Clock;
-  readonly #keepTextBytesMin: () => number;
+  /** The mailboxes whose last work for JMAP has failed. */
+  readonly emailBackOffs = new Map<string, BackOff>();
   readonly #entries = new Map<string, Entry>();
   /** The due entries in the order of their turns. The queues of purges, urgent work and the rest alternate. */
   readonly #queues = [new Set<Entry>(), new Set<Entry>(), new Set<Entry>()] as const;
   #turns = 0;
 
-  constructor(clock: Clock, keepTextBytesMin: () => number) {
-    this.#keepTextBytesMin = keepTextBytesMin;
-    this.#clock = clock;
+  constructor(options: BacklogOptions) {
+    this.#o = options;
+    this.#clock = options.clock;
   }
 
   get entries(): ReadonlyMap<string, Entry> {
@@ -56,11 +75,37 @@ export class Backlog {
   }
 
   /** Records the work that the state shows. An existing deadline only moves closer. */
-  note(mailboxId: string, state: IndexState): void {
-    if (!state.exists) return this.forget(mailboxId);
-    const delayMs = this.#delayMs(state);
-    const entry = delayMs === null ? this.#entries.get(mailboxId) : this.schedule(mailboxId, delayMs);
-    if (entry !== undefined) entry.unindexed = Math.max(0, state.messages - state.manifest.indexedMessages);
+  note(mailboxId: string, state: IndexState | null): void {
+    if (state?.emailBacklog === undefined) this.emailBackOffs.delete(mailboxId);
+    if (state?.exists !== true) return this.forget(mailboxId);
+    const { isOn, preparesEmails } = this.#o;
+    const emailWork = preparesEmails ? emailWorkOf(state) : null;
+    const indexDelayMs = isOn ? this.#delayMs(state) : null;
+    if (indexDelayMs !== null) this.schedule(mailboxId, indexDelayMs);
+    if (emailWork !== null) {
+      const isMuch = emailWork.unpreparedMessages > 0 || emailWork.missingPreviews >= batchChanges;
+      this.schedule(mailboxId, Math.max(isMuch ? batchMs : trickleMs, this.#emailWaitMs(mailboxId)));
+    }
+    const entry = this.#entries.get(mailboxId);
+    if (entry === undefined) return;
+    entry.unindexed = isOn ? Math.max(0, state.messages - state.manifest.indexedMessages) : 0;
+    entry.emailWork = emailWork;
+    entry.isForIndex = isOn && (indexDelayMs !== null || emailWork === null);
+  }
+
+  /** Returns the part of a job that is for JMAP. */
+  emailJobOf({ mailboxId, emailWork }: Entry): Pick<Job, 'emails'> {
+    if (emailWork === null || this.#emailWaitMs(mailboxId) > 0) return {};
+    return { emails: { skipsUnavailable: (this.emailBackOffs.get(mailboxId)?.failures ?? 0) >= skippingFrom } };
+  }
+
+  /** Returns true if the work for JMAP keeps failing. Skipping goes on until the mailbox has caught up. */
+  endEmailTurn(mailboxId: string, error: ErrorData | null): boolean {
+    const backOff = this.emailBackOffs.get(mailboxId) ?? { notBeforeMs: 0, failures: 0, error };
+    if (error === null && backOff.failures >= skippingFrom) backOff.error = null;
+    else if (error === null) this.emailBackOffs.delete(mailboxId);
+    else this.emailBackOffs.set(mailboxId, this.#backOff(backOff, error));
+    return error !== null && isFailing(backOff);
   }
 
   schedule(mailboxId: string, delayMs: number): Entry {
@@ -69,6 +114,8 @@ export class Backlog {
       dueMs: Infinity,
       notBeforeMs: 0,
       unindexed: 0,
+      isForIndex: this.#o.isOn,
+      emailWork: null,
       isUrgent: false,
       requests: 0,
       verifyFrom: undefined,
@@ -96,19 +143,17 @@ export class Backlog {
   }
 
   /** Returns the entry whose turn it is. It keeps its place until `endTurn` or `forget`. */
-  next(isPaused: () => boolean): Entry | undefined {
-    const firsts = this.#queues.map(([first]) => first);
-    const waiting = firsts.filter((first) => first !== undefined);
-    return waiting.length === 0 || isPaused() ? firsts[0] : waiting[this.#turns % waiting.length];
+  next(mayRun: (entry: Entry) => boolean): Entry | undefined {
+    const waiting = this.#queues.flatMap(([first]) => (first !== undefined && mayRun(first) ? first : []));
+    return waiting[this.#turns % waiting.length];
   }
 
   /** Moves the entry behind the others, or starts its back-off. */
   endTurn(entry: Entry, error: ErrorData | null): void {
     this.#turns++;
     for (const queue of this.#queues) queue.delete(entry);
-    entry.error = error;
-    if (error === null) entry.failures = 0;
-    else entry.notBeforeMs = this.#clock.monotonicMs() + backoffMs(backOffMs.first, entry.failures++, backOffMs.max);
+    if (error === null) Object.assign(entry, { failures: 0, error });
+    else this.#backOff(entry, error);
     this.enqueueIfDue(entry);
   }
 
@@ -127,6 +172,15 @@ export class Backlog {
     return deletedMs + ageMs <= time.latestMs || isFuture(time, deletedMs);
   }
 
+  #backOff(state: BackOff, error: ErrorData): BackOff {
+    const notBeforeMs = this.#clock.monotonicMs() + backoffMs(backOffMs.first, state.failures++, backOffMs.max);
+    return Object.assign(state, { notBeforeMs, error });
+  }
+
+  #emailWaitMs(mailboxId: string): number {
+    return (this.emailBackOffs.get(mailboxId)?.notBeforeMs ?? -Infinity) - this.#clock.monotonicMs();
+  }
+
   #delayMs(state: IndexState): number | null {
     const { messages, manifest, highestModSeq } = state;
     if (state.version === '' && messages === 0) return null;
@@ -134,7 +188,7 @@ export class Backlog {
     if (changes >= batchChanges || state.mustDrop !== null || this.isPurgeDue(state)) return batchMs;
     // The tail is short, and must not hide other work, such as a lost segment.
     const withoutTail = { ...state, highestModSeq: manifest.checkpoint };
-    const now = { nowMs: this.#clock.nowMs(), keepTextBytesMin: this.#keepTextBytesMin() };
+    const now = { nowMs: this.#clock.nowMs(), keepTextBytesMin: this.#o.keepTextBytesMin() };
     if (state.version !== '' && hasIndexWork(withoutTail, now)) return batchMs;
     if (changes > 0) return trickleMs;
     return manifest.retry?.atMs == null ? null : Math.max(batchMs, manifest.retry.atMs - now.nowMs);

@@ -22,6 +22,7 @@ export interface NodeIndexingOptions extends SearchServiceOptions {
   readonly api: CoreApi;
   readonly target: CoreTarget;
   readonly isOn: boolean;
+  readonly preparesEmails: boolean;
   readonly keepTextBytesMin: () => number;
 }
 
@@ -51,7 +52,7 @@ export class NodeIndexing {
       run: (job, isLate) => this.#thread.run(job, isLate),
     });
     this.#watches = [engine.watchServed((shard) => this.scheduler.gained(shard))];
-    if (options.isOn) {
+    if (options.isOn || options.preparesEmails) {
       this.#watches.push(
         engine.watchKind(deliveryDomains.kind, () => pace.count(1)),
         engine.watchKind(mailboxes.kind, (mailboxId) => {
@@ -69,16 +70,19 @@ export class NodeIndexing {
     await this.#thread.end();
   }
 
-  /** Returns true if the body must stay on disk until its messages are indexed, and makes their mailboxes due. */
+  /** Returns true if the body must stay on disk until its messages are indexed and have summaries, and makes their mailboxes due. */
   defer(shard: number, { hash, sizeBytes }: Candidate): boolean {
-    const { store, guard } = this.#o.core;
+    const { core, isOn, preparesEmails } = this.#o;
+    const { store, guard } = core;
     // Moving bodies is what frees the disk.
-    if (guard.isLow()) return false;
+    if (guard.isLow() || (!isOn && !preparesEmails)) return false;
     let isDeferred = false;
     for (const { key, tag } of bodyOwners(store, [hash, shard, mailboxes.kind], referencesMax)) {
       if (key === null || tag === null) continue;
-      const isAwaited = this.#query(key, { kind: 'awaitsIndex', tag, sizeBytes }) === true;
-      if (isAwaited && this.scheduler.hurry(key)) isDeferred = true;
+      const awaits = (isForSummary: boolean): boolean =>
+        this.#query(key, { kind: 'awaitsIndex', tag, sizeBytes, isForSummary }) === true;
+      if (isOn && awaits(false) && this.scheduler.hurry(key)) isDeferred = true;
+      else if (preparesEmails && awaits(true) && this.scheduler.hurrySummaries(key)) isDeferred = true;
     }
     return isDeferred;
   }

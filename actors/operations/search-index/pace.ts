@@ -1,8 +1,11 @@
 /**
  * Makes indexing yield to mail. The rest after a piece of work grows with the square of the rate of changes on this node.
  *
- *     changes a second     10    50   100   200   350 and more
- *     share of the time   96 %  50 %  20 %   6 %   2 %
+ *     changes a second     10    50   100   200 and more
+ *     share of the time   96 %  50 %  20 %   2 %
+ *
+ * The last column is a burst. Indexing could not keep up with it, and part of its cost escapes pacing: the start of the thread, and
+ * the compiler and the garbage collector on other threads. So during a burst the scheduler starts only jobs that cannot wait.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
@@ -10,6 +13,9 @@ import { sleep } from '../../../runtime/base/waiting.ts';
 const halfShareRate = 50;
 /** Work that has waited long gets a fifth of the time, so that a permanent load cannot starve it. */
 const restPerWorkMax = { usual: 49, late: 4 } as const;
+const burstRate = 200;
+/** A slow write to disk stops the changes for a moment, and does not end a burst. */
+const burstGapMsMax = 2_500;
 const decayMs = 500;
 const checkMs = 100;
 /** Below the deadline of a call from a worker. */
@@ -20,6 +26,7 @@ export class Pace {
   /** The recent changes. Each fades with its age. */
   #weight = 0;
   #weighedMs = 0;
+  #burstMs = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -30,11 +37,20 @@ export class Pace {
     const nowMs = this.#clock.monotonicMs();
     this.#weight = Math.max(0, this.#weight * Math.exp((this.#weighedMs - nowMs) / decayMs) + changes);
     this.#weighedMs = nowMs;
+    if (changes > 0 && this.#rate >= burstRate) this.#burstMs = nowMs;
+  }
+
+  get isBurst(): boolean {
+    return this.#clock.monotonicMs() - this.#burstMs < burstGapMsMax;
+  }
+
+  get #rate(): number {
+    return (this.#weight * 1_000) / decayMs;
   }
 
   restMs(workMs: number, isLate = false): number {
     this.count(0);
-    const rate = (this.#weight * 1_000) / decayMs;
+    const rate = this.isBurst ? Infinity : this.#rate;
     const restPerWork = Math.min((rate / halfShareRate) ** 2, restPerWorkMax[isLate ? 'late' : 'usual']);
     return Math.min(restMsMax, workMs * restPerWork);
   }

@@ -1,5 +1,6 @@
 /** The calls to the service that keeps the search indexes up to date: from admin endpoints, and from its own thread. */
 import { type ErrorData, type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
 import { coreMethod } from '../../../runtime/threads/core-method.ts';
 import type { IndexState } from '../../user-data/mailbox/protocol.ts';
 
@@ -13,6 +14,17 @@ export interface IndexProgress {
   readonly indexedMessages: number;
   readonly failingMailboxes: number;
   readonly pausedFor: Shortage | null;
+}
+
+/** The background work for JMAP in the mailboxes that one node leads. */
+export interface PreparationProgress
+  extends Pick<IndexProgress, 'mailboxes' | 'failingMailboxes' | 'pausedFor'>,
+    EmailWork {}
+
+export interface EmailWork {
+  readonly unpreparedMessages: number;
+  /** An estimate. */
+  readonly missingPreviews: number;
 }
 
 export interface IndexRequest {
@@ -32,6 +44,8 @@ export interface RequestState {
 export const searchIndexPort = {
   /** Returns null without a backlog. */
   progress: coreMethod<void, IndexProgress | null>('indexProgress'),
+  /** Returns null without a backlog. */
+  preparation: coreMethod<void, PreparationProgress | null>('jmapPreparation'),
   /** Makes a mailbox due now. */
   request: coreMethod<IndexRequest, RequestState>('indexRequest'),
 };
@@ -44,6 +58,10 @@ export interface Job {
   readonly purgeDead: boolean;
   /** Where the check of all segments continues. Undefined checks none. */
   readonly verifyFrom: number | undefined;
+  /** True while the index is off. */
+  readonly skipsIndex?: boolean;
+  /** Present if the job also does the work for JMAP. */
+  readonly emails?: { readonly skipsUnavailable: boolean };
   /** The thread has recently crashed in this mailbox, so it must call `mayRead`. */
   readonly hasCrashed?: boolean;
 }
@@ -53,7 +71,8 @@ interface JobResult extends Pick<Job, 'verifyFrom'> {
   readonly indexed: number;
 }
 
-export type JobOutcome = JobResult | { readonly error: ErrorData };
+/** The two parts of a job fail apart, so that neither holds up the other. A failed part for JMAP counts as done. */
+export type JobOutcome = (JobResult | { readonly error: ErrorData }) & { readonly emailError?: ErrorData };
 
 /** Only the indexer thread can make these calls. */
 export const threadPort = {
@@ -67,6 +86,15 @@ export const threadPort = {
 
 export const segmentBytesOf = ({ manifest }: IndexState): number =>
   manifest.segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+
+export function emailWorkOf({ emailBacklog, messages, highestModSeq }: IndexState): EmailWork | null {
+  if (emailBacklog === undefined) return null;
+  const { unprepared, checkpoint } = emailBacklog;
+  return { unpreparedMessages: unprepared, missingPreviews: Math.min(messages, highestModSeq - checkpoint) };
+}
+
+export const emailWorkText = ({ unpreparedMessages, missingPreviews }: EmailWork): string =>
+  `${formatPlural(unpreparedMessages, 'message')} to prepare and ${formatPlural(missingPreviews, 'preview')} to store`;
 
 export const searchIndexOff = (): OperationError =>
   refused('searchIndexOff', {

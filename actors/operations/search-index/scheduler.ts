@@ -1,5 +1,6 @@
 /**
- * Keeps the indexes of the mailboxes that this node leads up to date, or removes them while the index is off.
+ * Keeps the indexes of the mailboxes that this node leads up to date, or removes them while the index is off. The same
+ * jobs prepare mailboxes for JMAP.
  *
  *     a commit ----> changed ---+
  *                               +--> a check of two rows --> backlog.ts --> one job at a time
@@ -8,18 +9,18 @@
  * The words of deleted mail are gone within 24 hours. A purge is due after 6, a sweep notices that within 3, and an index that still
  * fails after 18 is removed. These ages come from stored times, so a restart or failover does not extend them.
  */
-import type { Clock } from '../../../runtime/base/clock.ts';
 import { hourMs } from '../../../runtime/base/durations.ts';
 import { type ErrorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import { Sleeper } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { IndexState } from '../../user-data/mailbox/protocol.ts';
-import { Backlog, type Entry, isFailing, purgeAfterMs } from './backlog.ts';
+import { Backlog, type BacklogOptions, type Entry, isFailing, purgeAfterMs } from './backlog.ts';
 import type { Pace } from './pace.ts';
 import {
   type IndexProgress,
   type Job,
   type JobOutcome,
+  type PreparationProgress,
   type RequestState,
   segmentBytesOf,
   type Shortage,
@@ -36,17 +37,13 @@ export interface LedMailboxes {
   dropIndex(mailboxId: string): Promise<unknown>;
 }
 
-export interface SchedulerOptions {
+export interface SchedulerOptions extends BacklogOptions {
   readonly mailboxes: LedMailboxes;
   readonly pace: Pace;
-  readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
-  /** False removes the indexes. */
-  readonly isOn: boolean;
   /** True once all nodes know the rows of the index. */
   readonly isSupported: () => boolean;
   readonly shortage: () => Shortage | null;
-  readonly keepTextBytesMin: () => number;
   readonly run: (job: Job, isLate: boolean) => Promise<JobOutcome>;
 }
 
@@ -81,7 +78,7 @@ export class Scheduler {
 
   constructor(options: SchedulerOptions) {
     this.#o = options;
-    this.#backlog = new Backlog(options.clock, options.keepTextBytesMin);
+    this.#backlog = new Backlog(options);
     this.#sleeper = new Sleeper(options.clock);
     for (const shard of options.mailboxes.shards()) this.gained(shard);
   }
@@ -115,6 +112,11 @@ export class Scheduler {
     return !isFailing(entry) && !(this.#overdueMs(entry) > lateMs && this.#o.shortage() !== null);
   }
 
+  /** Like `hurry`, for a caller that waits only for summaries. */
+  hurrySummaries(mailboxId: string): boolean {
+    return !this.#backlog.emailBackOffs.has(mailboxId) && this.hurry(mailboxId);
+  }
+
   /** Like `hurry`, but also ends the back-off, verifies the segments and purges deleted mail. */
   request(mailboxId: string): void {
     const entry = this.#backlog.schedule(mailboxId, 0);
@@ -122,12 +124,14 @@ export class Scheduler {
     entry.verifyFrom = 0;
     entry.notBeforeMs = 0;
     entry.error = null;
+    Object.assign(this.#backlog.emailBackOffs.get(mailboxId) ?? {}, { notBeforeMs: 0, error: null });
     this.hurry(mailboxId);
   }
 
   requestState(mailboxId: string): RequestState {
     const entry = this.#backlog.entries.get(mailboxId);
-    if (entry === undefined || entry.requests === 0) return { isPending: false, error: null };
+    if (entry === undefined || entry.requests === 0)
+      return { isPending: false, error: this.#backlog.emailBackOffs.get(mailboxId)?.error ?? null };
     const shortage = this.#isWorking ? null : this.#o.shortage();
     if (shortage !== null) return { isPending: true, error: indexingPaused(shortage) };
     return { isPending: true, error: isFailing(entry) ? entry.error : null };
@@ -143,14 +147,27 @@ export class Scheduler {
 
   /** A short tail that is not due yet is no backlog. */
   progress(): IndexProgress | null {
-    const nowMs = this.#o.clock.monotonicMs();
-    const due = [...this.#backlog.entries.values()].filter(({ dueMs }) => dueMs <= nowMs);
+    const due = [...this.#backlog.entries.values()].filter((entry) => entry.isForIndex && this.#overdueMs(entry) >= 0);
     if (due.length === 0) return null;
     return {
       mailboxes: due.length,
       unindexedMessages: due.reduce((sum, { unindexed }) => sum + unindexed, 0),
       indexedMessages: this.#indexed,
       failingMailboxes: due.filter(isFailing).length,
+      pausedFor: this.#o.shortage(),
+    };
+  }
+
+  preparation(): PreparationProgress | null {
+    const { entries, emailBackOffs } = this.#backlog;
+    const isDue = (entry: Entry): boolean => this.#overdueMs(entry) >= 0 || emailBackOffs.has(entry.mailboxId);
+    const due = [...entries.values()].filter((entry) => entry.emailWork !== null && isDue(entry));
+    if (due.length === 0) return null;
+    return {
+      mailboxes: due.length,
+      unpreparedMessages: due.reduce((sum, { emailWork }) => sum + emailWork!.unpreparedMessages, 0),
+      missingPreviews: due.reduce((sum, { emailWork }) => sum + emailWork!.missingPreviews, 0),
+      failingMailboxes: due.filter((entry) => isFailing(emailBackOffs.get(entry.mailboxId) ?? entry)).length,
       pausedFor: this.#o.shortage(),
     };
   }
@@ -175,10 +192,9 @@ export class Scheduler {
   }
 
   #check(mailboxId: string): IndexState | null {
-    const { mailboxes, isOn } = this.#o;
+    const { mailboxes } = this.#o;
     const state = this.#sweeps.has(mailboxes.shardOf(mailboxId)) ? mailboxes.state(mailboxId) : null;
-    if (state === null) this.#backlog.forget(mailboxId);
-    else if (isOn) this.#backlog.note(mailboxId, state);
+    this.#backlog.note(mailboxId, state);
     return state;
   }
 
@@ -241,7 +257,7 @@ export class Scheduler {
   async #work(): Promise<void> {
     this.#isWorking = true;
     for (let skipped = 0; !this.#isStopped && skipped < checksPerTick; ) {
-      const entry = this.#backlog.next(() => this.#o.shortage() !== null);
+      const entry = this.#backlog.next((each) => this.#mayRun(each));
       if (entry === undefined) break;
       const state = this.#check(entry.mailboxId);
       if (state?.exists === true) await this.#runTurn(entry, state);
@@ -250,12 +266,27 @@ export class Scheduler {
     this.#isWorking = false;
   }
 
+  #mayRun(entry: Entry): boolean {
+    const canWait = !entry.isUrgent && this.#overdueMs(entry) <= lateMs;
+    return entry.mustPurge || (!(canWait && this.#o.pace.isBurst) && this.#o.shortage() === null);
+  }
+
   async #runTurn(entry: Entry, before: IndexState): Promise<void> {
     const { mailboxId, requests, verifyFrom } = entry;
     const purgeDead = requests > 0 || entry.mustPurge || this.#backlog.isPurgeDue(before);
-    const job = { mailboxId, purgeDead, verifyFrom, keepTextBytesMin: this.#o.keepTextBytesMin() };
+    const job: Job = {
+      mailboxId,
+      purgeDead,
+      verifyFrom,
+      keepTextBytesMin: this.#o.keepTextBytesMin(),
+      skipsIndex: !this.#o.isOn,
+      // A purge also runs during a shortage.
+      ...(this.#o.shortage() === null && this.#backlog.emailJobOf(entry)),
+    };
     const outcome = await this.#o.run(job, this.#overdueMs(entry) > lateMs);
     if (this.#isStopped || this.#backlog.entries.get(mailboxId) !== entry) return;
+    if (job.emails !== undefined && this.#backlog.endEmailTurn(mailboxId, outcome.emailError ?? null))
+      this.#o.log.warn({ mailboxId, code: outcome.emailError!.code }, 'could not prepare a mailbox for JMAP');
     if ('error' in outcome) {
       this.#backlog.endTurn(entry, outcome.error);
       if (isFailing(entry)) this.#o.log.warn({ mailboxId, code: outcome.error.code }, 'could not index a mailbox');

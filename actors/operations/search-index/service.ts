@@ -1,4 +1,4 @@
-/** The search index in the life cycle of a node: it follows `search.index`, and answers for status, metrics and tiering. */
+/** The search index in the life cycle of a node: it follows `search.index` and `jmap.enabled`, and answers for status, metrics and tiering. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Core } from '../../../runtime/node/core.ts';
 import type { Service } from '../../../runtime/node/service.ts';
@@ -25,11 +25,13 @@ export class SearchService implements Service<SettingsAnswers['all']> {
   #settings: SettingsAnswers['all'] | null = null;
   #indexing: NodeIndexing | null = null;
   #isOn = false;
+  #preparesEmails = false;
 
   readonly inspections = [
     searchIndexPort.progress.handledBy(() => this.#indexing?.scheduler.progress() ?? null),
+    searchIndexPort.preparation.handledBy(() => this.#indexing?.scheduler.preparation() ?? null),
     searchIndexPort.request.handledBy(({ mailboxId, isNew }) => {
-      if (isNew && this.#isOn) this.#indexing?.scheduler.request(mailboxId);
+      if (isNew && (this.#isOn || this.#preparesEmails)) this.#indexing?.scheduler.request(mailboxId);
       return this.#indexing?.scheduler.requestState(mailboxId) ?? { isPending: false, error: null };
     }),
   ];
@@ -41,7 +43,7 @@ export class SearchService implements Service<SettingsAnswers['all']> {
   attach(core: Core): void {
     this.#core = core;
     core.engine.tiering.deferWith(
-      (shard, candidate) => this.#isOn && this.#o.isSupported() && this.#indexing?.defer(shard, candidate) === true,
+      (shard, candidate) => this.#o.isSupported() && this.#indexing?.defer(shard, candidate) === true,
     );
   }
 
@@ -70,10 +72,19 @@ export class SearchService implements Service<SettingsAnswers['all']> {
   #update(): void {
     if (this.#core === null || this.#started === null || this.#settings === null) return;
     const isOn = this.#settings['search.index']?.value !== 'off';
-    if (this.#indexing !== null && isOn === this.#isOn) return;
+    const preparesEmails = this.#settings['jmap.enabled']?.value !== 'false';
+    if (this.#indexing !== null && isOn === this.#isOn && preparesEmails === this.#preparesEmails) return;
     this.#isOn = isOn;
+    this.#preparesEmails = preparesEmails;
     void this.#indexing?.stop();
     const keepTextBytesMin = (): number => Number(this.#settings!['objects.minBytes']!.value);
-    this.#indexing = new NodeIndexing({ ...this.#o, ...this.#started, core: this.#core, isOn, keepTextBytesMin });
+    this.#indexing = new NodeIndexing({
+      ...this.#o,
+      ...this.#started,
+      core: this.#core,
+      isOn,
+      preparesEmails,
+      keepTextBytesMin,
+    });
   }
 }

@@ -1,18 +1,20 @@
 /** The entry file of the indexer thread. It takes jobs from the core, and lets the core decide how long it rests. */
 import { constants, setPriority } from 'node:os';
 import { systemClock as clock } from '../../../runtime/base/clock.ts';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { type ErrorData, OperationError } from '../../../runtime/base/errors.ts';
 import { systemRandom as random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import { indexMailbox } from '../../user-data/search/indexer/index-mailbox.ts';
+import { prepareMailbox } from '../../user-data/search/indexer/prepare-mailbox.ts';
 import { type Job, type JobOutcome, threadPort } from './protocol.ts';
 
 const sliceMs = 10;
 /** The length of a mailbox's turn: about 4,000 messages. */
-const stepsMax = 4;
+const stepsMax = { index: 4, emails: 25 } as const;
 
-async function runJob(core: CoreApi, { mailboxId, hasCrashed, ...options }: Job): Promise<JobOutcome> {
+async function runJob(core: CoreApi, job: Job): Promise<JobOutcome> {
+  const { mailboxId, hasCrashed, skipsIndex, emails, ...options } = job;
   let restedMs = clock.monotonicMs();
   const rest = async (workMsMin: number): Promise<void> => {
     const workMs = clock.monotonicMs() - restedMs;
@@ -20,25 +22,37 @@ async function runJob(core: CoreApi, { mailboxId, hasCrashed, ...options }: Job)
     await threadPort.rest.call(core, workMs);
     restedMs = clock.monotonicMs();
   };
-  try {
+  const pacing = {
+    pace: () => rest(sliceMs),
+    ...(hasCrashed === true && { mayRead: (hash: string) => threadPort.mayRead.call(core, hash) }),
+  };
+  const index = async (): Promise<JobOutcome> => {
     const result = await indexMailbox(core, mailboxId, {
       ...options,
+      ...pacing,
       clock,
       random,
-      stepsMax,
-      pace: () => rest(sliceMs),
-      ...(hasCrashed === true && { mayRead: (hash: string) => threadPort.mayRead.call(core, hash) }),
+      stepsMax: stepsMax.index,
     });
     const { isDone, indexed, verifyFrom } = result;
     core.count('ringpost_search_indexed_messages_total', {}, indexed);
     core.count('ringpost_search_skipped_attachments_total', {}, result.skippedAttachments);
     core.count('ringpost_search_rebuilt_segments_total', {}, result.rebuiltSegments);
-    await rest(0);
     return { isDone, indexed, verifyFrom };
-  } catch (error) {
-    if (!(error instanceof OperationError)) throw error;
-    return { error: error.data };
-  }
+  };
+  const outcome =
+    skipsIndex === true ? { isDone: true, indexed: 0, verifyFrom: undefined } : await index().catch(failure);
+  const prepared =
+    emails === undefined ||
+    (await prepareMailbox(core, mailboxId, { ...emails, ...pacing, stepsMax: stepsMax.emails }).catch(failure));
+  await rest(0).catch(failure);
+  if (typeof prepared === 'object') return { ...outcome, emailError: prepared.error };
+  return 'error' in outcome ? outcome : { ...outcome, isDone: outcome.isDone && prepared };
+}
+
+function failure(error: unknown): { readonly error: ErrorData } {
+  if (!(error instanceof OperationError)) throw error;
+  return { error: error.data };
 }
 
 /** An unexpected error ends the thread. */

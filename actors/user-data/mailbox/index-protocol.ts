@@ -64,6 +64,11 @@ export interface IndexState {
   readonly mustDrop: 'blocks' | 'all' | null;
   /** True if there are staged chunks, or kept text outside all segments. `pruneIndex` removes them. */
   readonly hasLooseRows: boolean;
+  /**
+   * Present while there is background work for JMAP: first `prepareEmails` for the unprepared messages, then summaries for the
+   * changes after the checkpoint.
+   */
+  readonly emailBacklog?: { readonly unprepared: number; readonly checkpoint: ModSeq };
 }
 
 /** `block` is `blockOf(uid)`. */
@@ -132,8 +137,8 @@ export type IndexQuery =
   | { readonly kind: 'indexBlocks'; readonly folderId?: FolderId; readonly after?: BlockId; readonly limit?: number }
   /** Each range has at most `indexBatchBytes`, and lies within its segment. */
   | { readonly kind: 'segmentBytes'; readonly reads: readonly SegmentRange[] }
-  /** True if the indexer has yet to keep the text of the message that holds a body of that size under the tag. */
-  | { readonly kind: 'awaitsIndex'; readonly tag: string; readonly sizeBytes: number }
+  /** True if the indexer has yet to keep the text of the message that holds a body of that size under the tag, or its summary. */
+  | { readonly kind: 'awaitsIndex'; readonly tag: string; readonly sizeBytes: number; readonly isForSummary?: boolean }
   | { readonly kind: 'keptTexts'; readonly documentIds: readonly number[] };
 
 export interface IndexAnswers {

@@ -36,6 +36,9 @@ const itemsAnsweredMax = 1_000;
 /** Short ranges in many chunks cost as much to read as long ones. */
 const chunksReadMax = 64;
 
+/** A smaller mailbox is prepared for JMAP in a moment, at its first use. */
+const preparedMessagesMin = 2_000;
+
 const noBlocks = { checkpoint: 0, removedSince: null, indexedMessages: 0 };
 const noIndex: IndexRow = {
   version: '',
@@ -73,7 +76,17 @@ export function indexState(view: View): IndexState {
     manifest,
     mustDrop,
     hasLooseRows: staged.length > 0 || hasLooseTexts,
+    ...(head !== null && emailBacklogOf(head)),
   };
+}
+
+function emailBacklogOf({ emails, messages }: HeadRow): Pick<IndexState, 'emailBacklog'> {
+  if (emails === undefined)
+    return messages < preparedMessagesMin ? {} : { emailBacklog: { unprepared: messages, checkpoint: 0 } };
+  const unprepared = emails.preparing === undefined ? 0 : Math.max(1, messages - emails.preparing[2]);
+  return unprepared > 0 || emails.lacksSummaries
+    ? { emailBacklog: { unprepared, checkpoint: emails.summarizedModSeq } }
+    : {};
 }
 
 export function firstRemovalMs(view: View, { since }: Query<'firstRemovalMs'>): number | null {
@@ -159,11 +172,12 @@ export function keptTexts(view: View, { documentIds }: Query<'keptTexts'>): Inde
   return { epoch, texts, corruptIds };
 }
 
-export function awaitsIndex(view: View, { tag, sizeBytes }: Query<'awaitsIndex'>): boolean {
+export function awaitsIndex(view: View, { tag, sizeBytes, isForSummary }: Query<'awaitsIndex'>): boolean {
   const key = messageKeyOfTag(tag);
   const message = key === null ? undefined : view.get<MessageRow>(key);
   if (message === undefined) return false;
-  const { exists, manifest } = indexState(view);
+  const { exists, manifest, emailBacklog } = indexState(view);
+  if (isForSummary === true) return message.modSeq > (emailBacklog?.checkpoint ?? Infinity);
   const { checkpoint, repair, keptBytesMin = Infinity } = manifest;
   return exists && (message.modSeq > checkpoint || repair != null || sizeBytes < keptBytesMin);
 }

@@ -16,11 +16,15 @@ interface Mailbox {
   isBroken: boolean;
   /** A removal that the index has not seen. */
   removedMs?: number;
+  /** The messages that wait for their summaries. */
+  unsummarized?: number;
+  hasOutage?: boolean;
 }
 
 const keptBytesMin = 1_000;
 
-const stateOf = ({ messages, indexed, deadSinceMs }: Mailbox): IndexState => ({
+const stateOf = ({ messages, indexed, deadSinceMs, unsummarized = 0 }: Mailbox): IndexState => ({
+  ...(unsummarized > 0 && { emailBacklog: { unprepared: 0, checkpoint: messages - unsummarized } }),
   exists: true,
   highestModSeq: messages,
   messages,
@@ -44,6 +48,7 @@ const stateOf = ({ messages, indexed, deadSinceMs }: Mailbox): IndexState => ({
 /** The id of a mailbox is its position. A job indexes up to 1,000 messages. */
 class World {
   readonly clock = new FakeClock();
+  readonly pace = new Pace(this.clock);
   readonly mailboxes: Mailbox[];
   readonly turns: number[] = [];
   scheduler: Scheduler;
@@ -51,8 +56,10 @@ class World {
   shards = [0];
   isSupported = true;
   reads = 0;
+  readonly #preparesEmails: boolean;
 
-  constructor(mailboxes: readonly Partial<Mailbox>[], isOn = true) {
+  constructor(mailboxes: readonly Partial<Mailbox>[], isOn = true, preparesEmails = true) {
+    this.#preparesEmails = preparesEmails;
     this.mailboxes = mailboxes.map((each) => ({
       messages: 0,
       indexed: 0,
@@ -79,9 +86,10 @@ class World {
   #start(isOn: boolean): Scheduler {
     const scheduler = new Scheduler({
       clock: this.clock,
-      pace: new Pace(this.clock),
+      pace: this.pace,
       log: { warn: () => undefined },
       isOn,
+      preparesEmails: this.#preparesEmails,
       isSupported: () => this.isSupported,
       shortage: () => this.shortage,
       keepTextBytesMin: () => keptBytesMin,
@@ -103,14 +111,17 @@ class World {
     return scheduler;
   }
 
-  #run({ mailboxId, purgeDead }: Job): JobOutcome {
+  #run({ mailboxId, purgeDead, skipsIndex, emails }: Job): JobOutcome {
     this.turns.push(Number(mailboxId));
     const mailbox = this.mailboxes[Number(mailboxId)]!;
     if (mailbox.isBroken) return { error: workerLost('indexer').data };
-    const indexed = Math.min(1_000, mailbox.messages - mailbox.indexed);
+    const hasFailed = emails !== undefined && mailbox.hasOutage === true && !emails.skipsUnavailable;
+    if (emails !== undefined && !hasFailed) mailbox.unsummarized = 0;
+    const indexed = skipsIndex ? 0 : Math.min(1_000, mailbox.messages - mailbox.indexed);
     mailbox.indexed += indexed;
     if (purgeDead) mailbox.deadSinceMs = null;
-    return { isDone: mailbox.indexed === mailbox.messages, indexed, verifyFrom: undefined };
+    const isDone = skipsIndex === true || mailbox.indexed === mailbox.messages;
+    return { isDone, indexed, verifyFrom: undefined, ...(hasFailed && { emailError: workerLost('bucket').data }) };
   }
 }
 
@@ -201,6 +212,52 @@ void test('with the index off, the sweep removes indexes and runs no job', async
   const world = new World([{ messages: 100, indexed: 9 }], false);
   await world.pass(hourMs);
   assert.deepEqual([world.mailboxes[0]!.indexed, world.turns], [0, []]);
+});
+
+void test('the work for JMAP runs without the index, waits during a shortage, and follows its own setting', async () => {
+  const mailboxes = [{ messages: 100, unsummarized: 100 }];
+  const [world, disabled] = [new World(mailboxes, false), new World(mailboxes, false, false)];
+  world.shortage = 'disk space';
+  await world.pass(minuteMs);
+  assert.equal(world.scheduler.progress(), null);
+  assert.partialDeepStrictEqual(world.scheduler.preparation(), { missingPreviews: 100, pausedFor: 'disk space' });
+  world.shortage = null;
+  for (const each of [world, disabled]) await each.pass(hourMs);
+  assert.deepEqual([world.turns, world.mailboxes[0]!.indexed, world.scheduler.preparation()], [[0], 0, null]);
+  assert.deepEqual([disabled.turns, disabled.scheduler.preparation()], [[], null]);
+});
+
+void test('summaries wait for object storage for a few hours, and hold up neither the index nor other bodies', async () => {
+  const world = new World([{ messages: 100, unsummarized: 100, hasOutage: true }]);
+  const mailbox = world.mailboxes[0]!;
+  await world.pass(hourMs);
+  assert.ok(world.turns.length < 12);
+  assert.deepEqual([world.scheduler.hurrySummaries('0'), world.scheduler.preparation()?.failingMailboxes], [false, 1]);
+  assert.equal(world.scheduler.requestState('0').error?.code, 'workerLost');
+  mailbox.messages = 200;
+  world.scheduler.changed('0');
+  await world.pass(10_000);
+  assert.deepEqual([mailbox.indexed, mailbox.unsummarized], [200, 100]);
+  await world.pass(3 * hourMs);
+  assert.deepEqual([mailbox.unsummarized, world.scheduler.preparation()], [0, null]);
+});
+
+void test('during a burst with stalls, only a job that is awaited or late starts', async () => {
+  const world = new World([{ messages: 100 }, { messages: 100 }]);
+  const burst = async (seconds: number): Promise<void> => {
+    for (let passed = 0; passed < seconds; passed += 2) {
+      world.pace.count(500);
+      world.clock.advance(2_000);
+      await new Promise(setImmediate);
+    }
+  };
+  await burst(600);
+  assert.deepEqual(world.turns, []);
+  world.scheduler.hurry('1');
+  await burst(600);
+  assert.deepEqual(world.turns, [1]);
+  await burst(2_500);
+  assert.deepEqual(world.turns, [1, 0]);
 });
 
 void test('indexing gets 2 % of the time in a burst, 20 % when it is late, and all of it afterwards', () => {
