@@ -9,7 +9,7 @@ import type { FolderId } from './protocol.ts';
 import { badFolderName } from './refusals.ts';
 import { type FolderRow, folderKey, folderNameKey, inboxId, rootId } from './rows.ts';
 
-const partCharactersMax = 255;
+export const partCharactersMax = 255;
 export const depthMax = 100;
 
 /** RFC 9051 §5.1 requires Net-Unicode, which has no controls and no line separators (RFC 5198 §2). */

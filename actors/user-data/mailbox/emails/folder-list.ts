@@ -140,13 +140,12 @@ function liveEvents(access: Access, isNew: (folderId: FolderId, modSeq: ModSeq) 
   const rows = [...access.listedFolders()];
   const lastChanged = rows.reduce((last, [, { changedModSeq = 0 }]) => Math.max(last, changedModSeq), 0);
   return rows.flatMap(([folderId, row]): FolderEvent | [] => {
-    const { createdModSeq = 0, changedModSeq = 0, emails = noCounts } = row;
+    const { createdModSeq = 0, changedModSeq = 0 } = row;
     if (isNew(folderId, createdModSeq)) return { folderId, modSeq: createdModSeq, what: 'created' };
     // Below a hidden parent, its name depends on those of the others.
     const changed = visibleParentOf(access, row) === row.parentId ? changedModSeq : lastChanged;
     if (isNew(folderId, changed)) return { folderId, modSeq: changed, what: 'changed' };
-    return access.mayRead(folderId) && isNew(folderId, emails[2])
-      ? { folderId, modSeq: emails[2], what: 'recounted' }
-      : [];
+    const counted = access.mayRead(folderId) ? access.countedModSeq(row) : 0;
+    return isNew(folderId, counted) ? { folderId, modSeq: counted, what: 'recounted' } : [];
   });
 }
