@@ -13,5 +13,5 @@ export default {
   service: async ({ clock, log, config }) =>
     (await import('../../actors/edge/jmap/service.ts')).jmapService(clock, log, config.log.level),
   runsInRehearsal: true,
-  lifeCycle: 'Its data is stored in the mailbox, and is removed with it.',
+  lifeCycle: async () => [(await import('../../actors/admin/account/identity-holding.ts')).identityHolding],
 } satisfies Feature;

@@ -9,7 +9,7 @@
  * its calls fail with a transient error, and the next call starts a new one.
  */
 import { MessageChannel, type MessagePort, workerData } from 'node:worker_threads';
-import type { Outcome, Settle } from '../actor/request.ts';
+import type { Settle } from '../actor/request.ts';
 import { type Clock, systemClock } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
@@ -54,7 +54,7 @@ export class SideThreadHost {
     const { name, log } = this.#o;
     const { port1, port2 } = new MessageChannel();
     const worker: EdgeWorker = new EdgeWorker({ ...this.#o, client: port2 }, (reason) => {
-      if (this.#worker === worker && worker.hasCrashed) log.error({ thread: name, reason }, 'worker crashed');
+      if (worker.hasCrashed) log.error({ thread: name, reason }, 'worker crashed');
     });
     this.#worker = worker;
     await worker.start(target, config).catch(async (error: unknown) => {
@@ -135,23 +135,22 @@ export class SideThreadClient<Request extends Parcel, Reply> {
   /** @throws {OperationError} what the handler threw; `workerLost` or `deadlinePassed`, after which the outcome is unknown */
   async call(request: Request, options: SideCallOptions): Promise<Reply> {
     const { clock, idleMs, hungMs } = this.#o;
+    const { signal } = options;
     const key = ++this.#lastKey;
     this.#running.set(key, options);
     this.#cancelIdle?.();
-    let abandon: (() => void) | undefined;
+    const connection = (this.#connection ??= this.#connect());
+    const abandon = (): void => void connection.then((calls) => calls.tell([0, op.abandon, key]));
+    let untilMs = Infinity;
     try {
-      const calls = await (this.#connection ??= this.#connect());
-      abandon = () => calls.tell([0, op.abandon, key]);
-      options.signal?.addEventListener('abort', abandon);
-      const untilMs = clock.monotonicMs() + hungMs;
-      return await promised((settle) =>
-        calls.call([0, op.run, key, packed(calls, request)], hungMs, (outcome: Outcome) => {
-          settle(outcome);
-          if (!outcome.ok && clock.monotonicMs() >= untilMs) calls.close();
-        }),
-      );
+      const calls = await connection;
+      untilMs = clock.monotonicMs() + hungMs;
+      if (signal?.aborted === true) abandon();
+      signal?.addEventListener('abort', abandon);
+      return await promised((settle) => calls.call([0, op.run, key, packed(calls, request)], hungMs, settle));
     } finally {
-      if (abandon !== undefined) options.signal?.removeEventListener('abort', abandon);
+      if (clock.monotonicMs() >= untilMs && this.#connection === connection) this.close();
+      signal?.removeEventListener('abort', abandon);
       this.#running.delete(key);
       if (this.#running.size === 0) this.#cancelIdle = clock.after(idleMs, () => this.close());
     }

@@ -74,6 +74,7 @@ export class ListenerClients {
     const isHttp2 = incoming.httpVersionMajor === 2;
     const isShared = client.isForwarded || isHttp2;
     let leave = isShared ? this.#requests.enter(client.address, { isLocal: client.isLocal }) : undefined;
+    if (leave && !isHttp2) whenResponded(bindings, leave);
     const keepOpen = (end: () => void): boolean => {
       if (incoming.socket.destroyed || !this.#streams.add(bindings, client, end)) return false;
       leave?.();
@@ -95,8 +96,8 @@ export class ListenerClients {
       if (isHttp2 && response.headers.has('connection')) response.headers.delete('connection');
       return outgoing.headersSent ? RESPONSE_ALREADY_SENT : response;
     } finally {
-      // Not before, or a client could start any amount of work by cancelling its requests.
-      if (leave) whenResponded(bindings, leave);
+      // Not before, because to cancel a stream costs a client nothing, and it could start any amount of work.
+      if (leave && isHttp2) whenResponded(bindings, leave);
     }
   }
 }

@@ -34,8 +34,8 @@ export const responseBytesMax = 32 * 1024 * 1024;
 export const requestMsMax = 45_000;
 const sliceMs = 10;
 
-/** Bulwark webmail calls these with only the mail capability. They change nothing. */
-const impliedByMail: ReadonlySet<string> = new Set(['Identity/get', 'Quota/get']);
+/** RFC 8620 §3.3 wants each capability named, but Bulwark webmail sends messages and reads the quota with only that of mail. */
+const impliedByMail: ReadonlySet<string> = new Set([capability.submission, capability.quota]);
 
 const noLink: CallLink = { isAbandoned: () => false, confirm: () => Promise.resolve() };
 
@@ -165,7 +165,7 @@ function methodOf(name: string, using: ReadonlySet<string> | null): (typeof meth
   const method = Object.hasOwn(methods, name) ? methods[name] : undefined;
   if (method === undefined) throw new JmapError('unknownMethod', 'This method does not exist.');
   if (using === null || using.has(method.capability)) return method;
-  if (impliedByMail.has(name) && using.has(capability.mail)) return method;
+  if (impliedByMail.has(method.capability) && using.has(capability.mail)) return method;
   throw new JmapError('unknownMethod', `This method needs "${method.capability}" in "using".`);
 }
 

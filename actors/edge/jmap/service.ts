@@ -4,8 +4,8 @@ import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { Service } from '../../../runtime/node/service.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
-import { SideThreadHost } from '../../../runtime/threads/side-thread.ts';
-import { connectJmap, jmapThreadName } from './protocol.ts';
+import type { Port, SideThreadHost } from '../../../runtime/threads/side-thread.ts';
+import { connectJmap, type JmapThreadConfig, jmapThreadName } from './protocol.ts';
 
 const heapMegabytes = { min: 192, max: 1_024 } as const;
 
@@ -13,12 +13,15 @@ export function jmapService(clock: Clock, log: Logger, logLevel: string): Servic
   const target = Promise.withResolvers<CoreTarget>();
   const entry = new URL('./worker.ts', import.meta.url);
   const heapMegabytesMax = Math.max(heapMegabytes.min, scaledToMemory(heapMegabytes.max));
-  const host = new SideThreadHost({ name: jmapThreadName, entry, clock, log, heapMegabytesMax });
+  let host: SideThreadHost | undefined;
+  const connect = async (config: JmapThreadConfig): Promise<Port> => {
+    const code = await import('../../../runtime/threads/side-thread.ts');
+    host ??= new code.SideThreadHost({ name: jmapThreadName, entry, clock, log, heapMegabytesMax });
+    return await host.connect(await target.promise, { ...config, logLevel });
+  };
   return {
-    inspections: [
-      connectJmap.handledBy(async (config) => await host.connect(await target.promise, { ...config, logLevel })),
-    ],
+    inspections: [connectJmap.handledBy(connect)],
     start: (_core, started) => target.resolve(started),
-    detach: () => host.stop(),
+    detach: async () => await host?.stop(),
   };
 }

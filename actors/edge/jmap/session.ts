@@ -12,14 +12,15 @@ import { collationAlgorithms, emailQuerySortOptions } from './mail/email-query.t
 import { pushCapabilities } from './push/subscription.ts';
 import { sendingCapabilities } from './sending/methods.ts';
 
-/** A session costs several queries, so the responses of this period share one. */
-const stateFreshMs = 2_000;
+/** A session costs two queries for each account, so the responses of this period share one. */
+const stateFreshMsPerAccount = 1_000;
 /** An unavailable shared mailbox must not delay the requests for other accounts. */
 const stateWaitMsMax = 500;
 const statesMax = 10_000;
 
 interface KnownState {
-  state: string;
+  readonly state: string;
+  readonly freshMs: number;
   checkedMs: number;
 }
 
@@ -35,7 +36,8 @@ export class Sessions {
   async session(caller: Caller, baseUrl: string): Promise<{ readonly state: string }> {
     const session = await sessionOf(this.#services, caller, baseUrl);
     const state = hash('sha256', JSON.stringify(session), 'base64url').slice(0, 16);
-    this.#states.set(keyOf(caller, baseUrl), { state, checkedMs: this.#services.clock.monotonicMs() });
+    const freshMs = stateFreshMsPerAccount * Object.keys(session.accounts).length;
+    this.#states.set(keyOf(caller, baseUrl), { state, freshMs, checkedMs: this.#services.clock.monotonicMs() });
     return { ...session, state };
   }
 
@@ -43,7 +45,7 @@ export class Sessions {
   async state(caller: Caller, baseUrl: string): Promise<string> {
     const { clock, bug } = this.#services;
     const known = this.#states.get(keyOf(caller, baseUrl));
-    if (known !== undefined && clock.monotonicMs() - known.checkedMs < stateFreshMs) return known.state;
+    if (known !== undefined && clock.monotonicMs() - known.checkedMs < known.freshMs) return known.state;
     if (known !== undefined) known.checkedMs = clock.monotonicMs();
     const current = this.session(caller, baseUrl).catch((error: unknown) => {
       if (!(error instanceof OperationError)) bug('JMAP session', error);
@@ -55,7 +57,7 @@ export class Sessions {
 
 const keyOf = ({ facts, scopes }: Caller, baseUrl: string): string => `${facts.accountId} ${scopes.join()} ${baseUrl}`;
 
-async function sessionOf(services: JmapServices, caller: Caller, baseUrl: string): Promise<object> {
+async function sessionOf(services: JmapServices, caller: Caller, baseUrl: string) {
   const { core, messageBytesMax } = services;
   const { facts, principal } = caller;
   const [state, push, sending] = await Promise.all([

@@ -62,6 +62,16 @@ void describe('dns: the records', () => {
     assert.equal(recordsToPublish({ ...facts, services: [] }).filter(({ purpose }) => purpose === 'client').length, 0);
   });
 
+  void test('name the JMAP server where it has a public HTTPS name', () => {
+    const linesFor = (jmapOrigin: string) =>
+      recordsToPublish({ ...facts, jmapOrigin })
+        .map(zoneLine)
+        .filter((line) => line.startsWith('_jmap'));
+    assert.deepEqual(linesFor('https://web.example.org'), ['_jmap._tcp.example.org. IN SRV 0 1 443 web.example.org.']);
+    assert.match(linesFor('https://web.example.org:8443').join(), / 8443 /);
+    assert.deepEqual(['', 'https://localhost', 'https://192.0.2.1'].flatMap(linesFor), []);
+  });
+
   void test('cover all nodes: those that take mail are MX, and those that only send are allowed to', () => {
     const lines = recordsToPublish({
       ...facts,

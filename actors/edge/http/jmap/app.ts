@@ -47,7 +47,7 @@ export function jmapApp(context: RouteContext): Hono<JmapEnv> {
   );
   app.post('/jmap/api', (c) => apiRequest(edge, c));
   app.post('/jmap/upload/:accountId', (c) => upload(edge, uploads, c));
-  app.get('/jmap/download/:accountId/:blobId/:name{.*}', (c) => whileReading(reads, c, () => download(edge, c)));
+  app.get('/jmap/download/:accountId/:blobId/:name{[^]*}', (c) => whileReading(reads, c, () => download(edge, c)));
   addPushRoutes(app, edge);
   app.all('*', () => {
     throw new RequestError(404, null, 'No such endpoint. The session at /.well-known/jmap lists the URLs of JMAP.');

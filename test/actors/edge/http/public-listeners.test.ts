@@ -169,7 +169,7 @@ void test('only a TLS-ALPN-01 handshake gets the validation certificate', async 
   }
   assert.deepEqual(await handshake(https, { servername, ALPNProtocols: ['h2', 'http/1.1'] }), [
     'mx.example.org',
-    'http/1.1',
+    'h2',
   ]);
   assert.deepEqual(await handshake(https, {}), ['mx.example.org', false]);
   for (const other of ['other.example.org', 'outage.example.org', '']) {

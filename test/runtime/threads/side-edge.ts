@@ -1,0 +1,11 @@
+/** A side thread for tests that answers, crashes or hangs as it is told. */
+import { threadId } from 'node:worker_threads';
+import { runSideThread } from '../../../runtime/threads/side-thread.ts';
+
+runSideThread<null, { readonly does: string }, any>((core) => async ({ does }, link) => {
+  const hoard: unknown[] = [];
+  while (does === 'hoard') hoard.push(Array.from({ length: 100_000 }, () => ({})));
+  while (does === 'hang') hoard.length = 0;
+  while (does === 'wait' && !link.isAbandoned()) await link.confirm();
+  return { threadId, bytes: await core.readBody('any', { offset: 7, length: 2 }) };
+});
