@@ -29,9 +29,13 @@ export interface AddressGroup {
   readonly addresses: readonly EmailAddress[];
 }
 
+/** Well above what submission accepts. */
+const fieldsMax = 5_000;
+
 /** Lines that are not fields are left out. */
 export function rawFields(header: Buffer): readonly RawField[] {
-  return headerFields(header).fields.flatMap(({ name, from, valueFrom, to }) => {
+  const fields = headerFields(header).fields.slice(0, fieldsMax);
+  return fields.flatMap(({ name, from, valueFrom, to }) => {
     if (name === '') return [];
     const value = header.toString('latin1', valueFrom, to).replace(/\r?\n$|\0/g, '');
     return { name: header.toString('latin1', from, from + name.length), lowerName: name, value };

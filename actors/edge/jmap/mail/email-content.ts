@@ -78,9 +78,10 @@ export class EmailContent {
   readonly #blobId: string;
   readonly #isUnreadable: boolean;
   readonly #partIds: ReadonlyMap<Part, string>;
-  readonly #fields = new Map<Part, readonly RawField[]>();
   readonly #sizes = new Map<Part, number>();
   #lists: BodyLists | undefined;
+  /** Only one header is kept: those of all parts could be millions of objects. */
+  #lastHeader: { readonly part: Part; readonly fields: readonly RawField[] } | undefined;
 
   /** @param isUnreadable true if every read returns no bytes. The values are then those that the structure gives. */
   constructor(call: Call, wanted: Wanted, message: OpenMessage, blobId: string, isUnreadable = false) {
@@ -128,8 +129,8 @@ export class EmailContent {
 
   /** @param name `headers`, or a property that stands for one field */
   async #header(part: Part, name: string): Promise<unknown> {
-    const fields = this.#fields.get(part) ?? (await readFields(this.#message, part));
-    this.#fields.set(part, fields);
+    if (this.#lastHeader?.part !== part) this.#lastHeader = { part, fields: await readFields(this.#message, part) };
+    const { fields } = this.#lastHeader;
     const property = this.#wanted.headers.get(name);
     const parsed = ({ name: fieldName, value }: RawField): unknown => {
       this.#call.spend(propertyBytes + fieldName.length + value.length);
