@@ -1,5 +1,5 @@
 /**
- * Counts the messages between the threads of a process. `thread-messages.ts` preloads it into every thread with `--import`.
+ * Counts the messages between the threads of a process, and the reads of bodies among them. `thread-messages.ts` preloads it into every thread with `--import`.
  *
  * The main thread reports the totals to each client of the Unix socket `<directory>/<pid>`. The directory is in this
  * module's URL.
@@ -8,15 +8,21 @@ import { rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { getEnvironmentData, isMainThread, MessagePort, setEnvironmentData } from 'node:worker_threads';
+import { op } from '../../runtime/threads/core-wire.ts';
 
 const sharedKey = 'bench-thread-messages';
-if (isMainThread) setEnvironmentData(sharedKey, new Uint32Array(new SharedArrayBuffer(8)));
+if (isMainThread) setEnvironmentData(sharedKey, new Uint32Array(new SharedArrayBuffer(12)));
 const totals = getEnvironmentData(sharedKey) as Uint32Array;
+
+const isBodyRead = (item: unknown): boolean =>
+  Array.isArray(item) && item[1] === op.readBody && typeof item[2] === 'string';
 
 // `Worker` and `BroadcastChannel` also send through a `MessagePort`.
 const post = Reflect.get(MessagePort.prototype, 'postMessage') as (...parameters: unknown[]) => unknown;
 MessagePort.prototype.postMessage = function (this: MessagePort, ...parameters: unknown[]): unknown {
   Atomics.add(totals, isMainThread ? 0 : 1, 1);
+  const [batch] = parameters;
+  if (!isMainThread && Array.isArray(batch)) Atomics.add(totals, 2, batch.filter(isBodyRead).length);
   return post.apply(this, parameters);
 };
 
@@ -24,7 +30,9 @@ if (isMainThread) {
   const path = join(new URL(import.meta.url).searchParams.get('directory') ?? '', String(process.pid));
   // The launcher replaces itself under the same pid.
   rmSync(path, { force: true });
-  createServer((socket) => socket.end(JSON.stringify({ fromCore: totals[0], fromWorkers: totals[1] })))
+  createServer((socket) =>
+    socket.end(JSON.stringify({ fromCore: totals[0], fromWorkers: totals[1], bodyReads: totals[2] })),
+  )
     .listen(path)
     .unref();
 }

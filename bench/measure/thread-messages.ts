@@ -8,6 +8,7 @@ import { json } from 'node:stream/consumers';
 export interface ThreadMessages {
   readonly fromCore: number;
   readonly fromWorkers: number;
+  readonly bodyReads: number;
 }
 
 /** Returns the sum for these processes since they started. */
@@ -24,7 +25,7 @@ export async function withThreadMessages<T>(use: (read: ReadThreadMessages) => P
     return await use(async (pids) => {
       const all = (await Promise.all(pids.map((pid) => json(connect(join(directory, `${pid}`)))))) as ThreadMessages[];
       const sum = (name: keyof ThreadMessages): number => all.reduce((total, each) => total + each[name], 0);
-      return { fromCore: sum('fromCore'), fromWorkers: sum('fromWorkers') };
+      return { fromCore: sum('fromCore'), fromWorkers: sum('fromWorkers'), bodyReads: sum('bodyReads') };
     });
   } finally {
     process.env['NODE_OPTIONS'] = before;

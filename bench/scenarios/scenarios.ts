@@ -15,6 +15,7 @@ import { idleConnections, imapIdle } from './idle-connections.ts';
 import { idleGroups } from './idle-groups.ts';
 import { imap } from './imap.ts';
 import { imapLarge } from './imap-large.ts';
+import { jmap } from './jmap.ts';
 import { logins } from './logins.ts';
 import { logShipping } from './log-shipping.ts';
 import { mailboxScale } from './mailbox-scale.ts';
@@ -48,6 +49,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['imap-idle', imapIdle],
   ['search', search],
   ['search-burst', searchBurst],
+  ['jmap', jmap],
   ['logins', logins],
   ['log-shipping', logShipping],
   ['restart', restart],

@@ -179,6 +179,7 @@ export const searchBurst: Scenario = {
         await syncDisks();
         await withServer(settings, 'ringpost', settings.recipients, async (server) => {
           await runOn(server, 'set', 'search.index', state);
+          await runOn(server, 'set', 'jmap.enabled', String(state === 'on'));
           const { latency } = mustBeClean(
             server.name,
             await spawnLoad({ ...clusterLoad(settings), port: server.smtpPort }),

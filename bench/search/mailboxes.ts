@@ -7,11 +7,15 @@ import { servers } from '../peers/peers.ts';
 import type { RunningServer, ServerName } from '../peers/server.ts';
 import { type IndexingCost, measureIndexing, runOn } from './indexing.ts';
 
-export interface Filling {
+/** Names the data directories that hold one mailbox of this size. */
+export interface Store {
   readonly root: string;
-  readonly corpus: readonly Buffer[];
   readonly messages: number;
   readonly sets: readonly string[];
+}
+
+export interface Filling extends Store {
+  readonly corpus: readonly Buffer[];
   readonly progress: (text: string) => void;
 }
 
@@ -19,11 +23,11 @@ export interface RingpostLoad extends IndexingCost {
   readonly importedPerSecond: number;
 }
 
-const directoryOf = ({ root, messages }: Filling, name: string): string => join(root, `${name}-${messages}`);
+const directoryOf = ({ root, messages }: Store, name: string): string => join(root, `${name}-${messages}`);
 
 /** Starts the server on its filled directory, and stops it afterwards. */
 export async function withStarted<T>(
-  filling: Filling,
+  filling: Store,
   name: ServerName,
   use: (server: RunningServer) => Promise<T>,
 ): Promise<T> {
@@ -44,6 +48,8 @@ export async function fillRingpost(filling: Filling): Promise<RingpostLoad> {
   const importMs = await once(filling, 'ringpost', 'filled', () =>
     withStarted(filling, 'ringpost', async (server) => {
       await runOn(server, 'set', 'search.index', 'off');
+      // Its background work would count as indexing.
+      await runOn(server, 'set', 'jmap.enabled', 'false');
       let ms = 0;
       for (const maildir of maildirs(filling, 'ringpost')) {
         const startMs = performance.now();
@@ -91,7 +97,12 @@ export async function fillNotmuch(filling: Filling): Promise<(words: readonly st
 }
 
 /** Runs a step unless an earlier run with `--keep` has recorded its result. An interrupted filling starts again. */
-async function once<T>(filling: Filling, name: string, step: 'filled' | 'indexed', run: () => Promise<T>): Promise<T> {
+export async function once<T>(
+  filling: Store,
+  name: string,
+  step: 'filled' | 'indexed',
+  run: () => Promise<T>,
+): Promise<T> {
   const directory = directoryOf(filling, name);
   const record = join(directory, `${step}.json`);
   if (!existsSync(record)) {
