@@ -156,7 +156,7 @@ class QueryParser {
 }
 
 /** A term matches substrings, so an asterisk at either end adds nothing. */
-const withoutWildcards = (word: string): string => word.replace(/^\*|\*$/g, '') || word;
+export const withoutWildcards = (word: string): string => word.replace(/^\*|\*$/g, '') || word;
 
 function joined(kind: 'and' | 'or', parts: readonly (Condition | null)[]): Condition | null {
   const conditions = parts.filter((part) => part !== null);

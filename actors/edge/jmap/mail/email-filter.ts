@@ -6,6 +6,7 @@ import { allOf, anywhere, header, not, range } from '../../../user-data/search/c
 import type { EmailOrder } from '../../../user-data/search/engine/engine.ts';
 import type { Condition } from '../../../user-data/search/index-types.ts';
 import { MailboxSearch } from '../../../user-data/search/mailbox-search.ts';
+import { withoutWildcards } from '../../../user-data/search/query-language.ts';
 import { folderIdOf } from '../accounts.ts';
 import { type Account, type Call, idText, invalidArguments, JmapError, resolveId, utcDate } from '../call.ts';
 import { type Filter, jsonObject, parseFilter, type queryArguments } from '../standard-methods.ts';
@@ -126,7 +127,7 @@ export async function readableFolders(
 export function termsOf(text: string): string[] {
   const tokens = text.toWellFormed().matchAll(/"((?:\\[^]|[^"\\])*)"|'((?:\\[^]|[^\\])*?)'(?![\p{L}\p{N}])|\S+/gu);
   return [...tokens]
-    .map(([word, double, single]) => (double ?? single)?.replace(/\\(['"\\])/g, '$1').trim() ?? word)
+    .map(([word, double, single]) => (double ?? single)?.replace(/\\(['"\\])/g, '$1').trim() ?? withoutWildcards(word))
     .filter((term) => term !== '');
 }
 

@@ -11,8 +11,8 @@ import { readEmails } from './emails.ts';
 const snippetArguments = z.strictObject({ accountId: idText, filter: jsonObject.nullish(), emailIds: z.array(idText) });
 
 const previewBytesMax = 255;
-/** Of the text before the first match. */
-const leadBytesMax = 90;
+/** The most that the text before the first match takes of a preview. */
+const leadShare = 1 / 3;
 const emailsAtOnce = 100;
 const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
@@ -54,7 +54,7 @@ function markedUp(snippet: Snippet | undefined, bytesMax = Infinity): string | n
   const escaped = (from: number, to?: number): string[] =>
     Array.from(text.slice(from, to), (each) => entities[each] ?? each);
   const lead = escaped(0, matches[0]!.from);
-  while (bytesMax < Infinity && Buffer.byteLength(lead.join('')) > leadBytesMax) lead.shift();
+  while (Buffer.byteLength(lead.join('')) > bytesMax * leadShare) lead.shift();
   let html = lead.join('');
   let bytesLeft = bytesMax - Buffer.byteLength(html);
   /** Returns whether all characters fit. */

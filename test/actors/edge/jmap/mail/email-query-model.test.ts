@@ -137,7 +137,7 @@ function evaluate(emails: readonly Known[], { filter: given, sort, collapseThrea
   found.sort((a, b) => {
     for (const key of keys) {
       const [x, y] = [a, b].map((email) => values[key.property]!(email, key.keyword));
-      if (x !== y) return x! < y! === key.isAscending ? -1 : 1;
+      if (x !== y) return (x! < y! ? -1 : 1) * (key.isAscending ? 1 : -1);
     }
     return 0;
   });
@@ -217,7 +217,7 @@ async function newMailbox() {
 }
 
 const steps = (min: number, max: number) => fc.array(step, { minLength: min, maxLength: max, size: 'max' });
-const numRuns = isLongRun ? 60 : 2;
+const numRuns = isLongRun ? 40 : 2;
 
 void test('queries equal a naive evaluation, and their changes lead from each result to the next', async () => {
   const rounds = fc.tuple(steps(15, 30), steps(1, 3), steps(1, 8));

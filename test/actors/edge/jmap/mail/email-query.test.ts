@@ -146,8 +146,9 @@ void test('a text is split into words and phrases', () => {
     "'tis",
     '"f',
   ]);
+  assert.deepEqual(termsOf('due* "due*" *'), ['due', 'due*', '*']);
   const phrase = fc
-    .string({ unit: fc.constantFrom(...`ab "'\\`) })
+    .string({ unit: fc.constantFrom('a', 'b', ' ', '"', "'", '\\') })
     .filter((text) => text !== '' && text === text.trim());
   fc.assert(
     fc.property(fc.array(phrase), fc.constantFrom('"', "'"), (phrases, quote) => {
