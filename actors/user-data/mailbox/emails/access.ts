@@ -50,6 +50,7 @@ export class Access {
   readonly head: HeadRow;
   /** Null for the owner. */
   readonly grant: GrantRow | null;
+  readonly seesAll: boolean;
   readonly #view: View;
   readonly #folders = new Map<FolderId, FolderRow | null>();
   #listed: ReadonlyMap<FolderId, FolderRow> | undefined;
@@ -58,14 +59,11 @@ export class Access {
     this.#view = view;
     this.head = head;
     this.grant = grant;
+    this.seesAll = grant === null || this.#allRights().every(allowsReading);
   }
 
   get isReady(): boolean {
     return this.head.emails !== undefined && this.head.emails.preparing === undefined;
-  }
-
-  get seesAll(): boolean {
-    return this.grant === null || this.#allRights().every(allowsReading);
   }
 
   /** True if the viewer has one of these rights anywhere. */
@@ -116,8 +114,13 @@ export class Access {
 
   get foldersModSeq(): ModSeq {
     return this.#latest(this.head.emails!.foldersModSeq, (row, mayRead) =>
-      Math.max(row.changedModSeq ?? 0, mayRead ? (row.emails?.[2] ?? 0) : 0),
+      Math.max(row.changedModSeq ?? 0, mayRead ? this.countedModSeq(row) : 0),
     );
+  }
+
+  /** The last change of the counts that this viewer is shown. */
+  countedModSeq({ emails }: FolderRow): ModSeq {
+    return emails?.[this.seesAll ? 2 : 4] ?? 0;
   }
 
   get addedModSeq(): ModSeq {

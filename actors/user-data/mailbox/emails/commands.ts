@@ -24,7 +24,7 @@ import {
   type Uid,
 } from '../protocol.ts';
 import { checkMessageCount, checkRoom } from '../quota.ts';
-import { noSuchFolder, tooMuchDeletedMail } from '../refusals.ts';
+import { noSuchFolder, notPermitted, tooMuchDeletedMail } from '../refusals.ts';
 import { adoptRetention, isKeptFull, keepMessage } from '../retention.ts';
 import { createdModSeqOf, isDeleted, messageKey, type MessageRow } from '../rows.ts';
 import { type Access, accessOf, stateMismatch } from './access.ts';
@@ -45,11 +45,6 @@ const noFolderLeft = () =>
     fix: 'name a mailbox, or destroy the email.',
   });
 const tooManyCopies = () => refused('tooManyCopies', `An email can be in at most ${copiesPerEmailMax} mailboxes.`);
-const notPermitted = () =>
-  refused('notPermitted', {
-    problem: 'You lack the rights for this change.',
-    fix: 'ask the owner of the mailbox for them.',
-  });
 
 export function prepareEmails(turn: Turn): MailboxAnswers['prepareEmails'] {
   const box = openMailbox(turn);

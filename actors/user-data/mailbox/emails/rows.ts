@@ -47,10 +47,10 @@ export type Tally = readonly [total: number, unread: number, ownUnread: number];
 export type ThreadInFolder = readonly [folderId: FolderId, enteredModSeq: ModSeq, ...Tally];
 /** It exists while the thread has a visible email. */
 export type ThreadCountsRow = readonly [shownModSeq: ModSeq, folders: readonly ThreadInFolder[]];
-/** `countedModSeq` is the last change of a tally, and `addedModSeq` the last arrival of a new email. */
-export type FolderCounts = readonly [emails: Tally, threads: Tally, countedModSeq: ModSeq, addedModSeq: ModSeq];
+/** The MODSEQs are those of the last change of a tally, the last new email, and the last change of more than `unread`. */
+export type FolderCounts = readonly [emails: Tally, threads: Tally, counted: ModSeq, added: ModSeq, ownCounted: ModSeq];
 
-export const noCounts: FolderCounts = [[0, 0, 0], [0, 0, 0], 0, 0];
+export const noCounts: FolderCounts = [[0, 0, 0], [0, 0, 0], 0, 0, 0];
 
 /** In the head, from the first `prepareEmails` on. */
 export interface EmailHead {

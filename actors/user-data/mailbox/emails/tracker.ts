@@ -172,9 +172,11 @@ export class EmailTracker {
       const folder = box.folderOrRemains(folderId);
       // The last message of a deleted folder takes the folder with it.
       if (folder === null) continue;
-      const [emails, threads, , addedModSeq] = folder.row.emails ?? noCounts;
+      const [emails, threads, , added, ownCounted] = folder.row.emails ?? noCounts;
       const threadChange = sum(anyOf(is), anyOf(was), -1);
-      folder.row.emails = [sum(emails, change, 1), sum(threads, threadChange, 1), modSeq, isNew ? modSeq : addedModSeq];
+      const isOwn = change[0] !== 0 || change[2] !== 0;
+      const tallies = [sum(emails, change, 1), sum(threads, threadChange, 1)] as const;
+      folder.row.emails = [...tallies, modSeq, isNew ? modSeq : added, isOwn ? modSeq : ownCounted];
       box.changed(folder);
     }
     if (folders.length > 0) box.turn.put(threadCountsKey(threadId), [shownModSeq, folders] satisfies ThreadCountsRow);

@@ -1,0 +1,225 @@
+/**
+ * No method reveals another account or an unshared folder. Bob may use Ann's folder Team, and Cy has no rights at all.
+ *
+ * Each call names Ann's hidden records, and must be answered exactly like a call that names records which do not exist.
+ */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { mailboxIdOf } from '../../../../actors/edge/jmap/accounts.ts';
+import { readBlob, uploadBlob } from '../../../../actors/edge/jmap/blobs.ts';
+import { methods } from '../../../../actors/edge/jmap/methods.ts';
+import { singleCall } from '../../../../actors/edge/jmap/request.ts';
+import { type JmapUser, type JmapWorld, jmapWorld, sampleMessage } from './jmap-world.ts';
+
+const secret = 'topsecret';
+const link = { isAbandoned: () => false, confirm: () => Promise.resolve() };
+
+type Ids = Record<
+  'email' | 'thread' | 'folder' | 'blob' | 'part' | 'upload' | 'identity' | 'submission' | 'script' | 'scriptBlob',
+  string
+>;
+
+let world: JmapWorld;
+let cy: JmapUser;
+let hidden: Ids;
+let shared: { folder: string; email: string; thread: string };
+let states: Record<string, string>;
+
+const folderForViewer = async (name: string): Promise<string> =>
+  mailboxIdOf({ viewer: '', mailboxId: world.ann.caller.facts.mailboxId } as any, await world.ann.folderId(name));
+
+before(async () => {
+  world = await jmapWorld();
+  cy = await world.addUser('cy@example.org');
+  const { ann, bob } = world;
+  const appendSecret = (id: string, folder: string) =>
+    ann.append(sampleMessage({ Subject: secret, 'Message-ID': `<${id}@x>` }, secret), { folder, flags: [secret] });
+  const email = await appendSecret('alone', `Team/${secret}`);
+  const first = await ann.append(sampleMessage({ 'Message-ID': '<first@x>' }), { folder: 'Team', flags: ['\\Seen'] });
+  await ann.share(bob, 'lrswipkxte', 'Team');
+  const {
+    list: [{ blobId, textBody }],
+  } = await ann.call('Email/get', { ids: [email.emailId], properties: ['blobId', 'textBody'] });
+  const call = singleCall(world.services, ann.caller, link);
+  const upload = async (text: string) =>
+    (await uploadBlob(call, await call.account(ann.accountId), Buffer.from(text), 'text/plain')).blobId;
+  const identity = (await ann.call('Identity/get')).list[0].id;
+  const script = (
+    await ann.call('SieveScript/set', { create: { a: { name: secret, blobId: await upload(`# ${secret}\r\nkeep;`) } } })
+  ).created.a;
+  const draft = await ann.append(sampleMessage({ From: 'ann@example.org', Subject: secret }), { folder: 'Drafts' });
+  const sent = await ann.call('EmailSubmission/set', {
+    create: { a: { identityId: identity, emailId: draft.emailId } },
+  });
+  await ann.call('VacationResponse/set', { update: { singleton: { subject: secret, textBody: secret } } });
+  hidden = {
+    email: email.emailId,
+    thread: email.threadId,
+    folder: await folderForViewer(`Team/${secret}`),
+    blob: blobId,
+    part: textBody[0].blobId,
+    upload: await upload(sampleMessage({}, secret)),
+    identity,
+    submission: sent.created.a.id,
+    script: script.id,
+    scriptBlob: (await ann.call('SieveScript/get')).list[0].blobId,
+  };
+  shared = { folder: await folderForViewer('Team'), email: first.emailId, thread: first.threadId };
+  const stateOf = async (name: string) =>
+    await bob.call(name, { accountId: ann.accountId, ...(name.endsWith('get') && { ids: [] }) });
+  states = {
+    Email: (await stateOf('Email/get')).state,
+    Thread: (await stateOf('Thread/get')).state,
+    Mailbox: (await stateOf('Mailbox/get')).state,
+    EmailQuery: (await stateOf('Email/query')).queryState,
+    MailboxQuery: (await stateOf('Mailbox/query')).queryState,
+  };
+});
+after(() => world.stop());
+
+/** The calls of each method. None may succeed in changing anything. */
+function callsWith(ids: Ids, accountId: string, other: string): Record<string, object[]> {
+  const blobIds = [ids.blob, ids.part, ids.upload, ids.scriptBlob];
+  const mailboxIds = { [shared.folder]: true };
+  const each = (create: (blobId: string) => object) =>
+    Object.fromEntries(blobIds.map((id, at) => [`c${at}`, create(id)]));
+  const filters = [
+    null,
+    { text: secret },
+    { hasKeyword: secret },
+    { inMailbox: ids.folder },
+    { inMailboxOtherThan: [shared.folder] },
+    { someInThreadHaveKeyword: secret },
+    { allInThreadHaveKeyword: '$seen' },
+    { operator: 'NOT', conditions: [{ inMailbox: ids.folder }] },
+    { 'ringpost:query': 'is:unread' },
+  ];
+  const generic = (type: string, id: string): Record<string, object[]> => ({
+    [`${type}/get`]: [{ ids: [id] }, { ids: null }],
+    [`${type}/changes`]: [{ sinceState: states[type] ?? '0' }],
+    [`${type}/set`]: [{ update: { [id]: {} } }, { destroy: [id] }],
+    [`${type}/query`]: [{ calculateTotal: true }, { anchor: id }],
+    [`${type}/queryChanges`]: [{ sinceQueryState: states[`${type}Query`] ?? '0', calculateTotal: true }],
+  });
+  const calls = Object.assign(
+    {},
+    ...Object.entries({
+      Email: ids.email,
+      Thread: ids.thread,
+      Mailbox: ids.folder,
+      Identity: ids.identity,
+      EmailSubmission: ids.submission,
+      SieveScript: ids.script,
+    }).map(([type, id]) => generic(type, id)),
+    generic('Quota', 'none'),
+  ) as Record<string, object[]>;
+  const add = (name: string, ...more: object[]) => (calls[name] ??= []).push(...more);
+  add(
+    'Email/query',
+    ...filters.flatMap((filter) =>
+      [true, false].map((collapseThreads) => ({ filter, collapseThreads, calculateTotal: true })),
+    ),
+  );
+  add('Email/set', {
+    update: { [shared.email]: { [`mailboxIds/${ids.folder}`]: true }, [ids.email]: { mailboxIds, subject: secret } },
+  });
+  add('Email/set', {
+    create: {
+      ...each((blobId) => ({ mailboxIds, attachments: [{ blobId, type: 'a/b' }] })),
+      d: { mailboxIds: { [ids.folder]: true } },
+    },
+  });
+  add('Email/import', { emails: each((blobId) => ({ blobId, mailboxIds })) });
+  add('Email/parse', { blobIds });
+  add('Email/copy', {
+    fromAccountId: accountId,
+    accountId: other,
+    create: { a: { id: ids.email, mailboxIds: { F1: true } } },
+  });
+  add('Blob/copy', { fromAccountId: accountId, accountId: other, blobIds });
+  add('SearchSnippet/get', { filter: { text: secret }, emailIds: [ids.email, shared.email] });
+  add('Mailbox/query', { filter: { name: secret } }, { filter: { parentId: ids.folder } });
+  add('Mailbox/set', {
+    create: { a: { name: 'New', parentId: ids.folder } },
+    update: { [shared.folder]: { parentId: ids.folder } },
+  });
+  add('EmailSubmission/set', { create: { a: { identityId: ids.identity, emailId: ids.email } } });
+  add('SieveScript/validate', ...blobIds.map((blobId) => ({ blobId })));
+  add('SieveScript/set', { create: each((blobId) => ({ blobId })) });
+  add('VacationResponse/get', {});
+  add('VacationResponse/set', { update: { other: {} } });
+  add('PushSubscription/get', { accountId: undefined });
+  add('PushSubscription/set', { accountId: undefined, destroy: [ids.submission] });
+  add('Core/echo', {});
+  return calls;
+}
+
+/** Returns the answers by call, in which a placeholder replaces each id that the calls have named. */
+async function answers(user: JmapUser, accountId: string, ids: Ids): Promise<Record<string, string>> {
+  const calls = callsWith(ids, accountId, accountId === user.accountId ? world.ann.accountId : user.accountId);
+  const named = Object.entries(ids).sort((a, b) => b[1].length - a[1].length);
+  const all: Record<string, string> = {};
+  for (const name of Object.keys(methods)) {
+    assert.ok(calls[name], `${name} is not covered`);
+    for (const [at, args] of calls[name].entries()) {
+      const text = JSON.stringify(await user.request([name, JSON.parse(JSON.stringify({ accountId, ...args })), 'c']));
+      assert.doesNotMatch(text, new RegExp(secret), `${name} ${at}`);
+      all[`${name} ${at}`] = named.reduce((rest, [key, id]) => rest.replaceAll(id, `<${key}>`), text);
+    }
+  }
+  return all;
+}
+
+/** Ids of the same shape that name nothing. */
+function missing(): Ids {
+  const changed = Object.entries(hidden).map(([key, id]) => [
+    key,
+    id.replace(/[0-9a-z](?=[0-9a-z]{8})/g, 'z').replace(/^(.)(.{1,8})$/, '$1999$2'),
+  ]);
+  return { ...Object.fromEntries(changed), folder: hidden.folder.replace(/\d+/, '999') };
+}
+
+void test('a hidden record is answered like one that does not exist, in every method and account', async () => {
+  for (const user of [world.bob, cy]) {
+    for (const accountId of [world.ann.accountId, user.accountId]) {
+      // The first call of a type may set it up.
+      await answers(user, accountId, missing());
+      assert.deepEqual(await answers(user, accountId, hidden), await answers(user, accountId, missing()));
+      const call = singleCall(world.services, user.caller, link);
+      const account = await call.account(accountId).catch(() => null);
+      assert.equal(account === null, user === cy && accountId !== cy.accountId);
+      for (const id of account === null ? [] : [hidden.blob, hidden.part, hidden.upload, hidden.scriptBlob])
+        assert.equal(await readBlob(call, account!, id), null);
+    }
+  }
+});
+
+void test('changes in hidden folders alter no answer, count or state', async () => {
+  const { ann, bob } = world;
+  const earlier = await answers(bob, ann.accountId, hidden);
+  assert.match(earlier['Email/get 1']!, new RegExp(shared.email));
+  const folder = `Team/${secret}`;
+  await ann.append(sampleMessage({ References: '<first@x>', Subject: secret }, secret), { folder, flags: [secret] });
+  const [team, toFolderId] = [await ann.folderId('Team'), await ann.folderId(folder)];
+  const { pairs } = await world.core.ask(ann.ref, { kind: 'copy', folderId: team, uids: [1], toFolderId }, ann.options);
+  const uids = [pairs[0]![1]];
+  await world.core.ask(
+    ann.ref,
+    { kind: 'setFlags', folderId: toFolderId, uids, mode: 'replace', flags: [secret], unchangedSince: null },
+    ann.options,
+  );
+  const gone = await ann.append(sampleMessage({}, secret));
+  await ann.call('Email/set', { destroy: [gone.emailId] });
+  await ann.call('Mailbox/set', { create: { a: { name: secret } }, update: { F2: { name: `${secret} 2` } } });
+  assert.deepEqual(await answers(bob, ann.accountId, hidden), earlier);
+});
+
+void test('a new email joins no hidden thread, and destroying an email leaves its hidden copy', async () => {
+  const { ann, bob } = world;
+  const { accountId } = ann;
+  const create = { a: { mailboxIds: { [shared.folder]: true }, references: ['alone@x'] } };
+  const { created, destroyed } = await bob.call('Email/set', { accountId, create, destroy: [shared.email] });
+  assert.deepEqual([created.a.threadId, destroyed], [`T${created.a.id}`, [shared.email]]);
+  const { list } = await ann.call('Email/get', { ids: [shared.email], properties: ['mailboxIds'] });
+  assert.deepEqual(Object.keys(list[0].mailboxIds), [hidden.folder.replace(/-.*/, '')]);
+});
