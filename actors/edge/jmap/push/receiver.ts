@@ -9,7 +9,6 @@ import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { backoffMs } from '../../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../../runtime/observe/logger.ts';
-import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import type { Permits } from '../../../../runtime/threads/fair-permits.ts';
 import { accountUser } from '../../../admin/sign-in/users.ts';
 import type { LiveSettings } from '../../../base/live-settings.ts';
@@ -41,6 +40,7 @@ export const senderOptions = { principal: { kind: 'node', id: 'push' }, timeoutM
 const accountIntervalMs = 500;
 const retryMs = { first: 5_000, max: hourMs } as const;
 const unavailableMs = 2_000;
+const turnedOffMs = 60_000;
 const unverifiedMsMax = dayMs;
 
 export class Receiver {
@@ -124,10 +124,10 @@ export class Receiver {
 
   async #step(): Promise<void> {
     if (this.#isStopped) return;
-    const { core, clock } = this.#sending;
+    const { core, clock, settings } = this.#sending;
     const { accountId, id, createdMs, expiresMs, isVerified, verificationCode } = this.#subscription;
     this.#isCheckDue = false;
-    const isValid = await hasValidCredential(core, this.#subscription);
+    const isValid = await hasValidCredential(this.#sending, this.#subscription);
     const { earliestMs, latestMs } = timeRangeOf(clock);
     const endMs = Math.min(expiresMs ?? Infinity, isVerified ? Infinity : createdMs + unverifiedMsMax);
     // A credential can also seem expired by a wrong clock, so nothing is destroyed while the time is in doubt.
@@ -135,6 +135,7 @@ export class Receiver {
       return earliestMs === latestMs ? await this.#destroy() : this.#pause(retryMs.first);
     const states = this.#states;
     if (states === null || clock.monotonicMs() < this.#notBeforeMs) return;
+    if (settings.read('jmap.enabled') === 'false') return this.#pause(turnedOffMs);
     if (this.#known !== null) return await this.#sendChanges(this.#known, states);
     const command = { kind: 'beginVerification', accountId, id, pushState: pushStateOf(states) } as const;
     const isFirst = await core.ask(pushSubscriptions, command, senderOptions);
@@ -183,7 +184,10 @@ export class Receiver {
   }
 }
 
-async function hasValidCredential(core: CoreApi, { accountId, credential }: Subscription): Promise<boolean> {
+async function hasValidCredential(
+  { core, settings }: Sending,
+  { accountId, credential }: Subscription,
+): Promise<boolean> {
   const subject = { realm: 'account', id: accountId } as const;
   if (credential.kind === 'credential' && credential.id !== bearerCredentialId) {
     const query = { kind: 'credential', credentialId: credential.id } as const;
@@ -191,8 +195,10 @@ async function hasValidCredential(core: CoreApi, { accountId, credential }: Subs
   }
   const user = await accountUser(core, subject);
   if (user === null) return false;
-  if (credential.kind === 'credential')
+  if (credential.kind === 'credential') {
+    if (settings.read('oidc.issuer') === '' || settings.read('oidc.accounts') === 'off') return false;
     return (await core.query(signInOf(subject), { kind: 'identity' }, senderOptions))?.user !== blockedUser;
+  }
   const sessions = await core.query(signInOf(subject), { kind: 'sessions' }, senderOptions);
   return sessions.some(({ id, stamp }) => id === credential.id && stamp === user.stamp);
 }

@@ -103,7 +103,7 @@ export class PushSender {
   }
 
   async #report(lease: string, isLast: boolean, timeoutMs: number): Promise<boolean> {
-    const batch = this.#unreported.entries().take(rowsPerCall).toArray();
+    const batch = [...this.#unreported].slice(0, rowsPerCall);
     const progress = batch.map(([{ subscription }, pushState]) => ({
       accountId: subscription.accountId,
       id: subscription.id,

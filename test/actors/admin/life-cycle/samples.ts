@@ -16,6 +16,7 @@ import { signInOf } from '../../../../actors/directory/sign-in/protocol.ts';
 import { spamModel } from '../../../../actors/inbound/spam-model/protocol.ts';
 import { sesResources } from '../../../../actors/tracking/ses-resources/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { pushSubscriptions } from '../../../../actors/user-data/push-subscriptions/protocol.ts';
 import { allEndpoints } from '../../../support/endpoints.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { silentLog } from '../../../support/bench-core.ts';
@@ -192,6 +193,23 @@ export const samples: Readonly<Record<string, Sample>> = {
   sendAs: { endsAt: 'offboard', isRestored: true, give: by('account-send-as', { address, grant: [info], revoke: [] }) },
   delegates: { endsAt: 'remove', give: by('account-send-as', { address: bob, grant: [ann], revoke: [] }) },
   webhooks: { endsAt: 'offboard', give: by('webhook-add', { url: 'https://hooks.test/telltale', account: ann }) },
+  pushSubscriptions: {
+    endsAt: 'secure',
+    give(context, { accountId, mailboxId }) {
+      const credential = { kind: 'credential', id: 'oidc' } as const;
+      const fields = { deviceClientId: 'd', url: 'https://push.test/telltale', keys: null, types: null };
+      const subscription = { accountId, mailboxId, credential, ...fields, expiresMs: null, verificationCode: 'c' };
+      return ask(context, pushSubscriptions, { kind: 'add', subscription });
+    },
+  },
+  identities: {
+    endsAt: 'secure',
+    give(context, { mailboxId }) {
+      const bcc = [{ name: null, email: 'x@outside.test' }];
+      const changes = [{ id: 'I1', value: { email: ann, name: 'telltale', replyTo: null, bcc } }];
+      return ask(context, mailboxes.ref(mailboxId), { kind: 'setRecords', type: 'identity', ifInState: null, changes });
+    },
+  },
   queuedMail: { endsAt: 'secure', give: outgoing(0) },
   scheduledMail: { endsAt: 'secure', give: outgoing(dayMs) },
   events: { endsAt: 'never', give: outgoing(2 * dayMs) },

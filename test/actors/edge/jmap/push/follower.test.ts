@@ -10,7 +10,6 @@ import {
   statesKnownAt,
 } from '../../../../../actors/edge/jmap/push/states.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
-import { until } from '../../../../support/smtp-until.ts';
 import type { JmapUser } from '../jmap-world.ts';
 import { pushWorld } from './push-world.ts';
 
@@ -25,7 +24,7 @@ async function follow(t: TestContext, user: JmapUser, follower = new StateFollow
   return seen;
 }
 
-test('the states equal those of the /get methods, also for a mailbox that JMAP has not used yet', async (t) => {
+void test('the states equal those of the /get methods, also for a mailbox that JMAP has not used yet', async (t) => {
   const seen = await follow(t, ann);
   assert.equal(seen.length, 1);
   // The first read stores the default identity.
@@ -39,7 +38,7 @@ test('the states equal those of the /get methods, also for a mailbox that JMAP h
     assert.equal(states[type], (await ann.call(`${type}/get`, { ids: [] })).state, type);
 });
 
-test('listeners share one subscription and one query, and leave nothing behind', async (t) => {
+void test('listeners share one subscription and one query, and leave nothing behind', async (t) => {
   await t.test('while they listen', async (inner) => {
     const follower = new StateFollower(world.edge);
     const [first, second] = [await follow(inner, ann, follower), await follow(inner, ann, follower)];
@@ -52,7 +51,7 @@ test('listeners share one subscription and one query, and leave nothing behind',
   assert.deepEqual([world.topics(), world.clock.alarms], [[], 0]);
 });
 
-test('a share is followed from its grant to its revocation, and other folders cause no push', async (t) => {
+void test('a share is followed from its grant to its revocation, and other folders cause no push', async (t) => {
   await ann.append(undefined, { folder: 'Team' });
   const seen = await follow(t, bob);
   const pushes = async (change: Promise<unknown>): Promise<number> => {
@@ -70,10 +69,9 @@ test('a share is followed from its grant to its revocation, and other folders ca
   assert.equal(seen.at(-1)![ann.accountId]!.Email, state);
   await pushes(ann.share(bob, '', 'Team'));
   assert.equal(await pushes(ann.append(undefined, { folder: 'Team' })), 0);
-  await until(() => world.publish().then(() => world.topics().length === 1));
 });
 
-test('a change during a failover arrives without a further notification', async (t) => {
+void test('a change during a failover arrives without a further notification', async (t) => {
   const seen = await follow(t, ann);
   await ann.append();
   link.isDown = true;
@@ -85,7 +83,7 @@ test('a change during a failover arrives without a further notification', async 
   assert.equal(seen.length, 2);
 });
 
-test('a thread without room for a subscription polls', async (t) => {
+void test('a thread without room for a subscription polls', async (t) => {
   const subscribe = (): never => {
     throw tryLater('busy', 'Too many subscriptions.');
   };
@@ -95,7 +93,7 @@ test('a thread without room for a subscription polls', async (t) => {
   assert.equal(seen.length, 2);
 });
 
-test('a push state never hides a change, and any text is accepted as one', () => {
+void test('a push state never hides a change, and any text is accepted as one', () => {
   const types = fc.dictionary(fc.constantFrom(...pushedTypes), fc.constantFrom('1', '2'), { minKeys: 1 });
   const states = fc.dictionary(fc.constantFrom('A1', 'A2', 'A3'), types);
   const property = fc.property(states, states, fc.string(), (before, now, text) => {

@@ -14,7 +14,7 @@ import { signInOf } from '../../../../../actors/directory/sign-in/protocol.ts';
 import type { Caller } from '../../../../../actors/edge/jmap/call.ts';
 import { PushSender } from '../../../../../actors/edge/jmap/push/sender.ts';
 import { pushCapabilities } from '../../../../../actors/edge/jmap/push/subscription.ts';
-import { encrypt } from '../../../../../actors/edge/jmap/push/web-push.ts';
+import { encrypt, plaintextBytesMax } from '../../../../../actors/edge/jmap/push/web-push.ts';
 import {
   creationsPerDayMax,
   pushSubscriptions,
@@ -35,7 +35,7 @@ const bytes = (text: string): Buffer => Buffer.from(text, 'base64url');
 
 /** A push service on loopback. */
 const received: { headers: IncomingHttpHeaders; body: Buffer }[] = [];
-const service = { status: 201, headers: {}, connections: 0 };
+const service = { status: 201, headers: {}, connections: 0, lookups: 0 };
 const { certificate, key } = await issue('push.test');
 const server = createServer({ cert: certificate, key }, (request, response) => {
   void buffer(request).then((body) => {
@@ -69,7 +69,7 @@ async function startSender(t: TestContext, node = 'n1'): Promise<PushSender> {
     node,
     hostname: 'mail.test',
     resolver: {
-      addresses: async (_host, family) => (family === 4 ? found : { status: 'none' }),
+      addresses: async (_host, family) => (family === 4 ? (service.lookups++, found) : { status: 'none' }),
       local: async () => [],
     },
     tls: { ca: certificate },
@@ -88,7 +88,7 @@ async function newUser(t: TestContext): Promise<JmapUser> {
   const { accountId } = user.caller.facts;
   const [password] = await core.query(accounts.ref(accountId), { kind: 'credentialList' }, options);
   await allow('127.0.0.1');
-  received.length = results.length = service.connections = 0;
+  received.length = results.length = service.connections = service.lookups = 0;
   Object.assign(service, { status: 201, headers: {} });
   t.after(async () => {
     for (const { id } of await stored(user))
@@ -119,7 +119,7 @@ async function subscribe(user: JmapUser, fields: object = {}): Promise<string> {
 
 const deliver = (user: JmapUser) => user.append().then(() => world.publish());
 
-test('encryption gives the example of RFC 8291 §5', () => {
+void test('encryption gives the example of RFC 8291 §5', () => {
   const draws = [bytes('yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw'), bytes('DGv6ra1nlYgDCS1FRnbzlw')];
   const p256dh = 'BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4';
   const keys = { p256dh, auth: 'BTBZMqHH6r4Tts7J_aSIgg' };
@@ -130,7 +130,7 @@ test('encryption gives the example of RFC 8291 §5', () => {
   );
 });
 
-test('a subscription is visible only to its credential, and never shows its URL, keys or unconfirmed code', async (t) => {
+void test('a subscription is visible only to its credential, and never shows its URL, keys or unconfirmed code', async (t) => {
   const user = await newUser(t);
   const { id, expires } = (await create(user)).created.a;
   assert.deepEqual(await user.call('PushSubscription/get'), {
@@ -151,7 +151,7 @@ test('a subscription is visible only to its credential, and never shows its URL,
   assert.deepEqual([response.destroyed, 'newState' in response, await stored(user)], [[id], false, []]);
 });
 
-test('invalid properties are named', async (t) => {
+void test('invalid properties are named', async (t) => {
   const user = await newUser(t);
   await allow(null);
   const loopback = ['127.0.0.1', 'localhost'].map((host) => ({ url: origin.replace('push.test', host) }));
@@ -167,7 +167,7 @@ test('invalid properties are named', async (t) => {
     assert.deepEqual((await create(user, fields)).notCreated.a.properties, Object.keys(fields));
 });
 
-test('a subscription lasts a week, unless its credential expires by itself', async (t) => {
+void test('a subscription lasts a week, unless its credential expires by itself', async (t) => {
   const user = await newUser(t);
   const far = '2099-01-01T00:00:00Z';
   const days = (expires: string): number => Math.round((Date.parse(expires) - Date.now()) / dayMs);
@@ -181,7 +181,7 @@ test('a subscription lasts a week, unless its credential expires by itself', asy
   assert.equal(days((await create(using(user, { kind: 'credential', id: 'oidc', expiresMs }))).created.a.expires), 7);
 });
 
-test('the number of subscriptions and the rate of their creation are limited', async (t) => {
+void test('the number of subscriptions and the rate of their creation are limited', async (t) => {
   const user = await newUser(t);
   const many = (count: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, at) => [`c${at}`, { deviceClientId: 'd', url: origin }]));
@@ -194,7 +194,7 @@ test('the number of subscriptions and the rate of their creation are limited', a
   assert.deepEqual([types[0], ...types.slice(-2)], ['overQuota', 'overQuota', 'rateLimit']);
 });
 
-test('only the verification code is sent until the client confirms it, also after a change of sender', async (t) => {
+void test('only the verification code is sent until the client confirms it, also after a change of sender', async (t) => {
   const user = await newUser(t);
   const first = await startSender(t);
   const { id } = (await create(user, { types: ['Email', 'Todo'] })).created.a;
@@ -205,6 +205,7 @@ test('only the verification code is sent until the client confirms it, also afte
   await first.stop();
   await startSender(t, 'n2');
   await world.pass(3_000);
+  assert.equal(service.lookups, 1, 'the second sender has started no request');
   await set(user, { update: { [id]: { verificationCode } } });
   await requested(2);
   await deliver(user);
@@ -215,7 +216,7 @@ test('only the verification code is sent until the client confirms it, also afte
   assert.equal(received.length, 3);
 });
 
-test('a push is encrypted for the client, and signed with the key of the session', async (t) => {
+void test('a push is encrypted for the client, and signed with the key of the session', async (t) => {
   const user = await newUser(t);
   await startSender(t);
   const [client, auth] = [createECDH('prime256v1'), Buffer.alloc(16, 7)];
@@ -244,7 +245,7 @@ test('a push is encrypted for the client, and signed with the key of the session
   await jwtVerify(token!, await importJWK({ kty: 'EC', crv: 'P-256', x, y }, 'ES256'), { audience: origin });
 });
 
-test('one node sends, and its successor sends what has changed in between', async (t) => {
+void test('one node sends, and its successor sends what has changed in between', async (t) => {
   const user = await newUser(t);
   const [first, second] = [await startSender(t, 'n1'), await startSender(t, 'n2')];
   await subscribe(user);
@@ -260,7 +261,7 @@ test('one node sends, and its successor sends what has changed in between', asyn
   assert.equal(received.length, 3);
 });
 
-test('changes are merged while a push waits, Retry-After is obeyed, and 410 destroys the subscription', async (t) => {
+void test('changes are merged while a push waits, Retry-After is obeyed, and 410 destroys the subscription', async (t) => {
   const user = await newUser(t);
   await startSender(t);
   await subscribe(user);
@@ -282,7 +283,43 @@ test('changes are merged while a push waits, Retry-After is obeyed, and 410 dest
   assert.deepEqual([results, await stored(user)], [['accepted', 'failed', 'accepted', 'gone'], []]);
 });
 
-test('a name that resolves to a private address gets no connection', async (t) => {
+void test('the changes of many accounts are split into messages that a push service accepts', async (t) => {
+  const user = await newUser(t);
+  await startSender(t);
+  await subscribe(user);
+  const owners = await Promise.all(Array.from({ length: 45 }, (_, at) => world.addUser(`owner${at}@example.org`)));
+  await Promise.all(owners.map((owner) => owner.share(user, 'lr')));
+  service.status = 503;
+  await world.publish();
+  await requested(2);
+  service.status = 201;
+  const pushed = (): string[] => received.slice(2).flatMap((_, at) => Object.keys(message(at + 2).changed));
+  while (!owners.every(({ accountId }) => pushed().includes(accountId))) {
+    const count = results.length;
+    await world.pass(count === 2 ? 5_000 : 500);
+    await requested(count + 1);
+  }
+  assert.ok(received.length > 3 && received.every(({ body }) => body.length <= plaintextBytesMax));
+});
+
+void test('nothing is sent while JMAP is turned off', async (t) => {
+  const user = await newUser(t);
+  await startSender(t);
+  await subscribe(user);
+  const setEnabled = async (value: string): Promise<void> => {
+    await core.ask(clusterSettings, { kind: 'set', key: 'jmap.enabled', value }, options);
+    await world.publish('settings', await core.query(clusterSettings, { kind: 'all' }, options));
+  };
+  await setEnabled('false');
+  await deliver(user);
+  await world.pass(57_000);
+  assert.equal(results.length, 1);
+  await setEnabled('true');
+  await world.pass(3_000);
+  await requested(2);
+});
+
+void test('a name that resolves to a private address gets no connection', async (t) => {
   const user = await newUser(t);
   await allow(null);
   await startSender(t);
@@ -291,10 +328,11 @@ test('a name that resolves to a private address gets no connection', async (t) =
   assert.deepEqual([results, service.connections], [['failed'], 0]);
 });
 
-test('a subscription ends with its password, its session, its expiry and the securing of its account', async (t) => {
+void test('a subscription ends with its password, its session, its expiry and the securing of its account', async (t) => {
   const user = await newUser(t);
   const { accountId, address } = user.caller.facts;
   const ids = async (): Promise<string[]> => (await stored(user)).map(({ id }) => id);
+  await core.ask(clusterSettings, { kind: 'set', key: 'oidc.issuer', value: origin }, options);
   await startSender(t);
   const subject = { realm: 'account', id: accountId } as const;
   const { stamp } = (await userOf(world.admin.context, subject))!;

@@ -38,7 +38,7 @@ async function connect(t: TestContext, headers: object = cy.auth, protocol = 'jm
   return { ws, send, next, closed, request: (id = 'r') => (send({ '@type': 'Request', id, ...echo }), next()) };
 }
 
-test('an event source sends the chosen types, and with Last-Event-ID what was missed', async () => {
+void test('an event source sends the chosen types, and with Last-Event-ID what was missed', async () => {
   const query = 'types=Email,Todo&closeafter=state&ping=0';
   const response = await events(query);
   assert.equal(response.headers.get('content-type'), 'text/event-stream');
@@ -55,7 +55,7 @@ test('an event source sends the chosen types, and with Last-Event-ID what was mi
   assert.deepEqual(JSON.parse(parse(await current.text())[2]!), await change());
 });
 
-test('pings keep their interval, and changes are merged for a client that does not read', () => {
+void test('pings keep their interval, and changes are merged for a client that does not read', () => {
   const [clock, written, unsent] = [new FakeClock(), [] as string[], [] as (() => void)[]];
   let publish!: (states: States) => void;
   const follower: any = { follow: (_user: unknown, listener: typeof publish) => ((publish = listener), () => {}) };
@@ -75,7 +75,7 @@ test('pings keep their interval, and changes are merged for a client that does n
   assert.equal(clock.alarms, 0);
 });
 
-test('the parameters of an event source are bounded or refused', async () => {
+void test('the parameters of an event source are bounded or refused', async () => {
   for (const query of ['types=', 'closeafter=yes', 'ping=-1', 'ping={ping}'])
     assert.equal((await events(query)).status, 400);
   const text = fc.oneof(fc.string(), fc.nat().map(String), fc.constantFrom('*', 'Email,Email', 'no', 'state'));
@@ -88,7 +88,7 @@ test('the parameters of an event source are bounded or refused', async () => {
   );
 });
 
-test('an account has a bounded number of streams', async () => {
+void test('an account has a bounded number of streams', async () => {
   const { auth } = await world.addLogin('many@example.org');
   const open = await Promise.all(Array.from({ length: streamsPerAccountMax }, () => events('', auth)));
   assert.deepEqual(new Set(open.map(({ status }) => status)), new Set([200]));
@@ -97,7 +97,7 @@ test('an account has a bounded number of streams', async () => {
   await until(async () => (await events('', auth)).status === 200);
 });
 
-test('a WebSocket answers any number of pipelined requests, and reports bad ones', async (t) => {
+void test('a WebSocket answers any number of pipelined requests, and reports bad ones', async (t) => {
   const { ws, send, next, closed } = await connect(t);
   assert.equal(ws.protocol, 'jmap');
   const ids = Array.from({ length: 40 }, (_, at) => `r${at}`);
@@ -122,7 +122,7 @@ test('a WebSocket answers any number of pipelined requests, and reports bad ones
   assert.equal(await closed(), 1003);
 });
 
-test('a WebSocket pushes between enable and disable, and resumes from a push state', async (t) => {
+void test('a WebSocket pushes between enable and disable, and resumes from a push state', async (t) => {
   const { send, next, request } = await connect(t);
   send({ '@type': 'WebSocketPushEnable', dataTypes: ['Thread'] });
   await request();
@@ -139,20 +139,20 @@ test('a WebSocket pushes between enable and disable, and resumes from a push sta
   assert.deepEqual([changed[cy.accountId].Email, changed[cy.accountId].Identity], [await emailState(), undefined]);
 });
 
-test('a WebSocket needs a login, the subprotocol and an allowed origin', async (t) => {
+void test('a WebSocket needs a login, the subprotocol and an allowed origin', async (t) => {
   await assert.rejects(connect(t, {}), /401/);
   await assert.rejects(connect(t, cy.auth, 'chat'), /400/);
   await assert.rejects(connect(t, { ...cy.auth, origin: 'https://other.example' }), /403/);
 });
 
-test('unfinished messages count against the memory budget', async (t) => {
+void test('unfinished messages count against the memory budget', async (t) => {
   const { auth } = await world.addLogin('large@example.org');
   const sockets = [await connect(t, auth), await connect(t, auth)];
   for (const { ws } of sockets) ws.send(' '.repeat(5_000_000), { fin: false });
   assert.ok([1013, 1006].includes(await Promise.race(sockets.map(({ closed }) => closed()))));
 });
 
-test('disabling the account ends its streams', async (t) => {
+void test('disabling the account ends its streams', async (t) => {
   const user = await world.addLogin('gone@example.org');
   const { accountId } = user.caller.facts;
   const [response, idle, busy] = [
