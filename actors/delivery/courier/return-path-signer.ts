@@ -87,5 +87,8 @@ export class ReturnPathSigner {
   }
 }
 
+/** The recipients of untracked mail have an index only if it has `reportTo`. */
 const isTracked = ({ envelope, recipients }: Job): boolean =>
-  envelope.tracking !== undefined && recipients.length === 1 && recipients[0]?.index !== undefined;
+  (envelope.tracking !== undefined || envelope.reportTo === undefined) &&
+  recipients.length === 1 &&
+  recipients[0]?.index !== undefined;

@@ -45,10 +45,10 @@ export type FilterStates = Readonly<Record<'scripts' | 'vacation', string>>;
  * A command with `ifInState` needs the level 0.2.0, and its answer has `states`. It is refused with `stateMismatch` unless that is
  * null or the current state.
  */
-export type FilterCommand = {
-  readonly ifInState?: string | null;
-} & /** Creates or replaces a script. Refused with `badScriptName` or `tooManyScripts`. */
-(
+export type FilterCommand = FilterEdit & { readonly ifInState?: string | null };
+
+type FilterEdit =
+  /** Creates or replaces a script. Refused with `badScriptName` or `tooManyScripts`. */
   | { readonly kind: 'putScript'; readonly name: string; readonly source: string; readonly activates: boolean }
   /** Null deactivates the active script. Refused with `noSuchScript`. */
   | { readonly kind: 'activateScript'; readonly name: string | null }
@@ -57,8 +57,7 @@ export type FilterCommand = {
   /** Refused with `noSuchScript`, `badScriptName` or `scriptExists`. */
   | { readonly kind: 'renameScript'; readonly name: string; readonly to: string }
   /** `disabled` is kept for a client that switches the notice on again, until the next `setVacation`. */
-  | { readonly kind: 'setVacation'; readonly vacation: VacationNotice | null; readonly disabled?: VacationNotice }
-);
+  | { readonly kind: 'setVacation'; readonly vacation: VacationNotice | null; readonly disabled?: VacationNotice };
 
 export type FilterQuery =
   | { readonly kind: 'scripts'; readonly withIds?: true }

@@ -12,14 +12,14 @@ after(() => world.stop());
 
 const listOf = async (user = ann): Promise<any[]> => (await user.call('Identity/get')).list;
 
-test('each address and each send-as right has an identity, until it is withdrawn', async () => {
+void test('each address and each send-as right has an identity, until it is withdrawn', async () => {
   await admin.json(['address', 'add', 'info@example.org', '--to', 'ann@example.org']);
   await admin.json(['domain', 'add', 'shop.example']);
   const { state } = await ann.call('Identity/get');
   await admin.json(['account', 'send-as', 'ann@example.org', '--grant', 'bob@example.org', '@shop.example']);
   const list = await listOf();
   assert.equal(list[0].email, 'ann@example.org');
-  assert.deepEqual(list.map(({ email }) => email).sort(), [
+  assert.deepEqual(list.map(({ email }) => `${email}`).sort(), [
     '*@shop.example',
     'ann@example.org',
     'bob@example.org',
@@ -44,7 +44,7 @@ test('each address and each send-as right has an identity, until it is withdrawn
   );
 });
 
-test('a user can change only what an identity lets them', async () => {
+void test('a user can change only what an identity lets them', async () => {
   const [{ id }] = await listOf();
   assert.equal((await create(ann, 'Identity', { email: 'bob@example.org' })).type, 'forbiddenFrom');
   for (const patch of [
@@ -62,7 +62,7 @@ test('a user can change only what an identity lets them', async () => {
   assert.equal(await ann.error('Identity/set', { ifInState: '0', update: { [id]: { name: 'A' } } }), 'stateMismatch');
 });
 
-test('the name follows the account until the user sets one, and a rename keeps the signature', async () => {
+void test('the name follows the account until the user sets one, and a rename keeps the signature', async () => {
   const cy = await world.addUser('cy@example.org');
   await update(cy, 'Identity', (await listOf(cy))[0].id, { textSignature: 'Yours' });
   await admin.json(['account', 'set', 'cy@example.org', '--name', 'Cy']);
@@ -74,7 +74,7 @@ test('the name follows the account until the user sets one, and a rename keeps t
   assert.equal((await listOf(cy))[0].name, 'Own');
 });
 
-test('an outside Bcc needs a recent sign-in, is announced and audited, and is ended with the account’s other ways out', async () => {
+void test('an outside Bcc needs a recent sign-in, is announced and audited, and is ended with the account’s other ways out', async () => {
   const [{ id }] = await listOf(bob);
   const patch = { bcc: [{ email: 'spy@example.net' }], replyTo: [{ email: 'bob@example.org' }], textSignature: 'Bob' };
   const browser = jmapUser(world.services, {

@@ -21,7 +21,7 @@ const upload = async (text: string): Promise<string> =>
   (await uploadBlob(call, account, new TextEncoder().encode(text), 'application/sieve')).blobId;
 const scripts = async (): Promise<any[]> => (await ann.call('SieveScript/get')).list;
 
-test('the vacation response is the notice of the account, and keeps its text while it is off', async () => {
+void test('the vacation response is the notice of the account, and keeps its text while it is off', async () => {
   const set = (patch: object) => update(bob, 'VacationResponse', 'singleton', patch);
   const get = () => bob.call('VacationResponse/get');
   const shown = () => admin.json(['account', 'vacation', 'bob@example.org']);
@@ -48,7 +48,7 @@ test('the vacation response is the notice of the account, and keeps its text whi
   assert.equal((await create(bob, 'VacationResponse', {})).type, 'singleton');
 });
 
-test('a script keeps its id through a rename and an edit by either protocol', async () => {
+void test('a script keeps its id through a rename and an edit by either protocol', async () => {
   const made = await create(
     ann,
     'SieveScript',
@@ -82,7 +82,7 @@ test('a script keeps its id through a rename and an edit by either protocol', as
   assert.equal((await ann.call('SieveScript/set', { destroy: [id, other.id] })).destroyed.length, 2);
 });
 
-test('a script is checked as in ManageSieve', async () => {
+void test('a script is checked as in ManageSieve', async () => {
   const [good, bad] = [await upload('keep;'), await upload('keep;\nfileinto "x";')];
   const { id } = await create(ann, 'SieveScript', { name: 'taken', blobId: good });
   const cases: [string, object][] = [
@@ -106,7 +106,7 @@ test('a script is checked as in ManageSieve', async () => {
   assert.equal(await readScriptBlob(asBob, await asBob.account(ann.accountId), (await scripts())[0].blobId), null);
 });
 
-test('a redirect needs a recent sign-in in a browser, and is announced and audited', async () => {
+void test('a redirect needs a recent sign-in in a browser, and is announced and audited', async () => {
   const script = { name: 'out', blobId: await upload('redirect "spy@example.net";') };
   const browser = jmapUser(world.services, {
     ...ann.caller,
@@ -121,7 +121,7 @@ test('a redirect needs a recent sign-in in a browser, and is announced and audit
   assert.match(JSON.stringify(await admin.json(['audit', '--action', 'jmap-putscript'])), /spy@example.net/);
 });
 
-test('the quota appears with a limit, and its changes tell when only the usage has changed', async () => {
+void test('the quota appears with a limit, and its changes tell when only the usage has changed', async () => {
   const cy = await world.addUser('cy@example.org');
   const setQuota = (size: string) => admin.json(['mailbox', 'quota', 'cy@example.org', size]);
   await setQuota('none');

@@ -9,9 +9,13 @@ import { coreWith, create, draft, envelope, startRemoteSide, textsIn, update } f
 
 const world = await jmapWorld();
 const { admin, core, ann, bob } = world;
+let isFlaky = true;
 const outside = await startRemoteSide(world, {
-  RCPT: (_socket, line) =>
-    line.includes('gone') ? '550 5.1.1 No such user' : line.includes('busy') ? '451 4.2.1 Try later' : '250 Ok',
+  RCPT(_socket, line) {
+    if (line.includes('wordy')) return `550 5.1.1 ${'€'.repeat(300)}`;
+    if (line.includes('gone') || (isFlaky && line.includes('flaky'))) return '550 5.1.1 No such user';
+    return line.includes('busy') ? '451 4.2.1 Try later' : '250 Ok';
+  },
   DOT: '250 2.0.0 Ok: queued as 7',
 });
 after(async () => {
@@ -45,6 +49,17 @@ async function outcomes(id: string): Promise<Record<string, string>> {
   return Object.fromEntries(found);
 }
 
+/** Makes a submission pending again, as if the report of the schedule were still on its way. */
+async function forgetReport(id: string): Promise<void> {
+  const { records } = await core.query(
+    ann.ref,
+    { kind: 'records', type: 'submission', ids: [id], after: null },
+    ann.options,
+  );
+  const changes = [{ id, value: { ...(records[0]!.value as object), undoStatus: 'pending' } }];
+  await core.ask(ann.ref, { kind: 'setRecords', type: 'submission', ifInState: null, changes }, ann.options);
+}
+
 /** Returns ann on a node whose first command of this kind fails, before or after its commit. */
 function failingAt(kind: string, isCommitted: boolean): JmapUser {
   let hasFailed = false;
@@ -57,7 +72,7 @@ function failingAt(kind: string, isCommitted: boolean): JmapUser {
   return jmapUser({ ...world.services, core: coreWith(core, { ask }) }, ann.caller);
 }
 
-test('each recipient gets the message without Bcc, and the sender sees its real state', async () => {
+void test('each recipient gets the message without Bcc, and the sender sees its real state', async () => {
   const { state } = await ann.call('EmailSubmission/get');
   const fields = {
     To: 'Friends: ok@remote.test, gone@remote.test;',
@@ -83,7 +98,7 @@ test('each recipient gets the message without Bcc, and the sender sees its real 
   assert.equal(await cancel(id), 'cannotUnsend');
 });
 
-test('an outcome changes the state, DSN parameters reach the next server, and the return path stays', async () => {
+void test('an outcome changes the state, DSN parameters reach the next server, and the return path stays', async () => {
   const rcptTo = [{ email: 'dsn@remote.test', parameters: { notify: 'SUCCESS', ORCPT: 'rfc822;a+b@example.net' } }];
   const given = { ...envelope(annAddress, [], { RET: 'HDRS', ENVID: 'a b' }), rcptTo };
   const { created, newState } = await ann.call('EmailSubmission/set', {
@@ -96,7 +111,7 @@ test('an outcome changes the state, DSN parameters reach the next server, and th
   assert.match(lines, /RCPT TO:<dsn@remote.test> NOTIFY=SUCCESS ORCPT=rfc822;a\+2Bb@example.net/);
 });
 
-test('the status shows neither the members of an alias nor the target of a forward', async () => {
+void test('the status shows neither the members of an alias nor the target of a forward', async () => {
   await admin.json(['address', 'add', 'team@example.org', '--to', bobAddress, 'gone-member@remote.test']);
   await admin.json(['address', 'add', 'away@example.org', '--forward', 'gone-target@remote.test']);
   const { id } = await send(await draft(ann, { To: 'team@example.org, away@example.org' }));
@@ -105,7 +120,24 @@ test('the status shows neither the members of an alias nor the target of a forwa
   assert.deepEqual(await outcomes(id), { 'team@example.org': delivered, 'away@example.org': delivered });
 });
 
-test('a received message is sent on without the address at which it arrived', async () => {
+void test('a record holds the longest replies of the most recipients', async () => {
+  const to = Array.from({ length: 500 }, (_, count) => `wordy${count}-${'x'.repeat(100)}@remote.test`);
+  const { id } = await send({ ...(await draft(ann, {})), envelope: envelope(annAddress, to) });
+  assert.ok(Object.values(await outcomes(id)).every((text) => text.startsWith('no 550 5.1.1')));
+  await ann.call('EmailSubmission/set', { destroy: [id] });
+});
+
+void test('a resend goes only to the recipients that have failed', async () => {
+  const submission = await draft(ann, { Subject: 'resent', To: `${bobAddress}, flaky@remote.test` });
+  const { id } = await send(submission);
+  assert.match((await outcomes(id))['flaky@remote.test']!, /^no /);
+  isFlaky = false;
+  assert.equal((await send(submission)).id, id);
+  await until(async () => (await outcomes(id))['flaky@remote.test']!.startsWith('unknown 250'));
+  assert.equal((await copiesOf('resent')).length, 1);
+});
+
+void test('a received message is sent on without the address at which it arrived', async () => {
   await admin.json(['address', 'add', 'hidden@example.org', '--to', annAddress]);
   await send(await draft(ann, { Subject: 'prefix', To: 'Undisclosed:;', Bcc: 'hidden@example.org' }));
   const query = {
@@ -122,7 +154,7 @@ test('a received message is sent on without the address at which it arrived', as
   assert.doesNotMatch((await copiesOf('prefix'))[0]!, /hidden@/);
 });
 
-test('a refusal names its cause and leaves no record', async () => {
+void test('a refusal names its cause and leaves no record', async () => {
   const { list } = await ann.call('EmailSubmission/get');
   const good = await draft(ann, { Subject: 'refused', To: bobAddress });
   const withEnvelope = (...args: Parameters<typeof envelope>) => ({ ...good, envelope: envelope(...args) });
@@ -161,7 +193,7 @@ test('a refusal names its cause and leaves no record', async () => {
   assert.equal(await ann.error('EmailSubmission/get', { accountId: bob.accountId }), 'accountNotSupportedByMethod');
 });
 
-test('a repeated create returns the first submission, also at the same moment and after its draft is gone', async () => {
+void test('a repeated create returns the first submission, also at the same moment and after its draft is gone', async () => {
   const submission = await draft(ann, { Subject: 'repeated', To: bobAddress });
   const [first, second] = await Promise.all([send(submission), send(submission)]);
   const set = { accountId: ann.accountId, create: { k: submission }, onSuccessDestroyEmail: ['#k'] };
@@ -172,7 +204,7 @@ test('a repeated create returns the first submission, also at the same moment an
 });
 
 for (const isCommitted of [false, true]) {
-  test(`a commit that fails ${isCommitted ? 'after' : 'before'} it took effect is reported as unknown, and can be repeated`, async () => {
+  void test(`a commit that fails ${isCommitted ? 'after' : 'before'} it took effect is reported as unknown, and can be repeated`, async () => {
     const subject = `failover ${isCommitted}`;
     const { emailId } = await ann.append(
       `From: ${annAddress}\r\nTo: ${bobAddress}\r\nSubject: ${subject}\r\n\r\nNo Message-ID.\r\n`,
@@ -193,12 +225,12 @@ for (const isCommitted of [false, true]) {
   });
 }
 
-test('a sent message is reported as sent although its record could not be confirmed', async () => {
+void test('a sent message is reported as sent although its record could not be confirmed', async () => {
   const { id } = await send(await draft(ann, { To: bobAddress }), {}, failingAt('reportSubmissions', false));
   await until(async () => (await read(id)).deliveryStatus[bobAddress].delivered === 'yes');
 });
 
-test('a delayed message can be cancelled, also after a lost reply, and then sent again', async () => {
+void test('a delayed message can be cancelled, also after a lost reply, and then sent again', async () => {
   const submission = await held('delayed');
   const { id, undoStatus } = await send(submission);
   const pending = { filter: { undoStatus: 'pending' }, sort: [{ property: 'sentAt', isAscending: false }] };
@@ -212,13 +244,8 @@ test('a delayed message can be cancelled, also after a lost reply, and then sent
     await failingAt('cancel', true).error('EmailSubmission/set', { update: { [id]: { undoStatus: 'canceled' } } }),
     'serverPartialFail',
   );
-  // As if the report of the schedule were still on its way.
   await until(async () => (await read(id)).undoStatus === 'canceled');
-  const [record] = (
-    await core.query(ann.ref, { kind: 'records', type: 'submission', ids: [id], after: null }, ann.options)
-  ).records;
-  const changes = [{ id, value: { ...(record!.value as object), undoStatus: 'pending' } }];
-  await core.ask(ann.ref, { kind: 'setRecords', type: 'submission', ifInState: null, changes }, ann.options);
+  await forgetReport(id);
   assert.equal(await cancel(id), null);
   assert.ok(
     (await ann.call('EmailSubmission/queryChanges', { ...pending, sinceQueryState: queryState })).removed.includes(id),
@@ -230,20 +257,16 @@ test('a delayed message can be cancelled, also after a lost reply, and then sent
   assert.equal((await copiesOf('delayed')).length, 1);
 });
 
-test('a released message becomes final and cannot be cancelled', async () => {
+void test('a released message becomes final and cannot be cancelled', async () => {
   const { id } = await send(await held('released', { HOLDUNTIL: '2020-01-01T00:00:00Z' }));
   assert.deepEqual(await outcomes(id), { [bobAddress]: 'yes 250 2.0.0 Delivered' });
   assert.equal((await read(id)).undoStatus, 'final');
-  const [record] = (
-    await core.query(ann.ref, { kind: 'records', type: 'submission', ids: [id], after: null }, ann.options)
-  ).records;
-  const changes = [{ id, value: { ...(record!.value as object), undoStatus: 'pending' } }];
-  await core.ask(ann.ref, { kind: 'setRecords', type: 'submission', ifInState: null, changes }, ann.options);
+  await forgetReport(id);
   assert.equal(await cancel(id), 'cannotUnsend');
   assert.deepEqual((await ann.call('EmailSubmission/set', { destroy: [id] })).destroyed, [id]);
 });
 
-test('securing an account holds its delayed mail, and an operator cancels it for the client too', async () => {
+void test('securing an account holds its delayed mail, and an operator cancels it for the client too', async () => {
   const { id } = await send(await held('intruder'));
   await admin.json(['account', 'secure', annAddress, '--yes']);
   const lists = await Promise.all(
