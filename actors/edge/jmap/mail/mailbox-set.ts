@@ -218,8 +218,9 @@ class MailboxChanges {
       this.#results.destroyed.push(id);
       this.#folders.delete(folderId);
     };
+    if (!removesEmails) return await destroy();
     // The mailbox names its emails last, so they are removed only if nothing else stands in the way. More can arrive meanwhile.
-    for (let pass = 0; removesEmails && pass < passesMax; pass++) {
+    for (let pass = 0; pass < passesMax; pass++) {
       try {
         return await destroy();
       } catch (error) {
@@ -248,9 +249,9 @@ class MailboxChanges {
     const { code, text } = errorData(error);
     if (code !== 'folderExists') throw error;
     const folded = name.normalize('NFC').toLowerCase();
-    const other = this.#folders
-      .values()
-      .find((each) => each.parentId === parentId && each.name.toLowerCase() === folded);
+    const other = [...this.#folders.values()].find(
+      (each) => each.parentId === parentId && each.name.toLowerCase() === folded,
+    );
     if (other === undefined) throw invalidProperties(['name'], text);
     throw new JmapError('alreadyExists', text, { existingId: mailboxIdOf(this.#account, other.folderId) });
   }

@@ -8,7 +8,7 @@ import { errorData, OperationError } from '../../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../../runtime/base/invariant.ts';
 import { openStored, usableStructure } from '../../../mail/mime/open-message.ts';
 import { decodeOutline } from '../../../mail/mime/outline.ts';
-import { summaryOf } from '../../../mail/mime/summary.ts';
+import { readSummary, summaryOf } from '../../../mail/mime/summary.ts';
 import { mailboxes, type Message, summariesPerCommandMax } from '../../mailbox/protocol.ts';
 import type { IndexerCore, IndexOptions } from './index-rows.ts';
 
@@ -95,8 +95,9 @@ class SummaryReader {
       readBody: (body, range) => this.#core.readBody(body, range, 'background'),
     };
     try {
-      const stored = outline === null ? message : { ...message, structure: decodeOutline(outline).structure };
-      return await summaryOf(await openStored(core, stored), usableStructure(message));
+      if (outline === null) return await readSummary(core, message);
+      // The summary must not rely on an envelope that the row lacks.
+      return await summaryOf(await openStored(core, { ...message, structure: decodeOutline(outline).structure }), null);
     } catch (error) {
       const { code, transient } = errorData(error);
       if (error instanceof InvariantError || code === 'stopping') throw error;

@@ -18,7 +18,7 @@ function filled(messages: number) {
     core.bodies.set(command.message.body.hash, raw);
     box.ask(command);
   };
-  while (count < messages) append();
+  for (let at = 0; at < messages; at++) append();
   const messageAt = (uid: number) => box.query({ kind: 'message', folderId: 1, uid })!;
   return {
     core,

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import fc from 'fast-check';
 import type { MailboxCommand } from '../../../../../actors/user-data/mailbox/protocol.ts';
+import { until } from '../../../../../drill/harness/wait.ts';
+import { onlyInLongRun } from '../../../../support/long-run.ts';
 import { type JmapUser, jmapWorld } from '../jmap-world.ts';
 
 const world = await jmapWorld();
@@ -15,6 +17,7 @@ const byName = async (user: JmapUser, args: object = {}): Promise<Record<string,
   Object.fromEntries((await user.call('Mailbox/get', args)).list.map((each: any) => [each.name, each]));
 const create = async (user: JmapUser, name: string, others: object = {}): Promise<string> =>
   (await user.call('Mailbox/set', { create: { a: { name, ...others } } })).created.a.id;
+const numbered = (records: readonly object[]): object => Object.fromEntries(records.entries());
 const typesOf = (failures: Record<string, any> | null): string[] =>
   Object.values(failures ?? {}).map(({ type, properties = [] }) => [type, ...properties].join(' '));
 const subscriptions = (user: JmapUser) => world.core.query(user.ref, { kind: 'subscriptions' }, user.options);
@@ -40,6 +43,44 @@ void test('folders have roles and counts, and a new email changes only counts', 
   assert.equal(await user.error('Mailbox/set', { ifInState: state, destroy: [all['Sent'].id] }), 'stateMismatch');
 });
 
+void test('a folder is reported once when it is created, also across pages', async () => {
+  const user = await newUser();
+  const { state } = await user.call('Mailbox/get');
+  const ids = [await create(user, 'a'), await create(user, 'b')];
+  const first = await user.call('Mailbox/changes', { sinceState: state, maxChanges: 1 });
+  const second = await user.call('Mailbox/changes', { sinceState: first.newState, maxChanges: 1 });
+  assert.deepEqual([...first.created, ...second.created, second.hasMoreChanges], [...ids, false]);
+});
+
+void test('a subscription that another account changes over IMAP changes its state', async () => {
+  const [owner, viewer] = [await newUser(), await newUser()];
+  await owner.share(viewer, 'lr');
+  await viewer.call('Mailbox/get');
+  const { state } = await viewer.call('Mailbox/get', { accountId: owner.accountId });
+  await imap(viewer, { kind: 'subscribeShared', mailboxId: owner.ref.key, folderId: 2, isSubscribed: false });
+  const updated = async () =>
+    (await viewer.call('Mailbox/changes', { accountId: owner.accountId, sinceState: state })).updated;
+  await until('the notice has arrived', async () => (await updated()).length > 0, 10_000, 5);
+  assert.deepEqual(await updated(), [`F2-${owner.ref.key}`]);
+});
+
+void test('after very many changes, a client must fetch the folders again', onlyInLongRun, async () => {
+  const user = await newUser();
+  const parentId = await create(user, 'a');
+  const children = Array.from({ length: 1_000 }, (_, at) => ({ name: String(at), parentId }));
+  const { created, newState } = await user.call('Mailbox/set', { create: numbered(children) });
+  const last = await create(user, 'last', { parentId });
+  assert.deepEqual(typesOf((await user.call('Mailbox/set', { update: { [parentId]: { name: 'b' } } })).notUpdated), [
+    'forbidden',
+  ]);
+  await imap(user, { kind: 'renameFolder', folderId: await user.folderId('a'), name: 'b' });
+  assert.equal(await user.error('Mailbox/changes', { sinceState: newState }), 'cannotCalculateChanges');
+  const { oldState } = await user.call('Mailbox/set', { destroy: Object.values(created).map(({ id }: any) => id) });
+  assert.equal((await user.call('Mailbox/changes', { sinceState: oldState })).destroyed.length, 1_000);
+  await user.call('Mailbox/set', { destroy: [last] });
+  assert.equal(await user.error('Mailbox/changes', { sinceState: oldState }), 'cannotCalculateChanges');
+});
+
 void test('invalid records are refused one by one', async () => {
   const user = await newUser();
   const records = [
@@ -54,7 +95,7 @@ void test('invalid records are refused one by one', async () => {
     { name: 'inbox' },
   ];
   const set = await user.call('Mailbox/set', {
-    create: { ...records },
+    create: numbered(records),
     update: { F1: { name: 'Post' } },
     destroy: ['F1', 'F0'],
   });
@@ -162,14 +203,12 @@ void test('another account sees and changes only what is shared with it', async 
   const [top, x, hidden] = [await idOf('top'), await idOf('hidden/x'), await idOf('hidden')];
   const set = await viewer.call('Mailbox/set', {
     accountId,
-    create: {
-      ...[
-        { name: 'private', parentId: top },
-        { name: 'n', parentId: hidden },
-        { name: 'n' },
-        { name: 'n', parentId: top, role: 'all' },
-      ],
-    },
+    create: numbered([
+      { name: 'private', parentId: top },
+      { name: 'n', parentId: hidden },
+      { name: 'n' },
+      { name: 'n', parentId: top, role: 'all' },
+    ]),
     update: { [x]: { name: 'y' }, [hidden]: { name: 'y' }, [top]: { isSubscribed: false } },
     destroy: [top, x, hidden],
   });
