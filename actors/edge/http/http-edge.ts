@@ -133,7 +133,8 @@ function makeServer(
   };
   const proxies = new TrustedProxies(edge.proxies ?? noProxies);
   const clients = new ListenerClients(places, proxies, shared.streams, role !== 'http');
-  const handle = getRequestListener((request, bindings) => clients.serve(app, request, bindings as HttpBindings));
+  const listener = getRequestListener((request, bindings) => clients.serve(app, request, bindings as HttpBindings));
+  const handle = (...pair: Parameters<typeof listener>): void => void listener(...pair);
   const secured = {
     SNICallback: shared.certificates.select,
     ALPNProtocols: alpnProtocols,
@@ -146,7 +147,7 @@ function makeServer(
   server.setTimeout(silenceMsMax);
   // Before Node 24.9, a listener would receive every offer of an upgrade, and lose the body of its request.
   if ('shouldUpgradeCallback' in server)
-    server.on('upgrade', (incoming, _socket, head) => void handle(incoming, clients.offerUpgrade(incoming, head)));
+    server.on('upgrade', (incoming, _socket, head) => handle(incoming, clients.offerUpgrade(incoming, head)));
   if (role === 'https' && server instanceof TlsServer) edge.publicApps?.answerAlpn(server, headersMsMax);
   server.on('connection', (socket: Socket) => clients.admit(socket));
   if (proxiesTrusted.length > 0) clients.peers.readHeaders(server, new ProxyReader(proxiesTrusted, clock, edge.log));

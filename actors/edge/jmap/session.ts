@@ -60,10 +60,10 @@ const keyOf = ({ facts, scopes }: Caller, baseUrl: string): string => `${facts.a
 async function sessionOf(services: JmapServices, caller: Caller, baseUrl: string) {
   const { core, messageBytesMax } = services;
   const { facts, principal } = caller;
-  const [state, push, sending] = await Promise.all([
+  const sending = sendingCapabilities(services, caller);
+  const [state, push] = await Promise.all([
     core.query(mailboxes.ref(facts.mailboxId), { kind: 'emailState', viewer: null, withShares: true }, { principal }),
     pushCapabilities(services, baseUrl),
-    sendingCapabilities(services, caller),
   ]);
   if (state?.isReady === false) prepare(core, facts.mailboxId);
   const shared = await Promise.all(

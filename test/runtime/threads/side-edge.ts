@@ -4,8 +4,8 @@ import { runSideThread } from '../../../runtime/threads/side-thread.ts';
 
 runSideThread<null, { readonly does: string }, any>((core) => async ({ does }, link) => {
   const hoard: unknown[] = [];
-  while (does === 'hoard') hoard.push(Array.from({ length: 100_000 }, () => ({})));
-  while (does === 'hang') hoard.length = 0;
-  while (does === 'wait' && !link.isAbandoned()) await link.confirm();
+  if (does === 'hoard') for (;;) hoard.push(Array.from({ length: 100_000 }, () => ({})));
+  if (does === 'hang') for (;;) hoard.length = 0;
+  if (does === 'wait') while (!link.isAbandoned()) await link.confirm();
   return { threadId, bytes: await core.readBody('any', { offset: 7, length: 2 }) };
 });

@@ -104,10 +104,12 @@ async function runWithBody(
   taskOf: (bytes: Uint8Array) => Task,
 ): Promise<Response> {
   const { login } = c.var;
+  const { incoming } = c.env;
   const isUpload = limit === 'maxSizeUpload';
   const body = {
-    request: c.req.raw,
-    incoming: c.env.incoming,
+    // Not `c.req.raw`, whose web stream costs more than a small request itself.
+    request: { headers: c.req.raw.headers, body: incoming.iterator({ destroyOnReturn: false }) },
+    incoming,
     accountId: login.caller.facts.accountId,
     bytesMax: isUpload ? edge.context.messageBytesMax : limits.maxSizeRequest,
     memoryFactor: isUpload ? memoryFactors.upload : memoryFactors.request,

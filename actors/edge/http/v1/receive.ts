@@ -4,6 +4,7 @@
  * A client that sends too slowly is disconnected. The memory is released when `use` returns or throws.
  */
 import type { IncomingMessage } from 'node:http';
+import type { Http2ServerRequest } from 'node:http2';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { UploadGuard } from '../../../../runtime/threads/memory-pressure.ts';
 import { watchPace } from '../../listener/pace.ts';
@@ -13,7 +14,7 @@ import type { ByteShare } from './byte-budget.ts';
 import { busyWithUploads, connectionLost, tooSlow } from './codes.ts';
 
 export interface Received {
-  readonly request: Request;
+  readonly request: Parameters<typeof readBody>[0];
   readonly incoming: IncomingMessage;
   /** The account whose share of the budget is charged. Only its uploads are deferred near the memory limit. */
   readonly accountId?: string;
@@ -44,6 +45,9 @@ export async function received<Value>(
         share.take(count * memoryFactor);
         if (accountId !== undefined && !guard.take(count)) throw busyWithUploads();
       });
+      // Under HTTP/2, a request that was cancelled before this call ends like a complete one.
+      if (incoming.httpVersionMajor === 2 && (incoming as unknown as Http2ServerRequest).aborted)
+        throw connectionLost();
     } catch (error) {
       if (error instanceof OperationError) throw error;
       throw pace.isTooSlow ? tooSlow() : connectionLost();

@@ -1,6 +1,6 @@
 /** HTTP/2, upgrades and open streams on an HTTP listener. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { type ClientHttp2Session, connect as connectHttp2, type OutgoingHttpHeaders } from 'node:http2';
 import { connect as connectPlain } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -11,6 +11,8 @@ import { getCookie } from 'hono/cookie';
 import { type HttpEnv, hostHeaderOf } from '../../../../actors/edge/http/http-app.ts';
 import { startHttpEdge } from '../../../../actors/edge/http/http-edge.ts';
 import { publicApps } from '../../../../actors/edge/http/public-apps.ts';
+import { ByteBudget } from '../../../../actors/edge/http/v1/byte-budget.ts';
+import { received } from '../../../../actors/edge/http/v1/receive.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
 
@@ -22,6 +24,7 @@ async function world(t: TestContext) {
   const clock = new FakeClock();
   const gate = Promise.withResolvers<void>();
   const held = { count: 0, two: Promise.withResolvers<void>() };
+  const uploads = new EventEmitter();
   const drainListeners: ((value: unknown) => void)[] = [];
   const api = new Hono<HttpEnv>()
     .all('/echo', async (c) =>
@@ -29,6 +32,20 @@ async function world(t: TestContext) {
         connection: 'close',
       }),
     )
+    .post('/upload', async (c) => {
+      uploads.emit('begun');
+      const { incoming } = c.env;
+      if (c.req.query('cut') === 'early') await once(incoming, 'close');
+      const upload = {
+        request: { headers: c.req.raw.headers, body: incoming },
+        incoming,
+        bytesMax: 100,
+        memoryFactor: 1,
+      };
+      const outcome = received({ clock, budget: new ByteBudget(100) }, upload, async () => 'taken');
+      uploads.emit('ended', await outcome.catch(({ code }) => code));
+      return c.body(null);
+    })
     .get('/large', (c) => c.body(new Uint8Array(20_000_000)))
     .get('/held', async (c) => {
       if (++held.count === 2) held.two.resolve();
@@ -66,7 +83,7 @@ async function world(t: TestContext) {
   const session = (client?: string) =>
     connectHttp2('https://mx.example.org', { createConnection: () => dial('h2', client) });
   const drain = (isDrained: boolean) => drainListeners.forEach((listener) => listener(isDrained));
-  return { edge, clock, dial, session, drain, held: held.two.promise, release: gate.resolve };
+  return { edge, clock, dial, session, drain, uploads, held: held.two.promise, release: gate.resolve };
 }
 
 async function ask(session: ClientHttp2Session, path: string, headers: OutgoingHttpHeaders = {}, body?: string) {
@@ -88,6 +105,19 @@ void test('HTTP/2 and HTTP/1.1 give a route the same client, host, cookies and b
     'POST /echo HTTP/1.1\r\nHost: mx.example.org\r\nCookie: b=2\r\nConnection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 4\r\n\r\nbody',
   );
   assert.ok((await text(socket)).endsWith(expected));
+});
+
+void test('a body that HTTP/2 has cut off is not taken for a complete one', async (t) => {
+  const { session, uploads } = await world(t);
+  const client = session();
+  for (const cut of ['early', 'reset', 'cancel', 'disconnect']) {
+    const stream = client.request({ ':path': `/upload?cut=${cut}`, ':method': 'POST' }).on('error', () => {});
+    stream.write('Subject: half a message');
+    await once(uploads, 'begun');
+    if (cut === 'disconnect') client.destroy();
+    else stream.destroy(cut === 'cancel' ? new Error('cancelled') : undefined);
+    assert.deepEqual(await once(uploads, 'ended'), ['connectionLost'], cut);
+  }
 });
 
 void test('a WebSocket that no route takes gets an ordinary response, and is closed', async (t) => {

@@ -143,7 +143,7 @@ void test('no name or type of a download leaves its header, or is loadable as co
     '',
   ])
     assert.equal(downloadHeaders('a', type)['content-type'], 'application/octet-stream');
-  const text = fc.string({ unit: fc.constantFrom(...'a/+ ;="\\,%\r\n\0ü', '\ud800', '\u202e', '😀') });
+  const text = fc.string({ unit: fc.constantFrom(...'a/+ ;="\\,%\r\n\0ü'.split(''), '\ud800', '\u202e', '😀') });
   const isText = fc.property(text, text, (name, type) => {
     const headers = downloadHeaders(name, `text/${type}`);
     assert.match(headers['content-type']!, /^[ -+\--~]+$/);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
@@ -77,14 +77,15 @@ void describe('sign-in to JMAP', () => {
   void test('an access token is checked with the provider once, and ends with its account', async (t) => {
     const { address } = await world.addLogin('oidc@example.org');
     let checks = 0;
-    const provider = createServer(async (request, response) => {
+    const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
       const isGood = request.method === 'POST' && ++checks > 0 && (await text(request)).includes('token=good');
       const claims = { active: isGood, aud: 'mail', sub: 's', email: address, email_verified: true };
       const metadata = { issuer, introspection_endpoint: `${issuer}/introspect` };
       response
         .setHeader('content-type', 'application/json')
         .end(JSON.stringify(request.method === 'POST' ? claims : metadata));
-    }).listen(0, '127.0.0.1');
+    };
+    const provider = createServer((request, response) => void answer(request, response)).listen(0, '127.0.0.1');
     t.after(() => provider.close().closeAllConnections());
     await once(provider, 'listening');
     const issuer = `http://127.0.0.1:${(provider.address() as AddressInfo).port}`;

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
 import { after, before, test } from 'node:test';
 import { GetAccountCommand } from '@aws-sdk/client-sesv2';
+import { selfSigned } from '../../../../support/smtp-certificate.ts';
 import { until } from '../../../../support/smtp-until.ts';
 import { authenticate } from '../../../../../actors/directory/account/authenticate.ts';
 import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
@@ -112,4 +115,21 @@ void test('SES: the use of a key is recorded, over HTTP and over SMTP', async ()
       listed.filter(({ id, lastUsedMs }) => [http.id, smtp.id].includes(id) && lastUsedMs !== undefined).length === 2
     );
   });
+});
+
+void test('SES: under HTTP/2, the signed host is the authority', async (t) => {
+  const secure = await sesWorld({ tls: await selfSigned('localhost') });
+  t.after(() => secure.stop());
+  const session = connect(`https://127.0.0.1:${secure.port}`, { rejectUnauthorized: false });
+  const request = { method: 'GET', protocol: 'https:', hostname: 'a.test', path: '/v2/email/account' };
+  const signed = await (await secure.client.config.signer()).sign({ ...request, headers: { host: 'a.test' } });
+  const { host: _, ...headers } = signed.headers;
+  for (const [authority, status] of Object.entries({ 'a.test': 200, 'b.test': 403 })) {
+    const [response] = await once(
+      session.request({ ...headers, ':authority': authority, ':path': request.path }),
+      'response',
+    );
+    assert.equal(response[':status'], status);
+  }
+  session.destroy();
 });
