@@ -52,6 +52,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'runtime/store/{file-compaction,journaled-store,keys,sealing/encrypted-directory}.test.ts',
     'runtime/threads/resting-heap.test.ts',
     'library/simulate.test.ts',
+    'actors/edge/{http/jmap,jmap}/**/*.test.ts',
   ]),
   process: ['process/'],
   install: ['process/bin/install.network.test.ts'],

@@ -1,6 +1,7 @@
 /**
  * Three nodes of each release are upgraded one at a time, and get a store key. At each step every node, old or new, serves every
- * mailbox. Until the last upgrade a node can go back, and stores of data format 2 are not converted. No mail is indexed before it.
+ * mailbox. Until the last upgrade a node can go back, and stores of data format 2 are not converted. No mail is indexed before it,
+ * and JMAP is refused.
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
@@ -24,6 +25,7 @@ import {
   useCurrent,
   useRelease,
 } from './encryption.ts';
+import { jmapClient } from '../support/jmap-client.ts';
 import { currentProgram, isLatest, type Release, releases } from './releases.ts';
 import { assertNothingIndexed, assertSearches, makeIndexDue, untilIndexed } from './searches.ts';
 import {
@@ -192,6 +194,7 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
     tokens.set(user, token);
   }
   const traffic = new Traffic(site, users, tokens);
+  const jmapAt = ({ httpPort }: ClusterNode) => jmapClient(httpPort, users[0]!, tokens.get(users[0]!)!);
   const enforcement = async (): Promise<string> =>
     (await cluster.node('n1').ask<{ value: string }>(['get', 'inbound.enforce'])).value;
   const hasInboundChecks = release !== releases[0];
@@ -218,12 +221,18 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
     await traffic.round(`with-${node.id}`, nodes);
     if (node === nodes[0]) await traffic.search(nodes);
     if (node !== nodes.at(-1)) await assertNothingIndexed(cluster.node('n1'), accounts.get('n1')!.address);
+    if (node !== nodes.at(-1)) assert.match(await (await jmapAt(node).send('/.well-known/jmap')).text(), /featureOff/);
     if (node === nodes[0] && !hasInboundChecks)
       assert.match((await node.cli(['set', 'inbound.enforce', 'true'])).stderr, /featureOff/);
   }
   assert.equal(await enforcement(), enforcedBefore, 'an upgrade does not start to refuse mail');
   for (const user of users) await untilIndexed(cluster.node('n1'), user, oldMessages);
   await traffic.search(nodes);
+  const jmap = jmapAt(nodes.at(-1)!);
+  const { ids } = await jmap.call('Email/query', { filter: { inMailbox: 'F1' } });
+  const { list } = await jmap.call('Email/get', { ids, properties: ['subject', 'keywords', 'preview'] });
+  assert.equal(list.length, traffic.inboxSize);
+  assert.partialDeepStrictEqual(list, [{ subject: 'smtp-before-n1', keywords: { $flagged: true } }]);
   await assertConverted(cluster, traffic, release);
 }
 

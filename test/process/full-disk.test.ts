@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
+import { jmapClient } from '../support/jmap-client.ts';
 import { ImapClient } from '../support/imap-client.ts';
 import { startCluster } from '../../drill/harness/process-cluster.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
@@ -181,6 +182,21 @@ void test('full disk: searches and deletion work, and indexing resumes afterward
   const state = () => node.admin<{ indexed: number }>('mailbox-index', { address });
   await until('the rest is indexed', async () => (await state())?.indexed === 4, 60_000, 100);
   match(await imap.ask('UID SEARCH BODY walrus'), /^\* SEARCH 2 5\r/);
+});
+
+void test('full disk: JMAP reads, moves and destroys, and refuses new data', requiresMount(), async (t) => {
+  const node = await nodeFor(t, { dataDir: join(smallDisk(t, diskBytes), 'node'), sets: ['store.freeBytesMin=16MiB'] });
+  await addAccount(node, 'bob@example.org');
+  const client = jmapClient(node.httpPort, 'bob@example.org', testPassword);
+  const create = { a: { mailboxIds: { F1: true }, subject: 'a' }, b: { mailboxIds: { F1: true }, subject: 'b' } };
+  const { a, b } = (await client.call('Email/set', { create })).created;
+  await addBallast(node, 2);
+  await until('mail is refused', async () => (await tryOne(node, numbered(1))).outcome === 'refused', 60_000, 250);
+  match(JSON.stringify(await client.call('Email/set', { create })), /"type":"server\w+".*storageFull/);
+  await client.call('Email/set', { update: { [a.id]: { mailboxIds: { F2: true } } }, destroy: [b.id] });
+  equal((await client.call('Email/query')).ids.join(), a.id);
+  equal((await client.call('Mailbox/set', { destroy: ['F2'], onDestroyRemoveEmails: true })).destroyed.join(), 'F2');
+  equal((await client.call('Email/query')).ids.length, 0);
 });
 
 void test(

@@ -55,7 +55,7 @@ export const pureNames: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Exports of the HTTP modules that only listen, which is the effect `network`. */
-export const serverNames: readonly string[] = ['createServer', 'Server'];
+export const serverNames: readonly string[] = ['createServer', 'Server', 'ServerResponse'];
 
 export const randomOfCrypto = ['randomBytes', 'randomUUID', 'randomInt', 'randomFill', 'randomFillSync', '*'];
 
@@ -229,6 +229,12 @@ export const allowances: readonly Allowance[] = [
     place: 'actors/edge/listener/',
     effects: ['network'],
     because: 'it listens for IMAP and POP3 clients',
+  },
+  { place: 'actors/edge/http/http2.ts', effects: ['network'], because: 'it is the HTTP/2 server' },
+  {
+    place: 'actors/edge/http/listener-clients.ts',
+    effects: ['network'],
+    because: 'it answers requests for an upgrade',
   },
   {
     place: 'actors/edge/http/http-edge.ts',

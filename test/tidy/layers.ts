@@ -20,6 +20,7 @@ export const clusterLayers: Rule = layered('cluster', [
 const upwardImports: readonly (readonly [from: string, to: string])[] = [
   ['actors/user-data/mailbox/', 'actors/delivery/delivery-domain/protocol.ts'],
   ['actors/tracking/suppression/', 'actors/delivery/scheduled-mail/protocol.ts'],
+  ['actors/tracking/client/tell-events.ts', 'actors/user-data/mailbox/protocol.ts'],
 ];
 
 export const actorAreas: Rule = layered('actors', [

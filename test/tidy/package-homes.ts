@@ -57,7 +57,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   unpdf: 'actors/user-data/search/attachments/pdf.ts',
   uplot: 'web/console/chart.ts',
   uqr: 'web/common/qr-code.ts',
-  ws: 'cluster/mesh/lane-socket.ts',
+  ws: ['cluster/mesh/lane-socket.ts', 'actors/edge/http/jmap/push/web-socket.ts'],
   // Vocabulary rather than a part that could be changed: a schema stands beside what it checks, at each way in.
   zod: [
     'runtime/admin/',
@@ -66,6 +66,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
     'actors/operations/certificates/acme/',
     'actors/edge/http/self-service/',
     'actors/edge/http/ses/',
+    'actors/edge/jmap/',
     'actors/inbound/inspect/rspamd/',
     'cluster/admin/',
   ],
@@ -76,6 +77,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'oidc-provider': 'test/',
   'oxc-parser': 'test/tidy/syntax.ts',
   '@aws-sdk/client-sesv2': 'test/',
+  'jmap-jam': 'test/',
   'playwright-core': 'test/',
   'postal-mime': 'test/',
   standardwebhooks: 'test/',

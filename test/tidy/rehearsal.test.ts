@@ -27,6 +27,7 @@ void test('each file that uses the network or starts a process is listed with it
 void test('a rehearsal starts only the services that stay in its cluster, and so takes no mail from the sendmail spool', async () => {
   const allowed = await Promise.all([
     import('../../app/features/search.ts'),
+    import('../../app/features/jmap.ts'),
     import('../../app/features/queue.ts'),
     import('../../app/features/tracking.ts'),
     import('../../app/features/clock.ts'),

@@ -55,20 +55,25 @@ export const duplicate = (firstId: string): OutcomeDetail => ({
 });
 
 /** For a scheduled message that will not be sent. */
-export function tellCancelled(turn: Turn, { envelope: { reportTo } }: IncomingMessage): void {
+export function tellCancelled(turn: Turn, { mailId, envelope: { reportTo } }: IncomingMessage): void {
   if (reportTo === undefined) return;
-  turn.tell(mailboxes.ref(reportTo.mailboxId), { kind: 'reportSubmissions', id: reportTo.id, undoStatus: 'canceled' });
+  turn.tell(mailboxes.ref(reportTo.mailboxId), {
+    kind: 'reportSubmissions',
+    id: reportTo.id,
+    mailId,
+    undoStatus: 'canceled',
+  });
 }
 
-function tellRecord(turn: Turn, { envelope: { reportTo } }: IncomingMessage, added: readonly Outcome[]): void {
+function tellRecord(turn: Turn, { mailId, envelope: { reportTo } }: IncomingMessage, added: readonly Outcome[]): void {
   if (reportTo === undefined) return;
   const { mailboxId, id } = reportTo;
   let reports = openReports.get(turn);
   if (reports === undefined) openReports.set(turn, (reports = new Map<string, Outcome[]>()));
-  let outcomes = reports.get(`${mailboxId} ${id}`);
+  let outcomes = reports.get(mailId);
   if (outcomes === undefined) {
-    reports.set(`${mailboxId} ${id}`, (outcomes = []));
-    turn.tell(mailboxes.ref(mailboxId), { kind: 'reportSubmissions', id, undoStatus: 'final', outcomes });
+    reports.set(mailId, (outcomes = []));
+    turn.tell(mailboxes.ref(mailboxId), { kind: 'reportSubmissions', id, mailId, undoStatus: 'final', outcomes });
   }
   outcomes.push(...added);
 }

@@ -12,7 +12,7 @@ import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
 import { folderNamed, parseSpecialUse } from './folders.ts';
-import { addMessage } from './messages.ts';
+import { addMessage, checkRoomFor } from './messages.ts';
 import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import {
   type MailboxAnswers,
@@ -21,7 +21,6 @@ import {
   type FolderId,
   defaultFolders,
 } from './protocol.ts';
-import { checkRoom } from './quota.ts';
 import { removeKept } from './retention.ts';
 import {
   contentKeyOf,
@@ -127,7 +126,7 @@ export function repairBody(turn: Turn, { body }: Command<'repairBody'>): Mailbox
 /** Clears \Deleted, or the next EXPUNGE would remove the message again. */
 function addAgain(box: OpenMailbox, folder: OpenFolder, message: MessageRow, by: string): number {
   const sizeBytes = sizeOf(message);
-  checkRoom(box.head, sizeBytes);
+  checkRoomFor(box, message);
   const uid = addMessage(box, folder, { ...message, flags: message.flags.filter((flag) => flag !== '\\Deleted') });
   const detail = { mailboxId: box.turn.key, folder: folder.row.name, uid, sizeBytes, by };
   box.turn.record({ subject: message.mailId, kind: 'appended', detail });

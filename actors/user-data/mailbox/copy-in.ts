@@ -9,10 +9,9 @@ import { digest } from '../../mail/fingerprint.ts';
 import { expunge } from './expunge.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
-import { addMessage } from './messages.ts';
+import { addMessage, checkRoomFor } from './messages.ts';
 import { findMailbox, openMailbox } from './open-mailbox.ts';
 import { type MailboxAnswers, type MailboxCommand, mailboxes, type MailboxNotice } from './protocol.ts';
-import { checkRoom } from './quota.ts';
 import { isKeptFull } from './retention.ts';
 import { messageKey, type MessageRow, sizeOf } from './rows.ts';
 import { findThread } from './threads.ts';
@@ -32,7 +31,7 @@ export function copyIn(
       return known[1];
     const row = { ...message, flags: normaliseFlags(message.flags), modSeq: 0 };
     const sizeBytes = sizeOf(row);
-    checkRoom(box.head, sizeBytes);
+    checkRoomFor(box, row);
     // Lets a mailbox of an earlier release build its thread index before this message enters it.
     findThread(box, row.header);
     const uid = addMessage(box, folder, row);

@@ -11,7 +11,7 @@ import { requireIds } from './asked-ids.ts';
 import { identities, keptMessages, repairBody, restore, restoreFolder, undelete } from './bring-back.ts';
 import { copyIn, movedOut } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
-import { addEmail, changeEmails, prepareEmails, putSummaries } from './emails/commands.ts';
+import { addEmail, changeEmails, prepareEmails, prepareOn, prepareTimer, putSummaries } from './emails/commands.ts';
 import { emailFolderCommands, emailFolderQueries } from './emails/folders.ts';
 import {
   emailEntries,
@@ -185,6 +185,7 @@ const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
   [retentionTimer, expireKept],
   [markTimer, expireMarks],
   [uploadTimer, expireUploads],
+  [prepareTimer, prepareOn],
 ]);
 
 export const mailbox: ActorKind<MailboxProtocol> = {

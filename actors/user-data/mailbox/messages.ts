@@ -9,6 +9,7 @@ import { rememberTombstone } from './feed.ts';
 import { nextOwnUid } from './kept-uids.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
 import type { ModSeq, Uid } from './protocol.ts';
+import { checkMessageCount, checkRoom } from './quota.ts';
 import { folderSpent } from './refusals.ts';
 import {
   bodyTag,
@@ -79,6 +80,12 @@ export function addMessage(
   folder.row.highestModSeq = head.modSeq;
   box.changed(folder);
   return uid;
+}
+
+/** For a message that may be a copy of one in this mailbox. @throws {OperationError} `overQuota` */
+export function checkRoomFor(box: OpenMailbox, message: MessageRow): void {
+  if (box.emails?.isCounted(message) === true) checkMessageCount(box.head);
+  else checkRoom(box.head, sizeOf(message));
 }
 
 /** @param flags normalised, and different from the current flags */

@@ -5,6 +5,7 @@
  * counters and all indexes are derived again. UIDs and flags do not change.
  */
 import type { RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import { prepareTimer } from './emails/commands.ts';
 import { emailRowNames, goneFoldersKey } from './emails/rows.ts';
 import { foldName, fullNames } from './folder-names.ts';
 import { sweepTimer } from './folders.ts';
@@ -112,7 +113,7 @@ class Rebuild {
     // The timers may be lost too. Without these two flags, they are set again when they are needed.
     const reset = { usedBytes: 0, messages: 0, forgetsFingerprints: false, forgetsTombstones: false };
     this.#head = { ...(head ?? { ...emptyHead, accountId: owner?.accountId ?? '' }), ...reset, hasThreadIndex: true };
-    // The mailbox is prepared for JMAP again at its next use.
+    if (head?.emails !== undefined) actor.setTimer(prepareTimer, actor.nowMs);
     delete this.#head.emails;
   }
 

@@ -46,7 +46,7 @@ export function adoptRetention(box: OpenMailbox, keepMs: number, keptQuotasMax?:
 
 /** Keeps a message that is removed from its folder in this turn. @param folderName the full name */
 export function keepMessage(
-  { turn, head }: OpenMailbox,
+  { turn, head, emails }: OpenMailbox,
   folder: OpenFolder,
   folderName: string,
   uid: Uid,
@@ -56,7 +56,8 @@ export function keepMessage(
   if (keepDeletedMs === 0) return;
   const id: KeptId = [turn.latestMs, folder.id, uid];
   const { specialUse, isGone: withFolder } = folder.row;
-  const countedBytes = Math.max(messageBytesMin, sizeOf(message));
+  // As in the quota, the copies of an email count once.
+  const countedBytes = Math.max(messageBytesMin, emails?.isCounted(message) === true ? 0 : sizeOf(message));
   // Earlier releases remove kept mail without counting, so the count restarts whenever none is left.
   head.keptBytes = (head.hasKept === true ? (head.keptBytes ?? 0) : 0) + countedBytes;
   turn.put(keptKey(id), { folderName, specialUse, withFolder, countedBytes, message } satisfies KeptRow);

@@ -51,6 +51,8 @@ export interface SubmissionRecord {
 export interface SubmissionReports {
   readonly kind: 'reportSubmissions';
   readonly id: string;
+  /** The message that the report is about. The id of a destroyed record can be used again for another. */
+  readonly mailId?: string;
   readonly undoStatus?: 'final' | 'canceled';
   readonly outcomes?: readonly Outcome[];
   /** Confirms the commit of the message under this id. */

@@ -22,13 +22,13 @@ const localReasons: Readonly<Record<string, string>> = {
 
 export function reportSubmissions(
   turn: Turn,
-  { id, undoStatus, outcomes = [], acceptedAs }: SubmissionReports,
+  { id, mailId, undoStatus, outcomes = [], acceptedAs }: SubmissionReports,
 ): StateChange {
   if (findMailbox(turn) === null) return { oldState: '', newState: '' };
   const { state, records: found } = records(turn, { kind: 'records', type: 'submission', ids: [id], after: null });
   const unchanged = { oldState: state, newState: state };
   const old = found[0]?.value as SubmissionRecord | undefined;
-  if (old === undefined) return unchanged;
+  if (old === undefined || (mailId ?? old.mailId) !== old.mailId) return unchanged;
   const statuses = { ...old.statuses };
   for (const outcome of outcomes) {
     // The confirmation can arrive after the first outcomes.

@@ -7,11 +7,10 @@ import { type BodyRef, Continue, type Turn } from '../../../runtime/actor/actor.
 import { distinct, rowBytes, runBulk } from './bulk.ts';
 import { knownTransfer, rememberTransfer } from './fingerprints.ts';
 import { isTeachingItem, type MayTeach, meaningOfTransfer, teach } from './lessons.ts';
-import { addMessage, removeMessage } from './messages.ts';
+import { addMessage, checkRoomFor, removeMessage } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
 import { allRights, type MailboxCommand, permittedFlags, type Uid, type Uids } from './protocol.ts';
-import { checkMessageCount, checkRoom } from './quota.ts';
-import { createdModSeqOf, type MessageRow, messageKey, sizeOf } from './rows.ts';
+import { createdModSeqOf, type MessageRow, messageKey } from './rows.ts';
 
 /** UIDs that are not there are passed over (RFC 9051 §6.4.9). */
 export function transfer(
@@ -37,8 +36,7 @@ export function transfer(
     const message = turn.get<MessageRow>(messageKey(from.id, uid));
     if (message === undefined) return 0;
     if (command.kind === 'move') removeMessage(box, from, uid, message);
-    else if (box.emails?.hasRoomForCopy(from.id, uid, message) === true) checkMessageCount(box.head);
-    else checkRoom(box.head, sizeOf(message));
+    else checkRoomFor(box, message);
     const flags = permittedFlags(command.rights ?? allRights, message.flags);
     pairs.push([uid, addMessage(box, to, { ...message, flags }, undefined, createdModSeqOf(message))]);
     if (isTeachingItem(item, uids.length)) taught.push(message.body);

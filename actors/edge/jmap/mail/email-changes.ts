@@ -1,5 +1,5 @@
 /** Email/changes, Thread/get and Thread/changes (RFC 8621 §3, §4.3). */
-import type { EmailEvent, EmailQuery, Presence } from '../../../user-data/mailbox/protocol.ts';
+import type { EmailEvent, MailboxAnswers, Presence } from '../../../user-data/mailbox/protocol.ts';
 import {
   type Account,
   type Arguments,
@@ -81,8 +81,11 @@ async function allThreadIds(call: Call, { ref, viewer }: Account): Promise<reado
   let after: string | null = null;
   do {
     await call.pause();
-    const query: EmailQuery & { readonly kind: 'emailEntries' } = { kind: 'emailEntries', viewer, after, limit: 1_000 };
-    const page = await call.services.core.query(ref, query, call.options);
+    const page: MailboxAnswers['emailEntries'] = await call.services.core.query(
+      ref,
+      { kind: 'emailEntries', viewer, after, limit: 1_000 },
+      call.options,
+    );
     for (const { threadId } of page.entries) ids.add(threadId);
     if (ids.size > limits.maxObjectsInGet) throw tooManyObjects(limits.maxObjectsInGet);
     after = page.next;

@@ -1,5 +1,5 @@
 /** Reads emails and threads from a mailbox, across the pages of its answers, and converts between keywords and IMAP flags. */
-import type { Email, EmailEntry, EmailQuery } from '../../../user-data/mailbox/protocol.ts';
+import type { Email, EmailEntry, EmailQuery, MailboxAnswers } from '../../../user-data/mailbox/protocol.ts';
 import type { Account, Call } from '../call.ts';
 
 type EmailParts = Pick<EmailQuery & { readonly kind: 'emails' }, 'isBrief' | 'withSummaries'>;
@@ -58,8 +58,13 @@ export async function readThreads(
   let [at, after]: [number, string | null] = [0, null];
   do {
     await call.pause();
-    const query = { kind: 'threadEmails', viewer, threadIds: threadIds.slice(at, at + 1_000), after } as const;
-    const page = await call.services.core.query(ref, query, call.options);
+    const query: EmailQuery & { readonly kind: 'threadEmails' } = {
+      kind: 'threadEmails',
+      viewer,
+      threadIds: threadIds.slice(at, at + 1_000),
+      after,
+    };
+    const page: MailboxAnswers['threadEmails'] = await call.services.core.query(ref, query, call.options);
     state ??= page.state;
     for (const [i, entries] of page.threads.entries()) threads[at + i]!.push(...entries);
     after = page.next;

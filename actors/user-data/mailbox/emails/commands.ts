@@ -9,7 +9,7 @@ import { combineFlags, normaliseFlags } from '../flag-names.ts';
 import { fullNameOf } from '../folder-names.ts';
 import { type MayTeach, meaningOfAnswer, meaningOfTransfer, teach } from '../lessons.ts';
 import { addMessage, changeFlags, removeMessage } from '../messages.ts';
-import { type OpenFolder, type OpenMailbox, openMailbox } from '../open-mailbox.ts';
+import { findMailbox, type OpenFolder, type OpenMailbox, openMailbox } from '../open-mailbox.ts';
 import {
   copiesPerEmailMax,
   type EmailChange,
@@ -29,7 +29,7 @@ import { adoptRetention, isKeptFull, keepMessage } from '../retention.ts';
 import { createdModSeqOf, isDeleted, messageKey, type MessageRow } from '../rows.ts';
 import { type Access, accessOf, stateMismatch } from './access.ts';
 import { mergedFlags, readEmailRow } from './queries.ts';
-import { summaryKey, threadCountsKey, type ThreadCountsRow } from './rows.ts';
+import { summaryKey, threadCountsKey, type ThreadCountsRow, unprepared } from './rows.ts';
 
 type Command<Kind> = EmailCommand & { readonly kind: Kind };
 
@@ -49,15 +49,7 @@ const tooManyCopies = () => refused('tooManyCopies', `An email can be in at most
 export function prepareEmails(turn: Turn): MailboxAnswers['prepareEmails'] {
   const box = openMailbox(turn);
   const { head } = box;
-  const start = {
-    readyModSeq: 0,
-    modSeq: 0,
-    foldersModSeq: 0,
-    addedModSeq: 0,
-    summarizedModSeq: 0,
-    lacksSummaries: false,
-  };
-  const { preparing, ...state } = head.emails ?? { ...start, preparing: [0, 0, 0] as const };
+  const { preparing, ...state } = head.emails ?? unprepared;
   if (preparing === undefined) return { isReady: true, prepared: head.messages, messages: head.messages };
   const from = messageKey(preparing[0], preparing[1]);
   const rows = turn.range<MessageRow>({ prefix: ['m'], from, limit: preparedPerTurnMax });
@@ -69,6 +61,13 @@ export function prepareEmails(turn: Turn): MailboxAnswers['prepareEmails'] {
   for (const { key, value } of rows) box.emails!.add(Number(key[1]), Number(key[2]), value);
   box.save();
   return { isReady, prepared, messages: head.messages };
+}
+
+export const prepareTimer = 'prepare';
+
+/** Runs on `prepareTimer`, after a damaged backup has been restored. Until it ends, the copies of an email count separately. */
+export function prepareOn(turn: Turn): void {
+  if (findMailbox(turn) !== null && !prepareEmails(turn).isReady) turn.setTimer(prepareTimer, turn.nowMs);
 }
 
 export function putSummaries(turn: Turn, { summaries, upTo }: Command<'putSummaries'>): Record<string, never> {

@@ -68,6 +68,16 @@ export interface EmailHead {
   readonly hasSplitCopies?: true;
 }
 
+export const unprepared: EmailHead = {
+  preparing: [0, 0, 0],
+  readyModSeq: 0,
+  modSeq: 0,
+  foldersModSeq: 0,
+  addedModSeq: 0,
+  summarizedModSeq: 0,
+  lacksSummaries: false,
+};
+
 export const isVisible = (copy: Copy): boolean => (copy[2] & hiddenBit) === 0;
 
 /** The id of a copy that does not fit into the row of its email. */

@@ -45,6 +45,11 @@ const bitsOf = (message: MessageRow): number =>
 /** Adding 0 turns -0, which no key may hold, into 0. */
 const secondsOf = ({ internalDateMs }: MessageRow): number => Math.floor(internalDateMs / 1_000) + 0;
 
+function fits({ before: [threadId, seconds, sizeBytes], copies }: Edit, message: MessageRow): boolean {
+  const isSame = threadId === message.threadId && seconds === secondsOf(message) && sizeBytes === sizeOf(message);
+  return isSame && copies.length < copiesPerEmailMax;
+}
+
 export class EmailTracker {
   readonly #box: OpenMailbox;
   readonly #edits = new Map<string, Edit>();
@@ -53,19 +58,16 @@ export class EmailTracker {
     this.#box = box;
   }
 
-  /** True if a further copy of the message would take no quota. */
-  hasRoomForCopy(folderId: FolderId, uid: Uid, message: MessageRow): boolean {
-    if (!this.#covers(folderId, uid)) return false;
-    const { copies } = this.#edit(message.emailId, message);
-    return copies.length > 0 && copies.length < copiesPerEmailMax;
+  /** True if the message would become a further copy of an email, and so take no quota. */
+  isCounted(message: MessageRow): boolean {
+    const edit = this.#edit(message.emailId, message);
+    return this.#box.head.emails!.preparing === undefined && edit.copies.length > 0 && fits(edit, message);
   }
 
   add(folderId: FolderId, uid: Uid, message: MessageRow): void {
     if (!this.#covers(folderId, uid)) return;
     let edit = this.#edit(message.emailId, message);
-    const [threadId, seconds, sizeBytes] = edit.before;
-    const isSame = threadId === message.threadId && seconds === secondsOf(message) && sizeBytes === sizeOf(message);
-    if (!isSame || edit.copies.length >= copiesPerEmailMax) {
+    if (!fits(edit, message)) {
       edit = this.#edit(separateIdOf(folderId, uid, message), message);
       this.#box.head.emails = { ...this.#box.head.emails!, hasSplitCopies: true };
     }

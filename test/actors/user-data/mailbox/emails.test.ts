@@ -118,6 +118,45 @@ void test('a second copy fits into a full mailbox, and the quota is freed with t
   );
 });
 
+void test('REPLACE of a copy takes quota, and the kept copies of an email count once and all come back', () => {
+  const box = prepare(new MailboxBench({ quotaBytes: 1_500 }));
+  const uid = box.deliver();
+  for (const toFolderId of [2, 3]) box.ask({ kind: 'copy', folderId: inbox, uids: [uid], toFolderId });
+  const { id } = entries(box)[0]!;
+  const message = sampleMail({ sizeBytes: 1_000 });
+  const replacement = {
+    kind: 'append',
+    folder: 'Sent',
+    message,
+    flags: [],
+    internalDateMs: 0,
+    fingerprint: null,
+    createFolder: false,
+  } as const;
+  assert.throws(() => box.ask({ kind: 'replace', replacement, mailboxId: 'box', folderId: 2, uid: 1, emailId: id }), {
+    code: 'overQuota',
+  });
+  box.ask({ kind: 'changeEmails', ...owner, keepMs: 1_000_000, changes: [{ id, destroy: true }] });
+  assert.deepEqual(
+    box.rows<any>('k').map(({ value }) => value.countedBytes),
+    [256, 256, 1_000],
+  );
+  for (const kept of box.query({ kind: 'keptMessages', after: [0, 0, 0], limit: 10 }).messages)
+    box.ask({ kind: 'undelete', id: kept.id, into: null });
+  assert.deepEqual([entries(box)[0]!.places.length, usedBytes(box)], [3, 1_000]);
+});
+
+void test('a report about an earlier message leaves the record with its id alone', () => {
+  const box = new MailboxBench();
+  const value = { mailId: 'second', undoStatus: 'pending', indexes: [], statuses: {} };
+  box.ask({ kind: 'setRecords', type: 'submission', ifInState: null, changes: [{ id: 'a', value }] });
+  const statusAfter = (mailId: string): string => {
+    box.notify({ kind: 'reportSubmissions', id: 'a', mailId, undoStatus: 'canceled' });
+    return box.rows<any>('r')[0]!.value.value.undoStatus;
+  };
+  assert.deepEqual(['first', 'second'].map(statusAfter), ['pending', 'canceled']);
+});
+
 void test('a copy beyond the limit of an email is an email of its own, and outlives the others', () => {
   const box = prepare(new MailboxBench());
   const uid = box.deliver();

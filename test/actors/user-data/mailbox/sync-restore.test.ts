@@ -32,6 +32,7 @@ function boxOf(rows: Iterable<ActorRow<unknown>>): Box {
 /** @param lostTag the tag of a body that the backup lacks */
 async function restored(box: Box, lostTag?: string): Promise<Box> {
   const rows = new Map(box.rows().map((row) => [JSON.stringify(row.key), row]));
+  const timers = new Map<string, number>();
   const actor: RestoredActor = {
     key: box.key,
     nowMs: box.nowMs,
@@ -45,13 +46,15 @@ async function restored(box: Box, lostTag?: string): Promise<Box> {
     },
     put: (key, value) => void rows.set(JSON.stringify(key), { key, value }),
     delete: (key) => void rows.delete(JSON.stringify(key)),
-    setTimer() {},
+    setTimer: (name, dueMs) => void timers.set(name, dueMs),
     keepBody: (_body, tag) => tag !== lostTag,
     unclaimedTags: () => [],
     lost() {},
   };
   await mailboxRestore(() => undefined).actor(actor);
-  return boxOf(rows.values());
+  const result = boxOf(rows.values());
+  for (const [name, dueMs] of timers) result.timers.set(name, dueMs);
+  return result;
 }
 
 function promoted(box: Box): Box {
@@ -134,5 +137,31 @@ void test('IMAP reports every message as changed by a restore or a quorum recove
     assert.deepEqual(await changes(`EXAMINE INBOX (QRESYNC (${uidValidity} ${lost} 2))`), all);
     assert.deepEqual(await changes(`UID FETCH 1:* (FLAGS) (CHANGEDSINCE ${lost})`), all);
     assert.deepEqual(await changes(`UID FETCH 1:* (FLAGS) (CHANGEDSINCE ${now})`), []);
+  }
+});
+
+void test('a restore or a quorum recovery ends the states of JMAP, and a damaged mailbox is prepared again', async () => {
+  const box = new MailboxBench();
+  box.ask({ kind: 'prepareEmails' });
+  box.ask({ kind: 'copy', folderId: 1, uids: box.deliverMany(2), toFolderId: 2 });
+  box.ask({ kind: 'setRecords', type: 'identity', ifInState: null, changes: [{ id: 'a', value: 1 }] });
+  const { emails, folders, own } = box.query({ kind: 'emailState', viewer: null })!;
+  for (const after of [await restored(box), promoted(box), await restored(box, '1:1')]) {
+    after.advance(1);
+    for (const query of [
+      { kind: 'emailEvents', viewer: null, since: emails, limit: 1 },
+      { kind: 'emailFolderChanges', viewer: null, since: folders, limit: 1 },
+      { kind: 'recordChanges', type: 'identity', since: own!.records.identity, limit: 1 },
+    ] as const)
+      assert.throws(() => after.query(query), { code: 'cannotCalculateChanges' });
+    const { totalEmails } = after.query({
+      kind: 'emailList',
+      viewer: null,
+      folderId: 2,
+      isAscending: true,
+      after: null,
+      limit: 9,
+    });
+    assert.deepEqual([totalEmails, after.query({ kind: 'summary' }).usedBytes], [2, 2_000]);
   }
 });
