@@ -117,6 +117,11 @@ export class EdgeWorker {
     }
   }
 
+  /** Includes garbage. It interrupts the thread, so it also works during a long loop. An ended thread gives 0, or no answer. */
+  async heapBytes(): Promise<number> {
+    return (await this.#worker.getHeapStatistics().catch(() => null))?.used_heap_size ?? 0;
+  }
+
   /** Ends the thread at once. `onEnd` is called before this settles. */
   async kill(): Promise<void> {
     await this.#worker.terminate();

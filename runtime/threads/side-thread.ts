@@ -5,14 +5,15 @@
  *                  \                                    /
  *                connect --> core: SideThreadHost <-- CoreApi
  *
- * The thread lives as long as its channel to the edge. It starts with the first call and ends when idle. If it crashes or hangs,
- * its calls fail with a transient error, and the next call starts a new one.
+ * The thread lives as long as its channel to the edge. It starts with the first call and ends when idle. If it crashes, hangs or
+ * fills its heap, its calls fail with a transient error, and the next call starts a new one.
  */
 import { MessageChannel, type MessagePort, workerData } from 'node:worker_threads';
 import type { Settle } from '../actor/request.ts';
 import { type Clock, systemClock } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
+import { sleep } from '../base/waiting.ts';
 import { BatchPort, type Port } from './batch-port.ts';
 import { workerLost } from './codes.ts';
 import type { CoreApi } from './core-api.ts';
@@ -40,11 +41,17 @@ export type SideHandler<Request, Reply> = (request: Request, link: CallLink) => 
 
 const op = { run: 0, abandon: 1, confirm: 2 } as const;
 
+const heapCheckMs = 100;
+/** V8's own limit is this far above ours, because one large allocation at that limit aborts the entire process. */
+const heapReserveMegabytes = 1_024;
+
+type SideHostOptions = EdgeWorkerOptions & { readonly heapMegabytesMax: number };
+
 export class SideThreadHost {
-  readonly #o: EdgeWorkerOptions;
+  readonly #o: SideHostOptions;
   #worker: EdgeWorker | null = null;
 
-  constructor(options: EdgeWorkerOptions) {
+  constructor(options: SideHostOptions) {
     this.#o = options;
   }
 
@@ -53,7 +60,9 @@ export class SideThreadHost {
     void this.stop();
     const { name, log } = this.#o;
     const { port1, port2 } = new MessageChannel();
-    const worker: EdgeWorker = new EdgeWorker({ ...this.#o, client: port2 }, (reason) => {
+    const heapMegabytesMax = this.#o.heapMegabytesMax + heapReserveMegabytes;
+    const worker: EdgeWorker = new EdgeWorker({ ...this.#o, heapMegabytesMax, client: port2 }, (reason) => {
+      if (this.#worker === worker) this.#worker = null;
       if (worker.hasCrashed) log.error({ thread: name, reason }, 'worker crashed');
     });
     this.#worker = worker;
@@ -61,11 +70,23 @@ export class SideThreadHost {
       await worker.kill();
       throw error;
     });
+    void this.#limitHeap(worker);
     return port1;
   }
 
   async stop(): Promise<void> {
     await this.#worker?.kill();
+  }
+
+  async #limitHeap(worker: EdgeWorker): Promise<void> {
+    const { name, clock, log, heapMegabytesMax } = this.#o;
+    while (this.#worker === worker) {
+      if ((await worker.heapBytes()) > heapMegabytesMax * 2 ** 20) {
+        log.error({ thread: name, heapMegabytesMax }, 'worker exceeded its memory limit; terminating it');
+        return await worker.kill();
+      }
+      await sleep(clock, heapCheckMs);
+    }
   }
 }
 

@@ -8,7 +8,8 @@
  *
  * The routes are in `http-app.ts` and `public-apps.ts`. `v1/api.ts` checks logins, request limits and TLS for the API.
  */
-import { createServer, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { createServer } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { getRequestListener, type HttpBindings } from '@hono/node-server';

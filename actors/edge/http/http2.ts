@@ -4,13 +4,8 @@
  * The listener stays an HTTP/1.1 server and hands these connections over, so that both versions share its handshake, its
  * certificates and its limits on connections.
  */
-import {
-  createServer,
-  type Http2Server,
-  type Http2ServerRequest,
-  type Http2ServerResponse,
-  type ServerHttp2Session,
-} from 'node:http2';
+import type { Http2Server, Http2ServerRequest, Http2ServerResponse, ServerHttp2Session } from 'node:http2';
+import { createServer } from 'node:http2';
 import type { Server, TLSSocket } from 'node:tls';
 import type { Clock } from '../../../runtime/base/clock.ts';
 

@@ -7,7 +7,7 @@ import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import type { Port, SideThreadHost } from '../../../runtime/threads/side-thread.ts';
 import { connectJmap, type JmapThreadConfig, jmapThreadName } from './protocol.ts';
 
-const heapMegabytes = { min: 192, max: 1_024 } as const;
+const heapMegabytes = { min: 256, max: 1_024 } as const;
 
 export function jmapService(clock: Clock, log: Logger, logLevel: string): Service {
   const target = Promise.withResolvers<CoreTarget>();

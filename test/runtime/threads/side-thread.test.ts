@@ -8,13 +8,9 @@ import { type SideCallOptions, SideThreadClient, SideThreadHost } from '../../..
 import { LoopClock } from '../../support/fake-clock.ts';
 import { PlainTarget } from './plain-target.ts';
 
-void test('a side thread starts at the first call, and is replaced after a full heap, a hang and an idle period', async (t) => {
+void test('a side thread starts at the first call, and is replaced after a full heap, a bug, a hang and an idle period', async (t) => {
   const errors: string[] = [];
-  const log = {
-    info() {},
-    warn() {},
-    error: ({ reason }: Record<string, unknown>) => void errors.push(String(reason)),
-  };
+  const log = { info() {}, warn() {}, error: (_: object, text: string) => void errors.push(text) };
   const entry = new URL('./side-edge.ts', import.meta.url);
   const host = new SideThreadHost({ name: 'side', entry, clock: systemClock, log, heapMegabytesMax: 48 });
   t.after(() => host.stop());
@@ -33,14 +29,17 @@ void test('a side thread starts at the first call, and is replaced after a full 
 
   await assert.rejects(call('hoard'), { code: 'workerLost', transient: true });
   await call('answer');
+  await assert.rejects(call('throw'), { transient: true });
+  await once(ports[1]!, 'close');
+  await call('answer');
   const hung = call('hang');
   await new Promise<void>((resolve) => clock.soon(resolve));
   clock.advance(5_000);
   await assert.rejects(hung, { code: 'deadlinePassed' });
   await call('answer');
   clock.advance(1_000);
-  await once(ports[2]!, 'close');
+  await once(ports[3]!, 'close');
   await call('answer');
-  assert.equal(ports.length, 4);
-  assert.match(errors.join(), /^[^,]*memory/);
+  assert.equal(ports.length, 5);
+  assert.match(errors.join(), /^[^,]*memory limit[^,]*,worker crashed$/);
 });
