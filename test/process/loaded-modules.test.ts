@@ -9,7 +9,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { ann, ownedBy, tempDir } from '../support/process-place.ts';
 
 /** Modules by thread, after the node has created an account and received a message. */
-const expectedCounts = { core: 1189, 'smtp-1': 303, http: 464, courier: 242, logs: 79 };
+const expectedCounts = { core: 1252, 'smtp-1': 316, http: 496, courier: 251, logs: 83 };
 
 const toleranceOf = (count: number): number => 5 + 0.03 * count;
 

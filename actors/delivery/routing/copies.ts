@@ -8,6 +8,7 @@ import { conformantAddress } from '../../mail/address.ts';
 import type { DsnRequest, DsnWishes, NotifyOn } from '../../mail/dsn-wishes.ts';
 import { fingerprintOf } from '../../mail/fingerprint.ts';
 import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import type { Outcome } from '../../mail/outcome.ts';
 import type { RemoteRecipient } from '../../mail/outgoing.ts';
 import { deliveredToLine, returnPathLine } from '../../mail/received.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
@@ -188,4 +189,16 @@ export function originalOf(given: string): string {
   const at = given.lastIndexOf('@');
   const start = new TextDecoder().decode(Buffer.from(given.slice(0, at)).subarray(0, 64), { stream: true });
   return `${type};${start}...${given.slice(at)}`;
+}
+
+/** A hosted address without a copy of its own, such as a forward, counts as delivered when it is accepted. */
+export function deliveredAtOnce(
+  kept: readonly RoutedRecipient[],
+  local: readonly Recipient[],
+  remote: readonly RemoteShare[],
+): Outcome[] {
+  const carried = new Set([...local, ...remote.flatMap((share) => share.recipients)].map(({ index }) => index));
+  return kept.flatMap(({ index, given }): Outcome[] =>
+    index === undefined || carried.has(index) ? [] : [{ type: 'delivered', index, recipient: given }],
+  );
 }

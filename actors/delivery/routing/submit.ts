@@ -28,6 +28,7 @@ import type { TrackingRequest } from '../../mail/tracking.ts';
 import type { RemoteShare, CallPart } from '../spool/protocol.ts';
 import {
   type CopiedMail,
+  deliveredAtOnce,
   discardedAmong,
   headerLines,
   localCopies,
@@ -42,7 +43,7 @@ import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from '
 import { seenByLine } from './seen-by.ts';
 import type { SendLimiter } from './send-limiter.ts';
 import { homeOf } from './tracked-home.ts';
-import { deliveredAtOnce, type Tracker } from './tracker.ts';
+import type { Tracker } from './tracker.ts';
 
 export interface SubmitContext {
   readonly core: CoreApi;

@@ -17,7 +17,7 @@ import type { Recipient } from '../../mail/message.ts';
 import { sendTimeOf } from '../../mail/send-time.ts';
 import { isBulk, type Tracking, type TrackingRequest, isApplicationMail } from '../../mail/tracking.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
-import type { RoutedRecipient } from './copies.ts';
+import { deliveredAtOnce, type RoutedRecipient } from './copies.ts';
 import { assignedPool } from './pool-choice.ts';
 import type { Submission } from './submit.ts';
 import { isListApplied } from './suppression-step.ts';
@@ -174,18 +174,6 @@ export function identityOf({ given, normalised, remote }: RoutedRecipient): stri
   const direct = remote.find((each) => each.via === undefined && each.normalised === normalised);
   // A relay host gets the local part as it was given, and may tell its cases apart.
   return direct?.isRelayed === true && given.includes('@') ? conformantAddress(given) : (direct?.address ?? given);
-}
-
-/** A hosted address without a copy of its own, such as a forward, counts as delivered when it is accepted. */
-export function deliveredAtOnce(
-  kept: readonly RoutedRecipient[],
-  local: readonly Recipient[],
-  remote: readonly RemoteShare[],
-): Outcome[] {
-  const carried = new Set([...local, ...remote.flatMap((share) => share.recipients)].map(({ index }) => index));
-  return kept.flatMap(({ index, given }): Outcome[] =>
-    index === undefined || carried.has(index) ? [] : [{ type: 'delivered', index, recipient: given }],
-  );
 }
 
 function checkTags(tags: Readonly<Record<string, string>> = {}): void {

@@ -153,7 +153,7 @@ function makeServer(
   server.on('connection', (socket: Socket) => clients.admit(socket));
   if (proxiesTrusted.length > 0) clients.peers.readHeaders(server, new ProxyReader(proxiesTrusted, clock, edge.log));
   return server instanceof TlsServer
-    ? [server, serveHttp2(server, { clock, handle, headersMsMax, silenceMsMax })]
+    ? [server, serveHttp2(server, { clock, handle, headersMsMax, silenceMsMax, requestMsMax })]
     : [server];
 }
 

@@ -16,6 +16,8 @@ export interface Http2Options {
   readonly headersMsMax: number;
   /** Without a request in progress, or without a byte on one stream. */
   readonly silenceMsMax: number;
+  /** Until the body of a request is complete. */
+  readonly requestMsMax: number;
 }
 
 export const alpnProtocols = ['h2', 'http/1.1'];
@@ -58,7 +60,7 @@ export function serveHttp2(server: Server, options: Http2Options): () => void {
 function limitSilence(
   session: ServerHttp2Session,
   socket: TLSSocket,
-  { clock, headersMsMax, silenceMsMax }: Http2Options,
+  { clock, headersMsMax, silenceMsMax, requestMsMax }: Http2Options,
 ): void {
   let requests = 0;
   const close = (): void => {
@@ -71,7 +73,10 @@ function limitSilence(
     requests++;
     cancel();
     stream.setTimeout(silenceMsMax, () => stream.destroy());
+    const endIfIncomplete = (): void => void (stream.state.remoteClose === 0 && stream.destroy());
+    const cancelDeadline = stream.endAfterHeaders ? null : clock.after(requestMsMax, endIfIncomplete);
     stream.once('close', () => {
+      cancelDeadline?.();
       if (--requests === 0 && !socket.destroyed) cancel = clock.after(session.closed ? lingerMs : silenceMsMax, close);
     });
   });

@@ -97,6 +97,8 @@ export class ListenerClients {
       if (isHttp2 && response.headers.has('connection')) response.headers.delete('connection');
       return outgoing.headersSent ? RESPONSE_ALREADY_SENT : response;
     } finally {
+      // A client that takes no response could otherwise keep the unread body of each stream in memory.
+      if (isHttp2) incoming.resume();
       // Not before, because to cancel a stream costs a client nothing, and it could start any amount of work.
       if (leave && isHttp2) whenResponded(bindings, leave);
     }

@@ -141,6 +141,17 @@ void test('the requests of a client are limited under HTTP/2, also those that it
   client.destroy();
 });
 
+void test('an HTTP/2 request whose body never ends loses its stream', async (t) => {
+  const { session, clock, uploads } = await world(t);
+  const client = session();
+  const stream = client.request({ ':path': '/upload?cut=early', ':method': 'POST' }).on('error', () => {});
+  await once(uploads, 'begun');
+  clock.advance(300_000);
+  await new Promise((resolve) => stream.once('close', resolve));
+  assert.equal((await ask(client, '/healthz')).status, 200);
+  client.destroy();
+});
+
 void test('an HTTP/2 connection without a request is closed, although it pings', async (t) => {
   const { session, clock } = await world(t);
   const [silent, used, streaming] = [session(), session(), session('192.0.2.2')];

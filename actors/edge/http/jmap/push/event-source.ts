@@ -12,6 +12,7 @@ export interface EventSourceRequest {
 }
 
 const pingSecondsRange = { min: 5, max: 3_600 } as const;
+const endMsMax = 5_000;
 
 /** Returns null if a parameter is invalid. A missing one has the value that sends the most changes and the fewest pings. */
 export function parseEventSource(query: Readonly<Record<string, string>>): EventSourceRequest | null {
@@ -57,6 +58,12 @@ export function serveEventSource(
   stream.onClose(() => {
     cancelTimer?.();
     response.end();
+    // A client that does not read would otherwise keep its slot.
+    if (response.writableLength > 0)
+      response.once(
+        'close',
+        clock.after(endMsMax, () => response.destroy()),
+      );
   });
   stream.start(types, lastEventId ?? stream.states, (changed, id, done) => {
     response.write(`event: state\nid: ${id}\ndata: ${JSON.stringify({ '@type': 'StateChange', changed })}\n\n`, done);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { on, once } from 'node:events';
-import { after, test, type TestContext } from 'node:test';
+import { after, mock, test, type TestContext } from 'node:test';
 import fc from 'fast-check';
 import { WebSocket } from 'ws';
 import { accounts } from '../../../../../../actors/directory/account/protocol.ts';
@@ -71,8 +71,11 @@ void test('pings keep their interval, and changes are merged for a client that d
   for (let state = 1; state <= 100; state++) publish({ A1: { Email: String(state), Mailbox: state < 50 ? 'a' : 'b' } });
   unsent.pop()!();
   assert.deepEqual([written.length, /"Email":"100","Mailbox":"b"/.test(written[1]!)], [2, true]);
+  const destroy = mock.fn();
+  Object.assign(response, { writableLength: 1, destroy, once() {} });
   stream.close();
-  assert.equal(clock.alarms, 0);
+  clock.advance(5_000);
+  assert.deepEqual([destroy.mock.callCount(), clock.alarms], [1, 0]);
 });
 
 void test('the parameters of an event source are bounded or refused', async () => {
