@@ -167,10 +167,7 @@ void test('only a TLS-ALPN-01 handshake gets the validation certificate', async 
     const seen = await handshake(https, { servername, maxVersion, ALPNProtocols: ['acme-tls/1'] });
     assert.deepEqual(seen, ['validation', 'acme-tls/1']);
   }
-  assert.deepEqual(await handshake(https, { servername, ALPNProtocols: ['h2', 'http/1.1'] }), [
-    'mx.example.org',
-    'h2',
-  ]);
+  assert.deepEqual(await handshake(https, { servername, ALPNProtocols: ['h2', 'http/1.1'] }), ['mx.example.org', 'h2']);
   assert.deepEqual(await handshake(https, {}), ['mx.example.org', false]);
   for (const other of ['other.example.org', 'outage.example.org', '']) {
     await assert.rejects(handshake(https, { servername: other, ALPNProtocols: ['acme-tls/1'] }), {

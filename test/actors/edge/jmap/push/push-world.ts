@@ -5,8 +5,6 @@ import { LoopClock } from '../../../../support/fake-clock.ts';
 import { until } from '../../../../support/smtp-until.ts';
 import { jmapWorld } from '../jmap-world.ts';
 
-export type PushWorld = Awaited<ReturnType<typeof pushWorld>>;
-
 export async function pushWorld() {
   const world = await jmapWorld();
   const clock = new LoopClock(Date.now());
