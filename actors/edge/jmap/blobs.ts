@@ -102,11 +102,13 @@ export async function findBlob(call: Call, account: Account, blobId: string): Pr
     }
     case 'U': {
       const upload = await core.query(mailboxes.ref(call.caller.facts.mailboxId), { kind: 'upload', id }, call.options);
-      return upload?.mailboxId === account.mailboxId ? blobOf(() => readAll(core, upload.body)) : null;
+      return upload?.mailboxId === account.mailboxId
+        ? blobOf(call, upload.body.sizeBytes, () => readAll(core, upload.body))
+        : null;
     }
     case 'S': {
       const script = await readScriptBlob(call, account, blobId);
-      return script === null ? null : blobOf(() => Promise.resolve(script));
+      return script === null ? null : blobOf(call, script.length, () => Promise.resolve(script));
     }
     default:
       return await findPart(call, account, blobId);
@@ -120,20 +122,21 @@ async function findPart(call: Call, account: Account, blobId: string): Promise<O
   const part = outer && leavesOf(outer.root)[Number(partId) - 1];
   if (outer === undefined || part === undefined) return null;
   await call.pause();
-  const blob = blobOf(() => readContent(outer, part));
+  const blob = blobOf(call, part.contentTo - part.contentFrom, () => readContent(outer, part));
   const inner = part.message;
   return inner === null
     ? blob
     : { ...blob, message: () => Promise.resolve({ ...inner, prefix: noBytes, read: outer.read }) };
 }
 
-const blobOf = (bytes: () => Promise<Uint8Array>): OpenBlob => ({
-  bytes,
-  message: async () => openBytes(await bytes()),
-});
+function blobOf(call: Call, sizeBytes: number, read: () => Promise<Uint8Array>): OpenBlob {
+  const bytes = (): Promise<Uint8Array> => call.reserve(sizeBytes).then(read);
+  return { bytes, message: async () => openBytes(await bytes()) };
+}
 
-export async function readMessage({ services }: Call, { prefix, body }: MessageFacts): Promise<Uint8Array> {
-  const bytes = await readAll(services.core, body);
+export async function readMessage(call: Call, { prefix, body }: MessageFacts): Promise<Uint8Array> {
+  await call.reserve(body.sizeBytes);
+  const bytes = await readAll(call.services.core, body);
   return prefix.length === 0 ? bytes : joined([prefix, bytes]);
 }
 
@@ -151,7 +154,9 @@ export async function openMessage(
   message: MessageFacts,
   core: Parameters<typeof openStored>[0] = call.services.core,
 ): Promise<OpenMessage> {
-  const outline = usableStructure(message) === null ? await readOutline(call, account, message) : null;
+  if (usableStructure(message) !== null) return await openStored(core, message);
+  const outline = await readOutline(call, account, message);
+  if (outline === null) await call.reserve(message.body.sizeBytes);
   return await openStored(
     core,
     outline === null ? message : { ...message, structure: decodeOutline(outline).structure },

@@ -82,8 +82,10 @@ export interface Call {
   pause(): Promise<void>;
   /** Call this directly before a change that outlasts the request, such as sending. @throws {OperationError} `credentialRevoked` */
   recheck(): Promise<void>;
-  /** Counts text that the response will hold against the request's limit. @throws {JmapError} `requestTooLarge` */
+  /** Counts JSON that the response will hold. @throws {JmapError} `requestTooLarge`, `serverUnavailable` */
   spend(bytes: number): void;
+  /** Waits for memory before a blob is read. Only the largest amount counts. @throws {JmapError} `serverUnavailable` */
+  reserve(bytes: number): Promise<void>;
 }
 
 export interface Method {
@@ -131,16 +133,37 @@ export const utcDate = z.iso.datetime().transform((text) => Date.parse(text));
 
 export const formatUtcDate = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 
-/** @throws {JmapError} `invalidArguments` */
+/** Zod builds an issue for every wrong item, at a kilobyte each. */
+export const entriesMax = 20_000;
+/** Of a JSON pointer in a reference or a patch. */
+export const pathLengthMax = 1_000;
+
+/** True if the arrays and objects of the first `levels` have more than `entriesMax` items and keys together. */
+export function hasTooManyEntries(value: unknown, levels: number = Infinity): boolean {
+  let count = 0;
+  const exceeds = (inner: unknown, level: number): boolean => {
+    if (typeof inner !== 'object' || inner === null || level > levels) return false;
+    const entries: readonly unknown[] = Array.isArray(inner) ? inner : Object.values(inner);
+    return (count += entries.length) > entriesMax || entries.some((entry) => exceeds(entry, level + 1));
+  };
+  return exceeds(value, 1);
+}
+
+export const tooManyEntries = (type: string, what: string): JmapError =>
+  new JmapError(type, `${what} may have ${entriesMax} list items and keys. Send fewer at a time.`);
+
+/** The schema must leave records and filters to a parse of their own. @throws {JmapError} `invalidArguments`, `requestTooLarge` */
 export function parseArguments<Schema extends z.ZodType>(schema: Schema, args: unknown): z.output<Schema> {
+  if (hasTooManyEntries(args, 2)) throw tooManyEntries('requestTooLarge', 'The arguments of a call');
   const parsed = schema.safeParse(args);
   if (parsed.success) return parsed.data;
   const { text, paths } = describe(parsed.error);
   throw new JmapError('invalidArguments', text, { arguments: paths });
 }
 
-/** @throws {JmapError} `invalidProperties` */
+/** @throws {JmapError} `invalidProperties`, `tooLarge` */
 export function parseProperties<Schema extends z.ZodType>(schema: Schema, record: unknown): z.output<Schema> {
+  if (hasTooManyEntries(record)) throw tooManyEntries('tooLarge', 'A record');
   const parsed = schema.safeParse(record);
   if (parsed.success) return parsed.data;
   const { text, paths } = describe(parsed.error);

@@ -2,9 +2,10 @@
 import type { CallLink, SideHandler } from '../../../runtime/threads/side-thread.ts';
 import { readBlob, uploadBlob } from './blobs.ts';
 import type { Arguments, JmapServices } from './call.ts';
+import { RequestMemory, threadBudget } from './memory.ts';
 import { parseJson, requestOf } from './parse-request.ts';
 import { type Job, type JobReply, RequestError, unavailable } from './protocol.ts';
-import { methodErrorOf, runRequest, singleCall } from './request.ts';
+import { isChanging, methodErrorOf, runRequest, singleCall } from './request.ts';
 import { Sessions } from './session.ts';
 
 interface JobRun {
@@ -12,6 +13,7 @@ interface JobRun {
   readonly sessions: Sessions;
   readonly job: Job;
   readonly link: CallLink;
+  readonly memory: RequestMemory;
 }
 
 const controlTypes: readonly unknown[] = ['WebSocketPushEnable', 'WebSocketPushDisable'];
@@ -26,16 +28,21 @@ const jsonReply = (status: number, value: object): JobReply => ({
 
 export function jobHandler(services: JmapServices): SideHandler<Job, JobReply> {
   const sessions = new Sessions(services);
-  return (job, link) =>
-    runJob({ services, sessions, job, link }).catch((error: unknown) => errorReply(services, error));
+  const budget = threadBudget();
+  return (job, link) => {
+    const share = budget.open(job.caller.facts.accountId);
+    return runJob({ services, sessions, job, link, memory: new RequestMemory(share) })
+      .catch((error: unknown) => errorReply(services, error))
+      .finally(() => share.close());
+  };
 }
 
 async function runJob(run: JobRun): Promise<JobReply> {
-  const { services, sessions, job, link } = run;
+  const { services, sessions, job, link, memory } = run;
   if (job.kind === 'session') return jsonReply(200, await sessions.session(job.caller, job.baseUrl));
   if (job.kind === 'request') return await runApiRequest(run, parseJson(job.bytes), {});
   if (job.kind === 'message') return await runMessage(run, job.bytes);
-  const call = singleCall(services, job.caller, link);
+  const call = singleCall(services, job.caller, link, memory);
   const account = await call.account(job.accountId);
   if (job.kind === 'upload') return jsonReply(201, await uploadBlob(call, account, job.bytes, job.type));
   const bytes = await readBlob(call, account, job.blobId);
@@ -46,7 +53,7 @@ async function runJob(run: JobRun): Promise<JobReply> {
 
 /** @param envelope further members of the Response object */
 async function runApiRequest(
-  { services, sessions, job, link }: JobRun,
+  { services, sessions, job, link, memory }: JobRun,
   json: unknown,
   envelope: object,
 ): Promise<JobReply> {
@@ -54,13 +61,27 @@ async function runApiRequest(
   const request = requestOf(json);
   const beganMs = clock.monotonicMs();
   const [{ responses, createdIds }, sessionState] = await Promise.all([
-    runRequest(services, job.caller, request, link),
+    runRequest(services, job.caller, request, link, memory),
     sessions.state(job.caller, job.baseUrl),
   ]);
   core.count('ringpost_jmap_request_seconds', {}, (clock.monotonicMs() - beganMs) / 1_000);
-  const list = responses.map(([name, args, callId]) => `[${JSON.stringify(name)},${args},${JSON.stringify(callId)}]`);
+  const list = responses.flatMap(([name, args, callId], at) => [
+    `${at === 0 ? '' : ','}[${JSON.stringify(name)},`,
+    args,
+    `,${JSON.stringify(callId)}]`,
+  ]);
   const rest = JSON.stringify({ ...envelope, createdIds, sessionState });
-  return { status: 200, bytes: encoder.encode(`{"methodResponses":[${list.join()}],${rest.slice(1)}`) };
+  const bytes = encodeAll(['{"methodResponses":[', ...list, `],${rest.slice(1)}`]);
+  return { status: 200, bytes, mayHaveChanged: request.methodCalls.some(([name]) => isChanging(name)) };
+}
+
+/** Joining the texts first would copy them, at two bytes for each character if one of them is not Latin-1. */
+function encodeAll(texts: readonly string[]): Uint8Array {
+  const bytes = new Uint8Array(texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0));
+  const writer = Buffer.from(bytes.buffer);
+  let at = 0;
+  for (const text of texts) at += writer.write(text, at);
+  return bytes;
 }
 
 /** RFC 8887 §4.3 */

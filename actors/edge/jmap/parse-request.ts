@@ -1,7 +1,7 @@
 /** Turns the bytes of a request into a Request object (RFC 8620 §3.3), or refuses it (§3.6.1). */
 import { z } from 'zod';
 import { measureJson } from '../http/v1/json-bound.ts';
-import { capability, isId, limits } from './call.ts';
+import { capability, entriesMax, hasTooManyEntries, isId, limits } from './call.ts';
 import { limitExceeded, RequestError } from './protocol.ts';
 import type { JmapRequest } from './request.ts';
 import { jsonObject } from './standard-methods.ts';
@@ -51,6 +51,8 @@ export function requestOf(json: unknown): JmapRequest {
   const calls = (json as Partial<JmapRequest> | null)?.methodCalls;
   if (Array.isArray(calls) && calls.length > limits.maxCallsInRequest)
     throw limitExceeded(400, 'maxCallsInRequest', `A request may have ${limits.maxCallsInRequest} method calls.`);
+  if (hasTooManyEntries(json, 2))
+    throw limitExceeded(400, 'maxSizeRequest', `A request may have ${entriesMax} capabilities and creation ids.`);
   const parsed = requestSchema.safeParse(json);
   if (!parsed.success) {
     const { path, message } = parsed.error.issues[0]!;

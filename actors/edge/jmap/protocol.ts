@@ -5,6 +5,9 @@ import type { Caller, limits } from './call.ts';
 
 export const jmapThreadName = 'jmap';
 
+/** Below the minute after which listeners and proxies close a silent connection. A commit that has begun can outlast it. */
+export const requestMsMax = 45_000;
+
 export interface JmapThreadConfig {
   readonly hostname: string;
   /** For the links in tracked messages. */
@@ -33,6 +36,8 @@ export type Job = Task & {
 export interface JobReply {
   readonly status: number;
   readonly bytes: Uint8Array;
+  /** True if the request may have changed data, so that a client must not simply repeat it. */
+  readonly mayHaveChanged?: boolean;
   /** Replaces the bytes for a WebSocket message that turns push on or off. */
   readonly control?: Readonly<Record<string, unknown>>;
 }

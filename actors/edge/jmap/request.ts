@@ -11,7 +11,9 @@ import {
   JmapError,
   type JmapServices,
 } from './call.ts';
+import { MemoryBusyError, RequestMemory, responseBytesMax } from './memory.ts';
 import { methods } from './methods.ts';
+import { requestMsMax } from './protocol.ts';
 import { ResultReferences, type SerialisedResponse } from './result-references.ts';
 
 type Invocation = readonly [name: string, args: Arguments, callId: string];
@@ -29,13 +31,12 @@ export interface JmapResponse {
   readonly createdIds: Readonly<Record<string, string>> | undefined;
 }
 
-export const responseBytesMax = 32 * 1024 * 1024;
-/** Below the minute after which listeners and proxies close a silent connection. */
-export const requestMsMax = 45_000;
 const sliceMs = 10;
 
 /** RFC 8620 §3.3 wants each capability named, but Bulwark webmail sends messages and reads the quota with only that of mail. */
 const impliedByMail: ReadonlySet<string> = new Set([capability.submission, capability.quota]);
+
+export const isChanging = (method: string): boolean => /\/(?:set|copy|import)$/.test(method);
 
 const noLink: CallLink = { isAbandoned: () => false, confirm: () => Promise.resolve() };
 
@@ -44,8 +45,9 @@ export async function runRequest(
   caller: Caller,
   request: JmapRequest,
   link: CallLink = noLink,
+  memory: RequestMemory = new RequestMemory(),
 ): Promise<JmapResponse> {
-  const run = new RequestRun(services, caller, link, request);
+  const run = new RequestRun(services, caller, link, memory, request);
   for (const invocation of request.methodCalls) await run.invoke(invocation);
   const { responses, createdIds } = run;
   return {
@@ -58,8 +60,12 @@ export async function runRequest(
 }
 
 /** Returns a call for the work of an upload or a download. */
-export const singleCall = (services: JmapServices, caller: Caller, link: CallLink): Call =>
-  new RequestRun(services, caller, link, { using: [], methodCalls: [] }).newCall(() => undefined);
+export const singleCall = (
+  services: JmapServices,
+  caller: Caller,
+  link: CallLink,
+  memory: RequestMemory = new RequestMemory(),
+): Call => new RequestRun(services, caller, link, memory, { using: [], methodCalls: [] }).newCall(() => undefined);
 
 class RequestRun {
   readonly responses: SerialisedResponse[] = [];
@@ -68,16 +74,26 @@ class RequestRun {
   readonly #caller: Caller;
   readonly #link: CallLink;
   readonly #using: ReadonlySet<string>;
-  readonly #references = new ResultReferences(this.responses);
+  readonly #memory: RequestMemory;
+  readonly #references: ResultReferences;
+  readonly #responseBytesMax = responseBytesMax();
   readonly #accounts = new Map<string, Promise<Account>>();
   readonly #untilMs: number;
   #yieldedMs: number;
   #responseBytes = 0;
 
-  constructor(services: JmapServices, caller: Caller, link: CallLink, { using, createdIds = {} }: JmapRequest) {
+  constructor(
+    services: JmapServices,
+    caller: Caller,
+    link: CallLink,
+    memory: RequestMemory,
+    { using, createdIds = {} }: JmapRequest,
+  ) {
     this.#services = services;
     this.#caller = caller;
     this.#link = link;
+    this.#memory = memory;
+    this.#references = new ResultReferences(this.responses, memory);
     this.#using = new Set(using);
     this.createdIds = new Map(Object.entries(createdIds));
     this.#yieldedMs = services.clock.monotonicMs();
@@ -98,12 +114,13 @@ class RequestRun {
         await call.pause();
       }
       const args = isImplicit ? given : this.#references.resolve(given);
-      mayHaveChanged = /\/(?:set|copy|import)$/.test(name);
-      this.#respond(name, await run(call, args), callId);
+      mayHaveChanged = isChanging(name);
+      // The outcome of a change is always reported. Its size follows from that of the request.
+      this.#respond(name, await run(call, args), callId, !mayHaveChanged);
     } catch (error) {
       const reported = methodErrorOf(this.#services, error, mayHaveChanged);
       core.count('ringpost_jmap_method_errors_total', { type: reported.type }, 1);
-      return this.#respond('error', reported, callId);
+      return this.#respond('error', reported, callId, false);
     }
     for (const next of following) await this.invoke(next, true);
   }
@@ -120,18 +137,25 @@ class RequestRun {
       follow,
       pause: () => this.#pause(),
       recheck: this.#link.confirm,
-      spend: (bytes) => {
-        spentBytes += bytes;
-        if (this.#responseBytes + spentBytes <= responseBytesMax) return;
-        const problem = `The response would be larger than ${responseBytesMax} bytes.`;
-        throw new JmapError('requestTooLarge', `${problem} Ask for fewer records or properties at a time.`);
-      },
+      spend: (bytes) => this.#requireRoom((spentBytes += bytes)),
+      reserve: (bytes) => this.#memory.waitForBlob(this.#services.clock, bytes),
     };
   }
 
-  #respond(name: string, args: object, callId: string): void {
+  /** @param callBytes the response of the running call */
+  #requireRoom(callBytes: number): void {
+    const bytes = this.#responseBytes + callBytes;
+    // The text is held as strings too.
+    if (bytes <= this.#responseBytesMax) return this.#memory.use('response', 2 * bytes);
+    const problem = `The response would be larger than ${this.#responseBytesMax} bytes.`;
+    throw new JmapError('requestTooLarge', `${problem} Ask for fewer records or properties at a time.`);
+  }
+
+  #respond(name: string, args: object, callId: string, isLimited: boolean): void {
     const json = JSON.stringify(args);
-    this.#responseBytes += json.length;
+    const bytes = Buffer.byteLength(json);
+    if (isLimited) this.#requireRoom(bytes);
+    this.#responseBytes += bytes;
     this.responses.push([name, json, callId]);
   }
 
@@ -180,6 +204,9 @@ const errorTypes: ReadonlyMap<string, string> = new Map([
 
 /** RFC 8620 §3.6.2: only `serverPartialFail` allows that the state has changed. */
 export function methodErrorOf({ bug }: JmapServices, error: unknown, mayHaveChanged: boolean): JmapError {
+  const partialFail = (text: string): JmapError =>
+    new JmapError('serverPartialFail', `${text} Fetch the changes to see what took effect.`);
+  if (error instanceof MemoryBusyError && mayHaveChanged) return partialFail(error.message);
   if (error instanceof JmapError) return error;
   const { code, transient, text } = errorData(error);
   const type = errorTypes.get(code);
@@ -187,11 +214,11 @@ export function methodErrorOf({ bug }: JmapServices, error: unknown, mayHaveChan
   if (code === 'noSuchMailbox')
     return new JmapError('accountNotFound', 'The account does not exist, or is not shared with you.');
   if (code === 'internal') bug('JMAP method', error);
-  if (transient && mayHaveChanged)
-    return new JmapError(
-      'serverPartialFail',
-      `The call was interrupted (${code}). Fetch the changes to see what took effect.`,
-    );
+  if (code === 'storageFull') {
+    const full = `The server's disk is nearly full (${code}). Ask an administrator to free disk space, then try again.`;
+    return mayHaveChanged ? partialFail(full) : new JmapError('serverUnavailable', full);
+  }
+  if (transient && mayHaveChanged) return partialFail(`The call was interrupted (${code}).`);
   return transient && code !== 'internal'
     ? new JmapError('serverUnavailable', `The call could not be completed (${code}). Try again in a few seconds.`)
     : new JmapError('serverFail', `The call failed (${code}). Ask an administrator to check the server.`);

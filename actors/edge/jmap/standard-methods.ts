@@ -6,11 +6,14 @@ import {
   type Account,
   type Arguments,
   type Call,
+  hasTooManyEntries,
   idText,
   invalidArguments,
   JmapError,
   limits,
+  pathLengthMax,
   resolveId,
+  tooManyEntries,
 } from './call.ts';
 
 const isObject = (value: unknown): value is Arguments =>
@@ -227,9 +230,11 @@ function setErrorOf(error: unknown): JmapError {
 
 export const invalidPatch = (description: string): JmapError => new JmapError('invalidPatch', description);
 
-/** Splits the keys of a PatchObject (RFC 8620 §5.3) into paths. @throws {JmapError} `invalidPatch` */
+/** Splits the keys of a PatchObject (RFC 8620 §5.3) into paths. @throws {JmapError} `invalidPatch`, `tooLarge` */
 export function patchEntries(patch: Arguments): (readonly [path: readonly string[], value: unknown])[] {
+  if (hasTooManyEntries(patch)) throw tooManyEntries('tooLarge', 'A patch');
   return Object.entries(patch).map(([pointer, value]) => {
+    if (pointer.length > pathLengthMax) throw invalidPatch(`A path may have ${pathLengthMax} characters.`);
     const parts = pointer.split('/', 20);
     if (parts.some((_, at) => at > 0 && Object.hasOwn(patch, parts.slice(0, at).join('/'))))
       throw invalidPatch(`The patch changes both "${pointer.slice(0, 100)}" and a part that contains it.`);
@@ -272,6 +277,7 @@ export function parseFilter<Schema extends z.ZodType>(schema: Schema, filter: un
         throw invalidArguments('A filter operator needs "operator" (AND, OR or NOT) and a list of "conditions".');
       return { operator, filters: conditions.map((each) => parse(each, depth + 1)) };
     }
+    if (hasTooManyEntries(node)) throw tooManyEntries('unsupportedFilter', 'A condition');
     const parsed = schema.safeParse(node);
     if (parsed.success) return { operator: null, condition: parsed.data };
     const { code, path, message } = parsed.error.issues[0]!;

@@ -1,6 +1,7 @@
 /** Reads the header and the decoded parts of a message by range. Reads throw the errors of `CoreApi.readBody`. */
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { headerBytesMax } from '../header-fields.ts';
 import { type RawField, rawFields } from '../header-forms.ts';
 import { contentDecoder } from './content-decoder.ts';
 import { isUsable, type PackedStructure, unpackStructure } from './packed.ts';
@@ -50,8 +51,9 @@ export async function openStored(core: Pick<CoreApi, 'readBody'>, message: Store
 export const readAll = (core: Pick<CoreApi, 'readBody'>, { hash, sizeBytes }: BodyRef): Promise<Uint8Array> =>
   sizeBytes === 0 ? Promise.resolve(noBytes) : core.readBody(hash);
 
+/** Ignores the header beyond `headerBytesMax`, which could be millions of fields. */
 export async function readFields({ root, prefix, read }: OpenMessage, part: Part): Promise<readonly RawField[]> {
-  const header = await read(part.headerFrom, part.contentFrom);
+  const header = await read(part.headerFrom, Math.min(part.contentFrom, part.headerFrom + headerBytesMax));
   return rawFields(Buffer.concat(part === root ? [prefix, header] : [header]));
 }
 

@@ -116,10 +116,9 @@ async function runWithBody(
     recheck: () => requireValid(login),
   };
   try {
-    return replyResponse(
-      c,
-      await received(edge.context, body, (bytes) => edge.run(login, taskOf(bytes), c.req.raw.signal)),
-    );
+    const reply = await received(edge.context, body, (bytes) => edge.run(login, taskOf(bytes), c.req.raw.signal));
+    whenResponded(c.env, edge.holdReply(login, reply));
+    return replyResponse(c, reply);
   } catch (error) {
     if (errorData(error).code !== 'requestTooLarge') throw error;
     throw limitExceeded(isUpload ? 413 : 400, limit, `The body is larger than the limit of ${body.bytesMax} bytes.`);

@@ -12,9 +12,11 @@ import {
   type JobReply,
   limitExceeded,
   RequestError,
+  requestMsMax,
   type Task,
   unavailable,
 } from '../../jmap/protocol.ts';
+import { commitMsFor } from '../../listener/commit-time.ts';
 import { credentialRevoked } from '../../listener/current-credential.ts';
 import { watchSessions } from '../../listener/revocation.ts';
 import type { RouteContext } from '../pages.ts';
@@ -28,7 +30,10 @@ interface Stream {
 
 /** Long enough that the thread keeps its caches while a user reads a message. */
 const idleMs = 10 * minuteMs;
-const hungMs = 2 * minuteMs;
+/** A hung job ends the thread for all users. The commit of a large message can begin at the very end of a request. */
+export const hungMs: number = requestMsMax + commitMsFor(0, Number.MAX_SAFE_INTEGER) + minuteMs;
+/** `maxConcurrentRequests` is limit enough for smaller replies. */
+const freeReplyBytesMax = 256 * 1024;
 /** The id of a larger message is not looked for in this thread. */
 const peekedBytesMax = 64 * 1024;
 
@@ -38,6 +43,8 @@ export class JmapHttpEdge implements JmapEdge {
   readonly #thread: SideThreadClient<Job & { readonly bytes?: Uint8Array }, JobReply>;
   readonly #requests = new UserSlots(limits.maxConcurrentRequests);
   readonly #streams = new Set<Stream>();
+  /** The accounts that have a reply beyond the budget. */
+  readonly #overdrawn = new Set<string>();
   #stopWatching: (() => void)[] = [];
 
   constructor(context: RouteContext) {
@@ -60,6 +67,22 @@ export class JmapHttpEdge implements JmapEdge {
     return reply;
   }
 
+  /** Charges a reply to the budget, and returns the function to call once it has left. @throws {OperationError} `busy` */
+  holdReply({ caller: { facts } }: Login, { bytes, mayHaveChanged }: JobReply): () => void {
+    if (bytes.length <= freeReplyBytesMax) return () => undefined;
+    const share = this.context.budget.open(facts.accountId);
+    try {
+      share.take(bytes.length);
+      return () => share.close();
+    } catch (error) {
+      share.close();
+      // A refusal would hide the changes from the client, so a user may have one such reply beyond the budget.
+      if (mayHaveChanged !== true || this.#overdrawn.has(facts.accountId)) throw error;
+      this.#overdrawn.add(facts.accountId);
+      return () => void this.#overdrawn.delete(facts.accountId);
+    }
+  }
+
   countFailure(status: number): void {
     this.context.core.count('ringpost_jmap_request_errors_total', { status: String(status) }, 1);
   }
@@ -75,14 +98,16 @@ export class JmapHttpEdge implements JmapEdge {
     );
   }
 
+  /** @param signal must also abort once the reply has left, which frees its memory */
   async socketMessage(login: Login, bytes: Uint8Array, signal?: AbortSignal): Promise<SocketAnswer> {
     const peeked = bytes.length <= peekedBytesMax ? Buffer.from(bytes) : null;
     let leave: (() => void) | undefined;
     try {
       leave = await this.enterRequest(login);
       const caller = await requireValid(login, true);
-      const { bytes: reply, control } = await this.run({ ...login, caller }, { kind: 'message', bytes }, signal);
-      return control === undefined ? { reply } : { control };
+      const reply = await this.run({ ...login, caller }, { kind: 'message', bytes }, signal);
+      if (signal?.aborted === false) signal.addEventListener('abort', this.holdReply(login, reply));
+      return reply.control === undefined ? { reply: reply.bytes } : { control: reply.control };
     } catch (error) {
       const { code } = errorData(error);
       if (code === 'credentialRevoked') throw error;

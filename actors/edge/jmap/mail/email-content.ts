@@ -8,10 +8,12 @@ import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
 import { type OpenMessage, readContent, readContentSize, readFields } from '../../../mail/mime/open-message.ts';
 import { parameterOf } from '../../../mail/mime/parameters.ts';
 import { readPreview } from '../../../mail/mime/preview.ts';
+import { isEncoded } from '../../../mail/mime/read-structure.ts';
 import type { Part } from '../../../mail/mime/structure.ts';
 import { envelopeField } from '../../../mail/mime/summary.ts';
 import { partBlobId } from '../blobs.ts';
 import { type Call, invalidArguments } from '../call.ts';
+import { bodyValuesBytesMax, jsonBytes } from '../memory.ts';
 import { type HeaderProperty, headerPropertyOf } from './header-properties.ts';
 
 const propertyNames = z.array(z.string()).max(200).nullish();
@@ -79,6 +81,7 @@ export class EmailContent {
   readonly #isUnreadable: boolean;
   readonly #partIds: ReadonlyMap<Part, string>;
   readonly #sizes = new Map<Part, number>();
+  #valueBytesLeft = bodyValuesBytesMax();
   #lists: BodyLists | undefined;
   /** Only one header is kept: those of all parts could be millions of objects. */
   #lastHeader: { readonly part: Part; readonly fields: readonly RawField[] } | undefined;
@@ -101,6 +104,11 @@ export class EmailContent {
     }
   }
 
+  #spent<Value>(value: Value, name = ''): Value {
+    this.#call.spend(propertyBytes + name.length + jsonBytes(value ?? null));
+    return value;
+  }
+
   get #bodyLists(): BodyLists {
     return (this.#lists ??= bodyListsOf(this.#message.root));
   }
@@ -111,7 +119,7 @@ export class EmailContent {
       case 'hasAttachment':
         return hasAttachment(root);
       case 'preview':
-        return (await readPreview(read, root)).toWellFormed();
+        return this.#spent((await readPreview(read, root)).toWellFormed());
       case 'bodyValues':
         return await this.#bodyValues();
       case 'bodyStructure':
@@ -122,7 +130,7 @@ export class EmailContent {
         return await this.#parts(this.#bodyLists[name]);
       default:
         return this.#isUnreadable && isNamedField(name)
-          ? envelopeField(envelope, name)
+          ? this.#spent(envelopeField(envelope, name))
           : await this.#header(root, name);
     }
   }
@@ -132,10 +140,8 @@ export class EmailContent {
     if (this.#lastHeader?.part !== part) this.#lastHeader = { part, fields: await readFields(this.#message, part) };
     const { fields } = this.#lastHeader;
     const property = this.#wanted.headers.get(name);
-    const parsed = ({ name: fieldName, value }: RawField): unknown => {
-      this.#call.spend(propertyBytes + fieldName.length + value.length);
-      return headerForms[property?.form ?? 'Raw'](value);
-    };
+    const parsed = (field: RawField): unknown =>
+      this.#spent(headerForms[property?.form ?? 'Raw'](field.value), field.name);
     if (property === undefined) return fields.map((field) => ({ name: field.name, value: parsed(field) }));
     const found = fields.filter(({ lowerName }) => lowerName === property.lowerName);
     if (property.isAll) return found.map(parsed);
@@ -156,8 +162,8 @@ export class EmailContent {
       else if (name === 'size') result[name] = await this.#size(part);
       else if (name.startsWith('header')) result[name] = await this.#header(part, name);
       else result[name] = this.#partFact(part, name);
-      const isText = !name.startsWith('header') && typeof result[name] === 'string';
-      this.#call.spend(propertyBytes + name.length + (isText ? (result[name] as string).length : 0));
+      // The fields of a header are counted one by one.
+      this.#spent(name.startsWith('header') ? null : result[name], name);
     }
     // Clients ask for `bodyStructure` with the default `bodyProperties`, and expect the tree.
     if (part.parts.length > 0) result.subParts = await this.#parts(part.parts);
@@ -207,17 +213,27 @@ export class EmailContent {
       ...(fetchHTMLBodyValues ? this.#bodyLists.htmlBody : []),
     ]);
     const values: Record<string, object> = {};
-    for (const part of parts) if (part.type === 'text') values[this.#partIds.get(part)!] = await this.#bodyValue(part);
+    const lengthOf = (part: Part): number => part.contentTo - part.contentFrom;
+    // The smallest first, so that the larger ones share what those leave.
+    const texts = [...parts].filter(({ type }) => type === 'text').sort((a, b) => lengthOf(a) - lengthOf(b));
+    for (const [at, part] of texts.entries())
+      values[this.#partIds.get(part)!] = await this.#bodyValue(
+        part,
+        Math.floor(this.#valueBytesLeft / (texts.length - at)),
+      );
     return values;
   }
 
-  async #bodyValue(part: Part): Promise<object> {
+  /** @param jsonBytesMax truncates the value whatever the client has asked for, so that any email can be opened */
+  async #bodyValue(part: Part, jsonBytesMax: number): Promise<object> {
     if (this.#isUnreadable) return { value: '', isEncodingProblem: true, isTruncated: true };
     await this.#call.pause();
-    const bytesMax = this.#wanted.maxBodyValueBytes || Number.POSITIVE_INFINITY;
-    const to = Math.min(part.contentTo, part.contentFrom + encodedBytesPerByteMax * bytesMax + 1024);
+    const bytesMax = Math.min(this.#wanted.maxBodyValueBytes || Number.POSITIVE_INFINITY, jsonBytesMax);
+    const readBytesMax = Math.min(encodedBytesPerByteMax * bytesMax, (isEncoded(part.encoding) ? 2 : 1) * jsonBytesMax);
+    const to = Math.min(part.contentTo, part.contentFrom + readBytesMax + 1024);
+    const expectedBytes = Math.min(to - part.contentFrom, bytesMax);
     // Before the read, so that the limit also bounds the memory of the reads.
-    this.#call.spend(3 * propertyBytes + Math.min(to - part.contentFrom, bytesMax));
+    this.#call.spend(3 * propertyBytes + expectedBytes);
     const isCut = to < part.contentTo;
     const content = await readContent(this.#message, part, to);
     if (!isCut) this.#sizes.set(part, content.length);
@@ -226,8 +242,11 @@ export class EmailContent {
     const text = convertInPieces(decodeText(bytes, charset), /(?<!\r)/g, (piece) =>
       piece.replaceAll('\r\n', '\n'),
     ).toWellFormed();
-    const isTruncated = isCut || Buffer.byteLength(text) > bytesMax;
-    const value = isTruncated ? truncated(text, bytesMax, part.subtype === 'html') : text;
+    const start = fittingStart(text, bytesMax, jsonBytesMax);
+    this.#valueBytesLeft -= start.jsonBytes;
+    this.#call.spend(start.jsonBytes - expectedBytes);
+    const isTruncated = isCut || start.length < text.length;
+    const value = isTruncated ? truncated(text.slice(0, start.length), part.subtype === 'html') : text;
     const isEncodingProblem = contentDecoder(part.encoding) === null || isMisencoded(bytes, charset, value);
     return { value, isEncodingProblem, isTruncated };
   }
@@ -240,10 +259,25 @@ function withoutLastCharacter(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(0, end);
 }
 
-/** Cuts neither a character nor an HTML tag (RFC 8621 §4.2). */
-function truncated(text: string, bytesMax: number, isHtml: boolean): string {
-  const room = new Uint8Array(Math.min(bytesMax, Buffer.byteLength(text)));
-  const start = text.slice(0, new TextEncoder().encodeInto(text, room).read);
+/** RFC 8259 §7 */
+const asciiJsonBytes = Uint8Array.from({ length: 0x80 }, (_, code) => jsonBytes(String.fromCharCode(code)) - 2);
+
+/** Measures the longest start of the text that has at most `bytesMax` bytes of UTF-8, and `jsonBytesMax` once it is escaped. */
+function fittingStart(text: string, bytesMax: number, jsonBytesMax: number): { length: number; jsonBytes: number } {
+  let [length, bytes, escaped] = [0, 0, 0];
+  while (length < text.length) {
+    const code = text.codePointAt(length)!;
+    const size = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+    const escapedSize = size === 1 ? asciiJsonBytes[code]! : size;
+    if ((bytes += size) > bytesMax || escaped + escapedSize > jsonBytesMax) break;
+    escaped += escapedSize;
+    length += size === 4 ? 2 : 1;
+  }
+  return { length, jsonBytes: escaped };
+}
+
+/** Cuts no HTML tag (RFC 8621 §4.2). Returns a copy, because a slice keeps the entire text in memory. */
+function truncated(start: string, isHtml: boolean): string {
   const openTag = isHtml ? start.indexOf('<', start.lastIndexOf('>') + 1) : -1;
-  return openTag < 0 ? start : start.slice(0, openTag);
+  return Buffer.from(openTag < 0 ? start : start.slice(0, openTag)).toString();
 }

@@ -111,10 +111,16 @@ function multipart(subtype: string, parts: readonly DraftPart[]): readonly Draft
 /** Collects the problems of an Email object, so that one error names them all. */
 class DraftReader {
   readonly blobIds = new Set<string>();
+  readonly #call: Call;
   readonly #problems = new Map<string, string>();
   readonly #values = new Map<string, string>();
   #parts = 0;
   #fieldCharacters = 0;
+  #textCharacters = 0;
+
+  constructor(call: Call) {
+    this.#call = call;
+  }
 
   /** @throws {JmapError} `invalidProperties`, `tooLarge` */
   read(email: Arguments): { readonly fields: Fields; readonly root: DraftPart } {
@@ -201,6 +207,8 @@ class DraftReader {
       if (part[property] != null) this.#refuse(path + property, 'must be omitted if the part has a partId');
     const value = this.#values.get(part.partId ?? '');
     if (value === undefined) this.#refuse(`${path}partId`, 'must be a key of bodyValues');
+    // Before any text is examined, because many parts can name one value.
+    requireMessageSize(this.#call, (this.#textCharacters += value?.length ?? 0));
     return { text: value ?? '' };
   }
 
@@ -298,7 +306,7 @@ export function requireMessageSize({ services: { messageBytesMax } }: Call, size
  */
 export async function composeDraft(call: Call, account: Account, email: Arguments): Promise<Uint8Array> {
   const { clock, random, hostname } = call.services;
-  const reader = new DraftReader();
+  const reader = new DraftReader(call);
   const { fields, root } = reader.read(email);
   const notFound: string[] = [];
   for (const id of reader.blobIds) if ((await findBlob(call, account, resolveId(call, id))) === null) notFound.push(id);
@@ -327,6 +335,8 @@ export async function composeDraft(call: Call, account: Account, email: Argument
     const source = 'text' in content ? content.text : await readBlob(call, account, resolveId(call, content.blobId));
     if (source === null) throw blobNotFound([(content as { blobId: string }).blobId]);
     requireMessageSize(call, (sizeBytes += header.length + source.length));
+    // The encoded parts, and the message that joins them.
+    await call.reserve(2 * sizeBytes);
     return typeof source === 'string'
       ? textEntity(`${header}\r\n`, source)
       : bytesEntity(`${header}\r\n`, type, source);

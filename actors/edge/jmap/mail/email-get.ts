@@ -25,6 +25,7 @@ import {
   type MethodTable,
   parseArguments,
 } from '../call.ts';
+import { jsonBytes } from '../memory.ts';
 import { getArguments, requestedIds, tooManyObjects } from '../standard-methods.ts';
 import {
   contentArguments,
@@ -79,8 +80,9 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
     const properties: Properties = {};
     for (const name of wanted.metadata) properties[name] = metadata[name](email, account);
     list.push(properties);
-    call.spend(2 * propertyBytes * (wanted.metadata.length + wanted.content.length));
-    if (email.message === null || addSummary(call, properties, email, listed) === wanted.content.length) continue;
+    const missing = email.message === null ? 0 : wanted.content.length - addSummary(properties, email, listed);
+    call.spend(jsonBytes(properties) + 2 * propertyBytes * missing);
+    if (email.message === null || missing === 0) continue;
     incomplete.push({ id: email.id, message: email.message, properties });
   }
   await new BodyReader(call, account, wanted, list.length > 1).complete(incomplete);
@@ -112,15 +114,9 @@ async function allIds(
 }
 
 /** Returns the number of properties that the summary has supplied. */
-function addSummary(
-  call: Call,
-  properties: Properties,
-  { summary: text, message }: Email,
-  names: readonly string[],
-): number {
+function addSummary(properties: Properties, { summary: text, message }: Email, names: readonly string[]): number {
   const summary = text === null ? null : parseSummary(text, message!);
   if (summary === null) return 0;
-  call.spend(text!.length + (message!.structure?.length ?? 0));
   let count = 0;
   for (const name of names) {
     properties[name] = isNamedField(name) ? summary.field(name) : summary[name as 'preview' | 'hasAttachment'];
@@ -209,6 +205,7 @@ async function parseEmails(call: Call, given: Arguments): Promise<object> {
         const size = message.prefix.length + message.root.contentTo - message.root.headerFrom;
         const known: Properties = { blobId, size };
         const properties = Object.fromEntries(wanted.metadata.map((name) => [name, known[name] ?? null]));
+        call.spend(2 * propertyBytes * wanted.content.length);
         await new EmailContent(call, wanted, message, blobId).complete(properties);
         parsed.set(blobId, properties);
       }

@@ -4,6 +4,7 @@ import { soughtTexts } from '../../../user-data/search/conditions.ts';
 import { MailboxSearch } from '../../../user-data/search/mailbox-search.ts';
 import { type Snippet, withMatches } from '../../../user-data/search/snippet.ts';
 import { type Arguments, type Call, idText, parseArguments } from '../call.ts';
+import { jsonBytes } from '../memory.ts';
 import { jsonObject, requestedIds } from '../standard-methods.ts';
 import { emailFilterOf } from './email-filter.ts';
 import { readEmails } from './emails.ts';
@@ -40,8 +41,9 @@ export async function searchSnippets(call: Call, given: Arguments): Promise<obje
       }
       await call.pause();
       const subject = markedUp(withMatches(message.header.subject, subjectTerms));
-      call.spend((subject?.length ?? 0) + previewBytesMax);
-      list.push({ emailId, subject, preview: markedUp(previews.get(message), previewBytesMax) });
+      const snippet = { emailId, subject, preview: markedUp(previews.get(message), previewBytesMax) };
+      call.spend(jsonBytes(snippet));
+      list.push(snippet);
     }
   }
   return { accountId: account.id, list, notFound: notFound.length === 0 ? null : notFound };

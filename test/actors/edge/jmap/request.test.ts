@@ -3,7 +3,8 @@ import { after, before, describe, test } from 'node:test';
 import fc from 'fast-check';
 import { capability, type JmapServices } from '../../../../actors/edge/jmap/call.ts';
 import { jobHandler } from '../../../../actors/edge/jmap/jobs.ts';
-import { requestMsMax, runRequest } from '../../../../actors/edge/jmap/request.ts';
+import { requestMsMax } from '../../../../actors/edge/jmap/protocol.ts';
+import { runRequest } from '../../../../actors/edge/jmap/request.ts';
 import { ResultReferences } from '../../../../actors/edge/jmap/result-references.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { jmapUser, type JmapWorld, jmapWorld } from './jmap-world.ts';
@@ -39,19 +40,13 @@ void describe('a JMAP request', () => {
     assert.equal((await resolve({ x: 1, '#x': ref('') })).type, 'invalidArguments');
   });
 
-  void test('references cannot multiply a request, and the response is bounded', async () => {
+  void test('references cannot multiply a request', async () => {
     const doubling = Array.from(
       { length: 40 },
       (_, i) => ['Core/echo', { '#a': ref('', `${i}`), '#b': ref('', `${i}`) }, `${i + 1}`] as const,
     );
     const doubled = await world.ann.request(['Core/echo', { text: 'x'.repeat(100_000) }, '0'], ...doubling);
     assert.equal(outcomes(doubled).indexOf('requestTooLarge'), 6);
-    const large = ['Core/echo', { text: 'x'.repeat(17_000_000) }, 'c'] as const;
-    assert.deepEqual(outcomes(await world.ann.request(large, large, large)), [
-      'Core/echo',
-      'Core/echo',
-      'requestTooLarge',
-    ]);
   });
 
   void test('a method needs its capability in using, where mail also stands for submission', async () => {

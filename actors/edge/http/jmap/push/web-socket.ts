@@ -149,6 +149,8 @@ class JmapSocket {
       this.#close(closeCode.internal, 'Internal error.');
     } finally {
       this.#running.delete(request);
+      // Frees the reply's share of the memory budget.
+      request.abort(null);
     }
   }
 

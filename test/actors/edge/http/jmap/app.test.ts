@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import fc from 'fast-check';
 import { downloadHeaders } from '../../../../../actors/edge/http/jmap/download.ts';
+import { hungMs } from '../../../../../actors/edge/http/jmap/edge.ts';
 import { capability, limits } from '../../../../../actors/edge/jmap/call.ts';
+import { requestMsMax } from '../../../../../actors/edge/jmap/protocol.ts';
+import { commitMsFor } from '../../../../../actors/edge/listener/commit-time.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
 import { echo, type HttpWorld, httpWorld } from './http-world.ts';
 
@@ -27,6 +30,28 @@ void describe('the HTTP routes of JMAP', () => {
     };
     return { full: full.promise, release: gate.resolve };
   };
+
+  void test('a large reply needs room in the budget, unless it reports a change', async (t) => {
+    const large = ['Core/echo', { text: 'x'.repeat(150_000) }, 'a'];
+    const again = ['Core/echo', { '#text': { resultOf: 'a', name: 'Core/echo', path: '/text' } }, 'b'];
+    const statusOf = async (...more: unknown[]) =>
+      (
+        await world.send('/jmap/api', cy.auth, {
+          ...echo,
+          methodCalls: [large, ...Array.from({ length: 9 }, () => again), ...more],
+        })
+      ).status;
+    const other = world.budget.open();
+    t.after(() => other.close());
+    assert.equal(await statusOf(), 200);
+    other.take(7_500_000);
+    const change = ['Email/set', {}, 'c'];
+    assert.deepEqual([await statusOf(), await statusOf(change), await statusOf(change)], [503, 200, 200]);
+  });
+
+  void test('the slowest commit does not end the thread', () => {
+    assert.ok(hungMs > requestMsMax + commitMsFor(30_000, 2 ** 30));
+  });
 
   void test('the session lists shared mailboxes with their rights, and its state follows them', async () => {
     const alone = await session();

@@ -98,6 +98,7 @@ export async function httpWorld() {
   return {
     ...world,
     base,
+    budget: context.budget as ByteBudget,
     thread,
     logged,
     publish,

@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import fc from 'fast-check';
 import { openAccount } from '../../../../../actors/edge/jmap/accounts.ts';
 import { readBlob, uploadBlob } from '../../../../../actors/edge/jmap/blobs.ts';
-import type { Call } from '../../../../../actors/edge/jmap/call.ts';
+import { singleCall } from '../../../../../actors/edge/jmap/request.ts';
 import { type JmapUser, jmapWorld, sampleMessage } from '../jmap-world.ts';
 
 const world = await jmapWorld();
@@ -12,7 +12,7 @@ const { ann, bob, services } = world;
 const mailboxIds = { [`F${await ann.folderId('INBOX')}`]: true };
 
 async function blobsOf({ caller, options, accountId }: JmapUser, id: string = accountId) {
-  const call = { services, caller, options, pause: async () => {} } as Call;
+  const call = singleCall(services, caller, { isAbandoned: () => false, confirm: async () => {} });
   const account = await openAccount(services, caller, id, options);
   return {
     upload: async (bytes: string | Uint8Array) => (await uploadBlob(call, account, Buffer.from(bytes), 'a/b')).blobId,

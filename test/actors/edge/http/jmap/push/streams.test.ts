@@ -148,6 +148,17 @@ void test('a WebSocket needs a login, the subprotocol and an allowed origin', as
   await assert.rejects(connect(t, { ...cy.auth, origin: 'https://other.example' }), /403/);
 });
 
+void test('a reply counts against the memory budget until it has left', async (t) => {
+  const { auth, caller } = await world.addLogin('replies@example.org');
+  const [{ request }, other] = [await connect(t, auth), world.budget.open(caller.facts.accountId)];
+  const bytes = () => new TextEncoder().encode(JSON.stringify({ status: 200, text: 'x'.repeat(3_000_000) }));
+  t.mock.method(world.thread, 'handle', async () => ({ status: 200, bytes: bytes() }));
+  for (let count = 0; count < 3; count++) assert.equal((await request()).status, 200);
+  other.take(3_000_000);
+  assert.equal((await request()).status, 503);
+  other.close();
+});
+
 void test('unfinished messages count against the memory budget', async (t) => {
   const { auth } = await world.addLogin('large@example.org');
   const sockets = [await connect(t, auth), await connect(t, auth)];
