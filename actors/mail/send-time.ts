@@ -26,6 +26,6 @@ export function parseSendTime(text: string, nowMs: number): number {
   if (isValid && atMs <= nowMs + aheadDaysMax * dayMs) return atMs;
   throw refused('badSendTime', {
     problem: `The send time ${JSON.stringify(text.slice(0, 60))} is not a valid time within the next ${aheadDaysMax} days.`,
-    fix: 'give a date, a time and an offset, such as 2027-03-01T09:00:00Z.',
+    fix: isValid ? 'give an earlier time.' : 'give a date, a time and an offset, such as 2027-03-01T09:00:00Z.',
   });
 }

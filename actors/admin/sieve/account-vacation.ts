@@ -52,7 +52,7 @@ export const accountVacation = adminRow({
     if (vacation !== undefined) await store.setVacation(vacation);
     const stored = await store.vacation();
     if (stored === null) return { address, state: 'off', vacation: null };
-    const { fromMs, untilMs, html: _html, isTextDerived: _isDerived, ...rest } = stored;
+    const { fromMs, untilMs, html: _html, isTextDerived: _isDerived, isEnded: _isEnded, ...rest } = stored;
     const state = nowMs < (fromMs ?? 0) ? 'scheduled' : nowMs < (untilMs ?? Infinity) ? 'on' : 'ended';
     const shown = (ms: number | null): string | null => (ms === null ? null : formatTime(ms));
     return { address, state, vacation: { ...rest, from: shown(fromMs), until: shown(untilMs) } };

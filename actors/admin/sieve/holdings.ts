@@ -56,7 +56,12 @@ const vacationReply: Holding = {
     const { vacation } = await filterOf(context, account);
     if (vacation === null) return;
     // A day back, so that it has also ended for a node whose clock is behind.
-    const ended = { ...vacation, fromMs: null, untilMs: timeRangeOf(context.clock).earliestMs - dayMs };
+    const ended = {
+      ...vacation,
+      fromMs: null,
+      untilMs: timeRangeOf(context.clock).earliestMs - dayMs,
+      isEnded: true,
+    } as const;
     await ask(context, mailboxes.ref(account.mailboxId), { kind: 'setVacation', vacation: ended });
   },
   secure: 'end',

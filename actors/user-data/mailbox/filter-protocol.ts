@@ -36,6 +36,8 @@ export interface VacationNotice {
   readonly html?: string;
   /** Set if the user gave no text, so that `text` was made from `html` or is the default. */
   readonly isTextDerived?: true;
+  /** Set if `untilMs` is not the user's, because an operator has ended the notice. */
+  readonly isEnded?: true;
 }
 
 /** Each is an opaque text that changes with the scripts or with the vacation notice. */

@@ -55,7 +55,7 @@ export class SignIn {
       throw tooManyFailures();
     }
     if (who.kind === 'refused') throw who.mustChange === true ? mustChangePassword() : notAuthenticated();
-    if (!hasScope(who.credential.scopes, ['mail'])) throw missingScope(['mail']);
+    if (!hasScope(who.credential.scopes, ['mail'])) throw missingScope(['mail', 'api', 'all']);
     return credentialLogin(this.#context, who, client, baseUrl);
   }
 

@@ -178,7 +178,9 @@ export class Receiver {
   }
 
   async #destroy(): Promise<void> {
-    const { accountId, id } = this.#subscription;
+    const { accountId, id, url } = this.#subscription;
+    // After a break-in, this can happen before `account secure` reaches the subscription and records its host.
+    this.#sending.log.info({ accountId, host: new URL(url).host }, 'a JMAP push subscription has ended');
     await this.#sending.core.ask(pushSubscriptions, { kind: 'remove', accountId, id }, senderOptions);
     this.stop();
   }

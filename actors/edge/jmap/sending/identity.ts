@@ -105,8 +105,11 @@ async function wantedIdentities(
     const name = old === undefined || old.name === old.derived?.displayName ? facts.displayName : old.name;
     wanted.set(id, { ...blank, ...old, email, name, derived: { isPrimary, displayName: facts.displayName } });
   }
-  for (const [id, record] of byId)
-    if (record.derived === undefined && (await mayUse(record.email))) wanted.set(id, record);
+  for (const [id, record] of byId) {
+    const isRenamed = formerPrimary?.email !== facts.address && normalised(record.email) === formerPrimary?.email;
+    const email = isRenamed ? facts.address : record.email;
+    if (record.derived === undefined && (await mayUse(email))) wanted.set(id, { ...record, email });
+  }
   return wanted;
 }
 

@@ -160,7 +160,10 @@ async function prepare({ call, account }: Sending, request: Request, seen: { env
   const { services, options } = call;
   const { identityId, emailId } = request;
   if (!call.caller.scopes.some((scope) => scope === 'submit' || scope === 'api' || scope === 'all'))
-    throw new JmapError('forbiddenToSend', 'This password or token may not send mail. Use one with the scope submit.');
+    throw new JmapError(
+      'forbiddenToSend',
+      'This password or token may not send mail. Use one with the scope api or all.',
+    );
   const [identity] = (await readRecords<IdentityRecord>(call, account, 'identity', [identityId].filter(isId))).records;
   const [email] = (await readEmails(call, account, [emailId].filter(isId))).emails;
   if (identity === undefined)

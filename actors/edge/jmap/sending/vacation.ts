@@ -47,12 +47,12 @@ async function readResponse({ services, options }: Call, { ref }: Account) {
     { kind: 'filter', knownDigest: null, withDisabled: true },
     options,
   );
-  const { subject, text: body, html, isTextDerived, fromMs, untilMs, days } = vacation ?? disabled ?? unset;
+  const { subject, text: body, html, isTextDerived, isEnded, fromMs, untilMs, days } = vacation ?? disabled ?? unset;
   const shown = {
     id,
-    isEnabled: vacation !== null,
+    isEnabled: vacation !== null && !isEnded,
     fromDate: fromMs === null ? null : formatUtcDate(fromMs),
-    toDate: untilMs === null ? null : formatUtcDate(untilMs),
+    toDate: untilMs === null || isEnded ? null : formatUtcDate(untilMs),
     subject,
     textBody: isTextDerived ? null : body,
     htmlBody: html ?? null,

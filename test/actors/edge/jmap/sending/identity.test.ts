@@ -65,10 +65,12 @@ void test('a user can change only what an identity lets them', async () => {
 void test('the name follows the account until the user sets one, and a rename keeps the signature', async () => {
   const cy = await world.addUser('cy@example.org');
   await update(cy, 'Identity', (await listOf(cy))[0].id, { textSignature: 'Yours' });
+  const own = await create(cy, 'Identity', { email: 'cy@example.org', textSignature: 'Brief' });
   await admin.json(['account', 'set', 'cy@example.org', '--name', 'Cy']);
   await admin.json(['account', 'rename', 'cy@example.org', 'cyril@example.org']);
   const [{ id, email, name, textSignature }] = await listOf(cy);
   assert.deepEqual([email, name, textSignature], ['cyril@example.org', 'Cy', 'Yours']);
+  assert.partialDeepStrictEqual(await listOf(cy), [{ id: own.id, email, textSignature: 'Brief' }]);
   await update(cy, 'Identity', id, { name: 'Own' });
   await admin.json(['account', 'set', 'cyril@example.org', '--name', 'Other']);
   assert.equal((await listOf(cy))[0].name, 'Own');
