@@ -49,13 +49,13 @@ void test('the vacation response is the notice of the account, and keeps its tex
 });
 
 void test('a vacation response that an operator has ended shows as off, and can be turned on again', async () => {
-  const cy = await world.addUser('cy@example.org');
-  await update(cy, 'VacationResponse', 'singleton', { isEnabled: true, textBody: 'Away' });
-  await admin.json(['account', 'secure', 'cy@example.org']);
-  const [{ isEnabled, toDate, textBody }] = (await cy.call('VacationResponse/get')).list;
+  const di = await world.addUser('di@example.org');
+  await update(di, 'VacationResponse', 'singleton', { isEnabled: true, textBody: 'Away' });
+  await admin.json(['account', 'secure', 'di@example.org']);
+  const [{ isEnabled, toDate, textBody }] = (await di.call('VacationResponse/get')).list;
   assert.deepEqual([isEnabled, toDate, textBody], [false, null, 'Away']);
-  await update(cy, 'VacationResponse', 'singleton', { isEnabled: true });
-  assert.equal((await admin.json(['account', 'vacation', 'cy@example.org'])).state, 'on');
+  await update(di, 'VacationResponse', 'singleton', { isEnabled: true });
+  assert.equal((await admin.json(['account', 'vacation', 'di@example.org'])).state, 'on');
 });
 
 void test('a script keeps its id through a rename and an edit by either protocol', async () => {
