@@ -1,6 +1,7 @@
 /** Limits the memory that responses and blobs take, for one request and for all requests of the thread. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import { ByteBudget, type ByteShare } from '../http/v1/byte-budget.ts';
 import { JmapError } from './call.ts';
 
@@ -56,7 +57,7 @@ export class RequestMemory {
       try {
         return this.use('blob', bytes);
       } catch {
-        await new Promise<void>((resolve) => clock.after(wait.stepMs, resolve));
+        await sleep(clock, wait.stepMs);
       }
     }
     this.use('blob', bytes);

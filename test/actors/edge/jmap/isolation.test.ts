@@ -212,6 +212,19 @@ void test('changes in hidden folders alter no answer, count or state', async () 
   await ann.call('Email/set', { destroy: [gone.emailId] });
   await ann.call('Mailbox/set', { create: { a: { name: secret } }, update: { F2: { name: `${secret} 2` } } });
   assert.deepEqual(await answers(bob, ann.accountId, hidden), earlier);
+
+  // A visible change makes the server read the feed, which has the hidden changes too.
+  const shown = await ann.append(undefined, { folder: 'Team' });
+  const known = [shown.emailId, shared.email, ann.caller.facts.mailboxId];
+  const later = await answers(bob, ann.accountId, hidden);
+  for (const name of ['Email/changes 0', 'Thread/changes 0', 'Email/queryChanges 0']) {
+    assert.match(later[name]!, new RegExp(shown.emailId));
+    assert.deepEqual(
+      later[name]!.match(/[0-9a-z]{26}|<\w+>/g)!.filter((id) => !known.includes(id)),
+      [],
+      name,
+    );
+  }
 });
 
 void test('a new email joins no hidden thread, and destroying an email leaves its hidden copy', async () => {
