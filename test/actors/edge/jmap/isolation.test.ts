@@ -209,7 +209,7 @@ void test('changes in hidden folders alter no answer, count or state', async () 
     ann.options,
   );
   const gone = await ann.append(sampleMessage({}, secret));
-  await ann.call('Email/set', { destroy: [gone.emailId] });
+  await ann.call('Email/set', { destroy: [gone.emailId], update: { [hidden.email]: { 'keywords/$seen': true } } });
   await ann.call('Mailbox/set', { create: { a: { name: secret } }, update: { F2: { name: `${secret} 2` } } });
   assert.deepEqual(await answers(bob, ann.accountId, hidden), earlier);
 
