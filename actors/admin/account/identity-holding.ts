@@ -46,17 +46,9 @@ export const identityHolding: Holding = {
     }),
   ),
   async end(context, account, id) {
-    const record = (await readIdentities(context, account)).find((each) => each.id === id);
-    if (record === undefined) return;
-    const changes = [{ id, value: { ...record.value, replyTo: null, bcc: null } }];
-    await ask(context, mailboxes.ref(account.mailboxId), {
-      kind: 'setRecords',
-      type: 'identity',
-      ifInState: null,
-      changes,
-    });
+    await ask(context, mailboxes.ref(account.mailboxId), { kind: 'clearIdentity', id });
   },
   secure: 'end',
   offboard: 'end',
-  rename: { unchanged: 'The identity of the new address takes over the signature at the next JMAP request.' },
+  rename: { unchanged: 'They change to the new address at the next JMAP request, and keep their signatures.' },
 };

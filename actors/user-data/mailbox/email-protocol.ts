@@ -165,6 +165,8 @@ export type EmailCommand =
       /** A null value removes the record. With `ifModSeq`, 0 for a new record, any other is refused with `stateMismatch`. */
       readonly changes: readonly { readonly id: string; readonly value: unknown; readonly ifModSeq?: ModSeq }[];
     }
+  /** Removes the Reply-To and Bcc addresses of an identity, also on a full disk. */
+  | { readonly kind: 'clearIdentity'; readonly id: string }
   /** In the uploader's own mailbox. It drops the oldest uploads beyond `uploadLimits`. */
   | ({ readonly kind: 'addUpload' } & Upload);
 
@@ -216,6 +218,7 @@ export interface EmailAnswers {
   changeEmails: StateChange & { readonly refusals: readonly (EmailRefusal | null)[] };
   putSummaries: Record<string, never>;
   setRecords: StateChange;
+  clearIdentity: StateChange;
   addUpload: { readonly id: string };
   /** Null if the mailbox does not exist, or the viewer has no grant. */
   emailState: EmailState | null;

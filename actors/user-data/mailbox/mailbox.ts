@@ -59,7 +59,7 @@ import {
   summary,
 } from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
-import { recordChanges, records, setRecords } from './records.ts';
+import { clearIdentity, recordChanges, records, setRecords } from './records.ts';
 import { replace } from './replace.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
@@ -124,6 +124,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   changeEmails,
   putSummaries,
   setRecords,
+  clearIdentity,
   reportSubmissions,
   addUpload,
   ...emailFolderCommands,
@@ -211,6 +212,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'pruneIndex',
       'dropIndex',
       'changeEmails',
+      'clearIdentity',
       'destroyEmailFolder',
       'reportSubmissions',
     ].includes(command),

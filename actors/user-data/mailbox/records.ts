@@ -12,6 +12,7 @@ import { openMailbox } from './open-mailbox.ts';
 import {
   type EmailCommand,
   type EmailQuery,
+  type IdentityRecord,
   type MailboxAnswers,
   type ModSeq,
   recordLimits,
@@ -106,6 +107,15 @@ export function setRecords(
   if (changes.length > 0) turn.put(totalsKey(type), totals);
   box.save();
   return { oldState, newState: stateOf(box.head, totals) };
+}
+
+export function clearIdentity(
+  turn: Turn,
+  { id }: EmailCommand & { readonly kind: 'clearIdentity' },
+): MailboxAnswers['clearIdentity'] {
+  const found = records(turn, { kind: 'records', type: 'identity', ids: [id], after: null }).records;
+  const changes = found.map(({ value }) => ({ id, value: { ...(value as IdentityRecord), replyTo: null, bcc: null } }));
+  return setRecords(turn, { kind: 'setRecords', type: 'identity', ifInState: null, changes });
 }
 
 function headOf(view: View): HeadRow {

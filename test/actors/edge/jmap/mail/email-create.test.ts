@@ -1,3 +1,4 @@
+// Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import fc from 'fast-check';
@@ -12,12 +13,13 @@ const { ann, bob, services } = world;
 const mailboxIds = { [`F${await ann.folderId('INBOX')}`]: true };
 
 async function blobsOf({ caller, options, accountId }: JmapUser, id: string = accountId) {
-  const call = singleCall(services, caller, { isAbandoned: () => false, confirm: async () => {} });
+  const newCall = () => singleCall(services, caller, { isAbandoned: () => false, confirm: async () => {} });
   const account = await openAccount(services, caller, id, options);
   return {
-    upload: async (bytes: string | Uint8Array) => (await uploadBlob(call, account, Buffer.from(bytes), 'a/b')).blobId,
+    upload: async (bytes: string | Uint8Array) =>
+      (await uploadBlob(newCall(), account, Buffer.from(bytes), 'a/b')).blobId,
     download: async (blobId: string) => {
-      const bytes = await readBlob(call, account, blobId);
+      const bytes = await readBlob(newCall(), account, blobId);
       return bytes === null ? null : Buffer.from(bytes);
     },
   };

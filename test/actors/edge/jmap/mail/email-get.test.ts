@@ -1,3 +1,4 @@
+// Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { bodyOutline } from '../../../../../actors/mail/mime/outline.ts';

@@ -1,3 +1,4 @@
+// Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { createDecipheriv, createECDH, hkdfSync } from 'node:crypto';
 import { once } from 'node:events';
@@ -342,8 +343,10 @@ void test('a subscription ends with its password, its session, its expiry and th
   const byProvider = await subscribe(using(user, { kind: 'credential', id: 'oidc', expiresMs: 1 }));
   const byPassword = await subscribe(user);
   await subscribe(using(user, { kind: 'session', id: opened.id, expiresMs: opened.expiresMs }));
-  await subscribe(user, { expires: new Date(world.clock.nowMs() + 5_000).toISOString() });
-  await world.pass(6_000);
+  // The method reads the real clock, and the sender that of the test.
+  const expiresMs = Math.max(Date.now(), world.clock.nowMs()) + 60_000;
+  await subscribe(user, { expires: new Date(expiresMs).toISOString() });
+  await world.pass(expiresMs - world.clock.nowMs() + 1_000);
   await core.ask(signInOf(subject), { kind: 'revoke', id: opened.id }, options);
   await deliver(user);
   await requested(6);

@@ -1,4 +1,5 @@
 /** VacationResponse, SieveScript and Quota show and change what the other protocols do. */
+// Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { ScriptStore } from '../../../../../actors/delivery/filter/script-store.ts';
@@ -14,11 +15,11 @@ const { admin, ann, bob } = world;
 after(() => world.stop());
 
 const link = { isAbandoned: () => false, confirm: () => Promise.resolve() };
-const call = singleCall(world.services, ann.caller, link);
-const account = await call.account(ann.accountId);
+const newCall = () => singleCall(world.services, ann.caller, link);
+const account = await newCall().account(ann.accountId);
 const store = new ScriptStore(world.core, account.mailboxId, ann.options);
 const upload = async (text: string): Promise<string> =>
-  (await uploadBlob(call, account, new TextEncoder().encode(text), 'application/sieve')).blobId;
+  (await uploadBlob(newCall(), account, new TextEncoder().encode(text), 'application/sieve')).blobId;
 const scripts = async (): Promise<any[]> => (await ann.call('SieveScript/get')).list;
 
 void test('the vacation response is the notice of the account, and keeps its text while it is off', async () => {
@@ -71,8 +72,8 @@ void test('a script keeps its id through a rename and an edit by either protocol
   await store.rename('a', 'b');
   await store.put('b', 'stop;');
   const [{ id, name, blobId }] = await scripts();
-  assert.deepEqual([id, name, await readScriptBlob(call, account, made.blobId)], [made.id, 'b', null]);
-  assert.equal(Buffer.from((await readScriptBlob(call, account, blobId))!).toString(), 'stop;');
+  assert.deepEqual([id, name, await readScriptBlob(newCall(), account, made.blobId)], [made.id, 'b', null]);
+  assert.equal(Buffer.from((await readScriptBlob(newCall(), account, blobId))!).toString(), 'stop;');
   assert.equal(
     await ann.error('SieveScript/set', { ifInState: state, onSuccessDeactivateScript: true }),
     'stateMismatch',

@@ -1,3 +1,4 @@
+// Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { on, once } from 'node:events';
 import { after, mock, test, type TestContext } from 'node:test';
