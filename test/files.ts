@@ -92,7 +92,7 @@ const slowFiles = find([
   'peers/{migration,monitoring,packages,reports,sign-in,spam-learning,token-migration,tracing,zookeeper}.network.test.ts',
   'peers/{authentication-differences,client-failover}.network.test.ts',
   'peers/s3/{garage,library,objects,schedule}.network.test.ts',
-  'process/{backup-create,bin/package}.test.ts',
+  'process/{backup-create,bin/package,jmap-push}.test.ts',
 ]);
 
 export const sourceOf = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8');
