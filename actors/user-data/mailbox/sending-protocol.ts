@@ -2,7 +2,7 @@
 import type { Outcome } from '../../mail/outcome.ts';
 import type { EmailAnswers, StoredRecord } from './email-protocol.ts';
 
-export { type FilterCommand, type vacationLimits } from './filter-protocol.ts';
+export { type FilterCommand, vacationLimits } from './filter-protocol.ts';
 
 type NamedAddresses = readonly { readonly name: string | null; readonly email: string }[];
 
