@@ -114,6 +114,8 @@ export type RightsCommand =
       readonly mailboxId: string;
       readonly folderId: FolderId;
       readonly isSubscribed: boolean;
+      /** Notifies the other mailbox even if this one is not prepared for JMAP. Needs the level 0.2.0. */
+      readonly notifies?: true;
     }
   /** Adds messages of another mailbox with their email ids, all or none. Refused with `overQuota`. */
   | {

@@ -48,7 +48,8 @@ export function subscribeShared(turn: Turn, command: Command<'subscribeShared'>)
   if (unsubscribed.length > unsubscribedMax) throw tooManySubscriptions();
   turn.put(keyOf(mailboxId), { ...link, unsubscribed } satisfies ShareRow);
   // A prepared mailbox proves that all nodes know the notice.
-  if (link.unsubscribed.includes(folderId) === isSubscribed && turn.get<HeadRow>(headKey)!.emails !== undefined)
+  const notifies = command.notifies === true || turn.get<HeadRow>(headKey)!.emails !== undefined;
+  if (notifies && link.unsubscribed.includes(folderId) === isSubscribed)
     turn.tell(mailboxes.ref(mailboxId), { kind: 'folderTouched', folderId });
   return {};
 }

@@ -272,7 +272,13 @@ class MailboxChanges {
 
   async #subscribeShared(folderId: FolderId, isSubscribed: boolean): Promise<void> {
     const { services, caller, options } = this.#call;
-    const command = { kind: 'subscribeShared', mailboxId: this.#account.mailboxId, folderId, isSubscribed } as const;
+    const command = {
+      kind: 'subscribeShared',
+      mailboxId: this.#account.mailboxId,
+      folderId,
+      isSubscribed,
+      notifies: true,
+    } as const;
     await services.core.ask(mailboxes.ref(caller.facts.mailboxId), command, options);
   }
 
