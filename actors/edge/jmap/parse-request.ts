@@ -34,16 +34,16 @@ export function parseJson(bytes: Uint8Array): unknown {
   }
   try {
     const text = decoder.decode(bytes);
-    return JSON.parse(text, /\\ud[89a-f]/i.test(text) ? refuseLoneSurrogates : undefined);
+    return JSON.parse(text, /\\ud[89a-f]/i.test(text) ? refuseUnpairedSurrogates : undefined);
   } catch {
     throw new RequestError(400, 'notJSON', 'The request is not valid JSON in UTF-8.');
   }
 }
 
 /** RFC 7493 §2.1. Such a string could not be stored as it is. */
-function refuseLoneSurrogates(key: string, value: unknown): unknown {
+function refuseUnpairedSurrogates(key: string, value: unknown): unknown {
   if (key.isWellFormed() && (typeof value !== 'string' || value.isWellFormed())) return value;
-  throw new SyntaxError('A string has a lone surrogate.');
+  throw new SyntaxError('A string has an unpaired surrogate.');
 }
 
 /** @throws {RequestError} `notRequest`, `unknownCapability`, `limit` */

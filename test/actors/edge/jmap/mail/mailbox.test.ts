@@ -277,7 +277,8 @@ void test('a client that follows the changes ends equal to a fresh read', async 
     const { folderId, name: ownName } = folders[one % folders.length]!;
     const toFolderId = folders[other % folders.length]!.folderId;
     const update = (patch: object) => owner.call('Mailbox/set', { update: { [`F${folderId}`]: patch } });
-    const refusable = (command: MailboxCommand) => imap(owner, command).catch(() => undefined);
+    const refusable = (command: MailboxCommand) =>
+      imap(owner, command).catch((error) => assert.notEqual(error.code ?? 'internal', 'internal', error));
     await [
       () => refusable({ kind: 'createFolder', name, specialUse: other % 2 ? '\\Sent' : null }),
       () => refusable({ kind: 'renameFolder', folderId, name }),
