@@ -13,6 +13,7 @@ export const capability = {
   vacation: 'urn:ietf:params:jmap:vacationresponse',
   quota: 'urn:ietf:params:jmap:quota',
   sieve: 'urn:ietf:params:jmap:sieve',
+  webmail: 'urn:ringpost:webmail',
 } as const;
 
 /** The limits of RFC 8620 §2 that are the same on every node. */

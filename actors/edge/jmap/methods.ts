@@ -9,6 +9,7 @@ import { emailSetMethods } from './mail/email-set.ts';
 import { mailboxMethods } from './mail/mailbox.ts';
 import { pushMethods } from './push/subscription.ts';
 import { sendingMethods } from './sending/methods.ts';
+import { webmailMethods } from './webmail/methods.ts';
 
 export const methods: MethodTable = {
   'Core/echo': { capability: capability.core, run: (_call, args) => Promise.resolve(args) },
@@ -21,4 +22,5 @@ export const methods: MethodTable = {
   ...emailSetMethods,
   ...emailCreateMethods,
   ...sendingMethods,
+  ...webmailMethods,
 };

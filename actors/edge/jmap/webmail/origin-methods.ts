@@ -1,0 +1,3 @@
+import type { MethodTable } from '../call.ts';
+
+export const originMethods: MethodTable = {};

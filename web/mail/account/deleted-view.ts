@@ -1,0 +1,3 @@
+import { h, type VNode } from 'preact';
+
+export const DeletedView = (): VNode => h('section', null);
