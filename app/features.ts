@@ -14,6 +14,7 @@ const modules = await Promise.all([
   import('./features/shared-mailboxes.ts'),
   import('./features/sieve.ts'),
   import('./features/jmap-push.ts'),
+  import('./features/webmail.ts'),
   import('./features/receiving.ts'),
   import('./features/spam.ts'),
   import('./features/queue.ts'),

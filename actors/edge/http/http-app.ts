@@ -55,7 +55,8 @@ export function httpApp({ core, clock, api, bug }: HttpAppOptions): Hono<HttpEnv
   app.use(async (c, next) => {
     await next();
     // The files of the web pages contain no data, and set their own caching.
-    if (!c.req.path.startsWith('/web/')) c.header('cache-control', 'no-store');
+    const isFile = c.req.path.startsWith('/web/') || c.req.path === '/mail/frame';
+    if (!isFile) c.header('cache-control', 'no-store');
     c.header('x-content-type-options', 'nosniff');
   });
   app.get('/healthz', (c) => c.json({ status: 'alive' }));

@@ -22,8 +22,10 @@ const webRoot = new URL('../../../../web/', import.meta.url);
 
 /** Import specifier -> the module that browsers receive. */
 const libraries: Readonly<Record<string, string>> = {
+  dompurify: 'dompurify',
   preact: 'preact',
   'preact/hooks': 'preact/hooks',
+  'squire-rte': 'squire-rte/dist/squire.mjs',
   uplot: 'uplot/dist/uPlot.esm.js',
   uqr: 'uqr',
 };
@@ -55,7 +57,13 @@ export async function assetAt(path: string): Promise<Asset | null> {
 async function load(path: string): Promise<Asset | null> {
   const [, name, extension] = assetPath.exec(path) ?? [];
   if (name === undefined) return null;
-  const text = await (extension === 'js' ? script(name) : path === 'styles.css' ? styles() : readIfPresent(path));
+  const text = await (extension === 'js'
+    ? script(name)
+    : path === 'styles.css'
+      ? styles()
+      : path === 'mail/styles.css'
+        ? mailStyles()
+        : readIfPresent(path));
   if (text === null) return null;
   const identity = Buffer.from(text);
   const [br, gzipped] = await Promise.all([
@@ -106,6 +114,12 @@ async function styles(): Promise<string> {
   const ordered = ['base.css', ...names.filter((name) => name !== 'base.css').sort()];
   const sheets = ordered.map((name) => readFile(new URL(`styles/${name}`, webRoot), 'utf8'));
   return (await Promise.all([readLibrary('uplot/dist/uPlot.min.css'), ...sheets])).join('\n');
+}
+
+async function mailStyles(): Promise<string> {
+  const names = (await readdir(new URL('mail/styles/', webRoot))).filter((name) => name.endsWith('.css'));
+  const ordered = names.sort((a, b) => Number(b === 'app.css') - Number(a === 'app.css') || (a < b ? -1 : 1));
+  return (await Promise.all(ordered.map((name) => readIfPresent(`mail/styles/${name}`)))).join('\n');
 }
 
 const readLibrary = (specifier: string): Promise<string> => readFile(new URL(import.meta.resolve(specifier)), 'utf8');

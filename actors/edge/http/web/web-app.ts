@@ -8,26 +8,30 @@ import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { clusterSettings } from '../../../base/settings/protocol.ts';
 
 /** The pages may load only this node's files, and may not turn a string into markup or code. */
-const contentSecurityPolicy = [
-  "default-src 'none'",
-  "script-src 'self'",
-  "style-src 'self'",
-  "img-src 'self'",
-  "connect-src 'self'",
-  "form-action 'none'",
-  "base-uri 'none'",
-  "frame-ancestors 'none'",
-  "require-trusted-types-for 'script'",
-  "trusted-types 'none'",
-].join('; ');
+export const pagePolicy = {
+  'default-src': "'none'",
+  'script-src': "'self'",
+  'style-src': "'self'",
+  'img-src': "'self'",
+  'connect-src': "'self'",
+  'form-action': "'none'",
+  'base-uri': "'none'",
+  'frame-ancestors': "'none'",
+  'require-trusted-types-for': "'script'",
+  'trusted-types': "'none'",
+} as const;
 
-const securityHeaders = {
-  'content-security-policy': contentSecurityPolicy,
+export const headersWith = (policy: Readonly<Record<string, string>>): Record<string, string> => ({
+  'content-security-policy': Object.entries(policy)
+    .map((directive) => directive.join(' '))
+    .join('; '),
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
   // URLs of the console contain addresses. `no-referrer` would also blank the Origin header that the CSRF check reads.
   'referrer-policy': 'same-origin',
-};
+});
+
+const securityHeaders = headersWith(pagePolicy);
 
 const queryOptions = { principal: { kind: 'node', id: 'web' }, timeoutMs: 2_000 } as const;
 
@@ -44,7 +48,7 @@ export function webApp(core: Pick<CoreApi, 'query'>): Hono {
     .get('/web/*', (c) => serveAsset(c));
 }
 
-const documentOf = (name: string): string => `<!doctype html>
+export const documentOf = (name: string, more = ''): string => `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -52,7 +56,7 @@ const documentOf = (name: string): string => `<!doctype html>
 <meta name="robots" content="noindex">
 <title>Ringpost</title>
 <link rel="icon" href="/web/logo.svg">
-<link rel="stylesheet" href="/web/styles.css">
+<link rel="stylesheet" href="/web/styles.css">${more}
 <script type="module" src="/web/${name}/main.js"></script>
 </head>
 <body><noscript>This page needs JavaScript.</noscript><div id="app"></div></body>

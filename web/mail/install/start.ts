@@ -1,0 +1,2 @@
+/** Makes the webmail an installable app. */
+export function startInstall(): void {}
