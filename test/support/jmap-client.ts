@@ -5,7 +5,7 @@ const using = ['core', 'mail', 'submission'].map((name) => `urn:ietf:params:jmap
 
 export function jmapClient(port: number, address: string, secret: string) {
   const authorization = `Basic ${btoa(`${address}:${secret}`)}`;
-  const send = (path: string, body?: string, type = 'application/json'): Promise<Response> =>
+  const send = (path: string, body?: string | Uint8Array<ArrayBuffer>, type = 'application/json'): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}${path}`, {
       headers: { authorization, connection: 'close', 'content-type': type },
       ...(body !== undefined && { method: 'POST', body }),
