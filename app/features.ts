@@ -14,7 +14,6 @@ const modules = await Promise.all([
   import('./features/shared-mailboxes.ts'),
   import('./features/sieve.ts'),
   import('./features/jmap-push.ts'),
-  import('./features/webmail.ts'),
   import('./features/receiving.ts'),
   import('./features/spam.ts'),
   import('./features/queue.ts'),
@@ -38,6 +37,8 @@ const modules = await Promise.all([
   import('./features/object-storage.ts'),
   import('./features/cluster.ts'),
   import('./features/discovery.ts'),
+  // Its routes answer every path below /mail, so they follow those of autoconfig.
+  import('./features/webmail.ts'),
 ]);
 
 /** The descriptors with their exact types. */

@@ -5,7 +5,7 @@ export default {
   settings: async () => [(await import('../../actors/edge/http/web/webmail-settings.ts')).webmailSettings],
   async routes({ core }) {
     const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
-    return routesOnFirstUse(['/', '/mail/*'], async () =>
+    return routesOnFirstUse(['/mail/*'], async () =>
       (await import('../../actors/edge/http/web/webmail-app.ts')).webmailApp(core),
     );
   },
