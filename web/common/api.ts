@@ -28,12 +28,24 @@ let credentials: Credentials | null = null;
 /** Without recent input a request is a poll, which must not keep an unattended session alive. */
 const idleAfterMs = 60_000;
 let lastInputMs = performance.now();
-for (const name of ['pointerdown', 'keydown', 'wheel']) {
-  addEventListener(name, () => (lastInputMs = performance.now()), { capture: true, passive: true });
+
+/** Counts input in a window as activity. A frame has events of its own. */
+export function watchInput(target: Pick<EventTarget, 'addEventListener'>): void {
+  for (const name of ['pointerdown', 'keydown', 'wheel']) {
+    target.addEventListener(name, () => (lastInputMs = performance.now()), { capture: true, passive: true });
+  }
 }
+if (typeof window !== 'undefined') watchInput(window);
 
 export function setCredentials(next: Credentials | null): void {
   credentials = next;
+}
+
+/** The headers that tie a request to the session. */
+function sessionHeaders(): Headers {
+  const headers = new Headers(credentials?.headers);
+  if (performance.now() - lastInputMs > idleAfterMs) headers.set('x-background', '1');
+  return headers;
 }
 
 /** Calls an admin endpoint. */
@@ -48,20 +60,28 @@ export async function request<Answer>(method: string, path: string, body?: objec
 }
 
 /** Like `request`, for responses that are not JSON. */
-export async function send(method: string, path: string, body?: object): Promise<Response> {
-  const headers = new Headers(credentials?.headers);
-  if (body !== undefined) headers.set('content-type', 'application/json');
-  if (performance.now() - lastInputMs > idleAfterMs) headers.set('x-background', '1');
-  const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(
-    () => {
-      const fix = 'check your connection, or open this page on another node.';
-      throw new ApiError({ code: 'unreachable', text: 'The server did not respond.', fix }, 0);
-    },
-  );
+export function send(method: string, path: string, body?: object, signal?: AbortSignal): Promise<Response> {
+  return exchange((headers) => {
+    if (body !== undefined) headers.set('content-type', 'application/json');
+    const text = body === undefined ? null : JSON.stringify(body);
+    return fetch(path, { method, headers, body: text, signal: signal ?? null });
+  });
+}
+
+/** Runs `transfer`, and runs it again if the user has renewed the session. */
+export async function exchange(transfer: (headers: Headers) => Promise<Response>): Promise<Response> {
+  const response = await transfer(sessionHeaders()).catch(() => {
+    throw unreachable();
+  });
   if (response.ok) return response;
   const error = await errorOf(response);
-  if (await credentials?.recover(error)) return send(method, path, body);
+  if (await credentials?.recover(error)) return exchange(transfer);
   throw error;
+}
+
+export function unreachable(): ApiError {
+  const fix = 'check your connection, or open this page on another node.';
+  return new ApiError({ code: 'unreachable', text: 'The server did not respond.', fix }, 0);
 }
 
 async function errorOf(response: Response): Promise<ApiError> {

@@ -10,6 +10,9 @@ interface Toast {
   readonly tone?: 'good' | 'bad';
   /** A button in the toast, such as Undo. */
   readonly action?: { readonly label: string; readonly run: () => unknown };
+  /** A toast replaces an earlier one with the same key. */
+  readonly key?: string;
+  readonly shownMs?: number;
 }
 
 const shownMs = 6_000;
@@ -17,10 +20,11 @@ const shownMs = 6_000;
 const shownLongMs = 30_000;
 const toastsMax = 4;
 
-let show: ((toast: Toast) => void) | undefined;
+let show: ((toast: Toast) => () => void) | undefined;
 
-export function toast(text: string, options: Omit<Toast, 'text'> = {}): void {
-  show?.({ text, ...options });
+/** Returns a function that removes the toast. */
+export function toast(text: string, options: Omit<Toast, 'text'> = {}): () => void {
+  return show?.({ text, ...options }) ?? ((): void => undefined);
 }
 
 export function toastError(error: unknown): void {
@@ -33,8 +37,10 @@ export function Toasts(): VNode<any> {
   const remove = (gone: Toast): void => setToasts((all) => all.filter((each) => each !== gone));
   useLayoutEffect(() => {
     show = (added) => {
-      setToasts((all) => [...all, added].slice(-toastsMax));
-      setTimeout(() => remove(added), added.action || added.tone === 'bad' ? shownLongMs : shownMs);
+      const stays = ({ key }: Toast): boolean => key === undefined || key !== added.key;
+      setToasts((all) => [...all.filter(stays), added].slice(-toastsMax));
+      setTimeout(() => remove(added), added.shownMs ?? (added.action || added.tone === 'bad' ? shownLongMs : shownMs));
+      return () => remove(added);
     };
   }, []);
   const view = (each: Toast): VNode<any> => {

@@ -55,6 +55,8 @@ export interface BodyPart {
   readonly type: string;
   readonly disposition: string | null;
   readonly cid: string | null;
+  readonly charset?: string | null;
+  readonly 'header:Content-Type'?: string | null;
 }
 
 /** An opened or attached message. It never changes. */

@@ -1,0 +1,164 @@
+/** The page: the sidebar, the list, the open conversation and the composers. */
+import { type ComponentChildren, type ComponentType, h, type VNode } from 'preact';
+import { useEffect, useErrorBoundary, useLayoutEffect } from 'preact/hooks';
+import { Link } from '../common/router.ts';
+import { withoutControls } from '../common/safe-text.ts';
+import { Empty, ErrorNotice } from '../common/states.ts';
+import { asError, useLoad } from '../common/use-load.ts';
+import { usePreferences } from './account/preferences.ts';
+import { attempt, IconButton } from './controls.ts';
+import { undoLast } from './data/actions.ts';
+import { store, useStore } from './data/store.ts';
+import { emailsOfThread } from './data/threads.ts';
+import type { Role } from './data/types.ts';
+import { OutboxNotice } from './drafts/start.ts';
+import { openDrawer } from './folders/drawer.ts';
+import { pickFolder } from './folders/pick.ts';
+import { flaggedSearch } from './folders/tree.ts';
+import { folderName, formatNumber } from './format.ts';
+import { MailIcon } from './icons.ts';
+import { allowCharacterKeys, handleKey, useKeys } from './keys.ts';
+import { ListPane } from './list/pane.ts';
+import { ThreadBar } from './list/thread-bar.ts';
+import { go, type Route, useRoute } from './routes.ts';
+import { showKeyHelp, Sidebar } from './sidebar.ts';
+import { words } from './words.ts';
+import { compose, Composers } from './write/open.ts';
+
+const lazyViews = {
+  thread: async () => (await import('./read/thread-view.ts')).ThreadView,
+  deleted: async () => (await import('./account/deleted-view.ts')).DeletedView,
+  scheduled: async () => (await import('./drafts/scheduled-view.ts')).ScheduledView,
+};
+type LazyName = keyof typeof lazyViews;
+const loadedViews = new Map<LazyName, ComponentType<any>>();
+
+async function loadView(name: LazyName): Promise<ComponentType<any>> {
+  const view = await lazyViews[name]();
+  loadedViews.set(name, view);
+  return view;
+}
+
+export function App(): VNode<any> {
+  const route = useRoute();
+  const { isFlat, hasKeys } = usePreferences();
+  useAppKeys(hasKeys);
+  const title = titleOf(route);
+  useEffect(() => void (document.title = withoutControls(title)), [title]);
+  // The reader loads once the list is on the screen, so that the first message opens at once.
+  useEffect(() => void loadView('thread').catch(() => undefined), []);
+  const isOpen = route.view === 'list' && route.threadId !== null && !route.isLost;
+  return h(
+    'div',
+    { class: isOpen ? 'mail is-reading' : 'mail' },
+    h(Sidebar, null),
+    h('main', { id: 'main' }, h(StatusBar, null), h('div', { class: 'panes' }, panes(route, isFlat))),
+    h(Composers, null),
+  );
+}
+
+function panes(route: Route, isFlat: boolean): ComponentChildren {
+  const { view, accountId, threadId, emailId, folder } = route;
+  if (view !== 'list')
+    return h('div', { class: 'pane wide-pane' }, h(Guarded, { key: view }, h(LazyView, { name: view })));
+  if (route.isLost) {
+    const menu = h(IconButton, {
+      icon: 'menu',
+      class: 'narrow-only',
+      label: words.app.folders.title,
+      onClick: openDrawer,
+    });
+    const link = h(Link, { href: '/mail/inbox' }, words.app.openInbox);
+    return h('div', { class: 'pane wide-pane lost' }, menu, h('h1', null, words.app.folderGone), link);
+  }
+  const thread = { accountId, threadId, emailId, isFlat, folderId: folder?.id ?? null };
+  const key = `${accountId} ${threadId} ${isFlat && emailId}`;
+  return [
+    h('div', { class: 'pane list-side' }, h(Guarded, null, h(ListPane, null))),
+    h(
+      'section',
+      { class: 'pane read-side', 'aria-label': words.app.conversation },
+      threadId === null
+        ? h(Empty, { title: words.app.nothingOpen, icon: 'mail' }, words.app.keysHint)
+        : [
+            h(ThreadBar, null),
+            h('div', { key, class: 'read-scroller' }, h(Guarded, null, h(LazyView, { name: 'thread', props: thread }))),
+          ],
+    ),
+  ];
+}
+
+function LazyView({ name, props = {} }: { readonly name: LazyName; readonly props?: object }): ComponentChildren {
+  const { value = loadedViews.get(name), error, reload } = useLoad(() => loadView(name), [name]);
+  return value === undefined ? h(ErrorNotice, { error, retry: reload }) : h(value, props);
+}
+
+/** Keeps a failure in one pane from taking the composers with it. */
+function Guarded({ children }: { readonly children?: ComponentChildren }): ComponentChildren {
+  const [thrown, retry] = useErrorBoundary((cause) => reportError(cause));
+  return thrown
+    ? h(ErrorNotice, { error: new Error(`${words.app.broken}: ${asError(thrown).message}`), retry })
+    : children;
+}
+
+function StatusBar(): VNode<any> {
+  const { isOnline, progress } = useStore();
+  return h(
+    'div',
+    { class: 'status-bar' },
+    h(
+      'div',
+      { role: 'status' },
+      !isOnline && h('p', { class: 'warning' }, h(MailIcon, { name: 'offline' }), words.app.offline),
+    ),
+    progress &&
+      h(
+        'p',
+        { class: 'info' },
+        h(
+          'label',
+          null,
+          words.app.progress(progress.done, progress.total),
+          h('progress', { value: progress.done, max: progress.total }),
+        ),
+        h('button', { type: 'button', class: 'button small', onClick: progress.stop }, words.app.stop),
+      ),
+    h(OutboxNotice, null),
+  );
+}
+
+function titleOf({ view, accountId, folder, threadId }: Route): string {
+  const subject = threadId && emailsOfThread(accountId, threadId)?.[0]?.subject?.slice(0, 200);
+  const place = view === 'list' ? (folder ? folderName(folder) : words.app.search) : words.app[view];
+  const unread = store.folderWithRole(store.ownId, 'inbox')?.unreadEmails ?? 0;
+  return `${unread > 0 ? `(${formatNumber(unread)}) ` : ''}${subject || place} · ${store.username}`;
+}
+
+function useAppKeys(hasKeys: boolean): void {
+  allowCharacterKeys(hasKeys);
+  useLayoutEffect(() => {
+    addEventListener('keydown', handleKey);
+    return () => removeEventListener('keydown', handleKey);
+  }, []);
+  const goTo = (role: Role) => (): void => {
+    const folder = store.folderWithRole(store.ownId, role);
+    if (folder !== undefined) go({ folder });
+  };
+  const goFolder = async (): Promise<void> => {
+    const folder = await pickFolder(store.ownId, words.app.keys.goFolder, {
+      isOffered: (each) => each.myRights.mayReadItems,
+    });
+    if (folder !== null) go({ folder });
+  };
+  useKeys({
+    goInbox: goTo('inbox'),
+    goSent: goTo('sent'),
+    goDrafts: goTo('drafts'),
+    goArchive: goTo('archive'),
+    goFlagged: () => go({ folder: null, accountId: store.ownId, search: flaggedSearch }),
+    goFolder,
+    compose: () => attempt(() => compose({ kind: 'new' })),
+    undo: undoLast,
+    help: () => attempt(showKeyHelp),
+  });
+}

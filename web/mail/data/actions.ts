@@ -1,0 +1,266 @@
+/**
+ * Carries out the user's actions. Each shows at once, and is sent in order until the server confirms it. A patch can safely arrive
+ * twice, so a lost reply does no harm.
+ */
+import type { ApiError } from '../../common/api.ts';
+import { confirmed } from '../../common/dialog.ts';
+import { toast, toastError } from '../../common/toast.ts';
+import { folderName } from '../format.ts';
+import { words } from '../words.ts';
+import {
+  type Action,
+  affected,
+  type Change,
+  changeOf,
+  type Filed,
+  inverse,
+  isPermanent,
+  type Place,
+} from './changes.ts';
+import { errorOf, idsMax, jmap, ref } from './jmap.ts';
+import { listFor, type MailList, type Row } from './list.ts';
+import { store } from './store.ts';
+import { mutableProperties, readEmails } from './threads.ts';
+import type { Email, Folder, Role } from './types.ts';
+
+export type { Action };
+
+export type Target =
+  | { readonly list: MailList; readonly rows: readonly Row[] }
+  | { readonly list: MailList; readonly all: true; readonly except?: ReadonlySet<string> }
+  /** The emails of one conversation, oldest first. */
+  | { readonly emails: readonly Email[]; readonly folderId: string | null };
+
+const changesAtOnce = 250;
+const undoShownMs = 10_000;
+const neededRoles: Readonly<Partial<Record<Action['kind'], Role>>> = {
+  archive: 'archive',
+  delete: 'trash',
+  junk: 'junk',
+  notJunk: 'inbox',
+};
+
+let queue: Promise<unknown> = Promise.resolve();
+let undo: (() => Promise<void>) | null = null;
+
+addEventListener('beforeunload', (event) => void (store.isWriting && !store.isOnline && event.preventDefault()));
+
+/** Resolves once the action shows, to false if the user has cancelled it or it cannot start. Never rejects. */
+export async function act(target: Target, action: Action): Promise<boolean> {
+  const accountId = 'list' in target ? target.list.accountId : target.emails[0]?.accountId;
+  if (accountId === undefined) return false;
+  try {
+    const folderId = 'list' in target ? target.list.spec.folderId : target.folderId;
+    const role = action.kind === 'label' && !action.on ? 'archive' : neededRoles[action.kind];
+    // In a shared mailbox without a usable Trash, deleting is permanent.
+    const isOptional = accountId !== store.ownId && (role === 'trash' || action.kind === 'label');
+    if (role && !isOptional && !store.folderWithRole(accountId, role)) await ensureFolder(accountId, role);
+    const place = { folderId, roles: rolesOf(accountId) };
+    const count =
+      'all' in target
+        ? (target.list.total ?? 0) - (target.except?.size ?? 0)
+        : 'rows' in target
+          ? target.rows.length
+          : 1;
+    if (isPermanent(action, place) && !(await confirmed({ ...words.app.deleteQuestion(count), isDanger: true })))
+      return false;
+    void carryOut(accountId, target, action, place, count).catch(toastError);
+    return true;
+  } catch (error) {
+    toastError(error);
+    return false;
+  }
+}
+
+async function ensureFolder(accountId: string, role: Role): Promise<void> {
+  if (accountId === store.ownId) await store.ensureFolder(accountId, role);
+  else throw new Error(words.app.noSharedFolder(words.app.roles[role]));
+}
+
+const rolesOf = (accountId: string): Place['roles'] =>
+  Object.fromEntries(
+    store
+      .folders(accountId)
+      .filter(({ role, myRights }) => role !== null && (role !== 'trash' || myRights.mayAddItems))
+      .map(({ role, id }) => [role, id]),
+  );
+
+export async function undoLast(): Promise<void> {
+  const last = undo;
+  undo = null;
+  if (last === null) return void toast(words.app.nothingToUndo, { key: 'action' });
+  toast(words.app.undone, { key: 'action', shownMs: 3_000 });
+  await last().catch(toastError);
+}
+
+function report(text: string, revert: (() => Promise<void>) | null): void {
+  undo = revert;
+  const action = { label: words.app.undo, run: undoLast };
+  toast(text, { key: 'action', shownMs: undoShownMs, ...(revert && { action }) });
+}
+
+async function carryOut(accountId: string, target: Target, action: Action, place: Place, count: number): Promise<void> {
+  const pick = (emails: readonly Email[], newest: Email): Email[] => affected(action, place, emails, newest);
+  const rows =
+    'all' in target
+      ? target.list.loadedRows.filter(({ key }) => !target.except?.has(key))
+      : 'rows' in target
+        ? target.rows
+        : null;
+  const given =
+    'emails' in target
+      ? pick(target.emails, target.emails.at(-1)!)
+      : rows!.flatMap((row) => pick(row.emails, row.email));
+  const shown = given.map((email) => store.email(accountId, email.id) ?? email);
+  if ('folder' in action && action.folder.accountId !== accountId)
+    return await copy(accountId, 'all' in target ? await allResults(target) : shown, action.folder);
+  const changesOf = (emails: readonly Filed[]): Change[] =>
+    emails.flatMap((email) => changeOf(action, place, email) ?? []);
+  const text = (): string =>
+    words.app.done(
+      isPermanent(action, place) ? 'destroy' : action.kind,
+      count,
+      'on' in action && action.on,
+      'folder' in action ? folderName(action.folder) : '',
+    );
+  const finish = (changes: readonly Change[]): void => {
+    if ('isQuiet' in action && action.isQuiet) return;
+    report(
+      text(),
+      isPermanent(action, place) ? null : () => write(accountId, changes.map(inverse).reverse()).then(() => undefined),
+    );
+  };
+  if (!('all' in target)) {
+    const changes = changesOf(shown);
+    finish(changes);
+    const unseen = rows && !('list' in target && target.list.spec.isFlat) ? unloadedMembers(accountId, rows) : [];
+    const writing = write(accountId, changes);
+    if (unseen.length > 0) {
+      // Only the newest emails of a very long conversation are loaded.
+      await readEmails(accountId, unseen);
+      const rest = unseen.flatMap((id) => store.email(accountId, id) ?? []);
+      const more = changesOf(pick(rest, shown.at(-1)!).filter((email) => rest.includes(email)));
+      changes.push(...more);
+      await write(accountId, more);
+    }
+    return void (await writing);
+  }
+  const { list } = target;
+  await store.whileWriting(async () => {
+    list.isEmptied = place.folderId !== null && !('on' in action) && !target.except?.size;
+    if (list.spec.search === '') show(accountId, changesOf(shown));
+    try {
+      await queue;
+      finish(await write(accountId, changesOf(await allResults(target))));
+    } finally {
+      await list.reload();
+      list.isEmptied = false;
+    }
+  });
+}
+
+const unloadedMembers = (accountId: string, rows: readonly Row[]): string[] =>
+  rows.flatMap(({ key }) => store.thread(accountId, key) ?? []).filter((id) => !store.email(accountId, id));
+
+function show(accountId: string, changes: readonly Change[]): void {
+  for (const { id, patch } of changes) store.patch(accountId, id, patch);
+  store.changed();
+}
+
+/** Runs `step` for each batch. A long run shows its progress, and the user can stop it. */
+async function inBatches(total: number, size: number, step: (from: number) => Promise<unknown>): Promise<boolean> {
+  let isStopped = false;
+  const stop = (): void => void (isStopped = true);
+  try {
+    for (let done = 0; done < total && !isStopped; done += size) {
+      if (total > size) store.progress = { done, total, stop };
+      store.changed();
+      await step(done);
+    }
+    return !isStopped;
+  } finally {
+    if (total > size) store.progress = null;
+    store.changed();
+  }
+}
+
+/** Reads all results before any is changed, because a change moves the later ones. */
+async function allResults({
+  list: { accountId, filter, spec },
+  except,
+}: Extract<Target, { all: true }>): Promise<Filed[]> {
+  const found = new Map<string, Filed>();
+  const read = async (position: number): Promise<number> => {
+    const [{ total }, { list }] = await jmap([
+      ['Email/query', { accountId, filter, position, limit: idsMax, calculateTotal: position === 0 }],
+      ['Email/get', { accountId, '#ids': ref(0, 'Email/query', '/ids'), properties: mutableProperties }],
+    ]);
+    for (const email of list) if (!except?.has(spec.isFlat ? email.id : email.threadId)) found.set(email.id, email);
+    return total;
+  };
+  const isComplete = await inBatches(await read(0), idsMax, async (from) => from === 0 || read(from));
+  if (!isComplete) throw new Error(words.app.stopped);
+  return [...found.values()];
+}
+
+/** Returns the changes that the server has made, and reports those that it has refused. */
+function write(accountId: string, changes: readonly Change[]): Promise<Change[]> {
+  if (changes.length === 0) return Promise.resolve([]);
+  const made: Change[] = [];
+  const refusals: ApiError[] = [];
+  const send = async (from: number): Promise<void> => {
+    const some = changes.slice(from, from + changesAtOnce);
+    const update = Object.fromEntries(some.flatMap(({ id, patch }) => (patch ? [[id, patch]] : [])));
+    const destroy = some.filter(({ patch }) => patch === null).map(({ id }) => id);
+    const [result] = await jmap([['Email/set', { accountId, update, destroy }]], { retries: Infinity });
+    for (const change of some) {
+      const refusal = result.notUpdated?.[change.id] ?? result.notDestroyed?.[change.id];
+      if (refusal === undefined) made.push(change);
+      else if (refusal.type !== 'notFound') refusals.push(errorOf(refusal));
+    }
+  };
+  return store.whileWriting(async () => {
+    show(accountId, changes);
+    const turn = queue.then(() => inBatches(changes.length, changesAtOnce, send));
+    queue = turn.catch(() => undefined);
+    try {
+      await turn;
+      if (refusals.length > 0)
+        toast(words.app.refused(refusals.length, refusals[0]!.message), { key: 'action', tone: 'bad' });
+      return made;
+    } finally {
+      // The email of a refused change may be on no list any more, so no refresh would correct it.
+      const isMade = new Set(made);
+      const unmade = changes.filter((change) => !isMade.has(change) && change.patch !== null);
+      show(accountId, unmade.map(inverse));
+    }
+  });
+}
+
+/** Mail stays where it is when it is put into a folder of another account, because a move there is two separate changes. */
+async function copy(fromAccountId: string, emails: readonly Filed[], folder: Folder): Promise<void> {
+  const { accountId } = folder;
+  const copies: Change[] = [];
+  await inBatches(emails.length, 20, async (from) => {
+    const entries = emails
+      .slice(from, from + 20)
+      .map(({ id }, n) => [`c${n}`, { id, mailboxIds: { [folder.id]: true } }]);
+    const args = { fromAccountId, accountId, create: Object.fromEntries(entries) };
+    const [{ created, notCreated }] = await jmap([['Email/copy', args]], { retries: 0 });
+    for (const { id } of Object.values<any>(created ?? {})) copies.push({ id, patch: null });
+    for (const refusal of Object.values<any>(notCreated ?? {})) throw errorOf(refusal);
+  });
+  report(words.app.copied(copies.length, folderName(folder)), async () => void (await write(accountId, copies)));
+  await store.refresh([accountId]);
+}
+
+/** Empties a folder. A message that is in no other folder goes to Trash. */
+export async function trashContents({ accountId, id: folderId }: Folder): Promise<void> {
+  const trash = await store.ensureFolder(accountId, 'trash');
+  const emails = await allResults({ list: listFor({ accountId, folderId, search: '', isFlat: true }), all: true });
+  const changes = emails.map(({ id, mailboxIds }): Change => {
+    const isOnlyHere = Object.keys(mailboxIds).length === 1;
+    return { id, patch: { [`mailboxIds/${folderId}`]: null, ...(isOnlyHere && { [`mailboxIds/${trash.id}`]: true }) } };
+  });
+  await write(accountId, changes);
+}

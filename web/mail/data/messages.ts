@@ -1,0 +1,93 @@
+/** Reads the headers and bodies of messages. They never change, so the latest ones are kept in memory. */
+import { ApiError } from '../../common/api.ts';
+import { words } from '../words.ts';
+import { jmap } from './jmap.ts';
+import { messageGone } from './threads.ts';
+import type { Email, Message } from './types.ts';
+
+const messageProperties = [
+  ...['blobId', 'from', 'sender', 'replyTo', 'to', 'cc', 'bcc', 'subject', 'sentAt'],
+  ...['messageId', 'inReplyTo', 'references', 'textBody', 'htmlBody', 'attachments', 'bodyValues'],
+  'header:Mail-Followup-To:asAddresses',
+  'header:List-Id:asText',
+  'ringpost:origin',
+];
+
+const bodyArguments = {
+  bodyProperties: ['partId', 'blobId', 'size', 'name', 'type', 'disposition', 'cid', 'charset', 'header:Content-Type'],
+  fetchTextBodyValues: true,
+  fetchHTMLBodyValues: true,
+  maxBodyValueBytes: 1024 * 1024,
+};
+const messagesMax = 100;
+/** The server reads a whole message to return its text. */
+const prefetchBytesMax = 2 * 1024 * 1024;
+
+interface Entry {
+  readonly loading: Promise<Message>;
+  message?: Message;
+}
+
+const cache = new Map<string, Entry>();
+
+export const cachedMessage = (accountId: string, id: string): Message | undefined =>
+  cache.get(`${accountId} ${id}`)?.message;
+
+/** The ids that were asked for in this task. They share one request. */
+const batches = new Map<string, { readonly ids: string[]; readonly reading: Promise<Message[]> }>();
+
+export function loadMessage(accountId: string, id: string): Promise<Message> {
+  const key = `${accountId} ${id}`;
+  const entry: Entry = cache.get(key) ?? {
+    loading: readInBatch(accountId, id).then(
+      (message) => (entry.message = message),
+      (error: unknown) => {
+        cache.delete(key);
+        throw error;
+      },
+    ),
+  };
+  cache.delete(key);
+  cache.set(key, entry);
+  if (cache.size > messagesMax) cache.delete(cache.keys().next().value!);
+  return entry.loading;
+}
+
+async function readInBatch(accountId: string, id: string): Promise<Message> {
+  let batch = batches.get(accountId);
+  if (batch === undefined) {
+    const ids: string[] = [];
+    batch = { ids, reading: Promise.resolve().then(() => (batches.delete(accountId), read(accountId, ids))) };
+    batches.set(accountId, batch);
+  }
+  const { ids, reading } = batch;
+  ids.push(id);
+  // One message that cannot be read must not hide the others.
+  const list = await reading.catch((error: unknown) => {
+    if (ids.length > 1 && error instanceof ApiError && error.status === 200) return read(accountId, [id]);
+    throw error;
+  });
+  const message = list.find((each) => each.id === id);
+  if (message === undefined) throw messageGone();
+  return message;
+}
+
+async function read(accountId: string, ids: readonly string[]): Promise<Message[]> {
+  const args = { accountId, ids, properties: messageProperties, ...bodyArguments };
+  const [{ list }] = await jmap([['Email/get', args]], { retries: 2 });
+  return list.map((message: Message) => ({ ...message, accountId }));
+}
+
+export function prefetchMessages(emails: readonly Email[]): void {
+  for (const { accountId, id, size } of emails) {
+    if (size <= prefetchBytesMax) loadMessage(accountId, id).catch(() => undefined);
+  }
+}
+
+/** Reads an attached message. */
+export async function parseMessage(accountId: string, blobId: string): Promise<Message> {
+  const args = { accountId, blobIds: [blobId], properties: messageProperties, ...bodyArguments };
+  const [{ parsed }] = await jmap([['Email/parse', args]]);
+  if (!parsed?.[blobId]) throw new ApiError({ code: 'notParsable', text: words.app.notAMessage }, 200);
+  return { ...parsed[blobId], accountId, id: null, blobId };
+}

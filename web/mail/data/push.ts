@@ -1,0 +1,95 @@
+/**
+ * Follows the server's changes over a WebSocket (RFC 8887). An EventSource would not do: six of them take all connections that a
+ * browser opens to one host. Where a proxy does not pass WebSockets, each failed attempt refreshes instead.
+ */
+import { backOff } from './jmap.ts';
+import { store } from './store.ts';
+
+/** A socket that has answered nothing for a whole period is dead, although the browser may not notice for minutes. */
+const checkMs = 30_000;
+const turnWaitMsMax = 3_000;
+/** Bounds the load of a tab during a burst of mail. */
+const refreshGapMs = 300;
+
+/** Returns a function that stops it. */
+export function followChanges(): () => void {
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const wake = (): void => void (document.hidden || refreshInTurn(allAccounts()));
+  document.addEventListener('visibilitychange', wake, { signal });
+  for (const name of ['online', 'offline']) addEventListener(name, wake, { signal });
+  void (async () => {
+    for (let failures = 0; !signal.aborted; failures++) {
+      if (await listen(signal)) failures = 0;
+      await backOff(failures);
+      // The request also finds out whether the session has ended.
+      if (!signal.aborted) await refreshInTurn(allAccounts());
+    }
+  })();
+  return () => stopping.abort();
+}
+
+const allAccounts = (): string[] => store.accounts.map(({ id }) => id);
+
+/** Resolves when the socket has closed, to true if it has worked. */
+function listen(signal: AbortSignal): Promise<boolean> {
+  const { promise, resolve } = Promise.withResolvers<boolean>();
+  const socket = new WebSocket(`${location.origin.replace('http', 'ws')}/jmap/ws`, 'jmap');
+  const say = (message: object): void => socket.send(JSON.stringify(message));
+  let [hasWorked, isAlive, sessionState] = [false, true, ''];
+  const echo = (): void => say({ '@type': 'Request', using: [], methodCalls: [] });
+  const timer = setInterval(() => {
+    if (!isAlive || socket.readyState !== socket.OPEN) return end();
+    isAlive = false;
+    echo();
+  }, checkMs);
+  const end = (): void => {
+    clearInterval(timer);
+    signal.removeEventListener('abort', end);
+    socket.close();
+    resolve(hasWorked);
+  };
+  signal.addEventListener('abort', end);
+  socket.onclose = end;
+  socket.onopen = () => {
+    // An unknown state makes the server push the current one, which covers the time before the socket opened.
+    say({ '@type': 'WebSocketPushEnable', dataTypes: null, pushState: 'none' });
+    echo();
+  };
+  socket.onmessage = ({ data }) => {
+    hasWorked = isAlive = true;
+    const message = JSON.parse(data);
+    const changed = Object.entries<object>(message.changed ?? {});
+    for (const [accountId, states] of changed) store.pushed(accountId, Object.keys(states));
+    const isNewShare = changed.some(([id]) => !allAccounts().includes(id));
+    if (isNewShare || (sessionState !== '' && (message.sessionState ?? sessionState) !== sessionState)) {
+      store.loadSession().then(
+        () => refreshInTurn(allAccounts()),
+        () => undefined,
+      );
+    } else if (changed.length > 0) void refreshInTurn(changed.map(([id]) => id));
+    sessionState = message.sessionState ?? sessionState;
+  };
+  return promise;
+}
+
+const stale = new Set<string>();
+let refreshing: Promise<void> | null = null;
+
+/** The tabs of a browser take turns, because they all hear of a change at once, and a user may run only a few requests at a time. */
+function refreshInTurn(accountIds: readonly string[]): Promise<void> {
+  for (const id of accountIds) stale.add(id);
+  const refresh = (): Promise<void> => {
+    const ids = [...stale];
+    stale.clear();
+    return store.refresh(ids);
+  };
+  return (refreshing ??= (async () => {
+    while (stale.size > 0) {
+      const options = { signal: AbortSignal.timeout(turnWaitMsMax) };
+      await navigator.locks.request('ringpost-refresh', options, refresh).catch(refresh);
+      await new Promise((resolve) => setTimeout(resolve, refreshGapMs));
+    }
+    refreshing = null;
+  })());
+}

@@ -1,0 +1,38 @@
+/** Drags mail onto a folder. A drop moves it, and with Ctrl or Alt adds the folder as a label. */
+import { act, type Target } from '../data/actions.ts';
+import type { Folder } from '../data/types.ts';
+
+let dragged: Target | null = null;
+
+/** @param label appears at the pointer */
+export function startDrag(event: DragEvent, target: Target, label: string): void {
+  dragged = target;
+  const image = Object.assign(document.createElement('div'), { className: 'drag-label', textContent: label });
+  event.dataTransfer!.setData('application/x-ringpost-mail', '1');
+  event.dataTransfer!.effectAllowed = 'copyMove';
+  event.dataTransfer!.setDragImage(document.body.appendChild(image), -8, -8);
+  // The browser takes its picture after this event.
+  setTimeout(() => image.remove());
+}
+
+/** The handlers of an element that takes mail for `folder`. */
+export function dropProps(folder: Folder): object {
+  const isLabel = ({ ctrlKey, altKey }: DragEvent): boolean => ctrlKey || altKey;
+  const mark = ({ currentTarget }: DragEvent, on: boolean): void =>
+    void (currentTarget as Element).toggleAttribute('data-drop', on);
+  const onDragOver = (event: DragEvent): void => {
+    if (dragged === null || !event.dataTransfer!.types.includes('application/x-ringpost-mail')) return;
+    if (!folder.myRights.mayAddItems || folder.role === 'drafts') return;
+    event.preventDefault();
+    event.dataTransfer!.dropEffect = isLabel(event) ? 'copy' : 'move';
+    mark(event, true);
+  };
+  const onDrop = (event: DragEvent): void => {
+    event.preventDefault();
+    mark(event, false);
+    if (dragged !== null)
+      void act(dragged, isLabel(event) ? { kind: 'label', folder, on: true } : { kind: 'move', folder });
+    dragged = null;
+  };
+  return { onDragEnter: onDragOver, onDragOver, onDragLeave: (event: DragEvent) => mark(event, false), onDrop };
+}

@@ -1,0 +1,75 @@
+/** Entry point of the webmail. */
+import { type ComponentChildren, h } from 'preact';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import { navigate } from '../common/router.ts';
+import { ErrorNotice } from '../common/states.ts';
+import { asError, useLoad } from '../common/use-load.ts';
+import { startApp } from '../sign-in/gate.ts';
+import { Panel } from '../sign-in/sign-in-page.ts';
+import { preferences, startPreferences } from './account/preferences.ts';
+import { App } from './app.ts';
+import { attempt } from './controls.ts';
+import { listFor } from './data/list.ts';
+import { followChanges } from './data/push.ts';
+import { store } from './data/store.ts';
+import { startDrafts } from './drafts/start.ts';
+import { startInstall } from './install/start.ts';
+import { words } from './words.ts';
+import { compose } from './write/open.ts';
+
+/** The id of every account's inbox. */
+const inboxId = 'F1';
+let isStarted = false;
+
+/** Runs again after each sign-in. The gate loads the page again for another user. */
+async function start(): Promise<void> {
+  await store.loadSession();
+  if (isStarted) return await store.refresh(store.accounts.map(({ id }) => id));
+  startPreferences();
+  const accountId = store.ownId;
+  // The first page is read beside the folders, which saves a round trip.
+  if (/^\/mail(?:\/inbox.*|\/)?$/.test(location.pathname) && location.search === '')
+    listFor({ accountId, folderId: inboxId, search: '', isFlat: preferences().isFlat }).open();
+  // A link to a shared folder needs the folders of all accounts.
+  const isShared = /^\/mail\/F\d+-/.test(location.pathname);
+  await store.loadFolders(
+    store.accounts.map(({ id }) => id),
+    isShared,
+  );
+  isStarted = true;
+  void startDrafts();
+  void startInstall();
+}
+
+function openMailto(): void {
+  if (location.pathname !== '/mail/compose') return;
+  const url = new URLSearchParams(location.search).get('mailto');
+  navigate('/mail/inbox', { replace: true });
+  void attempt(() => compose(url === null ? { kind: 'new' } : { kind: 'mailto', url }));
+}
+
+function Mail(): ComponentChildren {
+  const [outcome, setOutcome] = useState<Error | 'ready' | null>(null);
+  const begin = (): void =>
+    void start().then(
+      () => setOutcome('ready'),
+      (error: unknown) => setOutcome(asError(error)),
+    );
+  useLayoutEffect(begin, []);
+  useEffect(() => {
+    if (outcome !== 'ready') return undefined;
+    openMailto();
+    return followChanges();
+  }, [outcome]);
+  if (outcome === 'ready') return h(App, null);
+  if (outcome === null)
+    return h('div', { class: 'mail is-starting', 'aria-busy': true }, h('span', { class: 'spinner' }));
+  return h(Panel, { title: words.app.unavailable }, h(ErrorNotice, { error: outcome, retry: begin }));
+}
+
+function PasswordChange(): ComponentChildren {
+  const { value, error, reload } = useLoad(() => import('../account/password-form.ts'), []);
+  return value ? h(value.RequiredPasswordChange, null) : h(ErrorNotice, { error, retry: reload });
+}
+
+startApp('account', ({ state }) => h(state.mustChangePassword ? PasswordChange : Mail, null), { isWebmail: true });

@@ -1,0 +1,97 @@
+/** The side of the page: the button for a new message, the folders and the user's menu. On a narrow screen it is a drawer. */
+import { h, type VNode } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { confirmed } from '../common/dialog.ts';
+import { useLocation } from '../common/router.ts';
+import { Brand } from '../common/shell.ts';
+import { useSession } from '../sign-in/session.ts';
+import { attempt, Avatar, IconButton, Menu } from './controls.ts';
+import { useStore } from './data/store.ts';
+import { flushDrafts } from './drafts/start.ts';
+import { onOpenDrawer } from './folders/drawer.ts';
+import { FolderTree } from './folders/tree.ts';
+import { MailIcon } from './icons.ts';
+import { notificationState, toggleNotifications } from './install/notifications.ts';
+import { go } from './routes.ts';
+import { words } from './words.ts';
+import { compose } from './write/open.ts';
+
+export const showKeyHelp = async (): Promise<void> => await (await import('./key-help.ts')).showKeyHelp();
+
+export function Sidebar(): VNode<any> {
+  const [isDrawer, setDrawer] = useState(false);
+  const { href } = useLocation();
+  useEffect(() => onOpenDrawer(() => setDrawer(true)), []);
+  useEffect(() => setDrawer(false), [href]);
+  const close = (): void => setDrawer(false);
+  return h('div', { class: 'side' }, isDrawer ? h(Drawer, { close }) : h('header', null, h(Contents, null)));
+}
+
+function Drawer({ close }: { readonly close: () => void }): VNode<any> {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  // A click on the backdrop has the dialog as its target.
+  const onClick = ({ target }: MouseEvent): void => {
+    if (target === dialog.current || (target as Element).closest('a, .new-message')) dialog.current?.close();
+  };
+  return h(
+    'dialog',
+    { ref: dialog, class: 'drawer', 'aria-label': words.app.folders.title, onClose: close, onClick },
+    h('div', null, h(Contents, { close: () => dialog.current?.close() })),
+  );
+}
+
+function Contents({ close }: { readonly close?: () => void }): VNode<any>[] {
+  const onClick = (): Promise<void> => attempt(() => compose({ kind: 'new' }));
+  return [
+    h(
+      'div',
+      { class: 'side-top' },
+      h(Brand, null),
+      close && h(IconButton, { icon: 'close', label: words.app.folders.close, onClick: close }),
+    ),
+    h(
+      'button',
+      { type: 'button', class: 'button primary new-message', onClick },
+      h(MailIcon, { name: 'compose' }),
+      words.app.compose,
+    ),
+    h(FolderTree, null),
+    h(UserMenu, null),
+  ];
+}
+
+function UserMenu(): VNode<any> {
+  const { username, identities } = useStore();
+  const session = useSession();
+  const [, setNotifications] = useState('');
+  const name = identities.find(({ email }) => email === username)?.name || null;
+  const signOut = async (): Promise<void> => {
+    const isSaved = await flushDrafts();
+    if (isSaved || (await confirmed({ ...words.app.unsavedQuestion, isDanger: true }))) await session.signOut();
+  };
+  const notifications = notificationState();
+  const items = [
+    { icon: 'settings', label: words.app.settings, run: () => location.assign('/account/webmail') },
+    notifications !== 'unsupported' && {
+      icon: 'bell',
+      label: notifications === 'on' ? words.app.notificationsOff : words.app.notificationsOn,
+      run: async () => {
+        const state = await toggleNotifications();
+        setNotifications(state);
+        if (state === 'blocked') throw new Error(words.app.notificationsBlocked);
+      },
+    },
+    { icon: 'restore', label: words.app.deleted, run: () => go({ view: 'deleted' }) },
+    { icon: 'keyboard', label: words.app.keys.title, run: showKeyHelp },
+    '-',
+    { icon: 'signOut', label: words.app.signOut, run: signOut },
+  ] as const;
+  return h(
+    Menu,
+    { label: words.app.account, class: 'user-menu', items },
+    h(Avatar, { address: { name, email: username } }),
+    h('span', null, name && h('strong', { dir: 'auto' }, name), h('small', null, username)),
+    h(MailIcon, { name: 'more' }),
+  );
+}
