@@ -56,10 +56,12 @@ export interface MenuItem {
   readonly isDanger?: boolean | undefined;
 }
 
+/** `'-'` is a line between groups. */
+export type MenuItems = readonly (MenuItem | '-' | false | null | undefined)[];
+
 interface MenuProps {
   readonly label: string;
-  /** `'-'` is a line between groups. */
-  readonly items: readonly (MenuItem | '-' | false | null | undefined)[];
+  readonly items: MenuItems;
   readonly icon?: MailIconName | undefined;
   /** Replaces the class of an icon button. */
   readonly class?: string | undefined;

@@ -1,11 +1,11 @@
 /** The side of the page: the button for a new message, the folders and the user's menu. On a narrow screen it is a drawer. */
-import { h, type VNode } from 'preact';
+import { type ComponentChildren, h, type VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { confirmed } from '../common/dialog.ts';
 import { useLocation } from '../common/router.ts';
 import { Brand } from '../common/shell.ts';
 import { useSession } from '../sign-in/session.ts';
-import { attempt, Avatar, IconButton, Menu } from './controls.ts';
+import { attempt, Avatar, IconButton, Menu, type MenuItems } from './controls.ts';
 import { useStore } from './data/store.ts';
 import { flushDrafts } from './drafts/start.ts';
 import { onOpenDrawer } from './folders/drawer.ts';
@@ -41,7 +41,7 @@ function Drawer({ close }: { readonly close: () => void }): VNode<any> {
   );
 }
 
-function Contents({ close }: { readonly close?: () => void }): VNode<any>[] {
+function Contents({ close }: { readonly close?: () => void }): ComponentChildren {
   const onClick = (): Promise<void> => attempt(() => compose({ kind: 'new' }));
   return [
     h(
@@ -71,7 +71,7 @@ function UserMenu(): VNode<any> {
     if (isSaved || (await confirmed({ ...words.app.unsavedQuestion, isDanger: true }))) await session.signOut();
   };
   const notifications = notificationState();
-  const items = [
+  const items: MenuItems = [
     { icon: 'settings', label: words.app.settings, run: () => location.assign('/account/webmail') },
     notifications !== 'unsupported' && {
       icon: 'bell',
@@ -86,7 +86,7 @@ function UserMenu(): VNode<any> {
     { icon: 'keyboard', label: words.app.keys.title, run: showKeyHelp },
     '-',
     { icon: 'signOut', label: words.app.signOut, run: signOut },
-  ] as const;
+  ];
   return h(
     Menu,
     { label: words.app.account, class: 'user-menu', items },

@@ -57,7 +57,7 @@ export function changeOf(action: Action, place: Place, email: Filed): Change | n
   const before = Object.keys(mailboxIds);
   const after = foldersAfter(action, place, before);
   if (after.length === 0) return { id, patch: null };
-  const entries = [
+  const entries: (string | boolean | null)[][] = [
     ...before.filter((each) => !after.includes(each)).map((each) => [`mailboxIds/${each}`, null]),
     ...after.filter((each) => !before.includes(each)).map((each) => [`mailboxIds/${each}`, true]),
   ];

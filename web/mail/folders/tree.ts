@@ -2,7 +2,7 @@
 import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Link } from '../../common/router.ts';
-import { IconButton, Menu } from '../controls.ts';
+import { IconButton, Menu, type MenuItems } from '../controls.ts';
 import { act } from '../data/actions.ts';
 import { listFor } from '../data/list.ts';
 import { type Account, store } from '../data/store.ts';
@@ -160,7 +160,7 @@ function folderMenu(folder: Folder): ComponentChildren {
     await unread().reload();
     await act({ list: unread(), all: true }, { kind: 'read', on: true });
   };
-  const items = [
+  const items: MenuItems = [
     myRights.maySetSeen && { icon: 'read', label: text.markRead, run: markRead },
     myRights.mayCreateChild && {
       icon: 'plus',
@@ -180,7 +180,7 @@ function folderMenu(folder: Folder): ComponentChildren {
         isDanger: true,
         run: async () => (await edit()).removeFolder(folder),
       },
-  ] as const;
+  ];
   const label = text.options(folderName(folder));
   return items.some(Boolean) && h(Menu, { label, class: 'icon-button folder-menu', items });
 }

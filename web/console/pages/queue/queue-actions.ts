@@ -85,7 +85,7 @@ export async function runAction(
 export async function previewAction(action: Action, filter: Filter, reload: () => void): Promise<void> {
   const { entries, next } = await readEntries(filter, bulkMax, undefined, (entry) => applies(action, entry));
   if (entries.length === 0)
-    return toast(`There is nothing to ${wordings[action].verb.toLowerCase()} with this filter.`);
+    return void toast(`There is nothing to ${wordings[action].verb.toLowerCase()} with this filter.`);
   await showDialog((close) => h(Preview, { action, entries, hasMore: next !== null, reload, onClose: () => close() }));
 }
 
