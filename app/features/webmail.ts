@@ -2,12 +2,7 @@
 import type { Feature } from '../feature.ts';
 
 export default {
-  settings: async () => [(await import('../../actors/edge/http/web/webmail-settings.ts')).webmailSettings],
-  async routes({ core }) {
-    const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
-    return routesOnFirstUse(['/mail/*'], async () =>
-      (await import('../../actors/edge/http/web/webmail-app.ts')).webmailApp(core),
-    );
-  },
+  settings: async () => [(await import('../../actors/base/webmail-settings.ts')).webmailSettings],
+  routes: async ({ core }) => (await import('../../actors/edge/http/web/webmail-app.ts')).webmailApp(core),
   lifeCycle: 'The preferences of a user are stored in the mailbox.',
 } satisfies Feature;

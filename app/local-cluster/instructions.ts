@@ -9,7 +9,8 @@ export interface RunningNode extends TrialNode {
 /** A clone is not on the PATH. */
 const program = 'npx ringpost';
 
-export function instructions(nodes: readonly RunningNode[], { status, password, leader }: TrialFacts): string {
+export function instructions(nodes: readonly RunningNode[], facts: TrialFacts): string {
+  const { status, password, leader, webmailUrl } = facts;
   const [first, ...others] = nodes as readonly [RunningNode, ...RunningNode[]];
   const led = nodes.find(({ id }) => id === leader);
   // Killing the first one would take away the node that the commands below ask.
@@ -23,6 +24,9 @@ export function instructions(nodes: readonly RunningNode[], { status, password, 
       ? `Its password is unchanged. To set a new one: ${program} account passwd ${trialAddress} --data ${first.dataDirectory}`
       : `Its password (shown only once): ${password}`,
     '',
+    ...(webmailUrl === null
+      ? []
+      : ['Open its webmail. This link signs in once, within 15 minutes:', `  ${webmailUrl}`]),
     'Send it a message through any node:',
     `  swaks --server 127.0.0.1:${first.smtpPort} --to ${trialAddress}`,
     'Send from it through any node (AUTH, STARTTLS):',

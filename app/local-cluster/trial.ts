@@ -45,6 +45,8 @@ export interface TrialFacts {
   readonly password: string | null;
   /** Who leads the mailbox of `trialAddress`; null: nobody at this moment. */
   readonly leader: string | null;
+  /** A one-time link. Null if none could be created. */
+  readonly webmailUrl: string | null;
 }
 
 export class Trial {
@@ -79,7 +81,10 @@ export class Trial {
     }
     const status = await this.#allCopies(first);
     const { password, mailboxId } = await this.#account(first);
-    return { status, password, leader: await this.#leaderOf(first, mailboxId) };
+    const words = ['sign-in-link', '--account', trialAddress, '--webmail', '--json', ...ofNode(first)];
+    const [leader, link] = await Promise.all([this.#leaderOf(first, mailboxId), run(words, this.#io.clock)]);
+    const webmailUrl = link.status === 0 ? (JSON.parse(link.text) as { readonly url: string }).url : null;
+    return { status, password, leader, webmailUrl };
   }
 
   /** A start that is under way ends with a `TrialError`, and starts nothing more. */

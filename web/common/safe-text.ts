@@ -1,5 +1,6 @@
 /**
- * Shows the control characters and bidirectional overrides in all text of a page as `\u….`, as the command line does.
+ * Disarms the control characters and bidirectional overrides in all text of a page. The console and the account pages show them as
+ * `\u….`, as the command line does. The webmail removes them, because real Hebrew and Arabic mail is full of them.
  *
  * Isolating elements would not be enough, because a name is often part of a sentence. The values of fields stay as they are.
  */
@@ -7,15 +8,27 @@ import { type ComponentChildren, options } from 'preact';
 
 const unsafeCharacters = /(?![\t\r\n])[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu;
 
-function escaped(children: ComponentChildren): ComponentChildren {
-  if (Array.isArray(children)) return children.map(escaped);
-  if (typeof children !== 'string') return children;
-  return children.replace(unsafeCharacters, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`);
-}
+const escaped = (text: string): string =>
+  text.replace(unsafeCharacters, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
-export function escapeAllText(): void {
+/** A character that separates words or lines leaves a space. */
+export const withoutControls = (text: string): string =>
+  text.replace(unsafeCharacters, (found) => (/\s/.test(found) ? ' ' : ''));
+
+function cleanAllText(clean: (text: string) => string, attributes: readonly string[]): void {
+  const cleaned = (children: ComponentChildren): ComponentChildren => {
+    if (Array.isArray(children)) return children.map(cleaned);
+    return typeof children === 'string' ? clean(children) : children;
+  };
   options.vnode = ({ props }) => {
     // The props of a text node are its text.
-    if (typeof props === 'object' && props.children !== undefined) props.children = escaped(props.children);
+    if (typeof props !== 'object') return;
+    if (props.children !== undefined) props.children = cleaned(props.children);
+    const values = props as Record<string, unknown>;
+    for (const name of attributes) if (typeof values[name] === 'string') values[name] = clean(values[name]);
   };
 }
+
+export const escapeAllText = (): void => cleanAllText(escaped, []);
+
+export const removeAllControls = (): void => cleanAllText(withoutControls, ['title', 'aria-label', 'alt', 'download']);

@@ -34,6 +34,9 @@ interface ShellProps {
   readonly banner?: ComponentChildren;
 }
 
+/** True on the account pages of a server whose webmail is on. */
+export const hasWebmail = document.querySelector('meta[name=webmail]') !== null;
+
 export function Brand(): VNode<any> {
   return h('span', { class: 'brand' }, h('img', { src: '/web/logo.svg', alt: '', width: 26, height: 26 }), 'Ringpost');
 }
@@ -71,7 +74,12 @@ export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode
         h(Brand, null),
         h('button', { type: 'button', class: 'button quiet menu', ...toggle }, h(Icon, { name: 'menu' })),
       ),
-      h('nav', { 'aria-label': 'Pages' }, links),
+      h(
+        'nav',
+        { 'aria-label': 'Pages' },
+        hasWebmail && h('a', { href: '/mail' }, h(Icon, { name: 'inbox' }), 'Mail'),
+        links,
+      ),
       h(
         'div',
         { class: 'user' },

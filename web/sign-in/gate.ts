@@ -3,7 +3,8 @@ import { type ComponentType, Fragment, h, render, type VNode } from 'preact';
 import type { Realm, SessionState, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { ApiError, setCredentials } from '../common/api.ts';
 import { Dialog, showDialog } from '../common/dialog.ts';
-import { escapeAllText } from '../common/safe-text.ts';
+import { dropPreloaded, takePreloaded } from '../common/preloaded.ts';
+import { escapeAllText, removeAllControls } from '../common/safe-text.ts';
 import { ErrorNotice } from '../common/states.ts';
 import { Toasts, toastError } from '../common/toast.ts';
 import { asError } from '../common/use-load.ts';
@@ -11,26 +12,56 @@ import { authGet, authPost } from './auth-client.ts';
 import { type Session, SessionContext } from './session.ts';
 import { Panel, SignInPage } from './sign-in-page.ts';
 import { FirstStep, SecondStep } from './steps.ts';
+import { clearAtNextLoad, clearStoredData, finishClearing } from './stored-data.ts';
 
-export function startApp(realm: Realm, app: ComponentType<Session>): void {
-  escapeAllText();
-  const gate = new Gate(realm, app);
+interface Options {
+  /** The app shows mail, and keeps a user's data outside its components. The page then loads again for each user. */
+  readonly isWebmail?: boolean;
+}
+
+/** The errors after which the session may be another one, or none. JMAP has its own. */
+const sessionCodes = new Set([
+  'notSignedIn',
+  'badCsrfToken',
+  'notAuthenticated',
+  'credentialRevoked',
+  'mustChangePassword',
+]);
+
+export function startApp(realm: Realm, app: ComponentType<Session>, { isWebmail = false }: Options = {}): void {
+  if (isWebmail) removeAllControls();
+  else escapeAllText();
+  const gate = new Gate(realm, app, isWebmail);
   // A link that is pasted into an open tab changes only the fragment.
   addEventListener('hashchange', () => location.hash.startsWith('#link=') && void gate.open());
+  // The Back button can restore a page whose user has signed out since.
+  addEventListener('pageshow', ({ persisted }) => persisted && void gate.follow());
   void gate.open();
 }
 
 class Gate {
   readonly #realm: Realm;
   readonly #app: ComponentType<Session>;
+  readonly #isWebmail: boolean;
+  /** Tells the user's other tabs of a sign-in or a sign-out. */
+  readonly #tabs: BroadcastChannel | null;
+  /** The user whose data the webmail holds in memory. */
+  #owner: string | null = null;
+  #isLeaving = false;
   #state: SessionState | null = null;
   /** Why the user sees the sign-in page. */
   #problem: Error | null = null;
   #confirming: Promise<boolean> | null = null;
 
-  constructor(realm: Realm, app: ComponentType<Session>) {
+  constructor(realm: Realm, app: ComponentType<Session>, isWebmail: boolean) {
     this.#realm = realm;
     this.#app = app;
+    this.#isWebmail = isWebmail;
+    this.#tabs = realm === 'account' ? new BroadcastChannel('ringpost-session') : null;
+    this.#tabs?.addEventListener('message', ({ data }: MessageEvent<SessionState['stage']>) => {
+      if (data === 'signedOut' && this.#owner !== null) this.#leave({ clears: true });
+      else void this.follow();
+    });
   }
 
   async open(): Promise<void> {
@@ -39,18 +70,57 @@ class Gate {
     if (token !== null || errorCode !== null) history.replaceState(null, '', location.pathname + location.search);
     let problem = errorCode === null ? null : providerProblem(errorCode);
     if (token !== null) {
+      dropPreloaded();
       try {
-        return this.#show(await authPost(this.#realm, 'link', { token }));
+        return this.#update(await authPost(this.#realm, 'link', { token }));
       } catch (error) {
         problem = asError(error);
       }
     }
     try {
-      this.#show(await authGet(this.#realm, 'session'), problem);
+      const preloaded = await takePreloaded<SessionState>(`/auth/${this.#realm}/session`);
+      const state = preloaded ?? (await authGet(this.#realm, 'session'));
+      if (state.stage !== 'complete') dropPreloaded();
+      await finishClearing(state.stage === 'signedOut');
+      this.#show(state, problem);
       if (problem !== null && this.#state?.stage === 'complete') toastError(problem);
     } catch (error) {
       this.#show(null, asError(error));
     }
+  }
+
+  /** Adopts what another tab has done to the session. If that fails, the next request finds out. */
+  async follow(): Promise<void> {
+    const now = await authGet(this.#realm, 'session').catch(() => null);
+    if (now !== null && this.#confirming === null) this.#show(now);
+  }
+
+  #update(state: SessionState): void {
+    if (state.stage === 'complete') this.#tabs?.postMessage(state.stage);
+    this.#show(state);
+  }
+
+  async #signOut(): Promise<void> {
+    const isComplete = this.#state?.stage === 'complete';
+    const state = await authPost(this.#realm, 'sign-out', {});
+    if (isComplete && this.#tabs !== null) {
+      await clearStoredData();
+      this.#tabs.postMessage(state.stage);
+      if (this.#isWebmail) return this.#leave({ clears: true });
+    }
+    this.#show(state);
+  }
+
+  /** Loads the webmail again, which drops the mail in memory and the search or conversation in the URL. */
+  #leave({ clears }: { readonly clears: boolean }): void {
+    this.#isLeaving = true;
+    setCredentials(null);
+    render(null, document.getElementById('app') as HTMLElement);
+    if (clears) clearAtNextLoad();
+    // The app must not ask whether to stay.
+    addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), { capture: true });
+    history.replaceState(null, '', '/mail');
+    location.reload();
   }
 
   #adopt(state: SessionState | null): void {
@@ -60,6 +130,11 @@ class Gate {
   }
 
   #show(state: SessionState | null, problem: Error | null = null): void {
+    if (this.#isLeaving) return;
+    if (this.#isWebmail && state !== null && state.stage !== 'signedOut') {
+      if (state.stage === 'complete') this.#owner ??= state.name;
+      if (state.name !== (this.#owner ?? state.name)) return this.#leave({ clears: false });
+    }
     this.#adopt(state);
     this.#problem = problem;
     // A dialog that is not part of the app would otherwise stay in front of the sign-in page.
@@ -73,8 +148,8 @@ class Gate {
       const retry = (): void => void this.open();
       return h(Panel, { title: 'Sign-in is unavailable' }, h(ErrorNotice, { error: problem, retry }));
     }
-    const update = (next: SessionState): void => this.#show(next);
-    const signOut = async (): Promise<void> => update(await authPost(realm, 'sign-out', {}));
+    const update = (next: SessionState): void => this.#update(next);
+    const signOut = (): Promise<void> => this.#signOut();
     if (state.stage !== 'complete') return h(SignInPage, { realm, state, problem, update, signOut });
     const session: Session = { realm, state, update, signOut };
     return h(SessionContext.Provider, { value: session }, h(this.#app, { ...session, key: state.name }));
@@ -90,7 +165,7 @@ class Gate {
       }
       return (this.#confirming ??= this.#confirm(before).finally(() => (this.#confirming = null)));
     }
-    if (this.#confirming !== null || (code !== 'notSignedIn' && code !== 'badCsrfToken')) return false;
+    if (this.#confirming !== null || !sessionCodes.has(code)) return false;
     // Another tab may have replaced the session.
     const now = await authGet(this.#realm, 'session');
     this.#show(now, now.stage === 'signedOut' ? new Error('Your session has ended. Sign in again.') : null);
@@ -115,7 +190,7 @@ class Gate {
     this.#adopt(first);
     const isPartial = first.stage === 'secondFactor';
     const last = isPartial ? await step((update) => h(SecondStep, { realm, state: first, update })) : first;
-    this.#show(last ?? first);
+    this.#update(last ?? first);
     return last?.stage === 'complete' && last.name === name;
   }
 }

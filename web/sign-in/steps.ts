@@ -26,7 +26,10 @@ export function FirstStep({ realm, name: knownName, oidcLabel, update }: FirstSt
   const other = useAction();
   const submit = async (): Promise<void> => update(await authPost(realm, 'password', { name: name.trim(), password }));
   const passkey = (): void => other.run(async () => update(await signInWithPasskey(realm)));
-  const provider = (): void => other.run(async () => location.assign((await authPost(realm, 'oidc', {})).url));
+  const provider = (): void =>
+    other.run(async () => {
+      location.assign((await authPost(realm, 'oidc', { returnTo: location.pathname + location.search })).url);
+    });
   const isKnown = knownName !== undefined;
   return h(
     'div',

@@ -7,7 +7,7 @@
  * A request with the header `x-background: 1`, such as a poll, does not keep an idle session alive.
  */
 
-/** Operators use `/console`, and accounts use `/account`. Each realm has its own cookie. */
+/** Operators use `/console`, and accounts use `/account` and `/mail`. Each realm has its own cookie. */
 export type Realm = 'operator' | 'account';
 
 /** `secondFactor`: a code or a passkey must follow. `enrol`: an operator must first add a second factor. */
@@ -88,13 +88,16 @@ export interface AuthPosts {
   password: { body: { name: string; password: string }; answer: SignedIn };
   /** A TOTP code or a recovery code. */
   code: { body: { code: string }; answer: SignedIn };
-  /** The token of a one-time link, `/console#link=TOKEN` or `/account#link=TOKEN`. */
+  /** The token of a one-time link, such as `/console#link=TOKEN`. */
   link: { body: { token: string }; answer: SignedIn };
   /** In the stage `secondFactor` a passkey completes the sign-in. Otherwise it signs in by itself, without a name. */
   'passkey/options': { body: Empty; answer: { options: object } };
   passkey: { body: { credential: object }; answer: SignedIn };
-  /** The page navigates to `url`. The browser returns to `/console` or `/account`, after a failure with `#error=CODE`. */
-  oidc: { body: Empty; answer: { url: string } };
+  /**
+   * The page navigates to `url`. The browser returns to `/console` or `/account`, after a failure with `#error=CODE`.
+   * For an account, `returnTo` may name another path below `/mail` or `/account`.
+   */
+  oidc: { body: { returnTo?: string }; answer: { url: string } };
   'sign-out': { body: Empty; answer: SignedOut };
   /** `uri` is for the QR code. Nothing changes until `totp/confirm`. */
   'totp/begin': { body: Empty; answer: { secret: string; uri: string } };

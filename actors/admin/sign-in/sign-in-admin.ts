@@ -44,14 +44,16 @@ export const signInLink = adminRow({
     .strictObject({
       name: z.string().optional(),
       address: z.string().optional(),
+      webmail: z.boolean().optional(),
       expiresInMs: z
         .int()
         .min(1_000)
         .max(linkMsMax)
         .default(15 * 60_000),
     })
-    .refine(({ name, address }) => name === undefined || address === undefined, 'give a name or an address, not both'),
-  async run(context, { name = builtInUser.name, address, expiresInMs }) {
+    .refine(({ name, address }) => name === undefined || address === undefined, 'give a name or an address, not both')
+    .refine(({ address, webmail }) => webmail !== true || address !== undefined, 'the webmail needs an address'),
+  async run(context, { name = builtInUser.name, address, webmail, expiresInMs }) {
     const subject =
       address === undefined ? await operatorSubject(context, name) : await accountSubject(context, address);
     const user = await userOf(context, subject);
@@ -62,7 +64,7 @@ export const signInLink = adminRow({
     const link = { kind: 'addLink', linkHash: hashSecret(token), stamp: user.stamp, lifetimeMs: expiresInMs } as const;
     const { expiresMs } = await ask(context, signInOf(subject), link);
     // Browsers do not send the fragment, so the token reaches no access log and no link scanner uses it up.
-    const path = `${pageOf(subject.realm)}#link=${token}`;
+    const path = `${webmail === true ? '/mail' : pageOf(subject.realm)}#link=${token}`;
     const origin = await linkOrigin(context, subject);
     return { name: user.name, path, url: origin + path, expiresAtMs: expiresMs };
   },

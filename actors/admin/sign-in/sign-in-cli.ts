@@ -45,6 +45,7 @@ const link: CliRow = {
     'and --account it opens the console as the built-in administrator "local".',
   options: [
     ...userOptions,
+    { flags: '--webmail', summary: 'open the webmail of the account, and not its settings' },
     { flags: '--expires <duration>', summary: 'lifetime, at most 24h (default: 15m)' },
     { flags: '--origin <url>', summary: 'address in the link, e.g. https://mx1.example.org' },
   ],
@@ -58,7 +59,10 @@ const link: CliRow = {
     const origin = input.option('origin');
     if (origin !== null && !/^https?:$/.test(URL.parse(origin)?.protocol ?? ''))
       throw wrongUsage(`--origin must be a URL such as https://mx1.example.org, not "${origin}".`);
-    const made = await cli.node.call(signInLink, { ...namedUser(input, { name: 'local' }), expiresInMs });
+    const user = namedUser(input, { name: 'local' });
+    const page = input.flag('webmail') ? { webmail: true } : {};
+    if ('webmail' in page && 'name' in user) throw wrongUsage('--webmail needs --account ADDRESS.');
+    const made = await cli.node.call(signInLink, { ...user, ...page, expiresInMs });
     await cli.print(
       origin === null ? made : { ...made, url: new URL(made.path, origin).href },
       ({ url, name, expiresAtMs }) => `${url}\nSigns in once as ${name}. Expires: ${formatTime(expiresAtMs)}`,

@@ -1,5 +1,6 @@
 /** Runs admin steps on the core thread. Only `quickstart` and `setup` load this file and its cryptography. */
 import { localCaller } from '../access/caller.ts';
+import { shellQuoted } from '../../../runtime/cli/advice.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { minuteMs } from '../../../runtime/base/durations.ts';
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
@@ -12,6 +13,10 @@ import { makeKeyPair } from '../../directory/dkim/key-pair.ts';
 import { isOpenToMail, type MailConfig } from '../../base/config/config.ts';
 import { type HttpListener, webOriginOf } from '../../base/config/http-listener.ts';
 import { dataOption, type QuickstartOptions, quickstart } from '../quickstart.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
+import { webmailOffBy } from '../../base/webmail-settings.ts';
+import { audited } from '../../operations/audit/record.ts';
+import { query } from '../directory.ts';
 import { signInLink } from '../sign-in/sign-in-admin.ts';
 import type { AdminContext, Catalogues } from '../admin-context.ts';
 
@@ -24,7 +29,7 @@ export async function createFirstAccount(
 ): Promise<string> {
   const { data, smtp, imap, imaps, http } = config;
   const context = localContext(core, config, 'quickstart', catalogues);
-  const { text } = await quickstart(context, {
+  const { address, text } = await quickstart(context, {
     ...options,
     smtp: smtp.listen[0] ?? { host: '127.0.0.1', port: 25 },
     imap: imap.listen[0] ?? imaps.listen[0] ?? null,
@@ -34,17 +39,28 @@ export async function createFirstAccount(
   const webOrigin = webOriginOf(http.listen as readonly HttpListener[], config.hostname);
   if (webOrigin === '') return text;
   const command = `${options.program} sign-in-link${dataOption(data)}`;
-  return `${text}\n\n${await consoleLines({ ...context, webOrigin }, command)}`;
+  const forWebmail = `${options.program} sign-in-link --account ${shellQuoted(address)} --webmail${dataOption(data)}`;
+  const settings = await query(context, clusterSettings, { kind: 'all' });
+  const hasWebmail = webmailOffBy((key) => settings[key]?.value ?? '') === null;
+  const linking = { ...context, webOrigin };
+  return [
+    text,
+    ...(hasWebmail ? [await linkLines(linking, 'the webmail', { address, webmail: true }, forWebmail)] : []),
+    await linkLines(linking, 'the web console', {}, command),
+  ].join('\n\n');
 }
 
 /** The node starts without a link if none can be stored, as on a full disk or during a rolling upgrade. */
-async function consoleLines(context: AdminContext, command: string): Promise<string> {
+async function linkLines(context: AdminContext, page: string, user: object, command: string): Promise<string> {
+  const args = { ...user, expiresInMs: 15 * minuteMs };
   try {
-    const { url } = await signInLink.handle(context, { expiresInMs: 15 * minuteMs }, new Uint8Array(0));
-    return `Open the web console. This link signs in once, within 15 minutes:\n  ${url}\nFor a new link, run: ${command}`;
+    const { url } = await audited(context, { actor: localCaller, action: signInLink.name, args }, () =>
+      signInLink.handle(context, args, new Uint8Array(0)),
+    );
+    return `Open ${page}. This link signs in once, within 15 minutes:\n  ${url}\nFor a new link, run: ${command}`;
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
-    return `Cannot create a link to the web console: ${problemOf(error.data)}\nTo try again, run: ${command}`;
+    return `Cannot create a link to ${page}: ${problemOf(error.data)}\nTo try again, run: ${command}`;
   }
 }
 

@@ -65,14 +65,19 @@ void test('it waits for all nodes, all leaders and all copies', () => {
 });
 
 void test('it says how to send, where the leaders are, and which process to kill: one that the commands do not ask', () => {
-  const text = instructions(running, { status: status(), password: 'aaaaa-bbbbb', leader: 'n3' });
+  const text = instructions(running, {
+    status: status(),
+    password: 'aaaaa-bbbbb',
+    leader: 'n3',
+    webmailUrl: 'http://localhost:8081/mail#link=x',
+  });
   assert.match(text, /^The mailbox of you@localhost\.localdomain is led by n3\.$/m);
   assert.match(text, /shown only once\): aaaaa-bbbbb/);
   assert.match(text, /swaks --server 127\.0\.0\.1:2525 --to you@localhost\.localdomain/);
   assert.match(text, /kill n3, which leads that mailbox[^]*kill -9 102\n[^]*start --data data\/n3$/m);
   assert.match(text, /mailbox list you@localhost\.localdomain --data data\/n2/);
   assert.match(text, /n2 {2}process 101 {2}SMTP 2526 .* leads 85/);
-  const again = instructions(running, { status: status(), password: null, leader: 'n1' });
+  const again = instructions(running, { status: status(), password: null, leader: 'n1', webmailUrl: null });
   assert.match(again, /account passwd/);
   assert.match(again, /kill n2, then send[^]*kill -9 101/);
 });

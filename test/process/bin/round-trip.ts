@@ -76,6 +76,7 @@ export async function assertRoundTrip(installed: Installed, whileRunning?: () =>
   const { code, out, errors } = await ended;
   if (installed.cannotHandleSignals !== true) assert.equal(code, 0, errors);
   assert.match(out, new RegExp(`http://localhost:${ports.http}/console#link=\\S+`));
+  assert.match(out, new RegExp(`http://localhost:${ports.http}/mail#link=\\S+`));
   assert.doesNotMatch(errors, /Warning/);
 }
 

@@ -7,16 +7,22 @@
 import assert from 'node:assert/strict';
 import { stripTypeScriptTypes } from 'node:module';
 
-const references = /(?:(?:src|href)=|\bfrom ?|\bimport\(\s*)['"]([./][\w./-]+)['"]/g;
+const references = /(?:(?:src|href)=|\bfrom ?|\bimport\(\s*)['"]([./](?!auth\/)[\w./-]+)['"]/g;
 const bareImport = /^import [^;]*?from ?['"][^./]/m;
 
 /** Returns the paths that were fetched. Fails if one is missing, or is not plain JavaScript that a browser can resolve. */
 export async function assertWebFiles(get: (path: string) => Response | Promise<Response>): Promise<string[]> {
-  const paths = new Set(['/console', '/account']);
+  const paths = new Set(['/console', '/account', '/mail', '/mail/service-worker.js']);
   for (const path of paths) {
     const response = await get(path);
     assert.equal(response.status, 200, path);
     const text = await response.text();
+    if (/\/mail(?:-rest)?\.js$/.test(path)) {
+      // The modules of the webmail are joined, and only the first script refers to another.
+      for (const [rest] of text.matchAll(/\/web\/\w+\/mail-rest\.js/g)) paths.add(rest);
+      assert.match(text, path.endsWith('rest.js') ? /^"lib\/squire-rte":/m : /^"mail\/main":/m);
+      continue;
+    }
     if (path.endsWith('.js') && !path.startsWith('/web/lib/')) {
       assert.ok(stripTypeScriptTypes(text) === text, `${path} still has types`);
       assert.doesNotMatch(text, bareImport, path);

@@ -1,7 +1,142 @@
-/** Notifications of new mail. */
+/**
+ * Notifies of new mail in the inbox while the webmail is open but not in front.
+ *
+ * The tabs agree through two locks: one tab holds the right to notify, and the tab that has the focus holds the other.
+ */
+import { withoutControls } from '../../common/safe-text.ts';
+import { jmap, ref } from '../data/jmap.ts';
+import { store } from '../data/store.ts';
+import type { Email } from '../data/types.ts';
+import { nameOf } from '../format.ts';
+import { hrefOf } from '../routes.ts';
+import { install as words } from '../words/install.ts';
+
 export type NotificationState = 'on' | 'off' | 'blocked' | 'unsupported';
 
-export const notificationState = (): NotificationState => 'off';
+const [notifierLock, frontLock] = ['ringpost-notifier', 'ringpost-front'];
+/** More messages at once share one notification. */
+const singleMax = 3;
+const changesMax = 200;
 
-/** Call it from a click. Returns the new state. */
-export const toggleNotifications = async (): Promise<NotificationState> => notificationState();
+const storageKey = (): string => `ringpost-notifications ${store.ownId}`;
+/** Counts only in a browser that refuses storage. */
+let isWantedHere = false;
+
+function isWanted(): boolean {
+  try {
+    return localStorage.getItem(storageKey()) === 'on';
+  } catch {
+    return isWantedHere;
+  }
+}
+
+export function notificationState(): NotificationState {
+  if (!('Notification' in globalThis && 'serviceWorker' in navigator)) return 'unsupported';
+  if (Notification.permission === 'denied') return 'blocked';
+  return Notification.permission === 'granted' && isWanted() ? 'on' : 'off';
+}
+
+/** Call it from a click, because the browser may ask for permission. Returns the new state. */
+export async function toggleNotifications(): Promise<NotificationState> {
+  isWantedHere = notificationState() === 'off' && (await Notification.requestPermission()) === 'granted';
+  try {
+    localStorage.setItem(storageKey(), isWantedHere ? 'on' : 'off');
+  } catch {
+    // The choice then lasts as long as this tab.
+  }
+  holdLocks();
+  store.changed();
+  return notificationState();
+}
+
+export function startNotifications(): void {
+  for (const name of ['focus', 'blur', 'storage']) addEventListener(name, holdLocks);
+  document.addEventListener('visibilitychange', holdLocks);
+  // While a message's frame has the focus, the window hears nothing of leaving and returning.
+  store.onChange(holdLocks);
+  holdLocks();
+}
+
+const held = new Map<string, AbortController>();
+
+function holdLocks(): void {
+  const isOn = notificationState() === 'on';
+  hold(frontLock, isOn && !document.hidden && document.hasFocus(), () => void closeNotifications());
+  hold(notifierLock, isOn, watchInbox);
+}
+
+/** Waits for a lock and keeps it, or gives it up. The signal of `start` is aborted then. */
+function hold(name: string, isNeeded: boolean, start: (signal: AbortSignal) => void): void {
+  if (!isNeeded) {
+    held.get(name)?.abort();
+    held.delete(name);
+  } else if (!held.has(name)) {
+    const { signal } = held.set(name, new AbortController()).get(name)!;
+    const keep = async (): Promise<void> => {
+      if (signal.aborted) return;
+      start(signal);
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    };
+    navigator.locks.request(name, { signal }, keep).catch(() => undefined);
+  }
+}
+
+async function closeNotifications(): Promise<void> {
+  for (const notification of await (await navigator.serviceWorker.ready).getNotifications()) notification.close();
+}
+
+function watchInbox(signal: AbortSignal): void {
+  const accountId = store.ownId;
+  let state: string | null = null;
+  let turn = Promise.resolve();
+  let isWaiting = false;
+  const currentState = async (): Promise<string> => (await jmap([['Email/get', { accountId, ids: [] }]]))[0].state;
+  // An email that is moved keeps its id, so it is never among the created ones.
+  const check = async (): Promise<void> => {
+    isWaiting = false;
+    if (state === null) return void (state = await currentState());
+    const properties = ['threadId', 'mailboxIds', 'keywords', 'from', 'subject'];
+    const [changes, { list }] = await jmap([
+      ['Email/changes', { accountId, sinceState: state, maxChanges: changesMax }],
+      ['Email/get', { accountId, '#ids': ref(0, 'Email/changes', '/created'), properties }],
+    ]);
+    state = changes.hasMoreChanges ? await currentState() : changes.newState;
+    if (!signal.aborted) await notify(list);
+  };
+  const checkInTurn = (): void => {
+    if (isWaiting) return;
+    isWaiting = true;
+    turn = turn.then(check).catch(({ code }: { readonly code?: string }) => {
+      if (code !== 'cannotCalculateChanges') return;
+      state = null;
+      checkInTurn();
+    });
+  };
+  const stop = store.onChange(
+    (changedId, types) => changedId === accountId && types.includes('Email') && checkInTurn(),
+  );
+  signal.addEventListener('abort', stop);
+  checkInTurn();
+}
+
+async function notify(created: readonly Email[]): Promise<void> {
+  const folder = store.folderWithRole(store.ownId, 'inbox');
+  if (folder === undefined) return;
+  const emails = created.filter(
+    ({ mailboxIds, keywords }) => mailboxIds[folder.id] && !keywords.$seen && !keywords.$draft && !keywords.$junk,
+  );
+  if (emails.length === 0) return;
+  const worker = await navigator.serviceWorker.ready;
+  if ((await navigator.locks.query()).held?.some(({ name }) => name === frontLock)) return;
+  const show = (title: string, body: string, email?: Email): Promise<void> =>
+    worker.showNotification(withoutControls(title).slice(0, 100), {
+      body: withoutControls(body).slice(0, 200),
+      tag: email?.id ?? 'many',
+      icon: '/web/mail/install/icon-192.png',
+      data: hrefOf({ folder, threadId: email?.threadId ?? null, emailId: email?.id ?? null }),
+    });
+  const senderOf = ({ from }: Email): string => (from?.[0] ? nameOf(from[0]) : words.unknownSender);
+  if (emails.length > singleMax)
+    return await show(words.newMessages(emails.length), [...new Set(emails.map(senderOf))].join(', '));
+  for (const email of emails) await show(senderOf(email), email.subject || words.noSubject, email);
+}

@@ -1,2 +1,42 @@
-/** Makes the webmail an installable app. */
-export function startInstall(): void {}
+/** Makes the webmail an installed app: the service worker, the badge on its icon, and `mailto:` links. */
+import { navigate } from '../../common/router.ts';
+import { store } from '../data/store.ts';
+import { startNotifications } from './notifications.ts';
+
+interface TrustedTypes {
+  createPolicy(name: string, rules: { createScriptURL(): string }): { createScriptURL(url: string): string };
+}
+
+let isStarted = false;
+
+/** Call it once the store has the user's folders. Further calls do nothing. */
+export function startInstall(): void {
+  if (isStarted) return;
+  isStarted = true;
+  followUnread();
+  // A private window may have no service workers. The webmail works without one.
+  if (!('serviceWorker' in navigator)) return;
+  const rules = { createScriptURL: () => '/mail/service-worker.js' };
+  const policy = (globalThis as { trustedTypes?: TrustedTypes }).trustedTypes?.createPolicy('service-worker', rules);
+  navigator.serviceWorker.register((policy ?? rules).createScriptURL(''), { scope: '/mail' }).catch(() => undefined);
+  navigator.serviceWorker.addEventListener('message', ({ data }) => navigate((data as { open: string }).open));
+  navigator.serviceWorker.startMessages();
+  startNotifications();
+}
+
+function followUnread(): void {
+  let shown: number | undefined;
+  const show = (): void => {
+    const unread = store.folderWithRole(store.ownId, 'inbox')?.unreadEmails;
+    if (unread === undefined || unread === shown) return;
+    shown = unread;
+    navigator.setAppBadge?.(unread).catch(() => undefined);
+  };
+  store.subscribe(show);
+  show();
+}
+
+export const canRegisterMailto = 'registerProtocolHandler' in navigator;
+
+/** The browser asks the user whether `mailto:` links should open here. */
+export const registerMailto = (): void => navigator.registerProtocolHandler('mailto', '/mail/compose?mailto=%s');

@@ -25,7 +25,7 @@ const posts: PostRoutes = {
   ...signInRoutes,
   ...sessionPosts,
   ...factorPosts,
-  oidc: async (request) => await (await import('./oidc-routes.ts')).beginOidc(request),
+  oidc: async (request, body) => await (await import('./oidc-routes.ts')).beginOidc(request, body.returnTo),
 };
 
 export function authApp(context: AuthContext): Hono<HttpEnv> {
@@ -57,9 +57,9 @@ export function authApp(context: AuthContext): Hono<HttpEnv> {
     }
   }
   app.get('/auth/oidc/callback', async (c) => {
-    const [realm, secret, origin] = readCookie(c, 'oidc').split(' ');
+    const [realm, secret, origin, returnTo] = readCookie(c, 'oidc').split(' ');
     const request = await admit(c, realm === 'operator' ? 'operator' : 'account', origin);
-    return await (await import('./oidc-routes.ts')).finishOidc(request, secret);
+    return await (await import('./oidc-routes.ts')).finishOidc(request, secret, returnTo);
   });
   return app;
 }

@@ -16,7 +16,19 @@ import { hasOidc, startSession } from './session-state.ts';
 
 const callbackUri = (origin: string): string => `${origin}/auth/oidc/callback`;
 
-export async function beginOidc(request: AuthRequest): Promise<{ url: string }> {
+/** A cookie holds 4,096 bytes. */
+const returnBytesMax = 3_000;
+
+/** Returns the path to which the browser returns. A user may ask for one of the webmail or of the account pages, and no other. */
+function returnPath({ realm }: AuthRequest, asked: unknown): string {
+  const url = realm === 'account' && typeof asked === 'string' ? URL.parse(`http://own${asked}`) : null;
+  const page = url?.host === 'own' ? /^\/(?:mail|account)(?=\/|$)/.exec(url.pathname)?.[0] : undefined;
+  if (url === null || page === undefined) return pageOf(realm);
+  const path = url.pathname + url.search;
+  return encodeURIComponent(path).length <= returnBytesMax ? path : page;
+}
+
+export async function beginOidc(request: AuthRequest, returnTo: unknown): Promise<{ url: string }> {
   const { c, core, clock, realm, origin } = request;
   if (!hasOidc(request)) throw oidcOff();
   const provider = await providerOf(core, clock, await readOidcSettings(core)).catch((error: unknown) => {
@@ -26,13 +38,14 @@ export async function beginOidc(request: AuthRequest): Promise<{ url: string }> 
   const flow = { secret: randomText(request.random, 52), redirectUri: callbackUri(origin) };
   // A user who is signed in comes here to confirm a sensitive change.
   const mustLogIn = (await findSession(c, request, realm))?.session.stage === 'complete';
-  writeCookie(c, 'oidc', `${realm} ${flow.secret} ${origin}`);
+  writeCookie(c, 'oidc', `${realm} ${flow.secret} ${origin} ${returnPath(request, returnTo)}`);
   return { url: authorizationUrl(provider, flow, request.setting('oidc.scopes'), mustLogIn) };
 }
 
-/** @param secret from the cookie that `beginOidc` set */
-export async function finishOidc(request: AuthRequest, secret: string | undefined): Promise<Response> {
+/** `secret` and `returnTo` come from the cookie that `beginOidc` set. */
+export async function finishOidc(request: AuthRequest, secret?: string, returnTo?: string): Promise<Response> {
   const { c, core, clock, realm } = request;
+  const path = returnPath(request, returnTo);
   writeCookie(c, 'oidc', null);
   try {
     if (!hasOidc(request)) throw oidcOff();
@@ -45,13 +58,13 @@ export async function finishOidc(request: AuthRequest, secret: string | undefine
     await startSession(request, user, (session) =>
       core.ask(signInOf(user.subject), { ...open, session }, signInOptions),
     );
-    return c.redirect(pageOf(realm), 303);
+    return c.redirect(path, 303);
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     logFailure(request, error);
     if (!error.transient)
       request.logins.record({ clientAddress: c.env.client.address, login: '' }, { kind: 'refused' });
-    return c.redirect(`${pageOf(realm)}#error=${error.code}`, 303);
+    return c.redirect(`${path}#error=${error.code}`, 303);
   }
 }
 

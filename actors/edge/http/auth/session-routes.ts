@@ -32,6 +32,8 @@ export const sessionPosts = {
       await core.ask(signInOf(current.user.subject), { kind: 'revoke', id: current.session.id }, signInOptions);
       if (current.session.stage === 'complete') await recordAudit(request, actOf(request, current, 'sign-out'), 'ok');
     }
+    // The webmail stores drafts. A user who abandons the second step of a sign-in must not lose them.
+    if (realm === 'account' && current?.session.stage === 'complete') c.header('clear-site-data', '"storage"');
     writeCookie(c, realm, null);
     return signedOut(request);
   },

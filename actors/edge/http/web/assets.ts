@@ -14,7 +14,8 @@ import { brotliCompress, constants, gzip } from 'node:zlib';
 
 export interface Asset {
   readonly contentType: string;
-  readonly etag: string;
+  /** A hash of the content. */
+  readonly version: string;
   readonly bodies: Readonly<Record<'br' | 'gzip' | 'identity', Uint8Array<ArrayBuffer>>>;
 }
 
@@ -34,10 +35,13 @@ const contentTypes = {
   js: 'text/javascript; charset=utf-8',
   css: 'text/css; charset=utf-8',
   svg: 'image/svg+xml',
+  png: 'image/png',
 } as const;
 
+type Extension = keyof typeof contentTypes;
+
 /** No dots or escapes in a segment, so that a path cannot leave web/. */
-const assetPath = /^((?:[a-z0-9-]{1,64}\/){0,5}[a-z0-9-]{1,64})\.(js|css|svg)$/;
+const assetPath = /^((?:[a-z0-9-]{1,64}\/){0,5}[a-z0-9-]{1,64})\.(js|css|svg|png)$/;
 
 /** Holds only files that exist, so requests cannot make it grow. */
 const cache = new Map<string, Promise<Asset | null>>();
@@ -57,36 +61,41 @@ export async function assetAt(path: string): Promise<Asset | null> {
 async function load(path: string): Promise<Asset | null> {
   const [, name, extension] = assetPath.exec(path) ?? [];
   if (name === undefined) return null;
-  const text = await (extension === 'js'
-    ? script(name)
-    : path === 'styles.css'
-      ? styles()
-      : path === 'mail/styles.css'
-        ? mailStyles()
-        : readIfPresent(path));
-  if (text === null) return null;
-  const identity = Buffer.from(text);
+  const content = await contentOf(name, extension as Extension);
+  return content === null ? null : await assetOf(extension as Extension, content);
+}
+
+async function contentOf(name: string, extension: Extension): Promise<string | Buffer | null> {
+  if (extension === 'js') {
+    const code = await readScript(name);
+    return code === null ? null : withBrowserImports(code);
+  }
+  if (name !== 'styles' || extension !== 'css') return await readIfPresent(`${name}.${extension}`);
+  return `${await readLibrary('uplot/dist/uPlot.min.css')}\n${await readStyles('styles/', 'base.css')}`;
+}
+
+export async function assetOf(extension: Extension, content: string | Buffer): Promise<Asset> {
+  const identity = Buffer.from(content);
   const [br, gzipped] = await Promise.all([
     // The highest quality takes ten times as long, and saves less than a tenth.
     promisify(brotliCompress)(identity, { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } }),
     promisify(gzip)(identity),
   ]);
   return {
-    contentType: contentTypes[extension as keyof typeof contentTypes],
-    etag: `W/"${hash('sha256', identity, 'base64url').slice(0, 22)}"`,
+    contentType: contentTypes[extension],
+    version: hash('sha256', identity, 'hex').slice(0, 16),
     bodies: { br, gzip: gzipped, identity },
   };
 }
 
-async function script(name: string): Promise<string | null> {
+/** Returns the JavaScript of a module, or null if there is none. @param name a path without its extension */
+export async function readScript(name: string): Promise<string | null> {
   const library = libraries[name.slice('lib/'.length)];
-  if (name.startsWith('lib/') && typeof library === 'string') {
-    const code = await readLibrary(library);
-    return withBrowserImports(code.replace(/^\/\/# sourceMappingURL=.*$/m, ''));
-  }
+  if (name.startsWith('lib/') && typeof library === 'string')
+    return (await readLibrary(library)).replace(/^\/\/# sourceMappingURL=.*$/m, '');
   const source = await readIfPresent(`${name}.ts`);
-  const code = source === null ? await readIfPresent(`${name}.js`) : withoutTypes(source);
-  return code === null ? null : withBrowserImports(code);
+  if (source !== null) return withoutTypes(source.toString());
+  return (await readIfPresent(`${name}.js`))?.toString() ?? null;
 }
 
 /** An import map would need an inline script, so the specifiers are rewritten instead. */
@@ -108,25 +117,18 @@ function withoutTypes(source: string): string {
   }
 }
 
-/** The order is alphabetical, after the library's sheet and `base.css`. */
-async function styles(): Promise<string> {
-  const names = (await readdir(new URL('styles/', webRoot))).filter((name) => name.endsWith('.css'));
-  const ordered = ['base.css', ...names.filter((name) => name !== 'base.css').sort()];
-  const sheets = ordered.map((name) => readFile(new URL(`styles/${name}`, webRoot), 'utf8'));
-  return (await Promise.all([readLibrary('uplot/dist/uPlot.min.css'), ...sheets])).join('\n');
-}
-
-async function mailStyles(): Promise<string> {
-  const names = (await readdir(new URL('mail/styles/', webRoot))).filter((name) => name.endsWith('.css'));
-  const ordered = names.sort((a, b) => Number(b === 'app.css') - Number(a === 'app.css') || (a < b ? -1 : 1));
-  return (await Promise.all(ordered.map((name) => readIfPresent(`mail/styles/${name}`)))).join('\n');
+/** Joins the sheets of a folder. The order is alphabetical, after `first`. */
+export async function readStyles(folder: string, first: string): Promise<string> {
+  const names = (await readdir(new URL(folder, webRoot))).filter((name) => name.endsWith('.css'));
+  const ordered = [first, ...names.filter((name) => name !== first).sort()];
+  return (await Promise.all(ordered.map((name) => readIfPresent(folder + name)))).join('\n');
 }
 
 const readLibrary = (specifier: string): Promise<string> => readFile(new URL(import.meta.resolve(specifier)), 'utf8');
 
-async function readIfPresent(path: string): Promise<string | null> {
+async function readIfPresent(path: string): Promise<Buffer | null> {
   try {
-    return await readFile(new URL(path, webRoot), 'utf8');
+    return await readFile(new URL(path, webRoot));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;

@@ -5,7 +5,10 @@
  */
 import { type Context, Hono } from 'hono';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import type { SettingReader } from '../../../base/live-settings.ts';
 import { clusterSettings } from '../../../base/settings/protocol.ts';
+import type { Asset } from './assets.ts';
+import { webmailOffBy } from '../../../base/webmail-settings.ts';
 
 /** The pages may load only this node's files, and may not turn a string into markup or code. */
 export const pagePolicy = {
@@ -35,20 +38,38 @@ const securityHeaders = headersWith(pagePolicy);
 
 const queryOptions = { principal: { kind: 'node', id: 'web' }, timeoutMs: 2_000 } as const;
 
+/** Without a quorum every setting reads as empty, so a page loads and reports the outage. Its API checks the settings too. */
+export async function pageSettings(core: Pick<CoreApi, 'query'>): Promise<SettingReader> {
+  const settings = await core.query(clusterSettings, { kind: 'all' }, queryOptions).catch(() => null);
+  return (key) => settings?.[key]?.value ?? '';
+}
+
 export function webApp(core: Pick<CoreApi, 'query'>): Hono {
-  const page = (c: Context, name: string): Response => c.html(documentOf(name), 200, securityHeaders);
+  const page = (c: Context, name: string, ...more: readonly string[]): Response => {
+    const script = `<script type="module" src="/web/${name}/main.js"></script>`;
+    return c.html(
+      documentOf(['<link rel="stylesheet" href="/web/styles.css">', script, ...more]),
+      200,
+      securityHeaders,
+    );
+  };
   return new Hono()
     .get('/console/*', (c) => page(c, 'console'))
     .get('/account/*', async (c) => {
-      // Without a quorum the page loads and reports the outage. Its API checks the setting too.
-      const settings = await core.query(clusterSettings, { kind: 'all' }, queryOptions).catch(() => null);
-      if (settings?.['selfService.enabled']?.value !== 'false') return page(c, 'account');
-      return c.text('Self-service is turned off on this server. Ask your administrator.', 404);
+      const setting = await pageSettings(core);
+      if (setting('selfService.enabled') === 'false')
+        return c.text('Self-service is turned off on this server. Ask your administrator.', 404);
+      return page(c, 'account', ...(webmailOffBy(setting) === null ? ['<meta name="webmail" content="on">'] : []));
     })
-    .get('/web/*', (c) => serveAsset(c));
+    .get('/web/*', async (c) => {
+      const asset = await (await import('./assets.ts')).assetAt(c.req.path.slice('/web/'.length));
+      return asset === null ? c.text('No such file.', 404) : assetResponse(c, asset);
+    });
 }
 
-export const documentOf = (name: string, more = ''): string => `<!doctype html>
+const appBody = '<noscript>This page needs JavaScript.</noscript><div id="app"></div>';
+
+export const documentOf = (head: readonly string[], body = appBody): string => `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -56,20 +77,17 @@ export const documentOf = (name: string, more = ''): string => `<!doctype html>
 <meta name="robots" content="noindex">
 <title>Ringpost</title>
 <link rel="icon" href="/web/logo.svg">
-<link rel="stylesheet" href="/web/styles.css">${more}
-<script type="module" src="/web/${name}/main.js"></script>
+${head.join('\n')}
 </head>
-<body><noscript>This page needs JavaScript.</noscript><div id="app"></div></body>
+<body>${body}</body>
 </html>
 `;
 
-async function serveAsset(c: Context): Promise<Response> {
-  const { assetAt } = await import('./assets.ts');
-  const asset = await assetAt(c.req.path.slice('/web/'.length));
-  if (asset === null) return c.text('No such file.', 404);
-  // Browsers revalidate each time, so that an upgrade takes effect at the next page load.
-  const headers = { ...securityHeaders, etag: asset.etag, 'cache-control': 'no-cache', vary: 'accept-encoding' };
-  if (c.req.header('if-none-match')?.includes(asset.etag)) return c.body(null, 304, headers);
+export function assetResponse(c: Context, asset: Asset, more: Readonly<Record<string, string>> = {}): Response {
+  const etag = `W/"${asset.version}"`;
+  // By default browsers revalidate each time, so that an upgrade takes effect at the next page load.
+  const headers = { ...securityHeaders, etag, 'cache-control': 'no-cache', vary: 'accept-encoding', ...more };
+  if (c.req.header('if-none-match')?.includes(etag)) return c.body(null, 304, headers);
   const accepted = (c.req.header('accept-encoding') ?? '')
     .split(',')
     .filter((part) => !/;\s*q=0(?:\.0*)?\s*$/.test(part))

@@ -1,7 +1,17 @@
-/** Serves the webmail: its page at every path below `/mail`, and the empty frame in which it shows a message. */
-import { Hono } from 'hono';
+/**
+ * Serves the webmail. Like the other pages, these responses contain no data.
+ *
+ *     /mail, /mail/…            the page
+ *     /mail/frame               the empty document in which the page shows a message
+ *     /mail/service-worker.js   and /mail/manifest.json: what makes it an installable app
+ *     /web/<version>/mail.js    and mail-rest.js, mail.css: immutable, because the version is a hash of the content
+ */
+import { type Context, Hono, type Next } from 'hono';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { documentOf, headersWith, pagePolicy } from './web-app.ts';
+import { readCookie } from '../auth/cookies.ts';
+import { hostHeaderOf } from '../http-app.ts';
+import { assetResponse, documentOf, headersWith, pagePolicy, pageSettings } from './web-app.ts';
+import { webmailOffBy } from '../../../base/webmail-settings.ts';
 
 const pageHeaders = headersWith({
   ...pagePolicy,
@@ -12,7 +22,8 @@ const pageHeaders = headersWith({
   'trusted-types': 'dompurify service-worker',
 });
 
-const frameHeaders = (allowsRemote: boolean) => ({
+/** The frame runs no script. It has the page's origin so that the page can fill and measure it, and modals so that it can print. */
+const frameHeaders = (allowsRemote: boolean): Record<string, string> => ({
   ...headersWith({
     'default-src': "'none'",
     'style-src': "'unsafe-inline'",
@@ -29,10 +40,87 @@ const frameHeaders = (allowsRemote: boolean) => ({
 
 const frame = '<!doctype html><html><head><meta charset="utf-8"><base target="_blank"></head><body></body></html>';
 
-export function webmailApp(_core: CoreApi): Hono {
+const manifest = {
+  id: '/mail',
+  name: 'Ringpost Mail',
+  short_name: 'Mail',
+  start_url: '/mail',
+  // The settings are at /account, and belong in the app's window.
+  scope: '/',
+  display: 'standalone',
+  background_color: '#f5f6f8',
+  theme_color: '#f5f6f8',
+  icons: [192, 512].flatMap((size) =>
+    Object.entries({ any: 'icon', maskable: 'maskable' }).map(([purpose, name]) => ({
+      src: `/web/mail/install/${name}-${size}.png`,
+      sizes: `${size}x${size}`,
+      type: 'image/png',
+      purpose,
+    })),
+  ),
+  protocol_handlers: [{ protocol: 'mailto', url: '/mail/compose?mailto=%s' }],
+};
+
+const offPage = (key: string): string =>
+  documentOf(
+    ['<link rel="stylesheet" href="/web/styles.css">'],
+    `<main class="sign-in"><div class="card"><h1>The webmail is turned off</h1>
+<p>The setting <code>${key}</code> is false on this server. Use a mail client, or ask your administrator.</p></div></main>`,
+  );
+
+const loadFiles = async () => {
+  const { webmailFiles, versionedPath } = await import('./webmail-files.ts');
+  return { files: await webmailFiles(), versionedPath };
+};
+
+async function page(c: Context): Promise<Response> {
+  const { files, versionedPath } = await loadFiles();
+  const path = (name: keyof typeof files): string => versionedPath(name, files[name]);
+  // Without a cookie JMAP would refuse the request.
+  const preloads = ['/auth/account/session', ...(readCookie(c, 'account') === '' ? [] : ['/jmap/session'])];
+  const head = [
+    `<link rel="stylesheet" href="${path('mail.css')}">`,
+    `<script type="module" src="${path('mail.js')}"></script>`,
+    ...preloads.map((href) => `<link rel="preload" as="fetch" crossorigin href="${href}">`),
+    '<link rel="manifest" href="/mail/manifest.json">',
+    '<link rel="apple-touch-icon" href="/web/mail/install/maskable-192.png">',
+    '<meta name="theme-color" media="(prefers-color-scheme: light)" content="#f5f6f8">',
+    '<meta name="theme-color" media="(prefers-color-scheme: dark)" content="#101318">',
+  ];
+  return c.html(documentOf(head), 200, pageHeaders);
+}
+
+async function versionedFile(c: Context, next: Next): Promise<Response | void> {
+  const name = c.req.param('name');
+  if (name !== 'mail.js' && name !== 'mail-rest.js' && name !== 'mail.css') return await next();
+  const asset = (await loadFiles()).files[name];
+  if (c.req.param('version') === asset.version)
+    return assetResponse(c, asset, { 'cache-control': 'max-age=31536000, immutable' });
+  // The page came from a node of another version. It can start with this node's script, but must not mix the modules of two.
+  const headers = { 'cache-control': 'no-store' };
+  if (name !== 'mail-rest.js') return assetResponse(c, asset, headers);
+  return c.text('This node has another version of the file.', 404, headers);
+}
+
+/** These names exist for mail servers and mail clients. A sign-in there would have its own cookie and passkeys. */
+const serviceHost = /^(?:mta-sts|autoconfig|autodiscover)\./i;
+
+export function webmailApp(core: Pick<CoreApi, 'query'>): Hono {
+  const offBy = async (): Promise<string | null> => webmailOffBy(await pageSettings(core));
+  const workerHeaders = { 'service-worker-allowed': '/mail' };
   return new Hono()
+    .get('/', async (c, next) => {
+      const isBrowser = c.req.header('accept')?.includes('text/html') === true && !serviceHost.test(hostHeaderOf(c));
+      return isBrowser && (await offBy()) === null ? c.redirect('/mail', 302) : await next();
+    })
+    .get('/web/:version{[0-9a-f]+}/:name', versionedFile)
     .get('/mail/frame', (c) => c.html(frame, 200, frameHeaders(c.req.query('remote') === '1')))
-    .get('/mail/*', (c) =>
-      c.html(documentOf('mail', '<link rel="stylesheet" href="/web/mail/styles.css">'), 200, pageHeaders),
-    );
+    .get('/mail/manifest.json', (c) => c.json(manifest, 200, { 'content-type': 'application/manifest+json' }))
+    .get('/mail/service-worker.js', async (c) =>
+      assetResponse(c, (await loadFiles()).files['service-worker.js'], workerHeaders),
+    )
+    .get('/mail/*', async (c) => {
+      const key = await offBy();
+      return key === null ? await page(c) : c.html(offPage(key), 404, headersWith(pagePolicy));
+    });
 }

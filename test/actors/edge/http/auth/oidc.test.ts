@@ -120,3 +120,24 @@ void test('a callback works once, at any node, and only for the browser and the 
   assert.equal(await browser.outcome('oidc'), 'oidcUnavailable');
   assert.ok(world.logged.some(({ code, reason }) => code === 'oidcUnavailable' && reason !== ''));
 });
+
+void test('a user returns from the provider to the page that was open, if that is the webmail or an account page', async (t) => {
+  const { world, provider } = await oidcWorld(t, { u1: { email: ann, email_verified: true }, u2: {} });
+  await world.addAccount();
+  const returnOf = async (returnTo: unknown, subject = 'u1'): Promise<string | null> => {
+    const browser = world.browser('account');
+    const callback = await provider.logIn((await browser.ok('oidc', { returnTo })).url, subject);
+    return (await browser.get(callback)).headers.get('location');
+  };
+  assert.equal(await returnOf('/mail/search/T1?q=a b;ü'), '/mail/search/T1?q=a%20b;%C3%BC');
+  assert.equal(await returnOf('/account/filters'), '/account/filters');
+  assert.equal(await returnOf('/mail/sent', 'u2'), '/mail/sent#error=oidcNoAccount');
+  assert.equal(await returnOf(`/mail/compose?mailto=${'%20'.repeat(1_000)}`), '/mail');
+  const foreign = [
+    '//other.example/mail',
+    '/\\other.example/mail',
+    '@other.example/mail',
+    'https://other.example/mail',
+  ];
+  for (const path of [...foreign, '/mail/../console', '/mailbox', 7]) assert.equal(await returnOf(path), '/account');
+});

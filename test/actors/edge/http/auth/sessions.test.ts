@@ -174,3 +174,16 @@ void test('malformed bodies are refused, and without a quorum no session is acce
   );
   assert.doesNotMatch(JSON.stringify(replies), /shard/);
 });
+
+void test('a link opens the webmail for an account, and only a complete session clears the storage at sign-out', async () => {
+  const world = new AuthWorld();
+  await world.addAccount();
+  assert.match((await world.admin('sign-in-link', { address: ann, webmail: true })).path, /^\/mail#link=/);
+  await assert.rejects(world.admin('sign-in-link', { webmail: true }));
+  const cleared = async (browser: AuthClient) => (await browser.post('sign-out')).headers.get('clear-site-data');
+  const user = await withLink(world, { address: ann, webmail: true });
+  await world.addTotp(user);
+  assert.equal(await cleared(await world.withPassword('account', ann)), null);
+  assert.equal(await cleared(await withLink(world)), null);
+  assert.equal(await cleared(user), '"storage"');
+});

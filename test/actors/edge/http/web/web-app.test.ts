@@ -1,11 +1,19 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { brotliDecompressSync, gunzipSync } from 'node:zlib';
+import { joinRoutes } from '../../../../../actors/edge/http/on-first-use.ts';
 import { webApp } from '../../../../../actors/edge/http/web/web-app.ts';
+import { webmailApp } from '../../../../../actors/edge/http/web/webmail-app.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
 import { assertWebFiles } from '../../../../process/bin/web-files.ts';
 
-const appWith = (settings: () => Promise<object>) => webApp({ query: settings } as never);
+function appWith(settings: () => Promise<object>) {
+  const routes = joinRoutes([webmailApp, webApp].map((make) => make({ query: settings } as never)));
+  return {
+    request: (path: string, init?: RequestInit) => routes.request(path, init, { client: { isEncrypted: false } }),
+  };
+}
+
 const selfService = (value: string) => async () => ({ 'selfService.enabled': { value } });
 const app = appWith(selfService('true'));
 
@@ -20,7 +28,8 @@ void describe('the web pages', () => {
     assert.equal(await deep.text(), await root.text());
     const policy = deep.headers.get('content-security-policy') ?? '';
     assert.match(policy, /^default-src 'none';.*frame-ancestors 'none'.*require-trusted-types-for 'script'/);
-    assert.doesNotMatch(policy, /unsafe|\*|https?:|data:/);
+    assert.doesNotMatch(policy, /unsafe|\*|https?:|data:|blob:|frame-src/);
+    assert.match(policy, /trusted-types 'none'$/);
   });
 
   void test('/account is gone while self-service is off, and loads without a quorum', async () => {
@@ -53,5 +62,66 @@ void describe('the web pages', () => {
       ...['lib/hono.js', 'lib/constructor.js', 'lib/preact/debug.js'],
     ];
     for (const path of paths) assert.equal((await app.request(`/web/${path}`)).status, 404, path);
+  });
+});
+
+void describe('the webmail', () => {
+  const asBrowser = { headers: { accept: 'text/html,*/*' } };
+  const policyOf = async (path: string) => (await app.request(path)).headers.get('content-security-policy') ?? '';
+
+  void test('its page loads nothing from other hosts, and its frame runs no script', async () => {
+    const page = await policyOf('/mail/inbox/T1');
+    assert.match(page, /script-src 'self';.*frame-ancestors 'none'; require-trusted-types-for 'script'/);
+    assert.doesNotMatch(page, /unsafe|\*|https?:/);
+    const frame = await policyOf('/mail/frame');
+    assert.equal(
+      frame,
+      "default-src 'none'; style-src 'unsafe-inline'; img-src blob: data:; form-action 'none'; base-uri 'none'; " +
+        "frame-ancestors 'self'; sandbox allow-same-origin allow-popups allow-popups-to-escape-sandbox allow-modals",
+    );
+    assert.equal(await policyOf('/mail/frame?remote=1'), frame.replace('data:', 'data: https: http:'));
+    const { headers } = await app.request('/mail/frame');
+    assert.deepEqual([headers.get('referrer-policy'), headers.get('x-dns-prefetch-control')], ['no-referrer', 'off']);
+  });
+
+  void test('only a browser is led from / to /mail, and not on the names for mail software', async () => {
+    assert.equal((await app.request('/', asBrowser)).headers.get('location'), '/mail');
+    assert.equal((await app.request('/', { headers: { accept: '*/*' } })).status, 404);
+    for (const name of ['mta-sts', 'autoconfig', 'autodiscover'])
+      assert.equal((await app.request(`http://${name}.example.org/`, asBrowser)).status, 404);
+  });
+
+  void test('each of three settings turns it off, and the page names the setting', async () => {
+    assert.match(await (await app.request('/account')).text(), /name="webmail"/);
+    for (const key of ['webmail.enabled', 'jmap.enabled', 'selfService.enabled']) {
+      const off = appWith(async () => ({ [key]: { value: 'false' } }));
+      const page = await off.request('/mail/inbox');
+      assert.equal(page.status, 404);
+      assert.ok((await page.text()).includes(key));
+      assert.equal((await off.request('/', asBrowser)).status, 404);
+      assert.doesNotMatch(await (await off.request('/account')).text(), /name="webmail"/);
+    }
+  });
+
+  void test('a file is immutable only under its own version, and two versions never mix', async () => {
+    const paths = (await assertWebFiles((path) => app.request(path))).filter((path) =>
+      /^\/web\/[\da-f]{16}\//.test(path),
+    );
+    assert.equal(paths.length, 3);
+    for (const path of paths) {
+      assert.match((await app.request(path)).headers.get('cache-control') ?? '', /immutable/);
+      const { status, headers } = await app.request(path.replace(/[\da-f]{16}/, '0'.repeat(16)));
+      assert.deepEqual([status, headers.get('cache-control')], [path.endsWith('rest.js') ? 404 : 200, 'no-store']);
+    }
+  });
+
+  void test('all its script is under 200 KB compressed', async () => {
+    const paths = (await assertWebFiles((path) => app.request(path))).filter((path) =>
+      /\/mail(?:-rest)?\.js$/.test(path),
+    );
+    let bytes = 0;
+    for (const path of paths)
+      bytes += (await (await app.request(path, { headers: { 'accept-encoding': 'gzip' } })).arrayBuffer()).byteLength;
+    assert.ok(bytes < 200_000, `${bytes} bytes`);
   });
 });

@@ -1,0 +1,24 @@
+/** The settings of the webmail, and the rule that says whether it is on. */
+import type { SettingReader } from './live-settings.ts';
+import { choice, permission, type SettingTable } from './setting-kinds.ts';
+
+export const webmailSettings: SettingTable = {
+  'webmail.enabled': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does: 'Whether users can read and write mail in a browser at /mail. It also needs jmap.enabled and selfService.enabled.',
+    permission,
+  },
+  'webmail.directory': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does:
+      "Whether the webmail suggests the names and addresses of the other accounts in the user's domain. Turn it off if " +
+      'unrelated customers share a domain.',
+    permission,
+  },
+};
+
+/** Returns the key of the setting that turns the webmail off, or null if it is on. */
+export const webmailOffBy = (setting: SettingReader): string | null =>
+  ['webmail.enabled', 'jmap.enabled', 'selfService.enabled'].find((key) => setting(key) === 'false') ?? null;

@@ -1,0 +1,75 @@
+/**
+ * The service worker. It stores nothing. It opens the conversation of a notification, and answers a page load without a network.
+ *
+ * The types of workers cannot be loaded beside those of the DOM, so this file declares the few that it needs.
+ */
+import { install as words } from './words/install.ts';
+
+interface Tab {
+  readonly url: string;
+  readonly frameType: string;
+  focus(): Promise<unknown>;
+  postMessage(message: unknown): void;
+}
+
+interface WorkerEvent {
+  readonly request: Request;
+  readonly preloadResponse?: Promise<Response | undefined>;
+  readonly notification: Notification;
+  readonly addRoutes?: (rules: object) => Promise<void>;
+  waitUntil(work: Promise<unknown> | undefined): void;
+  respondWith(response: Promise<Response>): void;
+}
+
+const worker = self as unknown as {
+  readonly registration: Partial<ServiceWorkerRegistration>;
+  readonly clients: { matchAll(options: object): Promise<Tab[]>; openWindow(url: string): Promise<unknown> };
+  skipWaiting(): Promise<void>;
+  addEventListener(name: string, listener: (event: WorkerEvent) => void): void;
+};
+
+const offlinePage = `<!doctype html><html lang="en"><meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1"><title>${words.offlineTitle}</title>
+<style>
+:root { color-scheme: light dark; font: 0.9rem/1.5 Inter, system-ui, sans-serif; text-align: center }
+body { display: grid; place-content: center; height: 100dvh; margin: 0 24px; background: light-dark(#f5f6f8, #101318) }
+h1 { margin: 0; font-size: 1.3rem; color: light-dark(#1a2130, #e6e9ef) }
+p { color: light-dark(#586273, #a0a9b8) }
+a { color: light-dark(#2855c4, #8fb0ff) }
+</style>
+<main><h1>${words.offlineTitle}</h1><p>${words.offlineText}</p><a href="">${words.tryAgain}</a></main>`;
+
+const offlineHeaders = {
+  'content-type': 'text/html; charset=utf-8',
+  'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'",
+  refresh: '10',
+};
+
+worker.addEventListener('install', (event) => {
+  void worker.skipWaiting();
+  // Where the browser can, all but page loads bypass the worker, and so never wait for it to start.
+  const condition = { not: { requestDestination: 'document' } };
+  event.waitUntil(event.addRoutes?.({ condition, source: 'network' }).catch(() => undefined));
+});
+
+worker.addEventListener('activate', (event) => event.waitUntil(worker.registration.navigationPreload?.enable()));
+
+worker.addEventListener('fetch', (event) => {
+  if (event.request.mode !== 'navigate') return;
+  const load = async (): Promise<Response> => (await event.preloadResponse) ?? (await fetch(event.request));
+  event.respondWith(load().catch(() => new Response(offlinePage, { status: 503, headers: offlineHeaders })));
+});
+
+async function open(href: string): Promise<void> {
+  // The tab that had the focus last comes first.
+  const tabs = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true });
+  const tab = tabs.find(({ url, frameType }) => frameType !== 'nested' && new URL(url).pathname.startsWith('/mail'));
+  // A message, because loading the page again would interrupt a user who is writing.
+  tab?.postMessage({ open: href });
+  await (tab?.focus() ?? worker.clients.openWindow(href));
+}
+
+worker.addEventListener('notificationclick', (event) => {
+  event.notification.close();
+  event.waitUntil(open(event.notification.data as string));
+});

@@ -1,0 +1,39 @@
+/** Removes what the webmail has stored in the browser. Only a sign-out does this: after an expired session the drafts must return. */
+const pendingKey = 'ringpost-signed-out';
+
+/** A browser may refuse any of these, and then holds nothing of that kind. */
+async function attempt(step: () => unknown): Promise<void> {
+  try {
+    await step();
+  } catch {
+    // The other steps still run.
+  }
+}
+
+export async function clearStoredData(): Promise<void> {
+  await Promise.all([
+    attempt(() => localStorage.clear()),
+    attempt(() => sessionStorage.clear()),
+    attempt(async () => {
+      for (const { name = '' } of await indexedDB.databases()) indexedDB.deleteDatabase(name);
+    }),
+    attempt(async () => {
+      const worker = await navigator.serviceWorker.getRegistration('/mail');
+      for (const notification of (await worker?.getNotifications()) ?? []) notification.close();
+    }),
+    attempt(() => navigator.clearAppBadge()),
+  ]);
+}
+
+/** The webmail can store something until its page is gone, so the next page in this tab clears again. */
+export function clearAtNextLoad(): void {
+  void attempt(() => sessionStorage.setItem(pendingKey, '1'));
+}
+
+/** @param isSignedOut false if a user has signed in since, whose data must stay */
+export const finishClearing = (isSignedOut: boolean): Promise<void> =>
+  attempt(async () => {
+    if (sessionStorage.getItem(pendingKey) === null) return;
+    sessionStorage.removeItem(pendingKey);
+    if (isSignedOut) await clearStoredData();
+  });
