@@ -1,0 +1,84 @@
+/** What the links of a message do, in a frame and in plain text. */
+import { h } from 'preact';
+import { Button } from '../../common/button.ts';
+import { Dialog, showDialog } from '../../common/dialog.ts';
+import { words } from '../words.ts';
+import { compose } from '../write/open.ts';
+import { type Deception, deceptionOf, linkUrl } from './urls.ts';
+
+const linkSelector = 'a[href], area[href]';
+
+/** Makes every link open in a new tab that learns nothing of this one. */
+export function prepareLinks(root: ParentNode): void {
+  for (const link of root.querySelectorAll(linkSelector)) {
+    const url = linkUrl(link.getAttribute('href')!, location.hostname);
+    link.removeAttribute('ping');
+    link.setAttribute('target', '_blank');
+    link.setAttribute('rel', 'noopener noreferrer');
+    // The tooltip could name another site too.
+    if (url !== null) link.setAttribute('title', url.slice(0, 200));
+    else link.removeAttribute('href');
+  }
+}
+
+function deceptionIn(link: HTMLElement): Deception | null {
+  const href = link.getAttribute('href')!;
+  // Hidden characters can split a name in `textContent`, and hidden styles can split one in `innerText`.
+  const texts = [link.innerText, link.textContent, link.querySelector('img')?.alt];
+  return texts.reduce<Deception | null>((found, text) => found ?? deceptionOf(text ?? '', href), null);
+}
+
+/** Handles the events that open a link. The context menu is one of them, because it offers to. */
+export function guardLinks(root: Document | HTMLElement): void {
+  const onOpen = (event: Event): void => {
+    const link = (event.target as Element).closest?.<HTMLElement>(linkSelector);
+    if (!link) return;
+    const href = link.getAttribute('href')!;
+    const isMenu = event.type === 'contextmenu';
+    if (event.type === 'auxclick' && (event as MouseEvent).button !== 1) return;
+    const deception = deceptionIn(link);
+    if (deception === null && (isMenu || !/^mailto:/i.test(href))) return;
+    event.preventDefault();
+    if (deception === null) compose({ kind: 'mailto', url: href });
+    else void warn(deception, href);
+  };
+  for (const type of ['click', 'auxclick', 'contextmenu']) root.addEventListener(type, onOpen);
+
+  // Safari calls no listener in a frame without scripts. There the real host is written beside the link.
+  let isHeard = false;
+  root.addEventListener('probe', () => (isHeard = true), { once: true });
+  root.dispatchEvent(new Event('probe'));
+  for (const link of isHeard ? [] : root.querySelectorAll<HTMLElement>(linkSelector)) {
+    const deception = deceptionIn(link);
+    if (deception !== null) link.append(` ${words.read.link.leadsTo(deception.host)}`);
+  }
+}
+
+function warn({ host, named }: Deception, href: string): Promise<void> {
+  const { link } = words.read;
+  return showDialog((close) => {
+    const open = (): void => {
+      window.open(href, '_blank', 'noopener,noreferrer');
+      close();
+    };
+    return h(
+      Dialog,
+      { title: link.title, onClose: close },
+      h(
+        'dl',
+        { class: 'facts' },
+        h('dt', null, link.named),
+        h('dd', null, h('bdi', null, named)),
+        h('dt', null, link.actual),
+        h('dd', null, h('strong', null, host)),
+      ),
+      h('p', { class: 'muted' }, link.advice),
+      h(
+        'div',
+        { class: 'row' },
+        h(Button, { kind: 'primary', onClick: close }, link.stay),
+        h(Button, { onClick: open }, link.open),
+      ),
+    );
+  });
+}

@@ -1,0 +1,150 @@
+/** The body of a message: its parts in order, the notices about them, and its attachments. */
+import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Button } from '../../common/button.ts';
+import { ErrorNotice } from '../../common/states.ts';
+import { useLoad } from '../../common/use-load.ts';
+import { allowRemote, usePreferences } from '../account/preferences.ts';
+import type { BodyPart, Email, Message } from '../data/types.ts';
+import { nameOf } from '../format.ts';
+import { type Findings, MailFrame } from '../html/frame.ts';
+import { guardLinks } from '../html/links.ts';
+import { plainElement } from '../html/plain.ts';
+import { findQuote } from '../html/quotes.ts';
+import { contentTypeOf } from '../html/text.ts';
+import { isRasterType } from '../html/urls.ts';
+import { MailIcon } from '../icons.ts';
+import { words } from '../words.ts';
+import { Attachments, Picture, saveMessage } from './attachments.ts';
+import { allowsRemote, remoteAllowed, trustableSender, wholeValues } from './content.ts';
+import { fileNameOf, filesOf, isTextPart } from './files.ts';
+
+const partsMax = { first: 12, whole: 100 } as const;
+
+interface TextProps {
+  readonly text: string;
+  readonly part: BodyPart;
+  readonly message: Message;
+  readonly foldsQuote: boolean;
+  readonly isWhole: boolean;
+  readonly onFindings: (findings: Findings) => void;
+}
+
+function PlainText({ text, part, message, foldsQuote, isWhole, onFindings }: TextProps): VNode<any> {
+  const host = useRef<HTMLDivElement>(null);
+  const fold = useRef<ReturnType<typeof findQuote>>(null);
+  useLayoutEffect(() => {
+    const { root, isCut } = plainElement(text, contentTypeOf(part), isWhole);
+    fold.current = findQuote(root, message.subject);
+    host.current!.replaceChildren(root);
+    guardLinks(root);
+    onFindings({ remoteCount: 0, isCut, hasQuote: fold.current !== null, inlineParts: [] });
+  }, [text, isWhole]);
+  useLayoutEffect(() => fold.current?.(foldsQuote), [text, isWhole, foldsQuote]);
+  return h('div', { ref: host });
+}
+
+function Invitation(props: { message: Message; part: BodyPart; email: Email | null }): VNode<any> {
+  const { value, error, reload } = useLoad(() => import('../invitation/card.ts'), []);
+  return value ? h(value.InvitationCard, props) : h(ErrorNotice, { error, retry: reload });
+}
+
+function Bar(props: { icon: 'image' | 'info'; text: string; children?: ComponentChildren }): VNode<any> {
+  const { icon, text, children } = props;
+  return h('div', { class: 'read-bar' }, h(MailIcon, { name: icon }), h('span', null, text), h('div', null, children));
+}
+
+interface BodyProps {
+  readonly message: Message;
+  /** Null for an attached message. */
+  readonly email: Email | null;
+  readonly attached: (part: BodyPart) => VNode<any>;
+}
+
+export function MessageBody({ message, email, attached }: BodyProps): VNode<any> {
+  const { read } = words;
+  const { accountId } = message;
+  usePreferences();
+  const [found, setFound] = useState<ReadonlyMap<BodyPart, Findings>>(new Map());
+  const [whole, setWhole] = useState<Message['bodyValues'] | null>(null);
+  const [foldsQuote, setFoldsQuote] = useState(true);
+  const [opened, setOpened] = useState<readonly BodyPart[]>([]);
+  const [, setAsked] = useState(false);
+
+  const isWhole = whole !== null;
+  const valueOf = (part: BodyPart) => (whole ?? message.bodyValues)[part.partId ?? ''];
+  const isShown = (part: BodyPart): boolean =>
+    isTextPart(part) ? /\S/.test(valueOf(part)?.value ?? '') : isRasterType(part.type) && isBetweenTexts(part);
+  const isBetweenTexts = (part: BodyPart): boolean =>
+    message.htmlBody.slice(message.htmlBody.indexOf(part)).some((each) => isTextPart(each) && isShown(each));
+  const all = message.htmlBody.filter(isShown);
+  const parts = all.slice(0, isWhole ? partsMax.whole : partsMax.first);
+  const findings = [...found.values()];
+  const isRemote = allowsRemote(message, email);
+  const sender = trustableSender(message, email);
+  const isCut =
+    all.length > parts.length ||
+    findings.some((each) => each.isCut) ||
+    message.htmlBody.some((part) => valueOf(part)?.isTruncated);
+  const inline = new Set(findings.flatMap((each) => each.inlineParts).filter(({ type }) => isRasterType(type)));
+  const files = filesOf(message).filter((part) => ![...inline].some(({ blobId }) => blobId === part.blobId));
+  const calendar =
+    files.find(({ type }) => type === 'text/calendar') ?? files.find(({ type }) => type === 'application/ics');
+  const title = read.messageFrom(message.from?.[0] ? nameOf(message.from[0]) : read.noSender);
+
+  const view = (part: BodyPart): VNode<any> => {
+    const key = part.partId;
+    if (!isTextPart(part))
+      return h(Picture, { key, accountId, part, alt: fileNameOf(part), fallback: h(Fragment, null) });
+    const onFindings = (each: Findings): void => setFound((known) => new Map(known).set(part, each));
+    const [common, text] = [{ key, message, foldsQuote, isWhole, onFindings }, valueOf(part)!.value];
+    if (part.type === 'text/plain') return h(PlainText, { ...common, text, part });
+    return h(MailFrame, { ...common, html: text, allowsRemote: isRemote, title });
+  };
+  const loadImages = (): void => {
+    remoteAllowed.add(message);
+    setAsked(true);
+  };
+  const small = (label: string, onClick: () => unknown): VNode<any> => h(Button, { isSmall: true, onClick }, label);
+  const quoteLabel = foldsQuote ? read.showQuote : read.hideQuote;
+  const onToggle = (part: BodyPart): void =>
+    setOpened(opened.includes(part) ? opened.filter((each) => each !== part) : [...opened, part]);
+
+  return h(
+    'div',
+    { class: 'read-body' },
+    !isRemote &&
+      findings.some(({ remoteCount }) => remoteCount > 0) &&
+      h(
+        Bar,
+        { icon: 'image', text: read.remote.blocked },
+        small(read.remote.load, loadImages),
+        sender !== null && small(read.remote.always, () => allowRemote(sender, true)),
+      ),
+    calendar && h(Invitation, { message, part: calendar, email }),
+    parts.map(view),
+    parts.length + files.length === 0 && !isCut && h('p', { class: 'muted' }, read.noText),
+    findings.some(({ hasQuote }) => hasQuote) &&
+      h(
+        'button',
+        {
+          type: 'button',
+          class: 'read-quote',
+          title: quoteLabel,
+          'aria-label': quoteLabel,
+          onClick: () => setFoldsQuote(!foldsQuote),
+        },
+        h(MailIcon, { name: foldsQuote ? 'more' : 'up' }),
+      ),
+    isCut &&
+      h(
+        Bar,
+        { icon: 'info', text: isWhole ? read.cut.tooLarge : read.cut.text },
+        isWhole
+          ? small(read.menu.save, () => saveMessage(message))
+          : small(read.cut.showAll, async () => setWhole(await wholeValues(message))),
+      ),
+    h(Attachments, { accountId, parts: files, opened, onToggle }),
+    opened.map(attached),
+  );
+}

@@ -1,0 +1,47 @@
+/** The names and kinds of attached files. */
+import type { BodyPart, Message } from '../data/types.ts';
+import { words } from '../words.ts';
+
+const nameCharactersMax = 150;
+const executableEnding =
+  /\.(?:ade|adp|apk|app|appimage|application|appref-ms|appx|appxbundle|bat|cab|chm|cmd|com|command|cpl|deb|desktop|diagcab|dll|dmg|docm|exe|gadget|hta|s?html?|img|inf|iqy|iso|jar|jnlp|jse?|lnk|mde|mht|mhtml|msc|msi|msix|msixbundle|msp|mst|one|pif|pkg|pptm|ps1|psm1|pyw?|rdp|reg|rpm|run|scf|scr|sct|sh|svgz?|url|vb[es]?|vhdx?|ws[cfh]?|xhtml|xlam|xll|xlsm)$/i;
+const executableType =
+  /^(?:application\/(?:x-ms(?:download|dos-program|i)|x-(?:sh|executable|dosexec)|hta|java-archive|xhtml\+xml|vnd\.microsoft\.portable-executable)|text\/html|image\/svg\+xml)$/i;
+
+/** Removes what could hide the real ending: direction marks, runs of spaces, and the final dots that Windows ignores. */
+export function safeName(name: string): string {
+  const plain = name
+    .replace(/[\p{Cc}\p{Bidi_Control}\u200b\ufeff]/gu, '')
+    .replace(/[/\\:]/g, '_')
+    .replace(/\s+/g, ' ');
+  let end = plain.length;
+  while (end > 0 && '. '.includes(plain[end - 1]!)) end--;
+  const kept = plain.slice(0, end).trim();
+  return kept.length > nameCharactersMax ? `${kept.slice(0, nameCharactersMax - 21)}…${kept.slice(-20)}` : kept;
+}
+
+export const isMessagePart = ({ type, name }: BodyPart): boolean =>
+  /^message\/(?:rfc822|global)$/.test(type) || /\.eml$/i.test(name ?? '');
+
+export function fileNameOf(part: BodyPart): string {
+  const { message, unnamed } = words.read.files;
+  return safeName(part.name ?? '') || (isMessagePart(part) ? `${message}.eml` : unnamed);
+}
+
+export const emlNameOf = ({ subject }: Message): string => `${safeName(subject ?? '') || words.read.files.message}.eml`;
+
+/** `PDF`, from the name or else from the type. */
+export const kindOf = (part: BodyPart): string =>
+  (/\.(\w{1,8})$/.exec(fileNameOf(part)) ?? /\/(\w{1,8})$/.exec(part.type))?.[1]!.toUpperCase() ?? '';
+
+/** Programs, installers, disk images, documents with macros, and pages that run scripts. */
+export const isExecutable = (part: BodyPart): boolean =>
+  executableEnding.test(fileNameOf(part)) || executableType.test(part.type);
+
+export const isTextPart = ({ type }: BodyPart): boolean => type === 'text/plain' || type === 'text/html';
+
+/** The parts that are not text of the body, each once. */
+export function filesOf({ attachments, htmlBody }: Message): BodyPart[] {
+  const parts = [...htmlBody.filter((part) => !isTextPart(part)), ...attachments];
+  return [...new Map(parts.map((part) => [part.blobId, part])).values()].filter(({ blobId }) => blobId !== null);
+}

@@ -1,0 +1,246 @@
+/** The reading pane: a conversation, or one message in the flat view. */
+import { h, type VNode } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Button } from '../../common/button.ts';
+import { ErrorNotice, Loading } from '../../common/states.ts';
+import { attempt, IconButton } from '../controls.ts';
+import { act } from '../data/actions.ts';
+import { cachedMessage, loadMessage } from '../data/messages.ts';
+import { store } from '../data/store.ts';
+import { useThread } from '../data/threads.ts';
+import type { Email, Folder } from '../data/types.ts';
+import { useSendTimes } from '../drafts/scheduled.ts';
+import { folderName } from '../format.ts';
+import { prepareFrames } from '../html/frames.ts';
+import { MailIcon } from '../icons.ts';
+import { useKeys } from '../keys.ts';
+import { words } from '../words.ts';
+import { compose } from '../write/open.ts';
+import { hasOtherRecipients, isDraft, MessageCard } from './message.ts';
+
+interface ThreadProps {
+  readonly accountId: string;
+  readonly threadId: string;
+  readonly emailId: string | null;
+  readonly isFlat: boolean;
+  readonly folderId: string | null;
+}
+
+/** Each open HTML message has a frame. */
+const openedUnreadMax = 15;
+const foldedRunMin = 3;
+
+prepareFrames();
+
+const isUnread = (email: Email): boolean => email.keywords.$seen !== true;
+const foldersOf = (email: Email): Folder[] => Object.keys(email.mailboxIds).flatMap((id) => store.folder(id) ?? []);
+
+export function ThreadView(props: ThreadProps): VNode<any> {
+  const { accountId, threadId, emailId, isFlat } = props;
+  const { emails, error } = useThread(accountId, threadId);
+  if (emails === undefined)
+    return h('div', { class: 'read-thread' }, error ? h(ErrorNotice, { error }) : h(Loading, null));
+  const single = isFlat ? emails.filter(({ id }) => id === emailId) : [];
+  const key = `${accountId} ${threadId} ${emailId}`;
+  return h(Conversation, { ...props, key, emails: single.length > 0 ? single : emails });
+}
+
+/** The messages that are only in Trash or Junk, unless the user has come for them. */
+function heldBack(emails: readonly Email[], { folderId, emailId }: ThreadProps): Email[] {
+  const isDiscarded = ({ id, role }: Folder): boolean => id !== folderId && (role === 'trash' || role === 'junk');
+  const held = emails.filter((email) => email.id !== emailId && foldersOf(email).every(isDiscarded));
+  return held.length === emails.length ? [] : held;
+}
+
+/** Marks each message once, when it has loaded in a visible tab, so that "mark unread" lasts. */
+function useMarkAsRead(emails: readonly Email[], open: readonly Email[]): void {
+  const handled = useRef(new Set<string>());
+  useEffect(() => {
+    const mounted = new AbortController();
+    const mark = async (): Promise<void> => {
+      const fresh = emails.filter(({ id }) => !handled.current.has(id));
+      const unread = fresh.filter(
+        (email) => isUnread(email) && foldersOf(email).some((each) => each.myRights.maySetSeen),
+      );
+      await Promise.all(
+        unread.filter((email) => open.includes(email)).map(({ accountId, id }) => loadMessage(accountId, id)),
+      );
+      if (document.hidden || mounted.signal.aborted) return;
+      for (const { id } of fresh) handled.current.add(id);
+      if (unread.length > 0) await act({ emails: unread, folderId: null }, { kind: 'read', on: true, isQuiet: true });
+    };
+    // The message shows its own failure to load.
+    const run = (): void => void mark().catch(() => undefined);
+    run();
+    document.addEventListener('visibilitychange', run, { signal: mounted.signal });
+    return () => mounted.abort();
+  }, [emails.map(({ id }) => id).join()]);
+}
+
+/** Replaces each long run of collapsed messages by its length. The first message, and the one before an open one, stay. */
+function withRunsFolded(emails: readonly Email[], isOpen: (email: Email) => boolean): (Email | number)[] {
+  const rows: (Email | number)[] = [];
+  let run: Email[] = [];
+  for (const [at, email] of emails.entries()) {
+    const next = emails[at + 1];
+    if (at > 0 && next !== undefined && !isOpen(email) && !isOpen(next) && !isDraft(email)) run.push(email);
+    else {
+      rows.push(...(run.length < foldedRunMin ? run : [run.length]), email);
+      run = [];
+    }
+  }
+  return rows;
+}
+
+function Labels({ emails, folderId }: { readonly emails: readonly Email[]; readonly folderId: string | null }) {
+  const folders = [...new Set(emails.flatMap(foldersOf))].filter(
+    ({ id, role }) => id !== folderId && role !== 'sent' && role !== 'drafts',
+  );
+  const label = (folder: Folder) => h('li', { class: 'badge neutral', dir: 'auto' }, folderName(folder));
+  return folders.length === 0
+    ? null
+    : h('ul', { class: 'read-labels', 'aria-label': words.read.labels }, folders.map(label));
+}
+
+async function printAll(emails: readonly Email[]): Promise<void> {
+  const loads = emails.map(async (email) => ({ email, message: await loadMessage(email.accountId, email.id) }));
+  const [{ print }, messages] = await Promise.all([import('./print.ts'), Promise.all(loads)]);
+  await print(messages);
+}
+
+type Answer = 'reply' | 'replyAll' | 'forward';
+
+async function answer(kind: Answer, email: Email | undefined): Promise<void> {
+  if (email === undefined) return;
+  compose({
+    kind,
+    message: cachedMessage(email.accountId, email.id) ?? (await loadMessage(email.accountId, email.id)),
+  });
+}
+
+/** The buttons wait for the message, because its body would push them down. */
+function Answers({ email }: { readonly email: Email }): VNode<any> | null {
+  const [, setLoaded] = useState<unknown>(null);
+  useEffect(() => void loadMessage(email.accountId, email.id).then(setLoaded, () => undefined), [email.id]);
+  const message = cachedMessage(email.accountId, email.id);
+  if (message === undefined) return null;
+  const button = (kind: Answer): VNode<any> =>
+    h(Button, { onClick: () => answer(kind, email) }, h(MailIcon, { name: kind }), words.read[kind]);
+  const all = hasOtherRecipients(message) && button('replyAll');
+  return h('div', { class: 'row read-answers' }, button('reply'), all, button('forward'));
+}
+
+/** The browser's own print would show the panes, and only the visible part of each. */
+function usePrintKey(print: () => unknown): void {
+  useEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      if (event.key !== 'p' || !(event.ctrlKey || event.metaKey) || event.altKey) return;
+      event.preventDefault();
+      void attempt(print);
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  });
+}
+
+function Conversation(props: ThreadProps & { readonly emails: readonly Email[] }): VNode<any> {
+  const { read } = words;
+  const { folderId, emailId } = props;
+  const root = useRef<HTMLElement>(null);
+  const sendTimes = useSendTimes();
+  const [showsHeld, setShowsHeld] = useState(false);
+  const [showsRuns, setShowsRuns] = useState(false);
+  const [, setChange] = useState({});
+  const held = showsHeld ? [] : heldBack(props.emails, props);
+  const emails = props.emails.filter((email) => !held.includes(email));
+  const last = emails.findLast((email) => !isDraft(email));
+
+  // Decided when a message is first seen, so that it stays open once it is read.
+  const states = useRef(new Map<string, boolean>()).current;
+  const unread = emails.filter((email) => isUnread(email) && !states.has(email.id)).slice(0, openedUnreadMax);
+  for (const email of emails.filter(({ id }) => !states.has(id)))
+    states.set(email.id, !isDraft(email) && (email === last || email.id === emailId || unread.includes(email)));
+  const isOpen = (email: Email): boolean => emails.length === 1 || states.get(email.id) === true;
+  useMarkAsRead(emails, emails.filter(isOpen));
+
+  const cards = (): HTMLElement[] => [...root.current!.querySelectorAll<HTMLElement>('[data-email]')];
+  const focusedAt = (): number => cards().findIndex((card) => card.contains(document.activeElement));
+  // The control that had the focus has just been replaced.
+  const focusId = useRef<string | null>(null);
+  useLayoutEffect(() => {
+    const card = cards().find(({ dataset }) => dataset.email === focusId.current);
+    card?.querySelector<HTMLElement>('.read-toggle')?.focus({ preventScroll: true });
+    focusId.current = null;
+  });
+  useLayoutEffect(() => {
+    const wanted = cards().findIndex(({ dataset }) => dataset.email === emailId);
+    if (wanted > 3) cards()[wanted]!.scrollIntoView();
+  }, []);
+  const setOpen = (some: readonly Email[], on: boolean): void => {
+    focusId.current = cards()[focusedAt()]?.dataset.email ?? null;
+    for (const email of some) states.set(email.id, on && !isDraft(email));
+    setChange({});
+  };
+  const step = (by: number): void => {
+    const from = emails.findIndex(({ id }) => id === cards()[focusedAt()]?.dataset.email);
+    const email = from < 0 ? (by > 0 ? emails.find(isOpen) : emails.at(-2)) : emails[from + by];
+    if (email === undefined) return;
+    setShowsRuns(true);
+    setChange({});
+    focusId.current = email.id;
+    requestAnimationFrame(() => root.current && cards()[focusedAt()]?.scrollIntoView({ block: 'nearest' }));
+  };
+  const current = (): Email | undefined =>
+    emails.find((email) => email.id === cards()[focusedAt()]?.dataset.email && isOpen(email) && !isDraft(email)) ??
+    last;
+  useKeys({
+    reply: () => attempt(() => answer('reply', current())),
+    replyAll: () => attempt(() => answer('replyAll', current())),
+    forward: () => attempt(() => answer('forward', current())),
+    nextMessage: () => step(1),
+    previousMessage: () => step(-1),
+    expandAll: () => setOpen(emails, true),
+    collapseAll: () => setOpen(emails, false),
+  });
+  usePrintKey(() => printAll(emails));
+
+  const line = (text: string, onClick: () => void): VNode<any> =>
+    h('button', { type: 'button', class: 'read-more', onClick }, h('span', null, text));
+  const row = (email: Email | number, at: number, rows: readonly (Email | number)[]): VNode<any> => {
+    if (typeof email === 'number')
+      return line(read.moreMessages(email), () => {
+        focusId.current = emails[emails.indexOf(rows[at - 1] as Email) + 1]!.id;
+        setShowsRuns(true);
+      });
+    const onToggle = emails.length > 1 ? () => setOpen([email], !isOpen(email)) : undefined;
+    const sendAt = sendTimes.get(email.id);
+    return h(MessageCard, { key: email.id, email, folderId, isOpen: isOpen(email), sendAt, onToggle });
+  };
+  const isAllOpen = emails.every((email) => isOpen(email) || isDraft(email));
+  const heldIn = [...new Set(held.flatMap(foldersOf).map(folderName))].join(', ');
+  return h(
+    'div',
+    { ref: root, class: 'read-thread' },
+    h(
+      'div',
+      { class: 'read-subject' },
+      h('h2', { dir: 'auto' }, emails[0]!.subject?.trim() || read.noSubject),
+      h(Labels, { emails, folderId }),
+      emails.length > 1 &&
+        h(
+          'div',
+          { class: 'read-tools' },
+          h(IconButton, {
+            icon: isAllOpen ? 'shrink' : 'enlarge',
+            label: isAllOpen ? read.collapseAll : read.expandAll,
+            shortcut: isAllOpen ? 'collapseAll' : 'expandAll',
+            onClick: () => setOpen(emails, !isAllOpen),
+          }),
+          h(IconButton, { icon: 'print', label: read.printAll, onClick: () => printAll(emails) }),
+        ),
+    ),
+    (showsRuns ? emails : withRunsFolded(emails, isOpen)).map(row),
+    held.length > 0 && line(read.heldBack(held.length, heldIn), () => setShowsHeld(true)),
+    last && h(Answers, { email: last }),
+  );
+}
