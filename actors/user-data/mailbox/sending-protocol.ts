@@ -1,6 +1,6 @@
 /** The records that a mailbox keeps for the identities and submissions of JMAP (RFC 8621 §6, §7). They need the level 0.2.0. */
 import type { Outcome } from '../../mail/outcome.ts';
-import type { EmailAnswers, StoredRecord } from './email-protocol.ts';
+import type { EmailAnswers, EmailChange, StoredRecord } from './email-protocol.ts';
 
 export { type FilterCommand, vacationLimits } from './filter-protocol.ts';
 
@@ -45,6 +45,8 @@ export interface SubmissionRecord {
   readonly indexes: readonly number[];
   /** By index. A recipient is absent until its first outcome. */
   readonly statuses: Readonly<Record<number, RecipientStatus>>;
+  /** Made and removed when the message is no longer held. */
+  readonly onRelease?: readonly EmailChange[];
 }
 
 /** Updates a submission record. A record that is gone is ignored. */

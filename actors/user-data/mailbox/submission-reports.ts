@@ -8,6 +8,8 @@ import type { Turn } from '../../../runtime/actor/actor.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { OutcomeDetail } from '../../mail/outcome.ts';
 import type { StateChange } from './email-protocol.ts';
+import { findAccess } from './emails/access.ts';
+import { changeEmails } from './emails/commands.ts';
 import { findMailbox } from './open-mailbox.ts';
 import { records, setRecords } from './records.ts';
 import type { RecipientStatus, SubmissionRecord, SubmissionReports } from './sending-protocol.ts';
@@ -37,8 +39,12 @@ export function reportSubmissions(
     const cut = smtpReply.slice(0, repliesCharactersMax / old.indexes.length);
     statuses[outcome.index] = { delivered, smtpReply: cut.toWellFormed().replace(/\p{Cc}+/gu, ' ') };
   }
+  const { onRelease, ...rest } = old;
+  const isReleased = onRelease !== undefined && (undoStatus ?? old.undoStatus) === 'final';
+  if (isReleased && findAccess(turn, null)?.isReady)
+    changeEmails(turn, { kind: 'changeEmails', viewer: null, ifInState: null, changes: onRelease });
   const value: SubmissionRecord = {
-    ...old,
+    ...(isReleased ? rest : old),
     ...(undoStatus && { undoStatus }),
     ...(acceptedAs !== undefined && { mailId: acceptedAs, isAccepted: true }),
     statuses,

@@ -68,7 +68,7 @@ async function setEmails(call: Call, given: Arguments): Promise<object> {
 
 type Entry = ReturnType<typeof patchEntries>[number];
 
-async function changeOf(call: Call, account: Account, id: string, patch: Arguments): Promise<EmailChange> {
+export async function changeOf(call: Call, account: Account, id: string, patch: Arguments): Promise<EmailChange> {
   const entries = Map.groupBy(patchEntries(patch), ([[name]]) =>
     name === 'keywords' || name === 'mailboxIds' ? name : '',
   );

@@ -44,8 +44,9 @@ import {
   parseProperties,
   resolveId,
 } from '../call.ts';
+import { changeOf } from '../mail/email-set.ts';
 import { readEmails } from '../mail/emails.ts';
-import { requireState, type SetResults } from '../standard-methods.ts';
+import { objectsById, requireState, type SetResults } from '../standard-methods.ts';
 import { readRecords } from './own-data.ts';
 import {
   derivedEnvelope,
@@ -72,6 +73,13 @@ const settable = z.strictObject({
   envelope: envelopeSchema.nullable().default(null),
   // Some clients send it. The server sets it.
   undoStatus: z.enum(['pending', 'final']).optional(),
+  // Patches by email id, which the mailbox applies when a held message leaves. No client need be connected then.
+  'ringpost:onRelease': objectsById
+    .refine(
+      (patches) => Object.keys(patches).length <= 4 && JSON.stringify(patches).length <= 2_000,
+      'may have 4 patches and 2,000 characters',
+    )
+    .nullish(),
 });
 
 /** The most records of one message to the same recipients. A message gets a further one after a cancellation, or after a day. */
@@ -145,7 +153,9 @@ function noteRefusal(
 /** Returns null unless the error proves that this attempt has sent nothing, and concerns only this message. */
 function setErrorOf(error: unknown): JmapError | null {
   if (error instanceof JmapError)
-    return ['serverPartialFail', 'serverUnavailable', 'requestTooLarge', 'alreadyExists'].includes(error.type)
+    return ['serverPartialFail', 'serverUnavailable', 'requestTooLarge', 'alreadyExists', 'stateMismatch'].includes(
+      error.type,
+    )
       ? null
       : error;
   const { code, text, transient } = errorData(error);
@@ -190,6 +200,10 @@ async function prepare({ call, account }: Sending, request: Request, seen: { env
     reversePath,
     recipients.map(({ address }) => address),
   );
+  const patches = Object.entries(request['ringpost:onRelease'] ?? {});
+  const onRelease = await Promise.all(
+    patches.map(([id, patch]) => changeOf(call, account, resolveId(call, id), patch)),
+  );
   // Equal messages without a Message-ID can be intentional.
   const key = [mail.messageId === null ? emailId : mail.contentHash, reversePath, ...routed.all.map(identityOf)];
   return {
@@ -197,6 +211,7 @@ async function prepare({ call, account }: Sending, request: Request, seen: { env
     threadId: email.threadId,
     envelope,
     releaseMs,
+    onRelease,
     fields,
     caller,
     draft,
@@ -246,7 +261,7 @@ async function findOrStore(
   prepared: Prepared,
 ): Promise<Submitted & { readonly isNew: boolean }> {
   const { core, clock, random } = call.services;
-  const { request, threadId, envelope, releaseMs, routed, key } = prepared;
+  const { request, threadId, envelope, releaseMs, onRelease, routed, key } = prepared;
   const ids = Array.from({ length: repeatsMax }, (_, count) => `E${key}${count}`);
   for (;;) {
     const { state, records } = await readRecords<SubmissionRecord>(call, account, 'submission', ids);
@@ -280,6 +295,7 @@ async function findOrStore(
       isAccepted: false,
       indexes: routed.indexes,
       statuses: {},
+      ...(releaseMs !== null && onRelease.length > 0 && { onRelease }),
     };
     try {
       const changes = [{ id, value, ifModSeq: 0 }];

@@ -1,5 +1,6 @@
 /** Prepares a mailbox, and adds, changes and destroys emails. The rights of another account are checked in the same turn. */
 import type { BodyRef, Turn } from '../../../../runtime/actor/actor.ts';
+import { hourMs } from '../../../../runtime/base/durations.ts';
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { isKeyNumber } from '../../../../runtime/store/keys.ts';
 import { summaryBytesMax } from '../../../mail/message.ts';
@@ -191,13 +192,25 @@ function attempt(changing: Changing, change: EmailChange, copies: readonly OpenC
 
 const mayRemove = (access: Access, { folder }: OpenCopy): boolean => /t.*e/.test(access.rightsOn(folder.id));
 
+/**
+ * The webmail replaces a draft at every pause in typing, and those versions are not kept. No client can give an existing message
+ * this Message-ID or another time, so an intruder cannot use the rule to destroy other mail, or a draft that has rested.
+ */
+const isFreshAutosave = (nowMs: number, { folder, message }: OpenCopy): boolean =>
+  folder.row.specialUse === '\\Drafts' &&
+  message.prefix.length === 0 &&
+  message.header.messageId?.startsWith('autosave.') === true &&
+  Math.abs(nowMs - message.internalDateMs) < hourMs;
+
 function planDestroy({ box, access, keepMs }: Changing, copies: readonly OpenCopy[]): () => void {
+  const keeps =
+    keepMs !== 0 && !(access.grant === null && copies.every((copy) => isFreshAutosave(box.turn.nowMs, copy)));
   if (copies.some((copy) => !isDeleted(copy.message) && !mayRemove(access, copy))) throw notPermitted();
-  if (keepMs !== 0 && isKeptFull(box.head)) throw tooMuchDeletedMail();
+  if (keeps && isKeptFull(box.head)) throw tooMuchDeletedMail();
   return () => {
     for (const { folder, uid, message } of copies.filter((copy) => mayRemove(access, copy))) {
       removeMessage(box, folder, uid, message);
-      if (keepMs !== 0) keepMessage(box, folder, fullNameOf(box.turn, folder.row), uid, message);
+      if (keeps) keepMessage(box, folder, fullNameOf(box.turn, folder.row), uid, message);
     }
   };
 }

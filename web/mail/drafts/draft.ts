@@ -1,0 +1,106 @@
+/** A message that the user is writing, and the interface between the composer and the code that keeps and sends it. */
+import type { Address } from '../data/types.ts';
+
+export interface Attachment {
+  /** Identifies the file within its draft. The blob id changes with each save. */
+  readonly key: string;
+  readonly name: string;
+  readonly type: string;
+  readonly size: number;
+  /** Set for an image that the HTML shows as `cid:…`. It is left out of the message while no HTML refers to it. */
+  readonly cid: string | null;
+  /** The account that holds the blob. */
+  readonly accountId: string;
+  /** Null until the upload has finished. */
+  readonly blobId: string | null;
+  /** Why the file cannot be sent. The user removes it, or attaches it again. */
+  readonly problem?: string;
+}
+
+export type AddressField = 'to' | 'cc' | 'bcc';
+
+/** Plain data. All HTML in it is untrusted, because another client may have written the draft. */
+export interface Draft {
+  readonly id: string;
+  readonly identityId: string;
+  readonly from: Address;
+  readonly replyTo: readonly Address[];
+  /** The addresses of the three fields may be invalid. */
+  readonly to: readonly Address[];
+  readonly cc: readonly Address[];
+  readonly bcc: readonly Address[];
+  /** Text in an address field that has not been parsed yet. */
+  readonly typed: Readonly<Record<AddressField, string>>;
+  readonly subject: string;
+  /** The user's own part, with the signature. Null in a plain text message. */
+  readonly html: string | null;
+  /** The user's own part as plain text, also in an HTML message. */
+  readonly text: string;
+  /** The original with its attribution line. It follows the user's own part. */
+  readonly quote: { readonly html: string; readonly text: string } | null;
+  readonly attachments: readonly Attachment[];
+  readonly inReplyTo: readonly string[];
+  readonly references: readonly string[];
+  /** The message that gets the keyword when this one is sent. */
+  readonly original: {
+    readonly accountId: string;
+    readonly emailId: string;
+    readonly keyword: '$answered' | '$forwarded';
+  } | null;
+}
+
+export interface DraftStatus {
+  /** `local`: only this browser has the last change. `unsaved`: only this tab has it. */
+  readonly state: 'new' | 'saving' | 'saved' | 'local' | 'unsaved';
+  /** A sentence for the user: why a save has failed, or why the message was not sent. */
+  readonly problem: string | null;
+}
+
+export interface DraftKeeper {
+  readonly draft: Draft;
+  readonly status: DraftStatus;
+  /** Calls the listener after each change of the draft, the status or an upload. Returns the unsubscribe. */
+  subscribe(listener: () => void): () => void;
+  /** Call it at each keystroke. */
+  update(changes: Partial<Omit<Draft, 'id' | 'attachments'>>): void;
+  /** Adds the file to `draft.attachments` and uploads it, also after a reload or a lost network. */
+  attach(file: File, options?: { readonly isInline?: boolean }): Attachment;
+  detach(key: string): void;
+  /** From 0 to 1 while the file has no blob id. */
+  progress(key: string): number;
+  /** The content, to show an inline image or to download a file. */
+  read(key: string): Promise<Blob>;
+  /** Saves on the server now. Returns false if that has failed. */
+  save(): Promise<boolean>;
+  /**
+   * Hands the message to the outbox, which waits for uploads and reports the outcome.
+   * @returns null if the composer can close, or else the reason why the message cannot be sent
+   */
+  send(options?: { readonly at?: Date }): string | null;
+  /** Deletes the draft, and offers Undo. */
+  discard(): void;
+  /** The draft stays in Drafts, unless it was never changed. */
+  close(): void;
+}
+
+export const newDraft = (fields: Pick<Draft, 'identityId' | 'from'> & Partial<Draft>): Draft => ({
+  id: randomId(),
+  replyTo: [],
+  to: [],
+  cc: [],
+  bcc: [],
+  typed: { to: '', cc: '', bcc: '' },
+  subject: '',
+  html: null,
+  text: '',
+  quote: null,
+  attachments: [],
+  inReplyTo: [],
+  references: [],
+  original: null,
+  ...fields,
+});
+
+/** `crypto.randomUUID` is missing on a page without TLS. */
+export const randomId = (): string =>
+  Array.from(crypto.getRandomValues(new Uint8Array(12)), (byte) => byte.toString(16).padStart(2, '0')).join('');

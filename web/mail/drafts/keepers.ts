@@ -1,0 +1,266 @@
+/** The drafts that this tab has. It connects each keeper to the browser, and takes over the drafts of tabs that are gone. */
+import { ApiError, send } from '../../common/api.ts';
+import { confirmed } from '../../common/dialog.ts';
+import { toast, toastError } from '../../common/toast.ts';
+import { preferences } from '../account/preferences.ts';
+import { blobUrl, jmapResponses, upload } from '../data/jmap.ts';
+import { store } from '../data/store.ts';
+import type { Email } from '../data/types.ts';
+import { fullDate } from '../format.ts';
+import { send as words } from '../words/send.ts';
+import { compose } from '../write/open.ts';
+import type { Draft, DraftKeeper } from './draft.ts';
+import { Keeper, type Report, type Surroundings } from './keeper.ts';
+import { readDraft } from './saving.ts';
+import {
+  draftIdOf,
+  lock,
+  readKept,
+  removeFiles,
+  removeKept,
+  storedFile,
+  storedIds,
+  storeFile,
+  writeKept,
+} from './storage.ts';
+import { cancelSubmission, isConfirmed, type Kept, keptOf, Refusal, type Server, type Submission } from './work.ts';
+
+interface Held {
+  readonly keeper: Keeper;
+  readonly lock: Promise<(() => void) | null>;
+  readonly unsubscribe: () => void;
+}
+
+const held = new Map<string, Held>();
+const listeners = new Set<() => void>();
+/** Receives the outcome of a message that no composer shows. */
+const waiters = new Map<Keeper, (problem: string | null) => void>();
+/** The lock of a page that reloads is released a moment after the next page has started. */
+const reloadMs = 2_000;
+let isSignedOut = false;
+
+export const keepers = (): Keeper[] => [...held.values()].map(({ keeper }) => keeper);
+
+export function onKeepersChange(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => void listeners.delete(listener);
+}
+
+function changed(): void {
+  for (const listener of listeners) listener();
+}
+
+export const server: Server = {
+  get accountId() {
+    return store.ownId;
+  },
+  request: (calls) => jmapResponses(calls, { retries: 0 }),
+  folderId: async (role) => (await store.ensureFolder(store.ownId, role)).id,
+  nowMs: async () => Date.parse((await send('GET', '/jmap/session')).headers.get('date') ?? ''),
+};
+
+const browser: Surroundings = {
+  server,
+  store(keeper) {
+    hold(keeper);
+    return isSignedOut || writeKept(keeper.kept);
+  },
+  forget({ draft }) {
+    removeKept(draft.id);
+    if (withFiles.delete(draft.id) || draft.attachments.length > 0) removeFiles(draft.id);
+    held.get(draft.id)?.unsubscribe();
+    void held.get(draft.id)?.lock.then((release) => release?.());
+    held.delete(draft.id);
+    changed();
+  },
+  report,
+  storeFile(id, key, file) {
+    withFiles.add(id);
+    storeFile(id, key, file);
+  },
+  storedFile,
+  async upload(file, onProgress, signal) {
+    // A file that was deleted from the disk would look like a lost network.
+    await file
+      .slice(0, 1)
+      .arrayBuffer()
+      .catch(() => Promise.reject(new Refusal(words.fileMissing)));
+    try {
+      return (await upload(store.ownId, file, onProgress, signal)).blobId;
+    } catch (error) {
+      throw error instanceof ApiError && [400, 413].includes(error.status) ? new Refusal(error.message) : error;
+    }
+  },
+  download: async ({ accountId, blobId, name, type }) =>
+    (await send('GET', blobUrl(accountId, blobId!, name, type))).blob(),
+  attachmentBytesMax: () => Math.min(store.attachmentBytesMax, store.uploadBytesMax),
+  undoSeconds: () => preferences().undoSendSeconds,
+  after(ms, run) {
+    const timer = setTimeout(run, ms);
+    return () => clearTimeout(timer);
+  },
+};
+const withFiles = new Set<string>();
+
+/** @param release of a lock that this tab has already */
+function hold(keeper: Keeper, release?: () => void): Keeper {
+  const { id } = keeper.draft;
+  if (held.has(id)) return keeper;
+  const locked = release === undefined ? lock(id, Infinity) : Promise.resolve(release);
+  held.set(id, { keeper, lock: locked, unsubscribe: keeper.subscribe(changed) });
+  return keeper;
+}
+
+const removeToast = new Map<Keeper, () => void>();
+
+function report(keeper: Keeper, what: Report): void {
+  const { draft, intent, notice } = keeper.kept;
+  removeToast.get(keeper)?.();
+  removeToast.delete(keeper);
+  if (what !== 'sending') void store.refresh();
+  const waiter = waiters.get(keeper);
+  if (waiter !== undefined || intent?.given !== undefined || (what === 'reopened' && keeper.kept.phase !== 'open')) {
+    if (what === 'sending') return;
+    waiters.delete(keeper);
+    const problem = what === 'reopened' ? (notice ?? words.stopped) : null;
+    return waiter === undefined && problem !== null ? toastError(problem) : waiter?.(problem);
+  }
+  const action = { label: words.undo, run: () => keeper.undo() };
+  const show = (...args: Parameters<typeof toast>): void => void removeToast.set(keeper, toast(...args));
+  if (what === 'reopened') return void compose({ kind: 'resume', draft });
+  if (what === 'conflict') toast(words.conflict, { tone: 'bad' });
+  if (what === 'tooLate') toast(words.tooLate, { tone: 'bad' });
+  if (what === 'discarded') toast(words.discarded, { action, shownMs: 10_000 });
+  // After this time, the outbox notice takes its place.
+  if (what === 'sending') show(words.sending, { shownMs: slowMs, ...(intent!.holdSeconds > 0 && { action }) });
+  if (what !== 'sent') return;
+  if (intent!.at !== null) toast(words.scheduledFor(fullDate(intent!.at)), { action, shownMs: 10_000 });
+  else toast(words.sent, intent!.holdSeconds > 0 ? { action, shownMs: intent!.holdSeconds * 1_000 } : {});
+}
+
+/** How long a message may be on its way before the outbox notice shows it. */
+export const slowMs = 3_000;
+
+/** Returns the keeper of the draft. Nothing is stored before the first change. */
+export const keepDraft = (draft: Draft): DraftKeeper =>
+  held.get(draft.id)?.keeper ?? hold(new Keeper(browser, keptOf(draft)));
+
+/** Sends an Email object without a composer. @param draft has its sender and recipients */
+export function sendGiven(draft: Draft, given: Readonly<Record<string, unknown>>): Promise<void> {
+  const keeper = new Keeper(browser, keptOf(draft));
+  return new Promise((resolve, reject) => {
+    waiters.set(keeper, (problem) => (problem === null ? resolve() : reject(new Error(problem))));
+    keeper.start({ at: null, holdSeconds: 0, given });
+  });
+}
+
+/** Continues a stored draft. Returns null if it is gone, or if another tab has it. */
+async function takeOver(id: string, waitMs: number): Promise<Keeper | null> {
+  const release = await lock(id, waitMs);
+  const kept = release === null || held.has(id) ? null : readKept(id);
+  if (kept === null) return (release?.(), null);
+  withFiles.add(id);
+  const keeper = hold(new Keeper(browser, kept), release!);
+  void keeper.save();
+  return keeper;
+}
+
+const watched = new Set<string>();
+
+/** Waits until the tab that has the draft is done with it, or is gone. */
+async function watch(id: string): Promise<void> {
+  if (watched.has(id)) return;
+  watched.add(id);
+  while (!held.has(id) && readKept(id) !== null) {
+    (await lock(id, Infinity))?.();
+    // A tab that only reloads gets its composer back.
+    await new Promise((resolve) => setTimeout(resolve, 2 * reloadMs));
+    const keeper = await takeOver(id, 100);
+    if (keeper?.kept.phase !== 'open') continue;
+    keeper.close();
+    if (keeper.kept.revision > 0 && (await keeper.save())) toast(words.rescued);
+  }
+  watched.delete(id);
+}
+
+export function resumeDrafts(): void {
+  const retry = (): void => keepers().forEach((keeper) => void (keeper.failure && keeper.save()));
+  addEventListener('online', retry);
+  store.onChange(() => keepers().forEach((each) => void (each.failure instanceof Refusal && each.save())));
+  addEventListener('storage', ({ key }) => {
+    isSignedOut ||= key === null;
+    const id = draftIdOf(key ?? '');
+    if (id !== null) void watch(id);
+  });
+  // A phone may end a hidden page without notice.
+  addEventListener('visibilitychange', () => keepers().forEach((keeper) => void (keeper.isPending && keeper.save())));
+  addEventListener('beforeunload', (event) => {
+    const isAtRisk = ({ isPending, isStored, kept }: Keeper): boolean =>
+      isPending && (!isStored || kept.intent !== null);
+    if (!isSignedOut && keepers().some(isAtRisk)) event.preventDefault();
+  });
+  for (const id of storedIds())
+    void takeOver(id, reloadMs).then(async (keeper) => {
+      if (keeper === null) await watch(id);
+      else if (keeper.kept.phase === 'open') await compose({ kind: 'resume', draft: keeper.draft });
+    });
+}
+
+/** Returns true if the server has everything. */
+export async function saveAll(): Promise<boolean> {
+  await Promise.all(storedIds().flatMap((id) => (held.has(id) ? [] : takeOver(id, 100))));
+  const saved = await Promise.all(keepers().map((keeper) => keeper.save()));
+  const lacks = (kept: Kept | null): boolean =>
+    kept !== null && (kept.intent !== null || kept.revision > kept.savedRevision);
+  return saved.every(Boolean) && !storedIds().some((id) => !held.has(id) && lacks(readKept(id)));
+}
+
+/** Returns null if this browser has no draft for which `matches` holds. @throws {Refusal} */
+async function findLocal(matches: (kept: Kept) => boolean): Promise<Keeper | null> {
+  const own = keepers().find(({ kept }) => matches(kept));
+  const stored = storedIds()
+    .map(readKept)
+    .find((kept) => kept !== null && matches(kept));
+  const keeper = own ?? (stored ? await takeOver(stored.draft.id, 100) : null);
+  if (keeper === null && stored && readKept(stored.draft.id) !== null) throw new Refusal(words.otherTab);
+  if (keeper?.kept.intent) throw new Refusal(words.stillSending);
+  if (keeper !== null && keeper.kept.phase !== 'open') keeper.undo();
+  return keeper;
+}
+
+/** Returns false, and tells the user, if the message has left. */
+export async function cancelScheduled(submission: Submission): Promise<boolean> {
+  const isCancelled = await cancelSubmission(server, submission);
+  if (!isCancelled) toast(words.tooLate, { tone: 'bad' });
+  return isCancelled;
+}
+
+/** Returns the keeper of an email in Drafts, or null after telling the user why it cannot be edited. */
+export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise<DraftKeeper | null> {
+  const isOwn = email.accountId === store.ownId;
+  const hasEmail = ({ baseId, obsoleteIds }: Kept): boolean => isOwn && [baseId, ...obsoleteIds].includes(email.id);
+  try {
+    const known = await findLocal(hasEmail);
+    if (known !== null) return known;
+    const { draft, messageId, submission } = await readDraft(server, email, store.identities);
+    // The reply that names this email may have been lost.
+    const isUnconfirmed = (kept: Kept): boolean =>
+      kept.triedRevision > kept.savedRevision && messageId.includes(kept.draft.id);
+    const writer = await findLocal((kept) => hasEmail(kept) || isUnconfirmed(kept));
+    if (writer !== null) return writer;
+    const isUnsure = submission !== undefined && !isConfirmed(submission);
+    if (submission !== undefined && !isUnsure) {
+      if (submission.undoStatus === 'final') throw new Refusal(words.alreadySent);
+      const { editTitle: title, editText, edit: submitLabel } = words.scheduled;
+      const isAgreed = await confirmed({ title, text: editText(fullDate(submission.sendAt)), submitLabel });
+      if (!isAgreed || !(await cancelScheduled(submission))) return null;
+    }
+    // A draft in a shared mailbox stays there, and the user edits a copy.
+    const keeper = new Keeper(browser, keptOf(draft, isOwn ? email.id : null));
+    keeper.change(isUnsure ? { notice: words.unsure, isBaseSendable: false } : {});
+    return keeper;
+  } catch (error) {
+    toastError(error);
+    return null;
+  }
+}
