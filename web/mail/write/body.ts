@@ -1,0 +1,148 @@
+/** The text of a draft, rich or plain, and the quoted original below it. */
+import { Fragment, h, type VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { confirmed } from '../../common/dialog.ts';
+import { store } from '../data/store.ts';
+import type { Identity, Message } from '../data/types.ts';
+import type { DraftKeeper } from '../drafts/draft.ts';
+import { MailFrame } from '../html/frame.ts';
+import { sanitiseForEditor } from '../html/sanitise.ts';
+import { MailIcon } from '../icons.ts';
+import { words } from '../words.ts';
+import { addressKey, withoutRepeats } from './addresses.ts';
+import { htmlOfText, signatureHtml, textOfNodes } from './convert.ts';
+import { Editor } from './editor.ts';
+import { attachAgain, isShownIn } from './files.ts';
+import type { Quote } from './quote.ts';
+import type { Sender } from './reply.ts';
+import { signatureText } from './start.ts';
+
+export const identityOf = ({ draft }: DraftKeeper): Identity | undefined =>
+  store.identities.find(({ id }) => id === draft.identityId);
+
+/** Replaces the last occurrence that ends a line. */
+function replaced(text: string, before: string, after: string): string {
+  const at = before === '' ? -1 : `${text}\n`.lastIndexOf(`${before}\n`);
+  return at < 0 ? text : text.slice(0, at) + after + text.slice(at + before.length);
+}
+
+/** The signature, the Reply-To and the Bcc of the old identity give way to those of the new one. */
+export function changeSender(keeper: DraftKeeper, editor: Editor | null, { identity, from }: Sender): void {
+  const old = identityOf(keeper);
+  const oldBcc = new Set(old?.bcc?.map(addressKey));
+  const bcc = withoutRepeats([
+    ...keeper.draft.bcc.filter((each) => !oldBcc.has(addressKey(each))),
+    ...(identity.bcc ?? []),
+  ]);
+  keeper.update({ identityId: identity.id, from, replyTo: identity.replyTo ?? [], bcc });
+  if (editor !== null) return editor.replaceSignature(signatureHtml(old), signatureHtml(identity));
+  const [{ text }, before, after] = [keeper.draft, signatureText(old), signatureText(identity)];
+  keeper.update({ text: before === '' && after !== '' ? `${text}\n\n${after}` : replaced(text, before, after) });
+}
+
+export async function switchFormat(keeper: DraftKeeper): Promise<void> {
+  const { html, text, quote, original, attachments } = keeper.draft;
+  const [richSignature, signature] = [signatureHtml(identityOf(keeper)), signatureText(identityOf(keeper))];
+  if (html === null) {
+    const isSigned = signature !== '' && text.endsWith(`\n${signature}`);
+    return keeper.update({
+      html: isSigned ? htmlOfText(text.slice(0, -signature.length - 1)) + richSignature : htmlOfText(text),
+    });
+  }
+  const { toPlainTitle: title, toPlainText, toPlain: submitLabel } = words.write;
+  const formats = (of: string): number => of.match(/<(?:b|i|u|s|img|table|h\d)[ >]/g)?.length ?? 0;
+  if (formats(html) > formats(richSignature) && !(await confirmed({ title, text: toPlainText, submitLabel }))) return;
+  keeper.update({ html: null, text: replaced(text, textOfNodes(sanitiseForEditor(richSignature)), signature) });
+  const withPictures = html + (original?.keyword === '$forwarded' ? (quote?.html ?? '') : '');
+  for (const file of attachments) if (isShownIn(withPictures, file)) await attachAgain(keeper, file);
+}
+
+interface BodyProps {
+  readonly keeper: DraftKeeper;
+  readonly editor: { current: Editor | null };
+  /** Called when the editor has been created or removed. */
+  readonly onEditor: () => void;
+}
+
+function RichText({ keeper, editor, onEditor }: BodyProps): VNode<any> {
+  const root = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const created = (editor.current = new Editor(root.current!, keeper));
+    onEditor();
+    return () => {
+      created.destroy();
+      editor.current = null;
+      onEditor();
+    };
+  }, []);
+  return h('div', {
+    ref: root,
+    class: 'composer-text',
+    role: 'textbox',
+    'aria-multiline': true,
+    'aria-label': words.write.body,
+  });
+}
+
+function PlainText({ keeper }: BodyProps): VNode<any> {
+  const field = useRef<HTMLTextAreaElement>(null);
+  const { text } = keeper.draft;
+  useLayoutEffect(() => field.current!.setSelectionRange(0, 0), []);
+  const onInput = (): void => keeper.update({ text: field.current!.value });
+  return h('textarea', {
+    ref: field,
+    class: 'composer-text',
+    dir: 'auto',
+    'aria-label': words.write.body,
+    value: text,
+    onInput,
+  });
+}
+
+function Quoted({ keeper, editor, focusText }: BodyProps & { readonly focusText: () => void }): VNode<any> | null {
+  const [isOpen, setOpen] = useState(false);
+  const [removed, setRemoved] = useState<Quote | null>(null);
+  const { quote, html, attachments, original } = keeper.draft;
+  const link = (label: string, run: () => void): VNode<any> =>
+    h('button', { type: 'button', class: 'composer-link', onClick: () => (run(), focusText()) }, label);
+  if (quote === null) {
+    const undo = link(words.write.undo, () => (keeper.update({ quote: removed }), setRemoved(null)));
+    return removed && h('div', { class: 'composer-quote-bar muted' }, words.write.quoteRemoved, undo);
+  }
+  const edit = (): void => {
+    if (editor.current === null) return keeper.update({ text: `${keeper.draft.text}\n\n${quote.text}`, quote: null });
+    editor.current.appendQuote(quote.html);
+    keeper.update({ quote: null });
+  };
+  const label = original?.keyword === '$forwarded' ? words.write.forwarded : words.write.quoted;
+  const accountId = attachments.find((file) => isShownIn(quote.html, file))?.accountId ?? store.ownId;
+  const message = { accountId, attachments, htmlBody: [], subject: null } as unknown as Message;
+  return h(
+    Fragment,
+    null,
+    h(
+      'div',
+      { class: 'composer-quote-bar' },
+      h(
+        'button',
+        { type: 'button', class: 'composer-link', 'aria-expanded': isOpen, onClick: () => setOpen(!isOpen) },
+        h(MailIcon, { name: isOpen ? 'down' : 'right' }),
+        label,
+      ),
+      link(words.write.editQuote, edit),
+      link(words.write.removeQuote, () => (setRemoved(quote), keeper.update({ quote: null }))),
+    ),
+    isOpen &&
+      h(
+        'div',
+        { class: 'composer-quote' },
+        html === null
+          ? h('div', { class: 'composer-quote-text' }, quote.text)
+          : h(MailFrame, { html: quote.html, message, allowsRemote: false, title: label }),
+      ),
+  );
+}
+
+export function Body(props: BodyProps & { readonly focusText: () => void }): VNode<any> {
+  return h(Fragment, null, h(props.keeper.draft.html === null ? PlainText : RichText, props), h(Quoted, props));
+}

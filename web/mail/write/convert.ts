@@ -1,0 +1,108 @@
+/** Converts between the HTML and the plain text of a message. */
+import type { Identity } from '../data/types.ts';
+import { linesOf, spansOf } from '../html/text.ts';
+
+export const escapeHtml = (text: string): string => text.replace(/[&<>"]/g, (found) => `&#${found.charCodeAt(0)};`);
+
+/** Many clients give a quote no bar of their own. */
+export const quoteStyle = 'margin:0 0 0 .8ex;border-left:2px solid #c4c9d2;padding-left:1ex';
+
+/** A block for each line, as the editor has them. */
+export function htmlOfText(text: string): string {
+  let level = 0;
+  const enter = (depth: number): string => {
+    const tags = (depth > level ? '<blockquote type="cite">' : '</blockquote>').repeat(Math.abs(depth - level));
+    level = depth;
+    return tags;
+  };
+  const blocks = linesOf(text).map(({ depth, text: line }) => {
+    const spans = spansOf(line.replaceAll('\t', '    ').replace(/^ | (?= |$)/g, '\u00a0')).map(
+      ({ text: shown, href }) => (href ? `<a href="${escapeHtml(href)}">${escapeHtml(shown)}</a>` : escapeHtml(shown)),
+    );
+    return `${enter(depth)}<div${isRightToLeft(line) ? ' dir="rtl"' : ''}>${spans.join('') || '<br>'}</div>`;
+  });
+  return blocks.join('') + enter(0);
+}
+
+/** The first letter decides, as with `dir="auto"`, which Outlook does not know. */
+export const isRightToLeft = (text: string): boolean =>
+  /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc]/.test(/\p{L}/u.exec(text)?.[0] ?? '');
+
+export const quotedLine = (line: string): string => (line === '' || line.startsWith('>') ? `>${line}` : `> ${line}`);
+
+const blockTag =
+  /^(?:address|article|aside|caption|center|d[dlt]|div|figure|footer|h[1-6r]|header|[ou]l|p|pre|section|table|tr)$/;
+
+function linesIn(parent: Node, isInPre: boolean): string[] {
+  const lines: string[] = [];
+  let line = '';
+  const endLine = (isForced = false): void => {
+    if (isForced || line !== '') lines.push(line.endsWith(' ') ? line.slice(0, -1) : line);
+    line = '';
+  };
+  const addText = (text: string, isPre: boolean): void => {
+    if (!isPre) {
+      const collapsed = text.replace(/[ \t\r\n]+/g, ' ');
+      line += line === '' || line.endsWith(' ') ? collapsed.replace(/^ /, '') : collapsed;
+      return;
+    }
+    for (const [at, part] of text.split('\n').entries()) {
+      if (at > 0) endLine(true);
+      line += part;
+    }
+  };
+  const addBlock = (element: Element, isPre: boolean, marked: (line: string, at: number) => string): void => {
+    endLine();
+    for (const [at, each] of linesIn(element, isPre).entries()) lines.push(marked(each, at));
+  };
+  const addChildren = (node: Node, isPre: boolean): void => {
+    let number = Number((node as Partial<HTMLOListElement>).start ?? 1);
+    for (const child of node.childNodes) {
+      if (child.nodeType === Node.TEXT_NODE) addText(child.nodeValue!.replaceAll('\u200b', ''), isPre);
+      if (child.nodeType !== Node.ELEMENT_NODE) continue;
+      const element = child as HTMLElement;
+      const { localName: tag, style } = element;
+      if (style.display === 'none') continue;
+      if (tag === 'br') endLine(true);
+      else if (tag === 'img') addText(element.getAttribute('alt') ? `[${element.getAttribute('alt')}]` : '', false);
+      else if (tag === 'blockquote') addBlock(element, isPre, quotedLine);
+      else if (tag === 'li') {
+        const mark = node.nodeName === 'OL' ? `${number++}. ` : '- ';
+        addBlock(element, isPre, (each, at) => (at === 0 ? mark : ' '.repeat(mark.length)) + each);
+      } else if (/^[OU]L [OU]L$/.test(`${node.nodeName} ${element.nodeName}`))
+        addBlock(element, isPre, (each) => `  ${each}`);
+      else addElement(element, isPre || tag === 'pre' || style.whiteSpace.startsWith('pre'));
+    }
+  };
+  const addElement = (element: HTMLElement, isPre: boolean): void => {
+    const tag = element.localName;
+    if (blockTag.test(tag)) endLine();
+    if (/^t[dh]$/.test(tag) && line !== '') line += '\t';
+    if (tag === 'hr') lines.push('---');
+    addChildren(element, isPre);
+    const href = tag === 'a' ? element.getAttribute('href') : null;
+    const bare = (url: string): string => url.trim().replace(/^(?:https?:\/\/|mailto:|tel:)|\/$/g, '');
+    if (href && bare(href) !== bare(element.textContent)) addText(` <${href.replace(/^mailto:/, '')}>`, false);
+    if (blockTag.test(tag)) endLine();
+    if (/^(?:p|h\d)$/.test(tag) && lines.at(-1)?.trim() && Number.parseFloat(element.style.marginBottom) !== 0)
+      endLine(true);
+  };
+  addChildren(parent, isInPre);
+  endLine();
+  while (lines.at(-1) === '' && lines.length > 1) lines.pop();
+  return lines;
+}
+
+/** Lists keep their marks, quotes their levels and links their addresses. */
+export const textOfNodes = (root: Node): string => linesIn(root, false).join('\n').replaceAll('\u00a0', ' ');
+
+/** One element, so that it can be found and replaced. It is empty without a signature, and is not sanitised. */
+export function signatureHtml(identity: Identity | undefined): string {
+  const html =
+    identity?.htmlSignature.trim() ||
+    (identity?.textSignature.trim() && htmlOfText(withDashes(identity.textSignature)));
+  return html ? `<div>${html}</div>` : '';
+}
+
+/** The separator of RFC 3676 §4.3. */
+export const withDashes = (signature: string): string => `-- \n${signature.trim().replace(/^-- ?\r?\n/, '')}`;

@@ -1,0 +1,180 @@
+/** The rich text editor: Squire, adapted to the page's policy, with its images kept as attachments of the draft. */
+import Squire from 'squire-rte';
+import type { DraftKeeper } from '../drafts/draft.ts';
+import { sanitiseForEditor } from '../html/sanitise.ts';
+import { isRasterType } from '../html/urls.ts';
+import { words } from '../words.ts';
+import { isRightToLeft, quoteStyle, textOfNodes } from './convert.ts';
+
+/** An image in it loads nothing. */
+const inert = document.implementation.createHTMLDocument();
+/** Squire would rename these itself, and copy their style attribute in a way that the policy forbids. */
+const renamedTags: Readonly<Record<string, string>> = { strong: 'b', em: 'i', ins: 'u', strike: 's', tt: 'code' };
+const foreignLook = 'color background-color font-family font-size line-height text-indent height white-space'.split(
+  ' ',
+);
+const imageWidthPxMax = 640;
+
+/** Text from elsewhere takes the look of the user's own. So none of it can be invisible to the user. */
+function dropLook(fragment: DocumentFragment): void {
+  for (const element of fragment.querySelectorAll<HTMLElement>('*')) {
+    for (const name of foreignLook) element.style.removeProperty(name);
+    for (const name of ['color', 'bgcolor', 'face', 'size']) element.removeAttribute(name);
+    if (!element.matches('img, table, td, th'))
+      for (const name of ['width', 'max-width']) element.style.removeProperty(name);
+    if (element.style.length === 0) element.removeAttribute('style');
+  }
+}
+
+function cleaned(html: string): DocumentFragment {
+  const fragment = sanitiseForEditor(html);
+  for (const old of fragment.querySelectorAll<HTMLElement>(Object.keys(renamedTags).join())) {
+    const element = document.createElement(renamedTags[old.localName]!);
+    element.style.cssText = old.style.cssText;
+    element.append(...old.childNodes);
+    old.replaceWith(element);
+  }
+  // Word names its pictures by paths on the user's disk.
+  for (const image of fragment.querySelectorAll('img:not([src], [data-cid], [data-remote-src])')) image.remove();
+  return fragment;
+}
+
+export class Editor extends Squire {
+  readonly #keeper: DraftKeeper;
+  /** Content-ID -> blob: URL */
+  readonly #urls = new Map<string, Promise<string | null>>();
+
+  constructor(root: HTMLElement, keeper: DraftKeeper) {
+    super(root, {
+      sanitizeToDOMFragment: (html) => (html === '' ? document.createDocumentFragment() : cleaned(html)),
+      tagAttributes: { blockquote: { type: 'cite' } },
+      undo: { documentSizeThreshold: 0, undoLimit: 200 },
+      didError: (error) => reportError(error),
+    });
+    this.#keeper = keeper;
+    // Its handles need style attributes.
+    this._imageResizer.destroy();
+    for (const key of ['Ctrl-d', 'Meta-d', 'PageUp', 'PageDown']) this.setKeyHandler(key, null);
+    this.setHTML(keeper.draft.html ?? '');
+    this.#complete();
+    this.addEventListener('willPaste', (event: Event) => {
+      const { fragment } = (event as CustomEvent<{ fragment?: DocumentFragment }>).detail;
+      if (fragment === undefined) return;
+      dropLook(fragment);
+      this.attachEmbedded(fragment);
+    });
+    this.addEventListener('input', () => {
+      this.#complete();
+      keeper.update(this.content());
+    });
+  }
+
+  /** Squire's undo history restores strings with `innerHTML`, which the policy forbids. It holds nodes instead. */
+  override _getRawHTML(): string {
+    return [this._root.cloneNode(true)] as unknown as string;
+  }
+
+  override _setRawHTML(state: string): this {
+    this._root.replaceChildren(...(state as unknown as [Node])[0].cloneNode(true).childNodes);
+    this._ignoreChange = true;
+    return this;
+  }
+
+  override destroy(): void {
+    super.destroy();
+    for (const loading of this.#urls.values()) void loading.then((url) => url && URL.revokeObjectURL(url));
+  }
+
+  /** Gives each paragraph its own direction, and each inline image its content. */
+  #complete(): void {
+    const undirected = this._root.querySelectorAll(':scope > :not([dir]), :scope > * [dir=auto]');
+    if (undirected.length > 0)
+      this.modifyDocument(() => {
+        // A list or a quote takes the direction of its text only if that has none of its own.
+        for (const block of undirected)
+          if (block.parentNode === this._root) block.setAttribute('dir', 'auto');
+          else block.removeAttribute('dir');
+      });
+    for (const image of this._root.querySelectorAll<HTMLImageElement>('img[data-cid]:not([src])'))
+      void this.#urlOf(image.dataset.cid!).then((url) => url && this.modifyDocument(() => (image.src = url)));
+  }
+
+  #urlOf(cid: string): Promise<string | null> {
+    const file = this.#keeper.draft.attachments.find((each) => each.cid === cid);
+    if (file !== undefined && !this.#urls.has(cid)) {
+      // A blob: URL has our origin, so its type must not be one that runs.
+      const urlOf = (blob: Blob): string => URL.createObjectURL(new Blob([blob], { type: 'image/png' }));
+      this.#urls.set(
+        cid,
+        this.#keeper.read(file.key).then(urlOf, () => null),
+      );
+    }
+    return this.#urls.get(cid) ?? Promise.resolve(null);
+  }
+
+  content(): { html: string; text: string } {
+    const copy = inert.importNode(this._root, true);
+    for (const image of copy.querySelectorAll<HTMLElement>('img[data-cid], img[data-remote-src]')) {
+      const { cid, remoteSrc } = image.dataset;
+      image.setAttribute('src', cid === undefined ? remoteSrc! : `cid:${cid}`);
+      for (const name of ['data-cid', 'data-remote-src']) image.removeAttribute(name);
+    }
+    for (const block of copy.querySelectorAll('[dir=auto]'))
+      if (isRightToLeft(block.textContent)) block.setAttribute('dir', 'rtl');
+      else block.removeAttribute('dir');
+    for (const quote of copy.querySelectorAll<HTMLElement>('blockquote:not([style])'))
+      quote.style.cssText = quote.dir === 'rtl' ? quoteStyle.replaceAll('left', 'right') : quoteStyle;
+    return { html: copy.innerHTML.replaceAll('\u200b', ''), text: textOfNodes(copy) };
+  }
+
+  /** Makes attachments of the images that are data: URLs, because Gmail and Outlook do not show those. */
+  attachEmbedded(within: ParentNode = this._root): void {
+    for (const image of within.querySelectorAll<HTMLImageElement>('img[src^="data:"]')) {
+      const [, type = '', data = ''] = /^data:([^;]*);base64,(.*)$/is.exec(image.src) ?? [];
+      try {
+        const bytes = Uint8Array.from(atob(decodeURIComponent(data)), (byte) => byte.charCodeAt(0));
+        const file = new File([bytes], type.replace('/', '.'), { type });
+        image.dataset.cid = this.#keeper.attach(file, { isInline: true }).cid!;
+        image.removeAttribute('src');
+      } catch {
+        // Its base64 is corrupt, so no client could show it.
+        image.remove();
+      }
+    }
+  }
+
+  /** Returns false for a file that is not a picture. */
+  insertPicture(file: File): boolean {
+    if (!isRasterType(file.type) || file.size === 0) return false;
+    const image = Object.assign(document.createElement('img'), { alt: file.name || words.write.image });
+    image.dataset.cid = this.#keeper.attach(file, { isInline: true }).cid!;
+    image.style.maxWidth = '100%';
+    // Outlook ignores max-width.
+    image.addEventListener('load', () => image.naturalWidth > imageWidthPxMax && (image.width = imageWidthPxMax));
+    this.saveUndoState().insertElement(image);
+    return true;
+  }
+
+  appendQuote(html: string): void {
+    const fragment = cleaned(html);
+    dropLook(fragment);
+    const only =
+      fragment.childNodes.length === 1 && fragment.firstChild!.nodeName === 'DIV' ? fragment.firstChild! : fragment;
+    const holder = inert.createElement('div');
+    holder.append(...only.childNodes);
+    this.setHTML(this.content().html + holder.innerHTML).fireEvent('input');
+  }
+
+  /** A signature that the user has changed or deleted is left as it is. */
+  replaceSignature(before: string, after: string): void {
+    const print = (node: ParentNode & Node): string =>
+      `${node.querySelectorAll('img').length} ${node.textContent!.replace(/[\s\u200b]/g, '')}`;
+    const wanted = print(cleaned(before));
+    const old = before === '' ? null : [...this._root.children].findLast((block) => print(block) === wanted);
+    if (old === undefined || before === after) return;
+    this.saveUndoState();
+    if (old === null) this._root.append(cleaned(`<div><br></div>${after}`));
+    else old.replaceWith(cleaned(after));
+    this._ensureBottomLine();
+  }
+}

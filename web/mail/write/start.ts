@@ -1,0 +1,130 @@
+/** Decides what a new draft contains. */
+import { send } from '../../common/api.ts';
+import { preferences } from '../account/preferences.ts';
+import { blobUrl, jmap } from '../data/jmap.ts';
+import { store } from '../data/store.ts';
+import type { Identity, Message } from '../data/types.ts';
+import { type Attachment, type Draft, type DraftKeeper, newDraft, randomId } from '../drafts/draft.ts';
+import { keepDraft, openDraft } from '../drafts/keepers.ts';
+import { sanitiseForEditor } from '../html/sanitise.ts';
+import { words } from '../words.ts';
+import { withoutRepeats } from './addresses.ts';
+import { htmlOfText, signatureHtml, textOfNodes, withDashes } from './convert.ts';
+import { parseMailto } from './mailto.ts';
+import type { Start } from './open.ts';
+import { quoteOf } from './quote.ts';
+import { referencesFor, replyRecipients, type Sender, senderAs, senderFor, subjectWith } from './reply.ts';
+
+export function signatureText(identity: Identity | undefined): string {
+  const text = identity?.textSignature.trim() || textOfNodes(sanitiseForEditor(identity?.htmlSignature ?? '')).trim();
+  return text && withDashes(text);
+}
+
+function draftFrom({ identity, from }: Sender, fields: Partial<Draft>, body = ''): DraftKeeper {
+  const [html, text] = [signatureHtml(identity), signatureText(identity)];
+  return keepDraft(
+    newDraft({
+      identityId: identity.id,
+      from,
+      replyTo: identity.replyTo ?? [],
+      html: preferences().isPlainText ? null : htmlOfText(html ? `${body}\n` : body) + html,
+      text: text ? `${body}\n\n${text}` : body,
+      ...fields,
+      bcc: withoutRepeats([...(fields.bcc ?? []), ...(identity.bcc ?? [])]),
+    }),
+  );
+}
+
+function usualSender(): Sender {
+  const identity = store.identities.find(({ email }) => email === store.username) ?? store.identities[0];
+  return senderAs(identity!);
+}
+
+/** The reading pane has only the start of a very long text. */
+async function completed(message: Message): Promise<Message> {
+  if (!Object.values(message.bodyValues).some(({ isTruncated }) => isTruncated)) return message;
+  const { accountId, blobId } = message;
+  const args = { accountId, blobIds: [blobId], properties: ['bodyValues'], fetchHTMLBodyValues: true };
+  const [{ parsed }] = await jmap([['Email/parse', args]]);
+  return { ...message, ...parsed?.[blobId] };
+}
+
+/** The user's own copy of a message names its blind recipients. */
+async function withoutBcc({ accountId, blobId }: Message): Promise<BlobPart[]> {
+  const bytes = new Uint8Array(
+    await (await send('GET', blobUrl(accountId, blobId, 'message', 'message/rfc822'))).arrayBuffer(),
+  );
+  // One character for each byte.
+  const text = new TextDecoder('latin1').decode(bytes);
+  const header = text.slice(0, /\n\r?\n|$/.exec(text)!.index + 1);
+  let at = 0;
+  const kept = Array.from(
+    header.matchAll(/(?<![^\n])(?:resent-)?bcc[ \t]*:[^\n]*\n?(?:[ \t][^\n]*\n?)*/gi),
+    ({ 0: field, index }) => {
+      const before = bytes.subarray(at, index);
+      at = index + field.length;
+      return before;
+    },
+  );
+  return [...kept, bytes.subarray(at)];
+}
+
+async function answer(kind: Extract<Start, { message: unknown }>['kind'], message: Message): Promise<DraftKeeper> {
+  const { accountId, id: emailId } = message;
+  const shared = store.accounts.find(({ id, isOwn }) => id === accountId && !isOwn);
+  const sender = senderFor(message, store.identities, shared?.name) ?? usualSender();
+  const isForward = kind.startsWith('forward');
+  const common: Partial<Draft> = {
+    subject: subjectWith(isForward ? 'Fwd:' : 'Re:', message.subject),
+    references: referencesFor(message),
+    original: emailId === null ? null : { accountId, emailId, keyword: isForward ? '$forwarded' : '$answered' },
+  };
+  if (kind === 'forwardAttached') {
+    const name = `${
+      message.subject
+        ?.replace(/[\p{C}"*/:<>?\\|]/gu, '')
+        .trim()
+        .slice(0, 80) || words.write.unnamedMessage
+    }.eml`;
+    const type = 'message/rfc822';
+    const file = message.bcc?.length ? new File(await withoutBcc(message), name, { type }) : null;
+    const size = store.email(accountId, emailId ?? '')?.size ?? 0;
+    const stored = { key: randomId(), name, type, size, cid: null, accountId, blobId: message.blobId };
+    const keeper = draftFrom(sender, { ...common, attachments: file ? [] : [stored] });
+    if (file) keeper.attach(file);
+    return keeper;
+  }
+  const { quote, shown } = quoteOf(await completed(message), isForward);
+  const media = message.htmlBody.filter(({ type }) => !type.startsWith('text/'));
+  const parts = [...shown.keys(), ...(isForward ? [...media, ...message.attachments] : [])];
+  const attachments = parts
+    .filter((part, at) => part.blobId !== null && parts.findIndex(({ partId }) => partId === part.partId) === at)
+    .map((part): Attachment => {
+      const { name, type, size, blobId } = part;
+      const cid = isForward && preferences().isPlainText ? null : (shown.get(part) ?? null);
+      const unnamed = type === 'message/rfc822' ? `${words.write.unnamedMessage}.eml` : words.write.unnamed;
+      return { key: randomId(), name: name ?? unnamed, type, size, cid, accountId, blobId };
+    });
+  if (isForward) return draftFrom(sender, { ...common, quote, attachments });
+  const recipients = replyRecipients(message, kind === 'replyAll', store.identities, sender.from);
+  return draftFrom(sender, { ...common, ...recipients, quote, attachments, inReplyTo: message.messageId ?? [] });
+}
+
+/** Returns null if the draft cannot be opened, and the user has been told why. */
+export async function keeperFor(start: Start): Promise<DraftKeeper | null> {
+  switch (start.kind) {
+    case 'new':
+      return draftFrom(usualSender(), { to: start.to ?? [] });
+    case 'mailto': {
+      const { body, inReplyTo, ...fields } = parseMailto(start.url);
+      const parents = inReplyTo === null ? [] : [inReplyTo];
+      return draftFrom(usualSender(), { ...fields, inReplyTo: parents, references: parents }, body);
+    }
+    case 'draft':
+      return await openDraft(start.email);
+    case 'resume':
+      return keepDraft(start.draft);
+    default:
+      return await answer(start.kind, await start.message);
+  }
+}
