@@ -10,8 +10,11 @@ export default {
       (await import('../../actors/edge/http/jmap/app.ts')).jmapApp(context),
     );
   },
-  service: async ({ clock, log, config }) =>
-    (await import('../../actors/edge/jmap/service.ts')).jmapService(clock, log, config.log.level),
+  async service({ clock, log, config }) {
+    const { jmapService } = await import('../../actors/edge/jmap/service.ts');
+    const { dnsServersOf } = await import('../../runtime/config/host-ports.ts');
+    return jmapService(clock, log, config.log.level, dnsServersOf(config));
+  },
   runsInRehearsal: true,
   lifeCycle: async () => [(await import('../../actors/admin/account/identity-holding.ts')).identityHolding],
 } satisfies Feature;

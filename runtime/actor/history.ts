@@ -62,11 +62,14 @@ export interface SubjectSearch {
   readonly value: string;
   readonly limit: number;
   readonly nowMs: number;
+  /** Searches only the subjects whose ids are within ten minutes of this time. */
+  readonly aroundMs?: number;
   /** Only these shards; left out: all. */
   readonly shards?: ReadonlySet<number>;
 }
 
 const dayMs = 86_400_000;
+const nearMs = 600_000;
 /** Rows of one slice of a search; between slices the loop does other work. */
 const searchSliceRows = 500;
 /** What it costs to begin to read somewhere, in rows. */
@@ -87,7 +90,12 @@ export async function findSubjects(
 ): Promise<string[]> {
   const found = new Set<string>();
   let left = searchSliceRows;
-  for (const { from, to } of daysBack(search.nowMs)) {
+  const { aroundMs } = search;
+  const periods =
+    aroundMs === undefined
+      ? daysBack(search.nowMs)
+      : [{ from: timeText(aroundMs - nearMs), to: timeText(aroundMs + nearMs) }];
+  for (const { from, to } of periods) {
     const isLastDay = found.size > 0;
     for (let shard = 0; shard < shardCount; shard++) {
       if (search.shards?.has(shard) === false) continue;

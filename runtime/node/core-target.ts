@@ -163,7 +163,8 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
       'findEvents',
       (argument) => {
         const [value, limit] = [textIn(argument, 'messageId'), numberIn(argument, 'limit')];
-        const search = { field: 'messageId', value, limit, nowMs: clock.nowMs(), ...shardsIn(argument) };
+        const around = fieldOf(argument, 'aroundMs') !== undefined && { aroundMs: numberIn(argument, 'aroundMs') };
+        const search = { field: 'messageId', value, limit, nowMs: clock.nowMs(), ...around, ...shardsIn(argument) };
         const withinMs = fieldOf(argument, 'withinMs') === undefined ? searchMsMax : numberIn(argument, 'withinMs');
         const untilMs = clock.monotonicMs() + withinMs;
         return findSubjects(store, shardCount, search, async () => {

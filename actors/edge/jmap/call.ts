@@ -1,6 +1,7 @@
 /** What a JMAP method is, what it receives, and how it fails. Nothing here depends on HTTP. */
 import { z } from 'zod';
 import type { ActorRef, AskOptions, Principal } from '../../../runtime/actor/actor.ts';
+import type { AgentOptions } from '../../../runtime/http/agent.ts';
 import type { SubmitContext } from '../../delivery/routing/submit.ts';
 import type { AccountFacts, Scope } from '../../directory/account/protocol.ts';
 import type { MailEventLog } from '../../operations/mail-log/fields.ts';
@@ -32,6 +33,8 @@ export interface JmapServices extends SubmitContext {
   readonly messageBytesMax: number;
   /** Receives the refusals of messages. */
   readonly mailEvents?: MailEventLog;
+  /** For requests to other sites: the resolver, and in tests the trusted certificates and addresses. */
+  readonly outbound?: AgentOptions;
   /** Logs an error that is no refusal. */
   bug(what: string, error: unknown): void;
 }

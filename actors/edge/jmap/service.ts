@@ -9,7 +9,7 @@ import { connectJmap, type JmapThreadConfig, jmapThreadName } from './protocol.t
 
 const heapMegabytes = { min: 256, max: 1_024 } as const;
 
-export function jmapService(clock: Clock, log: Logger, logLevel: string): Service {
+export function jmapService(clock: Clock, log: Logger, logLevel: string, dnsServers: readonly string[]): Service {
   const target = Promise.withResolvers<CoreTarget>();
   const entry = new URL('./worker.ts', import.meta.url);
   const heapMegabytesMax = Math.max(heapMegabytes.min, scaledToMemory(heapMegabytes.max));
@@ -17,7 +17,7 @@ export function jmapService(clock: Clock, log: Logger, logLevel: string): Servic
   const connect = async (config: JmapThreadConfig): Promise<Port> => {
     const code = await import('../../../runtime/threads/side-thread.ts');
     host ??= new code.SideThreadHost({ name: jmapThreadName, entry, clock, log, heapMegabytesMax });
-    return await host.connect(await target.promise, { ...config, logLevel });
+    return await host.connect(await target.promise, { ...config, logLevel, dnsServers });
   };
   return {
     inspections: [connectJmap.handledBy(connect)],

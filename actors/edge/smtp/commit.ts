@@ -15,6 +15,7 @@ import { isCanaryMailbox } from '../../mail/canary.ts';
 import { headerFacts, type ScannedHeader } from '../../mail/header-facts.ts';
 import { type Envelope, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
 import { tlsRequestOfMessage } from '../../mail/tls-request.ts';
+import { withJunkField } from '../../mail/verdict-fields.ts';
 import {
   type CopiedMail,
   discardedAmong,
@@ -172,8 +173,11 @@ function parcelOf(
   // RFC 8601 §4.1: results go above the Received field of the server that produced them.
   const linesOf = (recipient: string | null): string =>
     added + traceLine(dialogue, transaction, { mailId, recipient, nowMs });
+  const junkCause = assessment.decidedBy ?? 'score';
   const local = localCopies(mail, recipients, linesOf, 'INBOX').map((copy) =>
-    isJunkFor(assessment, copy.mailboxId) ? { ...copy, folder: junkFolder, createsFolder: true } : copy,
+    isJunkFor(assessment, copy.mailboxId)
+      ? { ...copy, folder: junkFolder, createsFolder: true, prefix: withJunkField(copy.prefix, junkCause) }
+      : copy,
   );
   const remote = remoteShares(mail, recipients);
   const discarded = discardedAmong(recipients);

@@ -36,6 +36,7 @@ import { findThread } from './threads.ts';
 import { senderLine } from '../../mail/sender-line.ts';
 import { type Edited, editedForm, type FilterPlan } from '../../mail/filter-plan.ts';
 import { tlsRequestOf } from '../../mail/tls-request.ts';
+import { withJunkField } from '../../mail/verdict-fields.ts';
 import { pathOf, specialFolder, subscribedFolder } from './target-folders.ts';
 
 /** The folder id and UID of a message that a script has discarded, rejected or only redirected. */
@@ -159,10 +160,14 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
   const store = (folder: OpenFolder, flags: readonly string[], edited: Edited = {}): void => {
     let copy = copies.get(folder.id);
     if (copy === undefined) {
+      // A copy in another folder would share the prefix.
+      const isFiledAsJunk =
+        plan?.stores.length === 1 && folder.row.specialUse === '\\Junk' && recipient.folder === 'INBOX';
+      const marked = (lines: Uint8Array): Uint8Array => (isFiledAsJunk ? withJunkField(lines, 'sieve') : lines);
       const row =
         edited.prefix === undefined
-          ? (content ??= contentOf(box, message, prefix, address))
-          : contentOf(box, editedForm(message, edited.content), edited.prefix, address);
+          ? (content ??= contentOf(box, message, marked(prefix), address))
+          : contentOf(box, editedForm(message, edited.content), marked(edited.prefix), address);
       copy = { uid: addMessage(box, folder, flags.length === 0 ? row : { ...row, flags }), isNew: true };
       copies.set(folder.id, copy);
     } else if (copy.isNew) mergeFlags(box, folder, copy.uid, flags);

@@ -14,6 +14,7 @@ import { envelopeField } from '../../../mail/mime/summary.ts';
 import { partBlobId } from '../blobs.ts';
 import { type Call, invalidArguments } from '../call.ts';
 import { bodyValuesBytesMax, jsonBytes } from '../memory.ts';
+import { readOrigin } from '../webmail/origin.ts';
 import { type HeaderProperty, headerPropertyOf } from './header-properties.ts';
 
 const propertyNames = z.array(z.string()).max(200).nullish();
@@ -38,7 +39,7 @@ export const defaultContentNames: readonly string[] = [
   ...['messageId', 'inReplyTo', 'references', 'sender', 'from', 'to', 'cc', 'bcc', 'replyTo', 'subject', 'sentAt'],
   ...['hasAttachment', 'preview', 'bodyValues', 'textBody', 'htmlBody', 'attachments'],
 ];
-const contentNames = [...defaultContentNames, 'headers', 'bodyStructure'];
+const contentNames = [...defaultContentNames, 'headers', 'bodyStructure', 'ringpost:origin'];
 /** RFC 8621 §4.2 */
 const defaultPartNames = 'partId blobId size name type charset disposition cid language location'.split(' ');
 const partNames = [...defaultPartNames, 'headers', 'subParts'];
@@ -120,6 +121,8 @@ export class EmailContent {
         return hasAttachment(root);
       case 'preview':
         return this.#spent((await readPreview(read, root)).toWellFormed());
+      case 'ringpost:origin':
+        return this.#isUnreadable ? null : this.#spent(await readOrigin(this.#message));
       case 'bodyValues':
         return await this.#bodyValues();
       case 'bodyStructure':

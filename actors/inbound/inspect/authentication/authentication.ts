@@ -6,6 +6,7 @@
  */
 import { InvariantError } from '../../../../runtime/base/invariant.ts';
 import { headerBytesMax, headerFields } from '../../../mail/header-fields.ts';
+import { oneClickField } from '../../../mail/verdict-fields.ts';
 import type { DmarcPolicy } from '../findings.ts';
 import type { Hooks, InspectedClient, Inspector, Verdict } from '../inspector.ts';
 import type { InspectorContext } from '../inspector-row.ts';
@@ -99,7 +100,11 @@ export class SenderAuthentication implements Inspector {
       return isAllowed ? { kind: 'accept' } : oversizedHeader;
     let author = authorOf(header);
     const { bracketed } = author;
-    const { dkim, arc, sealedFields } = await this.#signatures.verify(message, fields, (bracketed ?? author).domains);
+    const { dkim, arc, sealedFields, oneClick } = await this.#signatures.verify(
+      message,
+      fields,
+      (bracketed ?? author).domains,
+    );
     // If so, every address in From counts, but a retry may clear the message.
     let isAuthorUncertain = false;
     if (bracketed !== undefined) {
@@ -135,7 +140,8 @@ export class SenderAuthentication implements Inspector {
     const results = { ...sender, dkim, arc, dispositions };
     const verdict = verdictOf(results, author, isAllowed);
     const findings = { ...verdict.findings, ...(sealedFields && { sealedFields }) };
-    return { ...verdict, findings, headerLines: [resultsField(hostname, results)] };
+    const stamp = oneClick === undefined ? [] : [`${oneClickField}: ${oneClick}`];
+    return { ...verdict, findings, headerLines: [resultsField(hostname, results), ...stamp] };
   }
 }
 

@@ -11,13 +11,24 @@ export interface Results extends Signatures {
   readonly dispositions: readonly Disposition[];
 }
 
+/** Why the policy of the domain was not the one that applied. */
+const basisComments: Partial<Record<Disposition['basis'], string>> = {
+  allowList: 'allow list',
+  relayHost: 'relay host',
+  trustedSealer: 'trusted forwarder',
+  ownDomain: 'hosted domain',
+};
+
 export function resultsField(hostname: string, results: Results): string {
   const { clientAddress, reverseDns, spf, dkim, arc, dispositions } = results;
   const signatures = dkim.map(({ result, comment, domain, selector, signatureStart }) =>
     entry('dkim', result, comment, { 'header.d': domain, 'header.s': selector, 'header.b': signatureStart }),
   );
-  const dmarc = dispositions.map(({ check: { result, published, policy, domain } }) =>
-    entry('dmarc', result, null, { 'header.from': domain, 'policy.dmarc': published === null ? '' : (policy ?? '') }),
+  const dmarc = dispositions.map(({ check: { result, published, policy, domain }, basis }) =>
+    entry('dmarc', result, basisComments[basis] ?? null, {
+      'header.from': domain,
+      'policy.dmarc': published === null ? '' : (policy ?? ''),
+    }),
   );
   return [
     `Authentication-Results: ${hostname}`,

@@ -13,6 +13,7 @@ import {
 } from 'mailauth/lib/dkim/dkim-verifier.js';
 import type { HeaderFields } from '../../../mail/header-fields.ts';
 import { sealedFieldsOf } from '../../../mail/sealed-fields.ts';
+import { oneClickStamp } from '../../../mail/verdict-fields.ts';
 import type { DkimResult } from '../findings.ts';
 import { keyNameOrNull, ParsedKeys, publishedKeys } from './dkim-keys.ts';
 import { domainOrNull, isAligned } from './domains.ts';
@@ -42,6 +43,8 @@ export interface Signatures {
   readonly arc: ArcCheck;
   /** As in `Findings`. */
   readonly sealedFields?: readonly string[];
+  /** The value of `oneClickField`, if the message gets one. */
+  readonly oneClick?: string;
 }
 
 /** Each signature can cost a lookup and a pass over the body. */
@@ -82,6 +85,7 @@ export class SignatureVerifier {
         dkim: verifier.results.filter(({ status }) => status.result !== 'none').map(dkimCheckOf),
         arc: isArcTooLarge ? { ...noArc, result: 'fail' } : await checkArc(verifier.arc, lookups),
         sealedFields: sealedFieldsOf(verifier.signedLists, { fields, end }),
+        ...oneClickOf(all, verifier.signedLists),
       };
     });
   }
@@ -151,6 +155,21 @@ class LenientVerifier extends DkimVerifier {
     if (result.status.result === 'pass') this.signedLists.push(String(signature.parsed?.h?.value ?? ''));
     return result;
   }
+}
+
+/** RFC 8058 §4: one valid signature must cover both fields. It would not cover a second field of either name. */
+function oneClickOf(fields: readonly ParsedField[], signedLists: readonly string[]): Pick<Signatures, 'oneClick'> {
+  const names = ['list-unsubscribe', 'list-unsubscribe-post'];
+  const [urls, post] = names.map((name) => {
+    const [field, second] = fields.filter(({ key }) => key === name);
+    return second === undefined ? field?.line.toString('latin1', field.line.indexOf(':') + 1) : undefined;
+  });
+  if (urls === undefined || post?.trim().toLowerCase() !== 'list-unsubscribe=one-click') return {};
+  const coversBoth = (list: string): boolean => {
+    const signed = list.toLowerCase().split(/[\s:]+/);
+    return names.every((name) => signed.includes(name));
+  };
+  return signedLists.some(coversBoth) ? { oneClick: oneClickStamp(urls) } : {};
 }
 
 /** RFC 8460 §3 and §5.3: a key with `s=tlsrpt` signs these reports only. */

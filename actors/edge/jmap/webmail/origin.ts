@@ -1,0 +1,176 @@
+/**
+ * The property `ringpost:origin` of an email: who sent it, how it arrived, and why delivery put it into Junk.
+ *
+ * Every verdict comes from the prefix that this server wrote at delivery. A sender controls all other fields, and appended, imported
+ * and attached messages have no prefix. The fields of the message can only weaken a verdict.
+ */
+import { domainToASCII } from 'node:url';
+import { headerForms, type RawField, rawFields } from '../../../mail/header-forms.ts';
+import { type OpenMessage, readFields } from '../../../mail/mime/open-message.ts';
+import { junkField, oneClickField, oneClickStamp } from '../../../mail/verdict-fields.ts';
+
+/** One result of Authentication-Results (RFC 8601). */
+export interface Check {
+  readonly method: string;
+  readonly result: string;
+  readonly domain: string | null;
+  /** Of DMARC, if the domain publishes one. */
+  readonly policy: string | null;
+  readonly comment: string | null;
+}
+
+export interface Origin {
+  /**
+   * - `account`: a user of this server signed in, and may use the From address.
+   * - `domain`: SPF or DKIM passed for a domain that is aligned with From.
+   * - `forged`: neither did, although the domain demands it or is hosted here.
+   * - `unproven`: neither did. `resent`: a user passed on the message of someone else.
+   * - `unchecked`: from a trusted network, or with the checks off. `program`: from sendmail. `server`: written here.
+   */
+  readonly sender:
+    | 'account'
+    | 'domain'
+    | 'forged'
+    | 'unproven'
+    | 'resent'
+    | 'unchecked'
+    | 'program'
+    | 'server'
+    | 'unknown';
+  /** The last hop. Null unless the message came by SMTP. */
+  readonly hop: { readonly name: string; readonly address: string; readonly tls: string | null } | null;
+  readonly checks: readonly Check[];
+  readonly spam: {
+    readonly isSpam: boolean;
+    readonly score: number;
+    readonly required: number;
+    readonly tests: readonly string[];
+  } | null;
+  readonly junk: JunkCause | null;
+  /** RFC 2369. `isOneClick` means that `Unsubscribe/set` can post to `url`. */
+  readonly unsubscribe: {
+    readonly url: string | null;
+    readonly mailto: string | null;
+    readonly isOneClick: boolean;
+  } | null;
+}
+
+export type JunkCause =
+  | 'classifier'
+  | 'blocklist'
+  | 'score'
+  | 'dmarc'
+  | 'sender'
+  | 'contentFilter'
+  | 'virusScanner'
+  | 'ownFilter';
+
+const causeOfInspector: ReadonlyMap<string, JunkCause> = new Map([
+  ['rules', 'score'],
+  ['rspamd', 'contentFilter'],
+  ['milter', 'contentFilter'],
+  ['clamav', 'virusScanner'],
+  ['sieve', 'ownFilter'],
+]);
+
+const urlLengthMax = 4_000;
+
+/** A script can add fields only above those of delivery, so the last of a name counts. */
+const lastValue = (fields: readonly RawField[], name: string): string =>
+  fields
+    .findLast(({ lowerName }) => lowerName === name.toLowerCase())
+    ?.value.replace(/\s+/g, ' ')
+    .trim() ?? '';
+
+const valuesOf = (fields: readonly RawField[], name: string): string[] =>
+  fields.flatMap(({ lowerName, value }) => (lowerName === name ? value : []));
+
+export async function readOrigin(message: OpenMessage): Promise<Origin> {
+  const own = rawFields(Buffer.from(message.prefix));
+  const all = await readFields(message, message.root);
+  const received = lastValue(own, 'received');
+  // As `mail/received.ts` writes it. The client's words have no spaces or brackets.
+  const [, name, address = '', tls = null, protocol = ''] =
+    /^from (\S+) \([^[]*\[(?:IPv6:)?(\S+)\]\)(?: \(using (\S+ with cipher \S+)\))? by \S+ with (\S+)/.exec(received) ??
+    [];
+  const checks = checksOf(lastValue(own, 'authentication-results'));
+  const spam = spamOf(lastValue(own, 'x-spam-status'));
+  let sender: Origin['sender'];
+  if (received === '') sender = own.length === 0 ? 'unknown' : 'server';
+  else if (/SMTPS?A$/.test(protocol) || /^by \S+ with HTTPS? /.test(received))
+    // With Resent-From, submission does not check From (`routing/redirect.ts`).
+    sender = valuesOf(all, 'resent-from').length > 0 ? 'resent' : 'account';
+  else if (checks.length > 0) sender = await checkedSender(checks, valuesOf(all, 'from'));
+  else sender = name === undefined ? 'program' : 'unchecked';
+  return {
+    sender,
+    // The device of a colleague is not shown.
+    hop: name === undefined || protocol.endsWith('A') ? null : { name, address, tls },
+    checks,
+    spam,
+    junk: junkCauseOf(lastValue(own, junkField), checks, spam),
+    unsubscribe: unsubscribeOf(valuesOf(all, 'list-unsubscribe')[0] ?? '', lastValue(own, oneClickField)),
+  };
+}
+
+/** Reads what `authentication/results-field.ts` writes. Its comments and values have no `;` or `=`. */
+function checksOf(field: string): Check[] {
+  return field
+    .split(';')
+    .slice(1)
+    .map((entry) => {
+      const [, method = '', result = '', comment = null] = /^ (\w+)=(\w+)(?: \(([^)]*)\))?/.exec(entry) ?? [];
+      const domain = / (?:header\.d|header\.from|smtp\.mailfrom|smtp\.helo)="?([^\s"]+)/.exec(entry)?.[1] ?? null;
+      return { method, result, domain, policy: / policy\.dmarc=(\w+)/.exec(entry)?.[1] ?? null, comment };
+    });
+}
+
+const isDemanded = ({ method, result, policy, comment }: Check): boolean =>
+  method === 'dmarc' && result === 'fail' && policy !== 'none' && comment === null;
+
+async function checkedSender(checks: readonly Check[], fromFields: readonly string[]): Promise<Origin['sender']> {
+  const dmarc = checks.filter(({ method }) => method === 'dmarc');
+  if (dmarc.some((check) => isDemanded(check) || check.comment === 'hosted domain')) return 'forged';
+  const { domain, result } = dmarc[0] ?? {};
+  if (domain == null || dmarc.length > 1 || fromFields.length > 1) return 'unproven';
+  // A filter may have changed From since, and the reader must see the domain that was checked.
+  const shown = headerForms.Addresses(fromFields[0] ?? '');
+  const isChecked = (email: string): boolean => domainToASCII(email.slice(email.lastIndexOf('@') + 1)) === domain;
+  if (shown.length === 0 || !shown.every(({ email }) => isChecked(email))) return 'unproven';
+  const passed = checks.flatMap((check) =>
+    (check.method === 'spf' || check.method === 'dkim') && check.result === 'pass' ? (check.domain ?? []) : [],
+  );
+  if (result === 'pass' || (result !== 'fail' && passed.includes(domain))) return 'domain';
+  if (result !== 'none' || passed.length === 0) return 'unproven';
+  // Loaded only here, because the public suffix list is large.
+  const { isAligned } = await import('../../../inbound/inspect/authentication/domains.ts');
+  return passed.some((each) => isAligned(domain, each)) ? 'domain' : 'unproven';
+}
+
+function spamOf(field: string): Origin['spam'] {
+  const [, score, required, tests = ''] = /score=(\S+) required=(\S+)(?: tests=(.*))?/.exec(field) ?? [];
+  if (score === undefined) return null;
+  const isSpam = field.startsWith('Yes');
+  return { isSpam, score: Number(score), required: Number(required), tests: tests.match(/[^\s,]+/g) ?? [] };
+}
+
+function junkCauseOf(cause: string, checks: readonly Check[], spam: Origin['spam']): JunkCause | null {
+  if (cause === 'authentication') return checks.some(isDemanded) ? 'dmarc' : 'sender';
+  if (cause !== 'score') return causeOfInspector.get(cause) ?? null;
+  const points = (test: string): number => Number(test.split('=')[1]);
+  const [heaviest = ''] = spam?.tests.toSorted((a, b) => points(b) - points(a)) ?? [];
+  if (heaviest.startsWith('BAYES_')) return 'classifier';
+  return heaviest.startsWith('DNSBL_') ? 'blocklist' : 'score';
+}
+
+function unsubscribeOf(field: string, stamp: string): Origin['unsubscribe'] {
+  const urls = (headerForms.URLs(field) ?? [])
+    .slice(0, 10)
+    .flatMap((text) => (text.length > urlLengthMax ? [] : (URL.parse(text) ?? [])))
+    .filter(({ username, password }) => username + password === '');
+  const first = (scheme: string): string | null => urls.find(({ protocol }) => protocol === scheme)?.href ?? null;
+  const [secure, mailto] = [first('https:'), first('mailto:')];
+  const url = secure ?? first('http:');
+  if (url === null && mailto === null) return null;
+  return { url, mailto, isOneClick: secure !== null && stamp === oneClickStamp(field) };
+}
