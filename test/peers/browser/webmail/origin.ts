@@ -1,0 +1,149 @@
+/** What the server knows about a message, unsubscribing, and invitations. */
+import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import type { Page } from 'playwright-core';
+import { keyRecord, signed } from '../../../actors/inbound/inspect/authentication/world.ts';
+import { until } from '../../../support/smtp-until.ts';
+import { checkView, type World } from './world.ts';
+
+const message = (from: string, to: string, subject: string, more = '', body = 'See you there.'): string =>
+  `From: ${from}\nTo: ${to}\nSubject: ${subject}\nMessage-ID: <${subject.replaceAll(' ', '.')}@example.net>\n${more}\n${body}\n`.replaceAll(
+    '\n',
+    '\r\n',
+  );
+
+const invitation = (to: string, method: string): string => `BEGIN:VCALENDAR
+METHOD:${method}
+BEGIN:VEVENT
+UID:review-1
+SEQUENCE:2
+SUMMARY:Façade review\\, second round
+LOCATION:Studio 2
+DTSTART;TZID=Europe/Stockholm:20270105T100000
+DURATION:PT90M
+RRULE:FREQ=WEEKLY;BYDAY=TU;COUNT=4
+ORGANIZER;CN=Cy Moreau:mailto:cy@example.net
+ATTENDEE;CN=Dee Okafor;PARTSTAT=ACCEPTED:mailto:dee@example.net
+ATTENDEE;RSVP=TRUE:mailto:${to}
+END:VEVENT
+END:VCALENDAR`;
+
+const open = (page: Page, subject: string): Promise<void> => page.getByText(subject, { exact: true }).first().click();
+const shows = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+
+export async function run(t: TestContext, world: World): Promise<void> {
+  const { zone } = world.dns;
+  zone.set('TXT _dmarc.shop.example', ['v=DMARC1; p=quarantine']);
+  zone.set('TXT s._domainkey.shop.example', keyRecord);
+  const { page, tab, jmap, address, add, deliver } = await world.newUser(t, { path: null });
+
+  /** Waits for the next message to this address at the relay. */
+  async function relayed(to: string, count = 1): Promise<string> {
+    const all = () => world.remote.mails.filter((mail) => mail.to.some((each) => each.includes(to)));
+    await until(() => all().length >= count);
+    return String(all()[count - 1]!.wire);
+  }
+
+  await t.test('a verified list can be left, by a message if its server fails', async () => {
+    const list =
+      'List-Unsubscribe: <https://missing.shop.example/off>, <mailto:off@shop.example?subject=stop%2017>\n' +
+      'List-Unsubscribe-Post: List-Unsubscribe=One-Click\n';
+    await deliver(signed('shop.example', message('Timber Shop <news@shop.example>', address, 'Oak is in', list)));
+    await deliver(message('Timber Shop <pay@shop.example>', address, 'Pay now', list));
+    await page.goto(`${world.origin}/mail`);
+    await open(page, 'Oak is in');
+    await page.getByRole('img', { name: 'Verified: sent by shop.example' }).waitFor();
+    await page.locator('.read-to [aria-expanded]').click();
+    await shows(page, 'Not encrypted on its way');
+    await checkView(tab, 'origin-verified');
+    await page.getByRole('button', { name: 'Unsubscribe' }).click();
+    await shows(page, 'will ask missing.shop.example');
+    await page.getByRole('dialog').getByRole('button', { name: 'Unsubscribe' }).click();
+    await shows(page, /did not confirm.*to off@shop.example/);
+    await checkView(tab, 'origin-unsubscribe');
+    await page.getByRole('dialog').getByRole('button', { name: 'Send' }).click();
+    match(await relayed('off@shop.example'), /^Subject: stop 17\r$/m);
+    await page.getByRole('button', { name: 'Unsubscribed' }).waitFor();
+  });
+
+  await t.test('a forged message says why it is in Junk, and an imported one claims nothing', async () => {
+    const claims =
+      'Authentication-Results: mail.example.org; dmarc=pass header.from=shop.example\nX-Ringpost-Junk: milter\n';
+    await add([{ raw: message('a@shop.example', address, 'Imported', claims), folder: 'junk' }]);
+    await page.goto(`${world.origin}/mail/junk`);
+    await open(page, 'Pay now');
+    await shows(page, 'This sender may be forged.');
+    await shows(page, 'asks to treat its unverified mail as junk');
+    equal(await page.getByRole('button', { name: 'Unsubscribe' }).count(), 0);
+    await checkView(tab, 'origin-forged');
+    await open(page, 'Imported');
+    await shows(page, 'The reason was not recorded.');
+    equal(await page.locator('.origin-mark').count(), 0);
+  });
+
+  await t.test('a sent message follows its recipients', async (t) => {
+    const gate = Promise.withResolvers<void>();
+    t.after(() => (gate.resolve(), delete world.remoteScript.RCPT));
+    world.remoteScript.RCPT = (socket, line) => {
+      const reply = line.includes('gone')
+        ? '550 5.1.1 No such user'
+        : line.includes('full')
+          ? '452 4.2.2 Over quota'
+          : '250 Ok';
+      void gate.promise.then(() => socket.write(`${reply}\r\n`));
+      return 'HANG';
+    };
+    const to = `${address}, eva@example.net, full@example.net, gone@example.net`;
+    const [emailId] = await add([{ raw: message(address, to, 'Site visit'), folder: 'sent', keywords: ['$seen'] }]);
+    const identityId = (await jmap.call('Identity/get')).list[0].id;
+    ok((await jmap.call('EmailSubmission/set', { create: { s: { identityId, emailId } } })).created);
+    await page.goto(`${world.origin}/mail/sent`);
+    await open(page, 'Site visit');
+    await shows(page, /Sending for \d of 4/);
+    gate.resolve();
+    await shows(page, 'Not delivered for 1 of 4 recipients');
+    await shows(page, /The mailbox is full\. Delivery is retried until/);
+    await shows(page, 'The address does not exist.');
+    await checkView(tab, 'origin-delivery');
+
+    const raw = message(address, 'gone@example.net', 'From another client');
+    ok((await jmap.send('/v1/messages', raw, 'message/rfc822')).ok);
+    await add([{ raw, folder: 'sent' }]);
+    await open(page, 'From another client');
+    await page.getByRole('heading', { name: 'From another client' }).waitFor();
+    await page.locator('.delivery summary').getByText('Not delivered', { exact: true }).waitFor({ timeout: 20_000 });
+  });
+
+  await t.test('an invitation is answered from the invited address, and the answer is remembered', async () => {
+    const invited = address.replace('@', '+Site@');
+    const type = 'Content-Type: text/calendar; charset=utf-8\n';
+    await add(
+      ['REQUEST', 'CANCEL'].map((method) => ({
+        raw: message('Studio <office@example.net>', invited, `Review ${method}`, type, invitation(invited, method)),
+      })),
+    );
+    await page.goto(`${world.origin}/mail`);
+    await open(page, 'Review CANCEL');
+    await page.locator('.invitation').getByText('Cancelled').waitFor();
+    equal(await page.getByRole('button', { name: 'Maybe' }).count(), 0);
+    await open(page, 'Review REQUEST');
+    await shows(page, 'Your answer goes to cy@example.net.');
+    await shows(page, /5 Jan 2027, 0?9:00.*10:30 UTC/);
+    await shows(page, 'Every week on Tuesday, 4 times');
+    await page.getByRole('button', { name: 'Maybe' }).click();
+    const wire = await relayed('cy@example.net');
+    match(wire, /^Content-Type: text\/calendar; method="?REPLY"?;\s+charset="?utf-8/m);
+    ok(wire.includes(`<${invited}>`));
+    const { ids } = await jmap.call('Email/query', { filter: { subject: 'Tentative' } });
+    const [sent] = (await jmap.call('Email/get', { ids, fetchAllBodyValues: true })).list;
+    const reply: string = sent.bodyValues[sent.attachments[0].partId].value.replaceAll('\n ', '');
+    match(reply, /METHOD:REPLY\nBEGIN:VEVENT\nUID:review-1\nSEQUENCE:2\n/);
+    ok(reply.includes(`ATTENDEE;PARTSTAT=TENTATIVE;CN="Ann Lindqvist":mailto:${invited}\n`));
+    doesNotMatch(reply, /dee@/);
+    const filter = { hasKeyword: '$invitationtentative' };
+    await until(async () => (await jmap.call('Email/query', { filter })).ids.length === 1);
+    await page.reload();
+    await page.getByRole('button', { name: 'Maybe', pressed: true }).waitFor();
+    await checkView(tab, 'origin-invitation');
+  });
+}

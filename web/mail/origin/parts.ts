@@ -1,0 +1,97 @@
+/** Shows what the server knows about a received message: its sender, its connection, and why it is in Junk. */
+import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
+import type { Check } from '../../../actors/edge/jmap/webmail/origin.ts';
+import type { Message } from '../data/types.ts';
+import { formatNumber } from '../format.ts';
+import { MailIcon, type MailIconName } from '../icons.ts';
+import { words } from '../words.ts';
+import { DeliveryStates } from './delivery.ts';
+import { isAuthenticated, isIn, type MessageProps, originOf } from './facts.ts';
+
+export { isAuthenticated };
+export { UnsubscribeButton } from './unsubscribe.ts';
+
+/** The checked form is preferred: in it, a look-alike letter shows as `xn--`. */
+function domainOf(message: Message): string {
+  const checked = originOf(message)?.checks.filter(({ method }) => method === 'dmarc') ?? [];
+  const shown = message.from?.[0]?.email.split('@').at(-1) || '?';
+  const isSame = checked.length === 1 && originOf(message)?.sender !== 'unproven';
+  return ((isSame && checked[0]!.domain) || shown).slice(0, 253);
+}
+
+const senderText = (message: Message): string =>
+  words.origin.senders[originOf(message)?.sender ?? 'unknown'](domainOf(message));
+
+export function OriginMark({ message }: MessageProps): VNode<any> | null {
+  const sender = originOf(message)?.sender;
+  const isDoubtful = sender === 'unproven' || sender === 'resent';
+  if (!isAuthenticated(message) && !isDoubtful && sender !== 'forged') return null;
+  const [tone, name] =
+    sender === 'forged' ? ['bad', 'alert'] : isDoubtful ? ['warning', 'info'] : ['neutral', 'shield'];
+  const title = senderText(message);
+  return h(
+    'span',
+    { class: `origin-mark ${tone}`, role: 'img', title, 'aria-label': title },
+    h(MailIcon, { name: name as MailIconName }),
+  );
+}
+
+function checkText({ method, result, domain, policy, comment }: Check): string {
+  const facts = [domain, policy && `p=${policy}`, comment].filter(Boolean).join(', ');
+  return `${method === 'iprev' ? 'PTR' : method.toUpperCase()} ${result}${facts && ` (${facts})`}`;
+}
+
+/** Pairs for a `<dl>`. */
+export function OriginDetails({ message }: MessageProps): VNode<any> {
+  const { hop, checks = [], spam } = originOf(message) ?? {};
+  const text = words.origin;
+  const pair = (name: string, ...value: ComponentChildren[]) => [h('dt', null, name), h('dd', null, value)];
+  const fact = (line: string) => h('small', { class: 'origin-fact' }, line);
+  const tests = spam?.tests.length ? ` (${spam.tests.join(', ')})` : '';
+  return h(
+    Fragment,
+    null,
+    pair(text.sender, senderText(message)),
+    hop &&
+      pair(
+        text.connection,
+        hop.tls === null ? text.notEncrypted : text.encrypted,
+        fact([`${hop.name} [${hop.address}]`, hop.tls].filter(Boolean).join(', ')),
+      ),
+    (checks.length > 0 || spam) &&
+      pair(
+        text.checks,
+        checks.map((check) => fact(checkText(check))),
+        spam && fact(text.score(formatNumber(spam.score), formatNumber(spam.required)) + tests),
+      ),
+  );
+}
+
+function junkCause({ message, email }: MessageProps): string {
+  const { junk, spam } = originOf(message) ?? {};
+  const hasPassed = spam?.isSpam === false;
+  return words.origin.junkCauses[junk ?? (email?.keywords.$junk ? 'marked' : hasPassed ? 'moved' : 'unknown')];
+}
+
+function notice(tone: string, icon: MailIconName, title: string, text: string): VNode<any> {
+  const content = h('p', null, h('strong', null, title), ' ', text);
+  return h('div', { class: `origin-notice ${tone}` }, h(MailIcon, { name: icon }), content);
+}
+
+export function OriginNotices({ message, email }: MessageProps): VNode<any> {
+  const text = words.origin;
+  const origin = originOf(message);
+  return h(
+    Fragment,
+    null,
+    origin?.sender === 'forged' && notice('bad', 'alert', text.forgedTitle, text.forgedText(domainOf(message))),
+    isIn(email, 'junk') &&
+      notice(
+        origin?.junk === 'virusScanner' ? 'bad' : 'neutral',
+        'junk',
+        text.junkTitle,
+        junkCause({ message, email }),
+      ),
+    email && h(DeliveryStates, { key: email.id, message, email }),
+  );
+}
