@@ -3,13 +3,17 @@ import { z } from 'zod';
 import type { FoundEmail } from '../../../user-data/search/engine/engine.ts';
 import { type Arguments, type Call, capability, type MethodTable, parseArguments, resolveId } from '../call.ts';
 import { queryArguments, queryIdsMax, windowOf } from '../standard-methods.ts';
+import { recallList, rememberList } from './email-query-cache.ts';
 import { emailQueryChanges } from './email-query-changes.ts';
-import { emailQueryOf, queryStateOf, type Reader, readResults } from './email-results.ts';
+import { type EmailQuery, emailQueryOf, queryStateOf, type Reader, readResults } from './email-results.ts';
 import { searchSnippets } from './search-snippet.ts';
 
 export { collationAlgorithms, emailQuerySortOptions } from './email-filter.ts';
 
 const emailQueryArguments = queryArguments.extend({ collapseThreads: z.boolean().nullish() });
+
+/** Up to this position, a folder list is read quickly enough each time. */
+const deepPosition = 1_000;
 
 export const emailQueryMethods: MethodTable = {
   'Email/query': { capability: capability.mail, run: emailQuery },
@@ -32,13 +36,10 @@ async function emailQuery(call: Call, given: Arguments): Promise<object> {
     return Math.max(0, anchorAt + start) + limit;
   };
   const head = new Head(anchor, endOf, collapses, args.calculateTotal === true && list === null);
-  const reading = await readResults(
-    call,
-    isBackwards ? { ...query, list: { ...list, isAscending: !list.isAscending } } : query,
-    head,
-  );
-  const total = reading.total ?? head.count;
-  const window = windowOf(call, args, isBackwards ? head.ids.reverse() : head.ids);
+  const directed = isBackwards ? { ...query, list: { ...list, isAscending: !list.isAscending } } : query;
+  const isDeep = list !== null && anchor === null && start > deepPosition;
+  const { ids, total, ...reading } = await (isDeep ? readDeep(call, query, endOf(0)) : readHead(call, directed, head));
+  const window = windowOf(call, args, isBackwards ? ids.toReversed() : ids);
   return {
     accountId: query.account.id,
     queryState: queryStateOf(query, reading),
@@ -48,6 +49,20 @@ async function emailQuery(call: Call, given: Arguments): Promise<object> {
     ...(args.calculateTotal === true && { total }),
     collapseThreads: collapses,
   };
+}
+
+async function readHead(call: Call, query: EmailQuery, head: Head) {
+  const { state, isSkewed, total } = await readResults(call, query, head);
+  return { state, isSkewed, total: total ?? head.count, ids: head.ids };
+}
+
+/** It reads a quarter more than `count`, because the client is likely to scroll on. */
+async function readDeep(call: Call, query: EmailQuery, count: number) {
+  const known = await recallList(call, query, count);
+  if (known !== null) return { ...known, isSkewed: false };
+  const read = await readHead(call, query, new Head(null, () => Math.ceil(1.25 * count), query.collapses, false));
+  rememberList(call, query, read);
+  return read;
 }
 
 /** Collects the results up to the end of a window. */

@@ -121,6 +121,54 @@ void test('the work follows the window, not the size of the folder', async (t) =
   });
 });
 
+void test('a page far down a folder is read once, until an email enters or leaves the folder', async () => {
+  const user = await world.newUser();
+  const add = (second: number) =>
+    user.append(sampleMessage({ References: `<t${Math.min(second, 1_030)}@x>` }), {
+      folder: 'Big',
+      atMs: second * 1_000,
+    });
+  const messages = [await add(1)];
+  while (messages.length < 1_040)
+    messages.push(...(await Promise.all(Array.from({ length: 104 }, (_, i) => add(messages.length + i + 1)))));
+  const { folderId, uid } = messages[500]!;
+  const base = { accountId: user.accountId, filter: { inMailbox: `F${folderId}` }, calculateTotal: true };
+  /** Compares with a query from the end, which is never remembered, and returns whether the list was read again. */
+  const isReadAgain = async (client: JmapUser, more = {}): Promise<boolean> => {
+    const { reads, call } = watched(client);
+    const page = await call('Email/query', { ...base, ...more, position: 1_010, limit: 10 });
+    const position = 1_010 - page.total;
+    assert.deepEqual(page, await client.call('Email/query', { ...base, ...more, position, limit: 10 }));
+    assert.equal(page.ids.length, 10);
+    return reads.rows > 1;
+  };
+  for (const more of [{}, { collapseThreads: true }, { sort: [{ property: 'receivedAt', isAscending: true }] }])
+    assert.deepEqual([await isReadAgain(user, more), await isReadAgain(user, more)], [true, false]);
+
+  await setFlags(user, { folderId, uid }, ['\\Seen']);
+  await user.append(sampleMessage());
+  assert.equal(await isReadAgain(user), false);
+
+  // Both changes leave the total as it was.
+  await setFlags(user, { folderId, uid }, ['\\Deleted']);
+  await add(0);
+  assert.equal(await isReadAgain(user), true);
+  await setFlags(user, { folderId, uid }, []);
+  await world.core.ask(user.ref, { kind: 'expunge', folderId, uids: [messages[0]!.uid] }, user.options);
+  assert.equal(await isReadAgain(user), true);
+
+  const viewer = await world.newUser();
+  await user.share(viewer, 'lr');
+  const { ids } = await viewer.call('Mailbox/query', { accountId: user.accountId, filter: { name: 'Big' } });
+  const shared = { filter: { inMailbox: ids[0] } };
+  assert.deepEqual([await isReadAgain(viewer, shared), await isReadAgain(viewer, shared)], [true, false]);
+  await user.share(viewer, 'lrs');
+  assert.equal(await isReadAgain(viewer, shared), true);
+
+  await world.core.ask(user.ref, { kind: 'deleteFolder', folderId }, user.options);
+  assert.deepEqual((await watched(user).call('Email/query', { ...base, position: 1_010 })).ids, []);
+});
+
 void test('a copy beyond the limit is found under its own id', async () => {
   const user = await world.newUser();
   const { emailId } = await user.append();
