@@ -1,0 +1,223 @@
+/** One row of the list. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { attempt, Avatar } from '../controls.ts';
+import type { Row } from '../data/list.ts';
+import { prefetchMessages } from '../data/messages.ts';
+import { store } from '../data/store.ts';
+import type { Address, Folder } from '../data/types.ts';
+import { startDrag } from '../folders/drag.ts';
+import { dateAndTime, folderName, formatNumber, fullDate, shortDate } from '../format.ts';
+import { MailIcon, type MailIconName } from '../icons.ts';
+import { hrefOf } from '../routes.ts';
+import { words } from '../words.ts';
+import { type Command, commandButton, type CommandName, offeredFor, perform } from './commands.ts';
+import type { ListController } from './controller.ts';
+import { participantsOf, snippetParts } from './row-text.ts';
+import { swipePx, useTouch } from './touch.ts';
+
+interface RowProps {
+  readonly controller: ListController;
+  readonly row: Row;
+  readonly index: number;
+  readonly isOpen: boolean;
+  /** Its place in the grid. */
+  readonly attributes: { readonly id: string };
+  /** Set if the row's draft is scheduled. */
+  readonly sendAt: string | undefined;
+}
+
+const quickCommands: readonly CommandName[] = [
+  'archive',
+  'notJunk',
+  'delete',
+  'destroy',
+  'flag',
+  'unflag',
+  'read',
+  'unread',
+];
+const chipsMax = 2;
+
+/** Reads the messages that the reader shows unfolded. */
+export function prefetchRows(rows: readonly (Row | undefined)[]): void {
+  const unfolded = ({ email, emails }: Row) => [
+    email,
+    emails.at(-1)!,
+    ...emails.filter(({ keywords }) => !keywords.$seen).slice(0, 3),
+  ];
+  prefetchMessages(rows.flatMap((row) => (row ? unfolded(row) : [])));
+}
+
+export function MailRow({ controller, row, index, isOpen, attributes, sendAt }: RowProps): VNode<any> {
+  const [isHovered, setHovered] = useState(false);
+  const subject = controller.ofRow(row);
+  const isSelected = controller.isSelected(index);
+  const swiped = (px: number): Command | undefined => {
+    const names: readonly CommandName[] = px < 0 ? ['archive', 'delete', 'destroy'] : ['read', 'unread'];
+    return offeredFor(controller, subject).find(({ name }) => names.includes(name));
+  };
+  const touch = useTouch({
+    onLongPress: () => attempt(() => controller.toggle(index)),
+    maySwipe: (px) => controller.count === 0 && swiped(px) !== undefined,
+    onSwipe: (px) => attempt(() => perform(controller, subject, swiped(px)!)),
+  });
+  const onClick = (event: MouseEvent): void => {
+    const target = event.target as Element;
+    if (target.closest('.list-quick')) return;
+    event.preventDefault();
+    if (touch.hasGesture()) return;
+    const ticks =
+      event.ctrlKey || event.metaKey || target.closest('.list-tick') || (touch.isFinger() && controller.count > 0);
+    void attempt(() =>
+      event.shiftKey ? controller.extendTo(index) : ticks ? controller.toggle(index) : controller.open(index),
+    );
+  };
+  const onDragStart = (event: DragEvent): void => {
+    if (touch.isFinger()) return event.preventDefault();
+    const label =
+      isSelected && controller.count > 1 ? words.list.dragged(controller.count) : subjectOf(row).slice(0, 60);
+    const dragged = (isSelected && controller.ofSelection()) || subject;
+    startDrag(event, label, (action) => attempt(() => perform(controller, dragged, { choose: () => action })));
+  };
+  const hover = (on: boolean) => (event: PointerEvent) => event.pointerType === 'mouse' && setHovered(on);
+  const people = participantsOf(row.emails, isMe, ['sent', 'drafts'].includes(controller.folder?.role ?? ''));
+  const swipe = touch.offsetPx === 0 ? undefined : swiped(touch.offsetPx);
+  const textId = `${attributes.id}-text`;
+  return h(
+    'div',
+    {
+      ...attributes,
+      ...touch.handlers,
+      class: `list-row${row.isUnread ? ' is-unread' : ''}`,
+      'aria-labelledby': textId,
+      'aria-current': isOpen || undefined,
+      draggable: matchMedia('(any-hover: hover)').matches,
+      onClick,
+      onDragStart,
+      onPointerEnter: hover(true),
+      onPointerLeave: hover(false),
+    },
+    swipe &&
+      h(
+        'div',
+        {
+          class: `list-swipe list-do-${swipe.name}`,
+          'data-ready': Math.abs(touch.offsetPx) >= swipePx,
+          'aria-hidden': true,
+        },
+        h(MailIcon, { name: swipe.icon }),
+      ),
+    h(
+      'div',
+      { class: 'list-card', style: { translate: swipe ? `${touch.offsetPx}px` : '' } },
+      h(
+        'div',
+        { role: 'gridcell', class: 'list-tick' },
+        h(Avatar, { address: people.face }),
+        tickBox({
+          'aria-checked': isSelected,
+          'aria-label': words.list.select,
+          'aria-describedby': textId,
+          tabIndex: -1,
+        }),
+      ),
+      h(
+        'div',
+        { role: 'gridcell', class: 'list-text' },
+        h(
+          'a',
+          { id: textId, href: hrefOf(controller.routeTo(row)), tabIndex: -1, draggable: false },
+          firstLine(row, people, sendAt),
+          otherLines(row, controller.folder),
+        ),
+      ),
+      isHovered &&
+        controller.count === 0 &&
+        h(
+          'div',
+          { role: 'gridcell', class: 'list-quick' },
+          offeredFor(controller, subject)
+            .filter(({ name }) => quickCommands.includes(name))
+            .map((command) => commandButton({ controller, subject }, command, -1)),
+        ),
+    ),
+  );
+}
+
+export const tickBox = (props: object): VNode<any> =>
+  h('button', { type: 'button', role: 'checkbox', class: 'list-box', ...props }, h(MailIcon, { name: 'check' }));
+
+const isMe = ({ email }: Address): boolean =>
+  [store.username, ...store.identities.map((each) => each.email)].some(
+    (own) => own.toLowerCase() === email.toLowerCase(),
+  );
+
+const subjectOf = ({ email }: Row): string => email.subject?.trim().slice(0, 300) || words.list.noSubject;
+
+const spoken = (text: string): VNode<any> => h('span', { class: 'visually-hidden' }, `${text}, `);
+
+const mark = (name: MailIconName, label: string): VNode<any> =>
+  h('span', { class: `list-mark list-mark-${name}`, title: label }, h(MailIcon, { name }), spoken(label));
+
+function firstLine(row: Row, people: ReturnType<typeof participantsOf>, sendAt: string | undefined): VNode<any> {
+  const { email, emails } = row;
+  const { marks, noRecipient, noSender, to, draft, scheduled, count } = words.list;
+  const names = people.names.map((name, at, all) =>
+    name === null ? ' … ' : [at > 0 && all[at - 1] !== null && ', ', h('bdi', null, name.slice(0, 100))],
+  );
+  const nobody = people.areRecipients ? noRecipient : noSender;
+  const hasDraft = emails.some(({ keywords }) => keywords.$draft);
+  return h(
+    'div',
+    { class: 'list-line' },
+    row.isUnread && spoken(marks.unread),
+    h('span', { class: 'list-people' }, names.length === 0 ? nobody : [people.areRecipients && to, names]),
+    emails.length > 1 && [
+      h('span', { class: 'list-count', 'aria-hidden': true }, formatNumber(emails.length)),
+      spoken(count(emails.length)),
+    ],
+    hasDraft &&
+      h(
+        'span',
+        { class: sendAt ? 'list-state' : 'list-state is-draft' },
+        sendAt ? scheduled(dateAndTime(sendAt)) : draft,
+      ),
+    h('time', { dateTime: email.receivedAt, title: fullDate(email.receivedAt) }, shortDate(email.receivedAt)),
+  );
+}
+
+function otherLines(row: Row, folder: Folder | undefined): VNode<any>[] {
+  const { email, emails, snippet } = row;
+  const { marks } = words.list;
+  // That a conversation has replies in Sent, or older mail in Archive, goes without saying.
+  const folders = [...new Set(emails.flatMap(({ mailboxIds }) => Object.keys(mailboxIds)))]
+    .flatMap((id) => store.folder(id) ?? [])
+    .filter(({ id, role }) => id !== folder?.id && (role === null || role === 'inbox' || email.mailboxIds[id]));
+  const rest = folders.slice(chipsMax).map(folderName);
+  const preview = folder ? emails.at(-1)!.preview : email.preview;
+  return [
+    h(
+      'div',
+      { class: 'list-line' },
+      h(
+        'span',
+        { class: 'list-subject', dir: 'auto' },
+        snippet?.subject ? marked(snippet.subject, 30) : subjectOf(row),
+      ),
+      email.keywords.$answered && mark('reply', marks.answered),
+      row.hasAttachment && mark('attachment', marks.attachment),
+      row.isFlagged && mark('flag', marks.flagged),
+    ),
+    h(
+      'div',
+      { class: 'list-line' },
+      h('span', { class: 'list-preview', dir: 'auto' }, snippet?.preview ? marked(snippet.preview, 18) : preview),
+      folders.slice(0, chipsMax).map((each) => h('bdi', { class: 'list-chip' }, folderName(each))),
+      rest.length > 0 && h('span', { class: 'list-chip', title: rest.join(', ') }, `+${rest.length}`),
+    ),
+  ];
+}
+
+const marked = (snippet: string, leadMax: number): ComponentChildren =>
+  snippetParts(snippet, leadMax).map((text, at) => (at % 2 === 1 ? h('mark', null, text) : text));

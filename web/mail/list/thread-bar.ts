@@ -1,0 +1,44 @@
+/** The actions above the open conversation. */
+import { h, type VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { IconButton } from '../controls.ts';
+import { go } from '../routes.ts';
+import { words } from '../words.ts';
+import { CommandButtons } from './commands.ts';
+import { isNarrow, useController } from './controller.ts';
+import { titleOf } from './pane.ts';
+
+export function ThreadBar(): VNode<any> {
+  const { controller } = useController();
+  const { opened, total } = controller;
+  const subject = controller.ofOpen();
+  const bar = useRef<HTMLDivElement>(null);
+  // On a narrow screen the conversation hides the list, which had the focus.
+  useLayoutEffect(() => void (isNarrow() && bar.current!.focus()), []);
+  const step = (by: 1 | -1): VNode<any> => {
+    const index = controller.neighbour(by);
+    return h(IconButton, {
+      icon: by === 1 ? 'down' : 'up',
+      label: by === 1 ? words.list.older : words.list.newer,
+      shortcut: by === 1 ? 'next' : 'previous',
+      isDisabled: index === null,
+      onClick: () => controller.moveTo(index!, true),
+    });
+  };
+  return h(
+    'div',
+    { ref: bar, class: 'list-thread-bar', role: 'group', 'aria-label': words.list.threadActions, tabIndex: -1 },
+    h('h1', { class: 'visually-hidden narrow-only' }, titleOf(controller)),
+    h(IconButton, {
+      icon: 'back',
+      class: 'list-back',
+      label: words.list.back,
+      shortcut: 'back',
+      onClick: () => go({ threadId: null }),
+    }),
+    subject && h(CommandButtons, { controller, subject }),
+    h('span', { class: 'list-detail' }, opened && !opened.isGone && words.list.place(opened.index + 1, total)),
+    step(-1),
+    step(1),
+  );
+}
