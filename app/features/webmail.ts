@@ -4,5 +4,5 @@ import type { Feature } from '../feature.ts';
 export default {
   settings: async () => [(await import('../../actors/base/webmail-settings.ts')).webmailSettings],
   routes: async ({ core }) => (await import('../../actors/edge/http/web/webmail-app.ts')).webmailApp(core),
-  lifeCycle: 'The preferences of a user are stored in the mailbox.',
+  lifeCycle: async () => [(await import('../../actors/admin/account/webmail-holding.ts')).webmailHolding],
 } satisfies Feature;

@@ -49,7 +49,11 @@ export async function toggleNotifications(): Promise<NotificationState> {
   return notificationState();
 }
 
+/** The account pages also have the switch, but hear of no mail and so must hold no lock. */
+let isStarted = false;
+
 export function startNotifications(): void {
+  isStarted = true;
   for (const name of ['focus', 'blur', 'storage']) addEventListener(name, holdLocks);
   document.addEventListener('visibilitychange', holdLocks);
   // While a message's frame has the focus, the window hears nothing of leaving and returning.
@@ -60,7 +64,7 @@ export function startNotifications(): void {
 const held = new Map<string, AbortController>();
 
 function holdLocks(): void {
-  const isOn = notificationState() === 'on';
+  const isOn = isStarted && notificationState() === 'on';
   hold(frontLock, isOn && !document.hidden && document.hasFocus(), () => void closeNotifications());
   hold(notifierLock, isOn, watchInbox);
 }
@@ -101,7 +105,8 @@ function watchInbox(signal: AbortSignal): void {
       ['Email/get', { accountId, '#ids': ref(0, 'Email/changes', '/created'), properties }],
     ]);
     state = changes.hasMoreChanges ? await currentState() : changes.newState;
-    if (!signal.aborted) await notify(list);
+    // An email that is also listed as updated has returned, and is not new.
+    if (!signal.aborted) await notify((list as Email[]).filter(({ id }) => !changes.updated.includes(id)));
   };
   const checkInTurn = (): void => {
     if (isWaiting) return;

@@ -12,7 +12,7 @@ export const webmailFiles = onFirstUse(async () => {
   return {
     'mail.js': await assetOf('js', app.start(versionedPath('mail-rest.js', rest))),
     'mail-rest.js': rest,
-    'mail.css': await assetOf('css', sheets.join('\n')),
+    'mail.css': await assetOf('css', sheets.join('\n').replaceAll(/^ *\/\*[^]*?\*\/|^ +/gm, '')),
     'service-worker.js': await assetOf('js', worker.start(null)),
   };
 });

@@ -190,14 +190,8 @@ async function notifies(t: TestContext, world: World): Promise<void> {
     'response',
     (response) => response.request().postData()?.includes('"ids":[]') === true,
   );
-  await page
-    .getByRole('button', { name: /account|settings/i })
-    .first()
-    .click();
-  await page
-    .getByRole('menuitem', { name: /notif/i })
-    .or(page.getByRole('menuitemcheckbox', { name: /notif/i }))
-    .click();
+  await page.locator('.user-menu').click();
+  await page.getByRole('menuitem', { name: 'Turn on notifications' }).click();
   await watching;
   const [junkId = ''] = await user.add([
     { raw: message('Junk'), folder: 'junk' },

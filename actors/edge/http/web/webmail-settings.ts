@@ -1,1 +1,0 @@
-export { webmailOffBy } from '../../../base/webmail-settings.ts';
