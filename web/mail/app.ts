@@ -52,7 +52,7 @@ export function App(): VNode<any> {
     'div',
     { class: isOpen ? 'mail is-reading' : 'mail' },
     h(Sidebar, null),
-    h('main', { id: 'main' }, h(StatusBar, null), h('div', { class: 'panes' }, panes(route, isFlat))),
+    h('main', { id: 'main', tabIndex: -1 }, h(StatusBar, null), h('div', { class: 'panes' }, panes(route, isFlat))),
     h(Composers, null),
   );
 }

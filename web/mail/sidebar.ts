@@ -43,7 +43,9 @@ function Drawer({ close }: { readonly close: () => void }): VNode<any> {
 
 function Contents({ close }: { readonly close?: () => void }): ComponentChildren {
   const onClick = (): Promise<void> => attempt(() => compose({ kind: 'new' }));
+  const skip = (): void => (document.getElementById('list-grid') ?? document.getElementById('main'))?.focus();
   return [
+    !close && h('button', { type: 'button', class: 'skip button', onClick: skip }, words.app.skipToList),
     h(
       'div',
       { class: 'side-top' },

@@ -86,12 +86,13 @@ export class MailList implements Watcher {
   get filter(): object {
     const { folderId, search } = this.spec;
     if (search.trim() === '' && folderId !== null) return { inMailbox: folderId };
-    const scope = folderId === null ? { inMailboxOtherThan: this.#leftOut() } : { inMailbox: folderId };
+    const scope = folderId === null ? { inMailboxOtherThan: this.leftOut } : { inMailbox: folderId };
     const timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
     return { ...scope, 'ringpost:query': search, 'ringpost:timeZone': timeZone };
   }
 
-  #leftOut(): string[] {
+  /** The folders that a search of all folders leaves out. */
+  get leftOut(): string[] {
     return /(?:^|[\s(])(?<!NOT )(?:in|label):/i.test(this.spec.search) ? [] : binsOf(this.accountId);
   }
 
@@ -128,7 +129,9 @@ export class MailList implements Watcher {
     const rows = new Map<string, Row>();
     for (let position = from; position <= to; ) {
       const known = this.#entries.get(position);
-      const entries = known ? [known] : (await this.#read(position, Math.min(to + 1 - position, 200), false)).entries;
+      const entries = known
+        ? [known]
+        : (await this.#read({ position, limit: Math.min(to + 1 - position, 200) }, false)).entries;
       if (entries.length === 0) break;
       for (const row of entries.map((entry) => this.#rowOf(entry))) if (row) rows.set(row.key, row);
       position += entries.length;
@@ -160,7 +163,7 @@ export class MailList implements Watcher {
     const head = store.email(accountId, id);
     if (head === undefined) return null;
     const members = isFlat ? [head] : (emailsOfThread(accountId, head.threadId) ?? [head]);
-    const [bins, leftOut] = [binsOf(accountId), this.#leftOut()];
+    const [bins, leftOut] = [binsOf(accountId), this.leftOut];
     const isOutside = (email: Email, ids: string[]): boolean =>
       Object.keys(email.mailboxIds).some((each) => !ids.includes(each));
     const matches = (email: Email): boolean =>
@@ -210,27 +213,36 @@ export class MailList implements Watcher {
     }));
   }
 
-  async #loadRange({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
+  async #loadRange({ from: start, to }: { readonly from: number; readonly to: number }): Promise<void> {
     const isRefresh = this.#isStale;
     if (isRefresh) [this.#isStale, this.#refreshes] = [false, store.refreshes];
-    const { entries, total } = await this.#read(from, to - from, isRefresh && this.#entries.has(from));
+    const limit = to - start;
+    const [isKnown, first] = [isRefresh && this.#entries.has(start), this.#positionOf(this.#visible.first)];
+    // New mail moves the rows of a user who has scrolled, so the read follows the first visible one.
+    const anchor = isKnown && first > 0 ? this.#entries.get(first)?.id : undefined;
+    const byPosition = () => this.#read({ position: start, limit }, isKnown);
+    const { entries, total, from } = await (anchor === undefined
+      ? byPosition()
+      : this.#read({ anchor, anchorOffset: start - first, limit }, true).catch(byPosition));
+    if (anchor !== undefined && from !== start)
+      this.#visible = { first: this.#visible.first + from - start, last: this.#visible.last + from - start };
     if (isRefresh) this.#entries = new Map();
     for (const [offset, entry] of entries.entries()) this.#entries.set(from + offset, entry);
     if (this.#entries.size > entriesMax) {
       for (const at of this.#entries.keys()) if (Math.abs(at - from) > entriesMax / 3) this.#entries.delete(at);
     }
     // A short page is the end, even if the count is ahead of the list.
-    this.#total = entries.length < to - from ? Math.min(total, from + entries.length) : total;
+    this.#total = entries.length < limit ? Math.min(total, from + entries.length) : total;
     this.error = null;
     store.changed();
   }
 
-  async #read(position: number, limit: number, isRefresh: boolean): Promise<{ entries: Entry[]; total: number }> {
+  async #read(window: object, isRefresh: boolean): Promise<{ entries: Entry[]; total: number; from: number }> {
     const { accountId, isFlat, search } = this.spec;
     const { filter } = this;
     const ids = ref(0, 'Email/query', '/ids');
     const before: Call[] = [
-      ['Email/query', { accountId, filter, position, limit, collapseThreads: !isFlat, calculateTotal: true }],
+      ['Email/query', { accountId, filter, ...window, collapseThreads: !isFlat, calculateTotal: true }],
       ['Email/get', { accountId, '#ids': ids, properties: isFlat ? listProperties : mutableProperties }],
     ];
     if (search.trim() !== '') before.push(['SearchSnippet/get', { accountId, filter, '#emailIds': ids }]);
@@ -245,7 +257,11 @@ export class MailList implements Watcher {
       query.ids.filter((id: string) => !store.email(accountId, id)),
     );
     const found = new Map<string, Snippet>(before[2] && snippets.list.map((each: any) => [each.emailId, each]));
-    return { entries: query.ids.map((id: string) => ({ id, snippet: found.get(id) ?? null })), total: query.total };
+    return {
+      entries: query.ids.map((id: string) => ({ id, snippet: found.get(id) ?? null })),
+      total: query.total,
+      from: query.position,
+    };
   }
 }
 

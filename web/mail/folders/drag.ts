@@ -1,12 +1,12 @@
 /** Drags mail onto a folder. A drop moves it, and with Ctrl or Alt adds the folder as a label. */
-import { act, type Target } from '../data/actions.ts';
+import type { Action } from '../data/actions.ts';
 import type { Folder } from '../data/types.ts';
 
-let dragged: Target | null = null;
+let dragged: ((action: Action) => unknown) | null = null;
 
 /** @param label appears at the pointer */
-export function startDrag(event: DragEvent, target: Target, label: string): void {
-  dragged = target;
+export function startDrag(event: DragEvent, label: string, run: (action: Action) => unknown): void {
+  dragged = run;
   const image = Object.assign(document.createElement('div'), { className: 'drag-label', textContent: label });
   event.dataTransfer!.setData('application/x-ringpost-mail', '1');
   event.dataTransfer!.effectAllowed = 'copyMove';
@@ -30,8 +30,7 @@ export function dropProps(folder: Folder): object {
   const onDrop = (event: DragEvent): void => {
     event.preventDefault();
     mark(event, false);
-    if (dragged !== null)
-      void act(dragged, isLabel(event) ? { kind: 'label', folder, on: true } : { kind: 'move', folder });
+    if (dragged !== null) dragged(isLabel(event) ? { kind: 'label', folder, on: true } : { kind: 'move', folder });
     dragged = null;
   };
   return { onDragEnter: onDragOver, onDragOver, onDragLeave: (event: DragEvent) => mark(event, false), onDrop };

@@ -45,7 +45,7 @@ export const app = {
   noSharedFolder: (name: string): string => `This shared mailbox has no ${name} folder for you. Use Move instead.`,
   deleteQuestion: (count: number) => ({
     title: 'Delete permanently?',
-    text: `${count === 1 ? 'This conversation' : `These ${number(count)} conversations`} will not go to Trash, and this cannot be undone.`,
+    text: `${count === 1 ? 'It' : `These ${number(count)}`} will not go to Trash, and this cannot be undone.`,
     submitLabel: 'Delete permanently',
   }),
   done(kind: string, count: number, on: boolean, folder: string): string {
