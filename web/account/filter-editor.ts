@@ -6,7 +6,9 @@ import { Button } from '../common/button.ts';
 import { FormDialog } from '../common/dialog.ts';
 import { CheckField, SelectField, TextField } from '../common/form.ts';
 import { Icon } from '../common/icons.ts';
-import { actionNames, fieldNames, testNames } from './filter-words.ts';
+import { account } from '../mail/words/account.ts';
+import type { Suggestion } from './filter-link.ts';
+import { actionNames, describeCondition, fieldNames, testNames } from './filter-words.ts';
 import { describePolicy } from './forward-policy.ts';
 
 const conditionsMax = 10;
@@ -30,15 +32,26 @@ const matchOptions = [
 interface EditorProps {
   /** Undefined for a new filter. */
   readonly rule: FilterRule | undefined;
+  /** From a message. A new filter starts with the first, and offers the others. */
+  readonly suggestions: readonly Suggestion[];
   readonly filters: Filters;
   readonly onSave: (rule: FilterRule) => Promise<void>;
   readonly onClose: () => void;
 }
 
-export function FilterEditor({ rule, filters, onSave, onClose }: EditorProps): VNode<any> {
-  const [draft, setDraft] = useState(rule ?? newRule);
+export function FilterEditor({ rule, suggestions, filters, onSave, onClose }: EditorProps): VNode<any> {
+  const [first] = suggestions;
+  const suggested = first && { name: first.text.slice(0, 100).toWellFormed(), conditions: [first] };
+  const [draft, setDraft] = useState<FilterRule>(rule ?? { ...newRule, ...suggested });
   const change = (fields: Partial<FilterRule>): void => setDraft((last) => ({ ...last, ...fields }));
   const { name, match, conditions, actions, stops } = draft;
+  const offered = suggestions.filter(({ field }) => !conditions.some((condition) => condition.field === field));
+  const offer = (condition: Suggestion): VNode<any> =>
+    h(
+      Button,
+      { isSmall: true, onClick: () => change({ conditions: [...conditions, condition] }) },
+      `+ ${describeCondition(condition)}`,
+    );
   const limit = actions.some(({ kind }) => kind === 'forward') ? describePolicy(filters.policy) : null;
   return h(
     FormDialog,
@@ -63,6 +76,14 @@ export function FilterEditor({ rule, filters, onSave, onClose }: EditorProps): V
       onChange: (items) => change({ conditions: items }),
       fields: conditionFields,
     }),
+    offered.length > 0 &&
+      conditions.length < conditionsMax &&
+      h(
+        'div',
+        { class: 'row suggestions' },
+        h('small', { class: 'muted' }, account.filter.suggestions),
+        offered.map(offer),
+      ),
     conditions.length > 1 &&
       h(SelectField, {
         label: 'A message must meet',

@@ -29,11 +29,13 @@ export const actionNames: Readonly<Record<FilterAction['kind'], string>> = {
   discard: 'Delete permanently',
 };
 
+export function describeCondition(condition: FilterCondition): string {
+  const value = condition.field === 'size' ? `${formatNumber(condition.kilobytes)} KB` : `“${condition.text}”`;
+  return `${fieldNames[condition.field]} ${testNames[condition.test]} ${value}`;
+}
+
 export function describeRule({ match, conditions, actions, stops }: FilterRule): string {
-  const tests = conditions.map((condition) => {
-    const value = condition.field === 'size' ? `${formatNumber(condition.kilobytes)} KB` : `“${condition.text}”`;
-    return `${fieldNames[condition.field]} ${testNames[condition.test]} ${value}`;
-  });
+  const tests = conditions.map(describeCondition);
   const steps = actions.map((action) => {
     const name = actionNames[action.kind].toLowerCase();
     if (action.kind === 'move') return `move to “${action.folder}”`;

@@ -1,15 +1,24 @@
 /** Entry point of the self-service pages. */
 import { h } from 'preact';
-import { type PageRow, Shell } from '../common/shell.ts';
+import { hasWebmail, type PageRow, Shell } from '../common/shell.ts';
+import { applyTheme } from '../mail/account/theme.ts';
+import { account } from '../mail/words/account.ts';
 import { startApp } from '../sign-in/gate.ts';
 import { RequiredPasswordChange } from './password-form.ts';
 
-const pages: readonly PageRow[] = [
+const allPages: readonly PageRow[] = [
   {
     path: 'overview',
     title: 'Overview',
     icon: 'user',
     load: async () => (await import('./pages/overview.ts')).OverviewPage,
+  },
+  {
+    path: 'webmail',
+    title: account.settings.title,
+    icon: 'mail',
+    group: 'Mail',
+    load: async () => (await import('./pages/webmail.ts')).WebmailPage,
   },
   {
     path: 'forwarding',
@@ -55,6 +64,9 @@ const pages: readonly PageRow[] = [
   },
 ];
 
+const pages = allPages.filter(({ path }) => hasWebmail || path !== 'webmail');
+
+if (hasWebmail) applyTheme();
 startApp('account', ({ state, signOut }) =>
   state.mustChangePassword
     ? h(RequiredPasswordChange, null)

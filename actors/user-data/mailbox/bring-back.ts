@@ -8,6 +8,7 @@ import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { rowsAsked } from './bulk.ts';
 import { setSpecialUse } from './emails/folder-changes.ts';
+import { emailKey, type EmailRow, isVisible } from './emails/rows.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
@@ -35,7 +36,7 @@ import {
 } from './rows.ts';
 import { chosenSubscription, isSubscribedByDefault, subscribe } from './subscriptions.ts';
 import { findThread } from './threads.ts';
-import { findSpecialFolder, pathOf, subscribedFolder } from './target-folders.ts';
+import { findSpecialFolder, pathOf, specialFolder, subscribedFolder } from './target-folders.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 type Query<Kind> = MailboxQuery & { readonly kind: Kind };
@@ -50,6 +51,26 @@ export function undelete(turn: Turn, { id, into }: Command<'undelete'>): Mailbox
   removeKept(box, id, kept);
   box.save();
   return { isAdded: true };
+}
+
+const isPresent = (view: View, { emailId }: MessageRow): boolean =>
+  view.get<EmailRow>(emailKey(emailId))?.[4].some(isVisible) === true;
+
+const isDraft = ({ specialUse, message }: KeptRow): boolean =>
+  specialUse === '\\Drafts' || message.flags.includes('\\Draft');
+
+export function recoverEmail(turn: Turn, { id }: Command<'recoverEmail'>): MailboxAnswers['recoverEmail'] {
+  const kept = turn.get<KeptRow>(keptKey(id));
+  if (kept === undefined || isPresent(turn, kept.message)) return { wasKept: kept !== undefined, folderName: null };
+  const box = openMailbox(turn);
+  // In the trash it would be deleted again.
+  const outOfTrash = (): OpenFolder =>
+    isDraft(kept) ? specialFolder(box, '\\Drafts', 'Drafts') : subscribedFolder(box, 'INBOX');
+  const folder = kept.specialUse === '\\Trash' ? outOfTrash() : formerFolder(box, id[1], kept);
+  addAgain(box, folder, kept.message, 'undelete');
+  removeKept(box, id, kept);
+  box.save();
+  return { wasKept: true, folderName: pathOf(box, folder) };
 }
 
 function formerFolder(box: OpenMailbox, folderId: FolderId, { folderName, specialUse }: KeptRow): OpenFolder {
@@ -145,6 +166,28 @@ export function keptMessages(view: View, { after, limit }: Query<'keptMessages'>
     })),
     isDeletingFolder: view.range({ prefix: ['z'], limit: 1 }).length > 0,
   };
+}
+
+const deletedPerPageMax = 250;
+
+export function deletedEmails(
+  view: View,
+  { after, areDrafts }: Query<'deletedEmails'>,
+): MailboxAnswers['deletedEmails'] {
+  const from = after === null ? null : { from: keptKey(after) };
+  const rows = view.range<KeptRow>({ prefix: ['k'], ...from, reverse: true, limit: deletedPerPageMax });
+  const emails = rows
+    .filter(({ value }) => isDraft(value) === areDrafts && !isPresent(view, value.message))
+    .map(({ key, value: { folderName, message } }) => ({
+      id: keptIdOf(key),
+      key: (areDrafts && message.header.messageId) || message.emailId,
+      folderName,
+      from: message.header.from,
+      subject: message.header.subject,
+      receivedMs: message.internalDateMs,
+      sizeBytes: sizeOf(message),
+    }));
+  return { emails, next: rows.length < deletedPerPageMax ? null : keptIdOf(rows.at(-1)!.key) };
 }
 
 /** Reads in the order of the change feed, so a message that is moved between two pages is not missed. */

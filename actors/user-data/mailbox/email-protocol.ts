@@ -21,9 +21,32 @@ export const uploadLimits = { count: 1_000, totalBytes: 256 * 1024 * 1024, keptM
 export const recordLimits = {
   identity: { count: 200, bytes: 64 * 1024, dropsOldest: false },
   submission: { count: 2_000, bytes: 256 * 1024, dropsOldest: true },
+  preferences: { count: 1, bytes: 256 * 1024, dropsOldest: false },
 } as const;
 
 export type RecordType = keyof typeof recordLimits;
+
+/** The one record of the type `preferences`, for the webmail. It holds only what the user has set. */
+export interface Preferences {
+  readonly isFlat: boolean;
+  readonly undoSendSeconds: number;
+  readonly isPlainText: boolean;
+  /** Whether single keys are shortcuts (WCAG 2.1.4). */
+  readonly hasKeys: boolean;
+  readonly theme: 'system' | 'light' | 'dark';
+  /** The senders whose remote images load, in lower case, oldest first. */
+  readonly remoteSenders: readonly string[];
+}
+
+export const preferencesId = 'webmail';
+export const defaultPreferences: Preferences = {
+  isFlat: false,
+  undoSendSeconds: 10,
+  isPlainText: false,
+  hasKeys: true,
+  theme: 'system',
+  remoteSenders: [],
+};
 
 /** Each state is an opaque text that changes with its data, and is never issued again after a restore or a quorum recovery. */
 export interface EmailState {
@@ -44,7 +67,7 @@ export interface EmailState {
   readonly own: {
     readonly usedBytes: number;
     readonly quotaBytes: number;
-    readonly records: Readonly<Record<RecordType, string>>;
+    readonly records: Readonly<Record<'identity' | 'submission', string>>;
     readonly filters: FilterStates;
     /** True while emails are hidden whose removal is not in the change feed yet. */
     readonly isDeletingFolder: boolean;
@@ -167,6 +190,8 @@ export type EmailCommand =
     }
   /** Removes the Reply-To and Bcc addresses of an identity, also on a full disk. */
   | { readonly kind: 'clearIdentity'; readonly id: string }
+  /** Empties `Preferences.remoteSenders`, also on a full disk. */
+  | { readonly kind: 'clearRemoteSenders' }
   /** In the uploader's own mailbox. It drops the oldest uploads beyond `uploadLimits`. */
   | ({ readonly kind: 'addUpload' } & Upload);
 
@@ -219,6 +244,7 @@ export interface EmailAnswers {
   putSummaries: Record<string, never>;
   setRecords: StateChange;
   clearIdentity: StateChange;
+  clearRemoteSenders: StateChange;
   addUpload: { readonly id: string };
   /** Null if the mailbox does not exist, or the viewer has no grant. */
   emailState: EmailState | null;

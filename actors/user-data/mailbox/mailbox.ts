@@ -8,7 +8,16 @@ import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
-import { identities, keptMessages, repairBody, restore, restoreFolder, undelete } from './bring-back.ts';
+import {
+  deletedEmails,
+  identities,
+  keptMessages,
+  recoverEmail,
+  repairBody,
+  restore,
+  restoreFolder,
+  undelete,
+} from './bring-back.ts';
 import { copyIn, movedOut } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { addEmail, changeEmails, prepareEmails, prepareOn, prepareTimer, putSummaries } from './emails/commands.ts';
@@ -59,7 +68,7 @@ import {
   summary,
 } from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
-import { clearIdentity, recordChanges, records, setRecords } from './records.ts';
+import { clearIdentity, clearRemoteSenders, recordChanges, records, setRecords } from './records.ts';
 import { replace } from './replace.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
@@ -89,6 +98,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   setRetention,
   purgeKept,
   undelete,
+  recoverEmail,
   restore,
   restoreFolder,
   repairBody,
@@ -125,6 +135,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   putSummaries,
   setRecords,
   clearIdentity,
+  clearRemoteSenders,
   reportSubmissions,
   addUpload,
   ...emailFolderCommands,
@@ -144,6 +155,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   subscriptions,
   recentMail,
   keptMessages,
+  deletedEmails,
   identities,
   syncLinks,
   syncOrigins,
@@ -213,6 +225,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'dropIndex',
       'changeEmails',
       'clearIdentity',
+      'clearRemoteSenders',
       'destroyEmailFolder',
       'reportSubmissions',
     ].includes(command),

@@ -194,6 +194,15 @@ export interface KeptMessage {
   readonly sizeBytes: number;
 }
 
+/** A kept message as its owner sees it. */
+export interface DeletedEmail extends Pick<KeptMessage, 'id' | 'folderName' | 'sizeBytes'> {
+  /** The same for the copies of an email, and for the versions of a draft that keep its Message-ID. */
+  readonly key: string;
+  readonly from: string;
+  readonly subject: string;
+  readonly receivedMs: number;
+}
+
 /** What is needed to recognize a message in any folder. */
 export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'modSeq' | 'emailId'> {
   /** Equal for messages with the same bytes and the same date. */
@@ -295,6 +304,8 @@ export type MailboxCommand =
   | { readonly kind: 'purgeKept'; readonly progress?: MailboxAnswers['purgeKept'] & { readonly after: KeptId } }
   /** Brings a kept message back, into its own folder if `into` is null. Refused with `overQuota`. */
   | { readonly kind: 'undelete'; readonly id: KeptId; readonly into: string | null }
+  /** Like `undelete`, but it adds no second copy, and mail from the trash goes to the inbox. For a prepared mailbox. */
+  | { readonly kind: 'recoverEmail'; readonly id: KeptId }
   /** Creates the folder if it is missing. An existing one keeps a special use or a subscription state that it has. */
   | {
       readonly kind: 'restoreFolder';
@@ -367,6 +378,8 @@ export type MailboxQuery =
   | { readonly kind: 'recentBoundary'; readonly folderId: FolderId }
   /** In the order of deletion. An empty page is the last. */
   | { readonly kind: 'keptMessages'; readonly after: KeptId; readonly limit: number }
+  /** The kept drafts or other messages that a prepared mailbox lacks, last deletion first. A page can be empty and have a `next`. */
+  | { readonly kind: 'deletedEmails'; readonly after: KeptId | null; readonly areDrafts: boolean }
   /** All messages by MODSEQ, including those of a folder that is being deleted. An empty page is the last. */
   | { readonly kind: 'identities'; readonly since: ModSeq; readonly limit: number }
   /** Names that are subscribed (RFC 9051 §6.3.9). INBOX and the folders with a special use are, until somebody says no. */
@@ -452,11 +465,14 @@ export interface MailboxAnswers
   setRetention: Record<string, never>;
   purgeKept: { readonly messages: number; readonly sizeBytes: number };
   undelete: { readonly isAdded: boolean };
+  /** `folderName` is null if nothing was added. */
+  recoverEmail: { readonly wasKept: boolean; readonly folderName: string | null };
   restoreFolder: { readonly isAdded: boolean };
   restore: { readonly isAdded: boolean };
   repairBody: Record<string, never>;
   /** `isDeletingFolder`: more messages are about to be kept. */
   keptMessages: { readonly messages: readonly KeptMessage[]; readonly isDeletingFolder: boolean };
+  deletedEmails: { readonly emails: readonly DeletedEmail[]; readonly next: KeptId | null };
   identities: readonly MessageIdentity[];
   subscribe: Record<string, never>;
   unsubscribe: Record<string, never>;

@@ -51,7 +51,7 @@ const totalsOf = (view: View, type: RecordType): Totals =>
 const stateOf = ({ recoveredModSeq = 0 }: HeadRow, { modSeq }: Totals): string =>
   String(Math.max(modSeq, recoveredModSeq));
 
-export const recordStates = (view: View, head: HeadRow): Record<RecordType, string> => ({
+export const recordStates = (view: View, head: HeadRow): Record<'identity' | 'submission', string> => ({
   identity: stateOf(head, totalsOf(view, 'identity')),
   submission: stateOf(head, totalsOf(view, 'submission')),
 });
@@ -116,6 +116,12 @@ export function clearIdentity(
   const found = records(turn, { kind: 'records', type: 'identity', ids: [id], after: null }).records;
   const changes = found.map(({ value }) => ({ id, value: { ...(value as IdentityRecord), replyTo: null, bcc: null } }));
   return setRecords(turn, { kind: 'setRecords', type: 'identity', ifInState: null, changes });
+}
+
+export function clearRemoteSenders(turn: Turn): MailboxAnswers['clearRemoteSenders'] {
+  const found = records(turn, { kind: 'records', type: 'preferences', after: null }).records;
+  const changes = found.map(({ id, value }) => ({ id, value: { ...(value as object), remoteSenders: [] } }));
+  return setRecords(turn, { kind: 'setRecords', type: 'preferences', ifInState: null, changes });
 }
 
 function headOf(view: View): HeadRow {

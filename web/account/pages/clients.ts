@@ -1,6 +1,7 @@
 /** The settings to enter in a mail client, from the listeners of this node. */
 import { h, type VNode } from 'preact';
 import type { ClientSetup } from '../../../actors/edge/http/self-service/shapes.ts';
+import { Copyable } from '../../common/button.ts';
 import { Badge, Card, Facts, Page } from '../../common/layout.ts';
 import { qrCode } from '../../common/qr-code.ts';
 import { Link } from '../../common/router.ts';
@@ -18,7 +19,7 @@ export function ClientsPage(): VNode<any> {
   return h(
     Page,
     { title: 'Mail clients', description },
-    loaded(load, (setup) => [loginCard(setup), serversCard(setup), appleCard(setup)]),
+    loaded(load, (setup) => [loginCard(setup), serversCard(setup), jmapCard(setup), appleCard(setup)]),
   );
 }
 
@@ -71,6 +72,16 @@ function serversCard({ services }: ClientSetup): VNode<any> {
         'Ask your administrator for the settings.',
       ),
     }),
+  );
+}
+
+function jmapCard({ jmapOrigin }: ClientSetup): VNode<any> | null {
+  // An older node behind the same name omits the field.
+  if (jmapOrigin == null) return null;
+  return h(
+    Card,
+    { title: 'JMAP', description: 'A client that uses JMAP needs only this address and your login.' },
+    h(Copyable, { text: `${jmapOrigin || location.origin}/.well-known/jmap`, label: 'the JMAP address' }),
   );
 }
 

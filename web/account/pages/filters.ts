@@ -6,35 +6,46 @@ import { Button } from '../../common/button.ts';
 import { confirmed } from '../../common/dialog.ts';
 import { Icon } from '../../common/icons.ts';
 import { Badge, Card, Page } from '../../common/layout.ts';
-import { Link } from '../../common/router.ts';
+import { Link, navigate } from '../../common/router.ts';
 import { Empty, loaded, Notice } from '../../common/states.ts';
 import { toast } from '../../common/toast.ts';
 import { useLoad } from '../../common/use-load.ts';
+import { account } from '../../mail/words/account.ts';
 import { own } from '../api.ts';
 import { FilterEditor } from '../filter-editor.ts';
+import { parseFilterLink, type Suggestion } from '../filter-link.ts';
 import { describeRule } from '../filter-words.ts';
 import { describePolicy } from '../forward-policy.ts';
+import { BlocksCard } from '../sender-lists.ts';
 
 type Save = (rules: readonly FilterRule[], deactivates?: string) => Promise<void>;
 
 export function FiltersPage(): VNode<any> {
   const load = useLoad(() => Promise.all([own('filter-list', {}), own('forward-show', {})]), []);
+  const [{ suggestions, back }] = useState(() => parseFilterLink(location.hash));
+  const actions = back !== null && h('a', { class: 'button', href: back }, account.filter.back);
   const forwarding = h(Link, { href: '/account/forwarding' }, 'forward your mail');
   return h(
     Page,
-    { title: 'Filters', description: 'Sort new mail as it arrives, whichever device you read it on.' },
+    { title: 'Filters', description: 'Sort new mail as it arrives, whichever device you read it on.', actions },
     loaded(load, ([initial, { forward }]) => [
       forward?.keepsCopy === false &&
         h(Notice, { tone: 'warning' }, 'Filters do not run while you ', forwarding, ' without keeping a copy.'),
-      h(FilterCards, { initial }),
+      h(FilterCards, { initial, suggestions }),
     ]),
   );
 }
 
-function FilterCards({ initial }: { readonly initial: Filters }): ComponentChildren {
+interface CardsProps {
+  readonly initial: Filters;
+  readonly suggestions: readonly Suggestion[];
+}
+
+function FilterCards({ initial, ...link }: CardsProps): ComponentChildren {
+  const [suggestions, setSuggestions] = useState(link.suggestions);
   const [filters, setFilters] = useState(initial);
   /** The index of the filter in the editor. The end of the list stands for a new one. */
-  const [edited, setEdited] = useState<number | null>(null);
+  const [edited, setEdited] = useState(suggestions.length > 0 ? initial.rules.length : null);
   const { rules, version } = filters;
   const hasForward = rules.some(({ actions }) => actions.some(({ kind }) => kind === 'forward'));
   const limit = hasForward ? describePolicy(filters.policy) : null;
@@ -58,12 +69,19 @@ function FilterCards({ initial }: { readonly initial: Filters }): ComponentChild
             rules.map((rule, index) => ruleItem(rules, rule, save, () => setEdited(index))),
           ),
     ),
+    h(BlocksCard, { revision: filters }),
     scriptsCard(filters, setFilters),
     edited !== null &&
       h(FilterEditor, {
         rule: rules[edited],
+        suggestions,
         filters,
-        onClose: () => setEdited(null),
+        onClose() {
+          setEdited(null);
+          setSuggestions([]);
+          // A reload must not open the editor again.
+          navigate(location.pathname, { replace: true });
+        },
         async onSave(rule) {
           await save(rules.toSpliced(edited, 1, rule));
           toast('The filter is saved.');

@@ -1,4 +1,113 @@
+/** Address completion, from the recipients of the mail in Sent and from the people of the user's domain. */
+import { jmap, ref } from '../data/jmap.ts';
+import { store } from '../data/store.ts';
 import type { Address } from '../data/types.ts';
+import { matching, ranked, type SentMessage } from './ranking.ts';
 
-export const suggestAddresses = (_text: string): Promise<Address[]> => Promise.resolve([]);
-export function warmContacts(): void {}
+const suggestionsMax = 8;
+/** The newest messages of Sent are read once in each page, in this many pages, and a few after each change. */
+const sent = { pages: 4, perPage: 500, perChange: 25 };
+/** The server must not delay what the browser already knows. */
+const waitMs = { withMatches: 150, without: 3_000 };
+
+const messages = new Map<string, SentMessage>();
+const colleagues = new Map<string, Promise<Address[]>>();
+let contacts: readonly Address[] | undefined;
+let firstPage: Promise<void> | undefined;
+let isRead = false;
+let isReading = false;
+let readTotal: number | undefined;
+
+const storageKey = (): string => `ringpost-contacts-${store.ownId}`;
+
+function stored(): Address[] {
+  try {
+    const list: Address[] = JSON.parse(localStorage.getItem(storageKey()) ?? '[]');
+    return list.filter(({ email }) => typeof email === 'string');
+  } catch {
+    return [];
+  }
+}
+
+/** Returns true if the page was full. */
+async function readPage(inMailbox: string, position: number, limit: number): Promise<boolean> {
+  const accountId = store.ownId;
+  const [{ ids }, { list }] = await jmap([
+    ['Email/query', { accountId, filter: { inMailbox }, position, limit }],
+    ['Email/get', { accountId, '#ids': ref(0, 'Email/query', '/ids'), properties: ['to', 'cc', 'bcc', 'receivedAt'] }],
+  ]);
+  for (const { id, ...message } of list) messages.set(id, message);
+  return ids.length === limit;
+}
+
+/** Reads Sent if its count has changed. After a failure, the next composer tries again. */
+async function follow(): Promise<void> {
+  const folder = store.folderWithRole(store.ownId, 'sent');
+  if (isReading || folder === undefined || folder.totalEmails === readTotal) return;
+  const added = folder.totalEmails - (readTotal ?? 0);
+  [isReading, readTotal] = [true, folder.totalEmails];
+  try {
+    if (isRead && added > 0 && added <= sent.perChange) await readPage(folder.id, 0, sent.perChange);
+    else await readAll(folder.id);
+    contacts = ranked([...messages.values()]);
+    localStorage.setItem(storageKey(), JSON.stringify(contacts));
+  } catch {
+    // Completion works with what is known, also without storage.
+  }
+  isReading = false;
+  await follow();
+}
+
+async function readAll(folderId: string): Promise<void> {
+  isRead = false;
+  messages.clear();
+  for (let page = 0, isMore = true; isMore && page < sent.pages; page++) {
+    const read = readPage(folderId, page * sent.perPage, sent.perPage).then((isFull) => {
+      isMore = isFull;
+      if (contacts?.length === 0) contacts = ranked([...messages.values()]);
+    });
+    firstPage ??= read.catch(() => undefined);
+    await read;
+  }
+  isRead = true;
+}
+
+/** Call it when a composer opens. From then on, the suggestions follow the mail that any client sends. */
+export function warmContacts(): void {
+  colleagues.clear();
+  if (contacts === undefined) store.subscribe(() => void follow());
+  contacts ??= stored();
+  if (!isRead) readTotal = undefined;
+  void follow();
+}
+
+function colleaguesFor(text: string): Promise<Address[]> {
+  const found =
+    colleagues.get(text) ??
+    jmap([['Person/query', { accountId: store.ownId, text }]], { retries: 0 }).then(
+      ([{ list }]) => list as Address[],
+      () => (colleagues.delete(text), []),
+    );
+  colleagues.set(text, found);
+  return found;
+}
+
+const within = <Value>(ms: number, work: Promise<Value> | undefined): Promise<Value | undefined> =>
+  Promise.race([work, new Promise<undefined>((resolve) => setTimeout(resolve, ms))]);
+
+/** Never rejects. */
+export async function suggestAddresses(text: string): Promise<Address[]> {
+  const typed = text.trim().toLowerCase();
+  if (typed === '' || typed.length > 100) return [];
+  if (contacts === undefined) warmContacts();
+  if (contacts!.length === 0) await within(waitMs.without, firstPage);
+  const [personal, byDomain] = matching(contacts!, typed);
+  const ms = personal.length + byDomain.length > 0 ? waitMs.withMatches : waitMs.without;
+  const people = personal.length >= suggestionsMax ? [] : ((await within(ms, colleaguesFor(typed))) ?? []);
+  const all = new Map<string, Address>();
+  for (const { name, email } of [...personal, ...people, ...byDomain]) {
+    const known = all.get(email.toLowerCase());
+    all.set(email.toLowerCase(), { name: known?.name ?? name, email: known?.email ?? email });
+  }
+  return [...all.values()].slice(0, suggestionsMax);
+}

@@ -1,15 +1,26 @@
-/** The user's preferences. */
-export interface Preferences {
-  readonly isFlat: boolean;
-  readonly undoSendSeconds: number;
-  readonly isPlainText: boolean;
-  readonly hasKeys: boolean;
-  readonly theme: 'system' | 'light' | 'dark';
-  /** Addresses in lower case. */
-  readonly remoteSenders: readonly string[];
+/**
+ * The user's preferences. The server has them, and the browser keeps the last known values for the next start and for other tabs.
+ * A change shows at once. It names only its own fields, so that it cannot undo one from another tab or device.
+ */
+import { useLayoutEffect, useReducer } from 'preact/hooks';
+import type { Preferences } from '../../../actors/user-data/mailbox/protocol.ts';
+import { toast } from '../../common/toast.ts';
+import { asError } from '../../common/use-load.ts';
+import { jmap } from '../data/jmap.ts';
+import { store } from '../data/store.ts';
+import { words } from '../words.ts';
+import { applyTheme } from './theme.ts';
+
+type Patch = Partial<Omit<Preferences, 'remoteSenders'>>;
+
+/** The arguments of `Preferences/set`. */
+interface Change {
+  readonly update?: Patch;
+  readonly addRemoteSenders?: readonly string[];
+  readonly removeRemoteSenders?: readonly string[];
 }
 
-const current: Preferences = {
+let known: Preferences = {
   isFlat: false,
   undoSendSeconds: 10,
   isPlainText: false,
@@ -17,9 +28,100 @@ const current: Preferences = {
   theme: 'system',
   remoteSenders: [],
 };
+let shown = known;
+const pending: Change[] = [];
+const renders = new Set<() => void>();
+/** Requests run one at a time, so that an older answer never replaces a newer one. */
+let lastRequest: Promise<void> | null = null;
+let isSignedOut = false;
 
-export const preferences = (): Preferences => current;
-export const usePreferences = (): Preferences => current;
-export function startPreferences(): void {}
-export function setPreferences(_patch: Partial<Omit<Preferences, 'remoteSenders'>>): void {}
-export function allowRemote(_address: string, _on: boolean): void {}
+const storageKey = (): string => `ringpost-preferences-${store.ownId}`;
+
+function changed(
+  before: Preferences,
+  { update, addRemoteSenders = [], removeRemoteSenders = [] }: Change,
+): Preferences {
+  const senders = [...new Set([...before.remoteSenders, ...addRemoteSenders])];
+  return { ...before, ...update, remoteSenders: senders.filter((each) => !removeRemoteSenders.includes(each)) };
+}
+
+function show(): void {
+  const next = pending.reduce(changed, known);
+  if (JSON.stringify(next) === JSON.stringify(shown)) return;
+  shown = next;
+  applyTheme(shown.theme);
+  for (const render of renders) render();
+}
+
+function showAndStore(): void {
+  show();
+  try {
+    if (!isSignedOut) localStorage.setItem(storageKey(), JSON.stringify(shown));
+  } catch {
+    // The server still has them.
+  }
+}
+
+function showStored(): void {
+  try {
+    const stored = JSON.parse(localStorage.getItem(storageKey()) ?? '{}');
+    if (Array.isArray(stored.remoteSenders)) known = { ...known, ...stored };
+  } catch {
+    // The defaults apply until the server answers.
+  }
+  show();
+}
+
+function exchange(change: Change | null): Promise<void> {
+  const run = async (): Promise<void> => {
+    try {
+      const [answer] = await jmap([[`Preferences/${change ? 'set' : 'get'}`, { accountId: store.ownId, ...change }]]);
+      known = answer.preferences;
+    } catch (error) {
+      if (change === null) return;
+      toast(words.account.notSaved(asError(error).message), { tone: 'bad' });
+    }
+    if (change !== null) pending.shift();
+    showAndStore();
+  };
+  return (lastRequest = (lastRequest ?? Promise.resolve()).then(run));
+}
+
+function save(change: Change): void {
+  pending.push(change);
+  showAndStore();
+  void exchange(change);
+}
+
+/** Needs `store.ownId`. The last known values apply at once. It resolves when the server has answered, and never rejects. */
+export function startPreferences(): Promise<void> {
+  if (lastRequest === null) {
+    showStored();
+    applyTheme(shown.theme);
+    addEventListener('storage', ({ key }) => {
+      isSignedOut ||= key === null;
+      if (key === storageKey()) showStored();
+    });
+    // Another device may have changed them meanwhile.
+    document.addEventListener('visibilitychange', () => document.hidden || void exchange(null));
+    addEventListener('pageshow', ({ persisted }) => persisted && showStored());
+  }
+  return exchange(null);
+}
+
+export const preferences = (): Preferences => shown;
+
+export function usePreferences(): Preferences {
+  const [, render] = useReducer((count: number, _: void) => count + 1, 0);
+  useLayoutEffect(() => {
+    const listener = (): void => render();
+    renders.add(listener);
+    return () => void renders.delete(listener);
+  }, []);
+  return shown;
+}
+
+export const setPreferences = (update: Patch): void => save({ update });
+
+export const allowRemote = (address: string, on: boolean): void =>
+  save({ [on ? 'addRemoteSenders' : 'removeRemoteSenders']: [address.toLowerCase()] });

@@ -11,6 +11,7 @@ const fixesForUsers: ReadonlyMap<string, string> = new Map([
   ['noSuchAddress', 'check the spelling.'],
   ['noSuchAppPassword', 'reload the page.'],
   ['noSuchScript', 'reload the page.'],
+  ['tooManyScripts', 'remove a Sieve script in your mail client.'],
   ['tooManyCredentials', 'revoke an app password that you no longer use.'],
 ]);
 

@@ -1,5 +1,6 @@
 /** The endpoints under `/account/api/`, by name. */
 import { ownAppPasswordCreate, ownAppPasswordList, ownAppPasswordRevoke } from './app-passwords.ts';
+import { blockApply, blockList, blockSet } from './blocks.ts';
 import type { OwnEndpoint } from './endpoint.ts';
 import { filterList, filterSave, scriptActivate } from './filters.ts';
 import { forwardSet, forwardShow } from './forwarding.ts';
@@ -24,4 +25,7 @@ export const ownEndpoints: {
   'filter-list': filterList,
   'filter-save': filterSave,
   'script-activate': scriptActivate,
+  'block-list': blockList,
+  'block-set': blockSet,
+  'block-apply': blockApply,
 };

@@ -1,5 +1,5 @@
 /**
- * Compiles the rules of the filter builder to a Sieve script, and reads them back from it.
+ * Compiles the rules of the filter builder and the blocked senders to Sieve scripts, and reads them back.
  *
  * The script carries its rules in a comment, so it is the only record and moves with backups and renames. A checksum shows
  * whether it was edited elsewhere. An edited script counts as the user's own work and is never overwritten.
@@ -12,7 +12,7 @@ import { filterRules } from './filter-rules.ts';
 import type { FilterAction, FilterCondition, FilterRule } from './shapes.ts';
 
 const notice = '# Written by the account page. If you edit this script, the page will no longer show or change it.';
-const layout = /^[^\n]*\n# checksum: (\S+)\n(# rules: ([^\n]*)\n[^]*)$/;
+const layout = /^[^\n]*\n# checksum: (\S+)\n([^]*)$/;
 const extensions = ['body', 'copy', 'fileinto', 'imap4flags', 'mailbox'];
 
 const headerNames = { from: ['from'], to: ['to', 'cc'], subject: ['subject'], list: ['list-id'] } as const;
@@ -20,18 +20,29 @@ const headerNames = { from: ['from'], to: ['to', 'cc'], subject: ['subject'], li
 /** Flags come first, because `fileinto` stores the flags that are set when it runs (RFC 5232 §5). */
 const actionOrder: readonly FilterAction['kind'][] = ['markRead', 'flag', 'forward', 'move', 'discard'];
 
-export function scriptOfRules(rules: readonly FilterRule[]): string {
+export const blockScriptName = 'blocked-senders';
+const includeOfBlocks = `require "include";\ninclude :optional "${blockScriptName}";`;
+
+const sealed = (content: string): string => `${notice}\n# checksum: ${digest([content])}\n${content}\n`;
+
+/** Returns null for a script that was not written here, or that was edited since. */
+function contentOf(source: string): string | null {
+  // An editor that only opens and saves a script may change its line ends.
+  const text = source.replaceAll('\r\n', '\n').trimEnd();
+  const [, checksum, content = ''] = layout.exec(text) ?? [];
+  return text.startsWith(`${notice}\n`) && checksum === digest([content]) ? content : null;
+}
+
+export function scriptOfRules(rules: readonly FilterRule[], includesBlocks = false): string {
   const blocks = rules.filter(({ isEnabled }) => isEnabled).map(blockOf);
-  const content = [`# rules: ${JSON.stringify(rules)}`, `require ${list(extensions)};`, ...blocks].join('\n');
-  return `${notice}\n# checksum: ${digest([content])}\n${content}\n`;
+  const start = [`# rules: ${JSON.stringify(rules)}`, `require ${list(extensions)};`];
+  return sealed([...start, ...(includesBlocks ? [includeOfBlocks] : []), ...blocks].join('\n'));
 }
 
 /** Returns null for a script that the builder did not write, or that was edited since. */
 export function rulesOfScript(source: string): readonly FilterRule[] | null {
-  // An editor that only opens and saves a script may change its line ends.
-  const text = source.replaceAll('\r\n', '\n').trimEnd();
-  const [, checksum, content = '', json = ''] = layout.exec(text) ?? [];
-  if (!text.startsWith(`${notice}\n`) || checksum !== digest([content])) return null;
+  const json = /^# rules: ([^\n]*)\n/.exec(contentOf(source) ?? '')?.[1];
+  if (json === undefined) return null;
   try {
     return filterRules.safeParse(JSON.parse(json)).data ?? null;
   } catch (error) {
@@ -39,6 +50,37 @@ export function rulesOfScript(source: string): readonly FilterRule[] | null {
     if (error instanceof SyntaxError) return null;
     throw error;
   }
+}
+
+/** `stop` also ends the script that includes this one (RFC 6609 §3.2). @param addresses at least one */
+export const scriptOfBlocked = (addresses: readonly string[]): string =>
+  sealed(`# blocked senders
+require ["fileinto", "mailbox", "special-use"];
+if address :is "from" [
+${addresses.map(quoted).join(',\n')}
+] {
+  fileinto :specialuse "\\\\Junk" :create "Junk";
+  stop;
+}`);
+
+/** Returns null for any other script, and for one that was edited. */
+export function blockedOfScript(source: string): string[] | null {
+  const lines = contentOf(source)?.split('\n');
+  if (lines?.[0] !== '# blocked senders') return null;
+  return lines.flatMap((line) => /^"(.*)",?$/s.exec(line)?.[1]?.replace(/\\(.)/gs, '$1') ?? []);
+}
+
+/** Adds the include to a valid script that the user wrote, after its `require` commands (RFC 5228 §3.2). */
+export function withBlocksIncluded(source: string): string {
+  let [end, isInRequire] = [0, false];
+  for (const { 0: token, index } of source.matchAll(/\s+|#[^\n]*|\/\*[^]*?\*\/|"(?:[^"\\]|\\[^])*"|\w+|[^]/g)) {
+    if (/^(?:\s|#|\/\*)/.test(token)) continue;
+    if (!isInRequire && token.toLowerCase() !== 'require') break;
+    isInRequire = token !== ';';
+    if (!isInRequire) end = index + 1;
+  }
+  const added = end === 0 ? `${includeOfBlocks}\n` : `\n${includeOfBlocks}`;
+  return source.slice(0, end) + added.replaceAll('\n', source.includes('\r\n') ? '\r\n' : '\n') + source.slice(end);
 }
 
 function blockOf({ match, conditions, actions, stops }: FilterRule): string {

@@ -18,7 +18,7 @@ import { mailboxes, type ScriptEntry } from '../../../user-data/mailbox/protocol
 import { AddressLookup } from '../../../delivery/routing/lookup.ts';
 import { type OwnContext, ownEndpoint } from './endpoint.ts';
 import { filterRules } from './filter-rules.ts';
-import { rulesOfScript, scriptOfRules } from './filter-script.ts';
+import { blockedOfScript, blockScriptName, rulesOfScript, scriptOfRules } from './filter-script.ts';
 import { forwardPolicy, requireAllowedTarget } from './forwarding.ts';
 import type { FilterAction, FilterRule, Filters } from './shapes.ts';
 
@@ -29,7 +29,9 @@ interface StoredFilters {
   readonly name: string;
   readonly rules: readonly FilterRule[];
   readonly isActive: boolean;
+  /** Without that of the blocked senders. */
   readonly others: readonly ScriptEntry[];
+  readonly hasBlocks: boolean;
 }
 
 const storeOf = ({ core, account, principal }: OwnContext): ScriptStore =>
@@ -37,16 +39,20 @@ const storeOf = ({ core, account, principal }: OwnContext): ScriptStore =>
 
 export async function storedFilters(context: OwnContext): Promise<StoredFilters> {
   const store = storeOf(context);
-  const scripts = await store.list();
+  const all = await store.list();
+  const hasBlocks =
+    all.some(({ name }) => name === blockScriptName) && blockedOfScript(await store.get(blockScriptName)) !== null;
+  const scripts = all.filter(({ name }) => !hasBlocks || name !== blockScriptName);
   // A mail client can rename or copy the builder's script, so it is found by its content. The active one comes first.
   for (const script of scripts.toSorted((a, b) => Number(b.isActive) - Number(a.isActive))) {
     const rules = rulesOfScript(await store.get(script.name));
     const { name, isActive } = script;
-    if (rules !== null) return { name, rules, isActive, others: scripts.filter((other) => other !== script) };
+    if (rules !== null)
+      return { name, rules, isActive, others: scripts.filter((other) => other !== script), hasBlocks };
   }
   let name = scriptName;
   for (let count = 2; scripts.some((script) => script.name === name); count++) name = `${scriptName}-${count}`;
-  return { name, rules: [], isActive: false, others: scripts };
+  return { name, rules: [], isActive: false, others: scripts, hasBlocks };
 }
 
 const versionOf = (rules: readonly FilterRule[]): string => digest([JSON.stringify(rules)]);
@@ -121,7 +127,7 @@ export const filterSave = ownEndpoint({
     if (forwardsOf(rules).some((address) => !before.isActive || !forwardsOf(before.rules).includes(address))) {
       await context.requireRecentSignIn();
     }
-    const source = scriptOfRules(rules);
+    const source = scriptOfRules(rules, before.hasBlocks);
     if (Buffer.byteLength(source) > limits.scriptBytes) {
       throw refused('tooManyFilters', {
         problem: `The filters need more than the ${limits.scriptBytes / 1024} KiB that a script can have.`,

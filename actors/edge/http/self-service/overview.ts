@@ -55,6 +55,8 @@ export const clientSetup = ownEndpoint({
     const origin = setting('auth.publicUrl') || sharedOrigin(ownOrigin, name);
     const path = `${appleProfilePath}?emailaddress=${encodeURIComponent(address)}`;
     const appleProfile = profileServers(services) === null ? null : { origin, path };
-    return Promise.resolve({ address, needsAppPassword: appPasswordsOnly === true, services, appleProfile });
+    const jmapOrigin = setting('jmap.enabled') === 'false' ? null : origin;
+    const needsAppPassword = appPasswordsOnly === true;
+    return Promise.resolve({ address, needsAppPassword, services, appleProfile, jmapOrigin });
   },
 });

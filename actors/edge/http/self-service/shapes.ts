@@ -61,6 +61,17 @@ export interface Filters {
   readonly policy: ForwardPolicy;
 }
 
+export interface Blocks {
+  /** Oldest first. */
+  readonly addresses: readonly string[];
+  /** False while the active script does not run the blocks. */
+  readonly isApplied: boolean;
+  /** The active script, if the user wrote it. */
+  readonly ownScript: string | null;
+  /** The forward of an account applies before any filter, and so also to blocked senders. */
+  readonly isForwarded: boolean;
+}
+
 export interface Overview {
   readonly address: string;
   readonly displayName: string;
@@ -83,6 +94,8 @@ export interface ClientSetup {
   readonly needsAppPassword: boolean;
   /** Null without servers for both directions. `origin` is '' if the cluster has no public address. */
   readonly appleProfile: { readonly origin: string; readonly path: string } | null;
+  /** Null if JMAP is off. '' if the cluster has no public address. */
+  readonly jmapOrigin: string | null;
   readonly services: readonly {
     readonly protocol: 'imap' | 'pop3' | 'submission';
     readonly host: string;
@@ -116,4 +129,7 @@ export interface OwnCalls {
   'filter-list': { args: Empty; answer: Filters };
   'filter-save': { args: { rules: FilterRule[]; version: string; deactivates: string | null }; answer: Filters };
   'script-activate': { args: { name: string }; answer: Filters };
+  'block-list': { args: Empty; answer: Blocks };
+  'block-set': { args: { sender: string; isBlocked: boolean }; answer: Blocks };
+  'block-apply': { args: { ownScript: string | null }; answer: Blocks };
 }

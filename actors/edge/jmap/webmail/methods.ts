@@ -2,19 +2,28 @@
  * The methods of the capability `urn:ringpost:webmail`. They serve Ringpost's own pages, so the session does not advertise them.
  * With the webmail off they are refused, but a request may still name the capability: an open page can then finish sending.
  */
+import { webmailOffBy } from '../../../base/webmail-settings.ts';
 import { capability, JmapError, type Method, type MethodTable } from '../call.ts';
+import { queryDeleted, recoverDeleted } from './deleted.ts';
 import { originMethods } from './origin-methods.ts';
+import { queryPeople } from './people.ts';
+import { getPreferences, setPreferences } from './preferences.ts';
 import { settingsOf } from './settings.ts';
 
-const whileEnabled = (run: Method['run']): Method => ({
+const whileOn = (run: Method['run']): Method => ({
   capability: capability.webmail,
   async run(call, args) {
-    if ((await settingsOf(call))('webmail.enabled') === 'false')
+    if (webmailOffBy(await settingsOf(call)) !== null)
       throw new JmapError('forbidden', 'The webmail is turned off. Ask your administrator, or use a mail client.');
     return await run(call, args);
   },
 });
 
-export const webmailMethods: MethodTable = Object.fromEntries(
-  Object.entries({ ...originMethods }).map(([name, { run }]) => [name, whileEnabled(run)]),
-);
+export const webmailMethods: MethodTable = {
+  'Preferences/get': whileOn(getPreferences),
+  'Preferences/set': whileOn(setPreferences),
+  'Person/query': whileOn(queryPeople),
+  'DeletedEmail/query': whileOn(queryDeleted),
+  'DeletedEmail/set': whileOn(recoverDeleted),
+  ...Object.fromEntries(Object.entries(originMethods).map(([name, { run }]) => [name, whileOn(run)])),
+};

@@ -210,6 +210,15 @@ export const samples: Readonly<Record<string, Sample>> = {
       return ask(context, mailboxes.ref(mailboxId), { kind: 'setRecords', type: 'identity', ifInState: null, changes });
     },
   },
+  webmail: {
+    endsAt: 'secure',
+    isRestored: true,
+    give(context, { mailboxId }) {
+      const changes = [{ id: 'webmail', value: { remoteSenders: ['telltale@outside.test'] } }];
+      const command = { kind: 'setRecords', type: 'preferences', ifInState: null, changes } as const;
+      return ask(context, mailboxes.ref(mailboxId), command);
+    },
+  },
   queuedMail: { endsAt: 'secure', give: outgoing(0) },
   scheduledMail: { endsAt: 'secure', give: outgoing(dayMs) },
   events: { endsAt: 'never', give: outgoing(2 * dayMs) },

@@ -15,7 +15,17 @@ const secret = 'topsecret';
 const link = { isAbandoned: () => false, confirm: () => Promise.resolve() };
 
 type Ids = Record<
-  'email' | 'thread' | 'folder' | 'blob' | 'part' | 'upload' | 'identity' | 'submission' | 'script' | 'scriptBlob',
+  | 'email'
+  | 'thread'
+  | 'folder'
+  | 'blob'
+  | 'part'
+  | 'upload'
+  | 'identity'
+  | 'submission'
+  | 'script'
+  | 'scriptBlob'
+  | 'deleted',
   string
 >;
 
@@ -30,6 +40,7 @@ const folderForViewer = async (name: string): Promise<string> =>
 
 before(async () => {
   world = await jmapWorld();
+  await world.admin.json(['set', 'mailbox.keepDeleted', '1d']);
   cy = await world.addUser('cy@example.org');
   const { ann, bob } = world;
   const appendSecret = (id: string, folder: string) =>
@@ -52,7 +63,13 @@ before(async () => {
     create: { a: { identityId: identity, emailId: draft.emailId } },
   });
   await ann.call('VacationResponse/set', { update: { singleton: { subject: secret, textBody: secret } } });
+  await ann.call('Preferences/set', { addRemoteSenders: [`${secret}@example.net`] });
+  const { folderId, uid } = await appendSecret('deleted', 'Team');
+  await world.core.ask(ann.ref, { kind: 'expunge', folderId, uids: [uid], keepMs: 86_400_000 }, ann.options);
+  await world.admin.json(['domain', 'add', 'example.com']);
+  await world.admin.json(['account', 'add', `${secret}@example.com`]);
   hidden = {
+    deleted: (await ann.call('DeletedEmail/query')).list[0].id,
     email: email.emailId,
     thread: email.threadId,
     folder: await folderForViewer(`Team/${secret}`),
@@ -150,6 +167,13 @@ function callsWith(ids: Ids, accountId: string, other: string): Record<string, o
   add('VacationResponse/set', { update: { other: {} } });
   add('PushSubscription/get', { accountId: undefined });
   add('PushSubscription/set', { accountId: undefined, destroy: [ids.submission] });
+  add('Preferences/get', {});
+  add('Preferences/set', {});
+  add('Person/query', { text: 'top' }, { text: 'top@example.com' });
+  add('DeletedEmail/query', {}, { text: secret }, { areDrafts: true });
+  add('DeletedEmail/set', { recover: [ids.deleted] });
+  add('Delivery/get', { emailId: ids.email }, { emailId: shared.email });
+  add('Unsubscribe/set', { emailId: ids.email });
   add('Core/echo', {});
   return calls;
 }
@@ -176,7 +200,7 @@ function missing(): Ids {
     key,
     id.replace(/[0-9a-z](?=[0-9a-z]{8})/g, 'z').replace(/^(.)(.{1,8})$/, '$1999$2'),
   ]);
-  return { ...Object.fromEntries(changed), folder: hidden.folder.replace(/\d+/, '999') };
+  return { ...Object.fromEntries(changed), folder: hidden.folder.replace(/\d+/, '999'), deleted: `${hidden.deleted}9` };
 }
 
 void test('a hidden record is answered like one that does not exist, in every method and account', async () => {

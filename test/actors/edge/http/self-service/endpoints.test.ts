@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { accounts } from '../../../../../actors/directory/account/protocol.ts';
 import { accountOf, query } from '../../../../../actors/admin/directory.ts';
+import { blockedMax } from '../../../../../actors/edge/http/self-service/blocks.ts';
 import { callOwn } from '../../../../../actors/edge/http/self-service/call.ts';
 import { ChangeLimit, changesMax } from '../../../../../actors/edge/http/self-service/change-limit.ts';
 import type { OwnContext } from '../../../../../actors/edge/http/self-service/endpoint.ts';
 import { ownEndpoints } from '../../../../../actors/edge/http/self-service/endpoints.ts';
+import { scriptOfBlocked } from '../../../../../actors/edge/http/self-service/filter-script.ts';
 import type { FilterAction, FilterRule, OwnCalls } from '../../../../../actors/edge/http/self-service/shapes.ts';
 import { selfServiceSettings } from '../../../../../actors/edge/http/self-service/settings.ts';
 import { type OperationError, refused } from '../../../../../runtime/base/errors.ts';
@@ -54,7 +56,8 @@ async function signedIn(script: string | null = null) {
   const save = async (rules: FilterRule[], deactivates: string | null = null) =>
     call('filter-save', { rules, deactivates, version: (await call('filter-list', {})).version });
   const forward = (target: string, keepsCopy = false) => call('forward-set', { targets: [target], keepsCopy });
-  return { address, state, context, call, save, forward };
+  const block = (sender: string, isBlocked = true) => call('block-set', { sender, isBlocked });
+  return { address, state, context, call, save, forward, block };
 }
 
 const sourceOf = async (address: string, name: string): Promise<string> =>
@@ -75,6 +78,8 @@ void test('none accepts an address, or acts on an address that leads to another 
     'vacation-set': { vacation: null },
     'filter-save': { rules: [], version: '', deactivates: null },
     'script-activate': { name: 'x' },
+    'block-set': { sender: 'a@far.example', isBlocked: true },
+    'block-apply': { ownScript: null },
   };
   const moved = { ...user.context, account: { ...user.context.account, address: other.address } };
   for (const [name, endpoint] of Object.entries(ownEndpoints)) {
@@ -182,6 +187,83 @@ void test('a script of the builder that was edited elsewhere is not overwritten'
   await assert.rejects(call('filter-save', { rules: [], version, deactivates: null }), { code: 'filtersChanged' });
   assert.equal((await save([rule({ kind: 'markRead' })], 'account-filters')).rules.length, 1);
   assert.equal(await sourceOf(address, 'account-filters'), edited);
+});
+
+const placesOf = async (address: string): Promise<string[]> =>
+  (await world.messages(address))
+    .filter(({ header }) => header.subject === 'Grüße')
+    .map(({ folder }) => folder)
+    .sort();
+
+void test('a blocked sender goes to Junk, and gets no vacation reply and no forward by a filter', async () => {
+  const { address, call, save, block } = await signedIn();
+  const vacation = { subject: null, text: 'Away.', days: 7, fromMs: null, untilMs: null };
+  await call('vacation-set', { vacation });
+  assert.equal((await block('Pest@Pests.example')).isApplied, true);
+  await world.send([address], { from: 'pest@pests.example' });
+  const all = {
+    ...rule({ kind: 'forward', address: 'copy@copies.example' }),
+    conditions: [{ field: 'from', test: 'contains', text: '@' } as const],
+  };
+  const filters = await save([all]);
+  assert.deepEqual([filters.isActive, filters.otherScripts], [true, []]);
+  await world.send([address], { from: 'PEST@pests.example' });
+  await world.send([address], { from: 'friend@friends.example' });
+  await soon(() => placesOf(address), ['INBOX', 'Junk', 'Junk']);
+  await soon(() => world.queued('friends.example'), ['friend@friends.example']);
+  await soon(() => world.queued('copies.example'), ['copy@copies.example']);
+  assert.deepEqual(await world.queued('pests.example'), []);
+  assert.deepEqual((await block('pest@pests.example', false)).addresses, []);
+  await world.send([address], { from: 'pest@pests.example' });
+  await soon(() => placesOf(address), ['INBOX', 'INBOX', 'Junk', 'Junk']);
+});
+
+void test('blocks at the same time all count, leave the rules as they are, and are bounded', async () => {
+  const { address, call, save, block } = await signedIn();
+  const { version } = await save([rule({ kind: 'flag' })]);
+  const senders = ['a', 'b', 'c', 'd'].map((name) => `${name}@far.example`);
+  await Promise.all(senders.map((sender) => block(sender)));
+  const { addresses, isApplied } = await call('block-list', {});
+  assert.deepEqual([addresses.toSorted(), isApplied], [senders, true]);
+  assert.equal((await call('filter-list', {})).version, version);
+  await assert.rejects(block(address), { code: 'badAddress' });
+  await assert.rejects(block('a\n@far.example'), { code: 'badArguments' });
+  const put = (source: string) => world.admin.json(['sieve', 'put', address, '-', '--name', 'blocked-senders'], source);
+  await put(scriptOfBlocked(Array.from({ length: blockedMax }, (_, at) => `sender${at}@far.example`)));
+  await assert.rejects(block('more@far.example'), { code: 'tooManyFilters' });
+  await world.send([address], { from: `sender${blockedMax - 1}@far.example` });
+  await soon(() => placesOf(address), ['Junk']);
+  await put('keep;');
+  await assert.rejects(block('a@far.example'), { code: 'blocksEdited' });
+  assert.equal(await sourceOf(address, 'blocked-senders'), 'keep;');
+});
+
+void test("the user's own script checks the blocks only after the user has agreed, and keeps working", async () => {
+  const { address, call, block } = await signedIn('fileinto :create "Mine";');
+  const { isApplied, ownScript } = await block('pest@pests.example');
+  assert.equal(isApplied, false);
+  assert.doesNotMatch(await sourceOf(address, ownScript!), /include/);
+  await assert.rejects(call('block-apply', { ownScript: null }), { code: 'filtersChanged' });
+  assert.equal((await call('block-apply', { ownScript })).isApplied, true);
+  assert.deepEqual((await call('filter-list', {})).otherScripts, [{ name: ownScript, isActive: true }]);
+  await world.send([address], { from: 'pest@pests.example' });
+  await world.send([address]);
+  await block('pest@pests.example', false);
+  await world.send([address], { from: 'pest@pests.example' });
+  await soon(() => placesOf(address), ['Junk', 'Mine', 'Mine']);
+});
+
+void test("after account secure, a new block brings back neither an intruder's blocks nor the filters", async () => {
+  const { address, call, save, block } = await signedIn();
+  await save([rule({ kind: 'discard' })]);
+  await block('bank@far.example');
+  await world.admin.json(['account', 'secure', address, '--yes']);
+  assert.equal((await block('pest@pests.example')).isApplied, false);
+  await world.send([address], { from: 'bank@far.example' });
+  assert.equal((await call('block-apply', { ownScript: null })).isApplied, true);
+  assert.equal((await call('filter-list', {})).isActive, false);
+  await world.send([address]);
+  await soon(() => placesOf(address), ['INBOX', 'INBOX']);
 });
 
 void test('the changes of an account are limited for an hour', () => {

@@ -4,7 +4,13 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { FilterCondition, FilterRule } from '../../../../../actors/edge/http/self-service/shapes.ts';
 import { filterRules } from '../../../../../actors/edge/http/self-service/filter-rules.ts';
-import { rulesOfScript, scriptOfRules } from '../../../../../actors/edge/http/self-service/filter-script.ts';
+import {
+  blockedOfScript,
+  rulesOfScript,
+  scriptOfBlocked,
+  scriptOfRules,
+  withBlocksIncluded,
+} from '../../../../../actors/edge/http/self-service/filter-script.ts';
 import { checkScript } from '../../../../../actors/delivery/filter/script-store.ts';
 
 const rule = (condition: FilterCondition, more: Partial<FilterRule> = {}): FilterRule => ({
@@ -90,4 +96,34 @@ void test('a script counts as edited after any change but that of its line ends'
   for (const edited of [`${script}keep;\n`, `# mine\n${script}`, script.replace(':create "Hit"', '"Other"'), '']) {
     assert.equal(rulesOfScript(edited), null);
   }
+});
+
+void test('any blocked addresses compile and are read back', () => {
+  const address = fc.string({ unit: fc.constantFrom(...'a"\\,;]{#$é@ '), minLength: 1 });
+  const property = fc.property(fc.array(address, { minLength: 1 }), (addresses) => {
+    const source = scriptOfBlocked(addresses);
+    assert.deepEqual(checkScript(source).targets, []);
+    assert.deepEqual([blockedOfScript(source), rulesOfScript(source)], [addresses, null]);
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+void test('the include of the blocks comes after the last require, and changes nothing else', () => {
+  const head = fc.constantFrom(
+    'require "copy";',
+    'REQUIRE /* ; */ ["body", # ;\n"include"] ;',
+    '# require "x";\r\n',
+    '/* keep; */',
+    ' ',
+  );
+  const rest = fc.constantFrom('', 'keep;', 'if header :is "a" "require \\"b\\";" { stop; }', '# end');
+  const property = fc.property(fc.array(head), rest, (heads, body) => {
+    const source = heads.join('') + body;
+    const changed = withBlocksIncluded(source);
+    assert.ok(checkScript(changed).includes.has('blocked-senders'));
+    const added = /^require "include";\r?\ninclude [^;]*;\r?\n|\r?\nrequire "include";\r?\ninclude [^;]*;/;
+    assert.equal(changed.replace(added, ''), source);
+    assert.ok(changed.endsWith(body));
+  });
+  fc.assert(property, { seed: 1 });
 });

@@ -1,0 +1,60 @@
+/** The preferences of the webmail. Blocked senders are a Sieve script, and end with the active filter. */
+import { z } from 'zod';
+import { errorData } from '../../../runtime/base/errors.ts';
+import { mailboxes, type Preferences, preferencesId } from '../../user-data/mailbox/protocol.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { ask, query } from '../directory.ts';
+import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
+import { type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { requireFeature } from '../require-feature.ts';
+
+async function remoteSendersOf(context: AdminContext, mailboxId: string): Promise<readonly string[]> {
+  try {
+    const asked = { kind: 'records', type: 'preferences', after: null } as const;
+    const [record] = (await query(context, mailboxes.ref(mailboxId), asked)).records;
+    return (record?.value as Partial<Preferences> | undefined)?.remoteSenders ?? [];
+  } catch (error) {
+    if (errorData(error).code === 'noSuchMailbox') return [];
+    throw error;
+  }
+}
+
+const storedRow = z.object({ value: z.looseObject({ remoteSenders: z.array(z.string()) }) });
+const storedIn = (rows: readonly BackedUpRow[]) => rowsOf(rows, 'r', storedRow)[0]?.value.value;
+
+export const webmailHolding: Holding = {
+  ...keptById,
+  kind: 'webmail',
+  title: 'Webmail preferences',
+  group: 'out',
+  bound: 'One record, with 500 senders whose remote images load.',
+  list: listIfOn('0.2.0', async (context, { mailboxId }) => {
+    const { length } = await remoteSendersOf(context, mailboxId);
+    const ending = {
+      effect: 'Forget them, because an image tells its sender when and where a message is read.',
+      undo: 'The user allows each sender again.',
+    };
+    const label = `${length} ${length === 1 ? 'sender' : 'senders'} whose remote images load`;
+    return length === 0 ? [] : [{ id: 'remoteSenders', label, ending }];
+  }),
+  async end(context, { mailboxId }) {
+    await ask(context, mailboxes.ref(mailboxId), { kind: 'clearRemoteSenders' });
+  },
+  secure: 'end',
+  offboard: 'end',
+  restore: {
+    effect: 'Restores them.',
+    rows: ({ mailboxId }) => [{ ...mailboxes.ref(mailboxId), prefix: ['r', 'preferences'] }],
+    list: (rows) => (storedIn(rows) === undefined ? [] : ['its preferences']),
+    async run(context, { mailboxId, rows }) {
+      await requireFeature(context, '0.2.0');
+      const changes = [{ id: preferencesId, value: storedIn(rows) ?? null }];
+      await ask(context, mailboxes.ref(mailboxId), {
+        kind: 'setRecords',
+        type: 'preferences',
+        ifInState: null,
+        changes,
+      });
+    },
+  },
+};

@@ -1,0 +1,74 @@
+/** The preferences of the webmail: one record in the user's mailbox. A change names only its fields, so those of two devices merge. */
+import { z } from 'zod';
+import { errorData } from '../../../../runtime/base/errors.ts';
+import { defaultPreferences, type Preferences, preferencesId } from '../../../user-data/mailbox/protocol.ts';
+import { type Account, type Arguments, type Call, idText, JmapError, parseArguments } from '../call.ts';
+import { readRecords } from '../sending/own-data.ts';
+import { ownAccount } from '../standard-methods.ts';
+
+/** The longest addresses fit into the record. Beyond this number, the oldest are forgotten. */
+const remoteSendersMax = 500;
+const attemptsMax = 10;
+
+const senders = z
+  .array(
+    z
+      .string()
+      .toLowerCase()
+      .refine(
+        (text) => /^\P{Cc}+$/u.test(text) && Buffer.byteLength(text) <= 254,
+        'Invalid input: expected an address',
+      ),
+  )
+  .max(remoteSendersMax)
+  .default([]);
+
+const getArguments = z.strictObject({ accountId: idText });
+const setArguments = getArguments.extend({
+  update: z
+    .strictObject({
+      isFlat: z.boolean(),
+      undoSendSeconds: z.int().min(0).max(30),
+      isPlainText: z.boolean(),
+      hasKeys: z.boolean(),
+      theme: z.enum(['system', 'light', 'dark']),
+    })
+    .partial()
+    .default({}),
+  addRemoteSenders: senders,
+  removeRemoteSenders: senders,
+});
+
+async function read(call: Call, account: Account) {
+  const [record] = (await readRecords<Partial<Preferences>>(call, account, 'preferences', [preferencesId])).records;
+  return { stored: record?.value ?? {}, modSeq: record?.modSeq ?? 0 };
+}
+
+export async function getPreferences(call: Call, given: Arguments): Promise<object> {
+  const { accountId } = parseArguments(getArguments, given);
+  const { stored } = await read(call, await ownAccount(call, accountId));
+  return { accountId, preferences: { ...defaultPreferences, ...stored } };
+}
+
+export async function setPreferences(call: Call, given: Arguments): Promise<object> {
+  const { accountId, update, addRemoteSenders, removeRemoteSenders } = parseArguments(setArguments, given);
+  const account = await ownAccount(call, accountId);
+  const removed = new Set(removeRemoteSenders);
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const { stored, modSeq } = await read(call, account);
+    const remoteSenders = [...new Set([...(stored.remoteSenders ?? []), ...addRemoteSenders])]
+      .filter((address) => !removed.has(address))
+      .slice(-remoteSendersMax);
+    const value = { ...stored, ...update, remoteSenders };
+    const changes = [{ id: preferencesId, value, ifModSeq: modSeq }];
+    await call.recheck();
+    try {
+      const command = { kind: 'setRecords', type: 'preferences', ifInState: null, changes } as const;
+      await call.services.core.ask(account.ref, command, call.options);
+      return { accountId, preferences: { ...defaultPreferences, ...value } };
+    } catch (error) {
+      if (errorData(error).code !== 'stateMismatch') throw error;
+    }
+  }
+  throw new JmapError('serverUnavailable', 'The preferences are being changed elsewhere. Try again in a few seconds.');
+}
