@@ -209,7 +209,7 @@ function write(accountId: string, changes: readonly Change[]): Promise<Change[]>
   const made: Change[] = [];
   const refusals: ApiError[] = [];
   const send = async (from: number): Promise<void> => {
-    const some = changes.slice(from, from + changesAtOnce);
+    const some = await withoutRescued(accountId, changes.slice(from, from + changesAtOnce));
     const update = Object.fromEntries(some.flatMap(({ id, patch }) => (patch ? [[id, patch]] : [])));
     const destroy = some.filter(({ patch }) => patch === null).map(({ id }) => id);
     const [result] = await jmap([['Email/set', { accountId, update, destroy }]], { retries: Infinity });
@@ -235,6 +235,15 @@ function write(accountId: string, changes: readonly Change[]): Promise<Change[]>
       show(accountId, unmade.map(inverse));
     }
   });
+}
+
+/** A deletion can wait long for the network, and must spare what someone has taken out of Trash meanwhile. */
+async function withoutRescued(accountId: string, changes: readonly Change[]): Promise<readonly Change[]> {
+  const ids = changes.filter(({ seenIn }) => seenIn !== undefined).map(({ id }) => id);
+  if (ids.length === 0) return changes;
+  const [{ list }] = await jmap([['Email/get', { accountId, ids, properties: ['mailboxIds'] }]], { retries: Infinity });
+  const now = new Map<string, string[]>(list.map((email: Filed) => [email.id, Object.keys(email.mailboxIds)]));
+  return changes.filter(({ id, seenIn }) => !seenIn || (now.get(id) ?? []).every((each) => seenIn.includes(each)));
 }
 
 /** Mail stays where it is when it is put into a folder of another account, because a move there is two separate changes. */

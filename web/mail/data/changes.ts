@@ -21,6 +21,8 @@ export interface Change {
   readonly id: string;
   /** Null destroys the email. */
   readonly patch: Patch | null;
+  /** The folders in which the user has seen an email that is to be destroyed. */
+  readonly seenIn?: readonly string[];
 }
 
 export const isPermanent = ({ kind }: Action, { folderId, roles }: Place): boolean =>
@@ -56,7 +58,7 @@ export function changeOf(action: Action, place: Place, email: Filed): Change | n
   }
   const before = Object.keys(mailboxIds);
   const after = foldersAfter(action, place, before);
-  if (after.length === 0) return { id, patch: null };
+  if (after.length === 0) return { id, patch: null, seenIn: before };
   const entries: (string | boolean | null)[][] = [
     ...before.filter((each) => !after.includes(each)).map((each) => [`mailboxIds/${each}`, null]),
     ...after.filter((each) => !before.includes(each)).map((each) => [`mailboxIds/${each}`, true]),

@@ -87,7 +87,7 @@ function refreshInTurn(accountIds: readonly string[]): Promise<void> {
   return (refreshing ??= (async () => {
     while (stale.size > 0) {
       const options = { signal: AbortSignal.timeout(turnWaitMsMax) };
-      await navigator.locks.request('ringpost-refresh', options, refresh).catch(refresh);
+      await (navigator.locks?.request('ringpost-refresh', options, refresh).catch(refresh) ?? refresh());
       await new Promise((resolve) => setTimeout(resolve, refreshGapMs));
     }
     refreshing = null;

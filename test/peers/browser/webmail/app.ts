@@ -102,7 +102,16 @@ export async function run(t: TestContext, world: World): Promise<void> {
     await page.getByRole('button', { name: 'Folders' }).click();
     await page.getByRole('dialog', { name: 'Folders' }).getByRole('link', { name: 'Trash' }).click();
     await page.getByRole('heading', { level: 1, name: 'Trash' }).waitFor();
-    await user.add([letter('Dinner', 'trash')]);
+    const [rescued] = await user.add([letter('Dinner', 'trash')]);
     await page.getByText('Dinner').waitFor();
+    // Another device takes a message out of Trash while its deletion waits for the network.
+    await page.context().setOffline(true);
+    await page.keyboard.type('*a#');
+    await page.getByRole('button', { name: 'Delete permanently' }).last().click();
+    await page.getByText('Deleted 2 permanently.').waitFor();
+    await user.jmap.call('Email/set', { update: { [rescued!]: { mailboxIds: { F1: true } } } });
+    await page.context().setOffline(false);
+    await until('Trash is empty', async () => (await countsOf(user)).Trash === 0, 60_000);
+    deepEqual((await user.jmap.call('Email/query', {})).ids, [rescued]);
   });
 }
