@@ -6,6 +6,7 @@ import { useLayoutEffect, useReducer } from 'preact/hooks';
 import { toast } from '../../common/toast.ts';
 import { usePreferences } from '../account/preferences.ts';
 import { type Action, act, type Target } from '../data/actions.ts';
+import { jmapResponses } from '../data/jmap.ts';
 import { type MailList, type Row, useList } from '../data/list.ts';
 import { store } from '../data/store.ts';
 import { emailsOfThread } from '../data/threads.ts';
@@ -18,8 +19,15 @@ import { type Geometry, type Position, revealing } from './geometry.ts';
 /** A row that is followed while the list changes. If it leaves the list, `index` is that of the row after it. */
 interface Place {
   readonly key: string | null;
+  readonly emailId?: string | undefined;
   readonly index: number;
   readonly isGone?: boolean;
+}
+
+/** Includes both ends. */
+interface Span {
+  readonly from: number;
+  readonly to: number;
 }
 
 /** The mail that an action applies to. */
@@ -54,7 +62,7 @@ export class ListController {
   /** The start of a range, and the selection to which the range adds. */
   #anchor: (Place & { readonly picked: ReadonlyMap<string, Row> }) | null = null;
   /** A range whose rows are being read. */
-  #pending: { readonly from: number; readonly to: number; readonly reading: Promise<void> } | null = null;
+  #pending: (Span & { readonly reading: Promise<void> }) | null = null;
   #opensCursor = false;
   #seen = '';
 
@@ -105,24 +113,35 @@ export class ListController {
       if (index >= 0 && !this.#opensCursor) this.#setCursor(index);
     }
     this.opened &&= this.#followed(this.opened);
-    this.#anchor &&= { ...this.#anchor, ...this.#followed(this.#anchor) };
-    if (this.cursor !== null) {
-      const { key, index, isGone } = this.#followed(this.cursor);
-      this.cursor = isGone ? this.#placeAt(index) : { key, index };
-    }
+    this.#anchor &&= this.#followed(this.#anchor);
+    this.cursor &&= this.#followed(this.cursor);
+    if (this.cursor?.isGone) this.cursor = this.#placeAt(this.cursor.index);
     if (this.total === 0) this.isAll = false;
     if (!this.isAll) this.#refreshPicked();
   }
 
-  #followed({ key, index, isGone = false }: Place): Place {
+  /** Moves the places that are too far away to be followed by as many rows as the visible ones have moved. */
+  shiftUnloaded(rows: number): void {
+    const shifted = <Each extends Place>(place: Each): Each =>
+      place.key === null || place.isGone || this.list.indexOf(place.key) >= 0
+        ? place
+        : { ...place, index: Math.max(0, Math.min(this.total - 1, place.index + rows)) };
+    this.cursor &&= shifted(this.cursor);
+    this.opened &&= shifted(this.opened);
+    this.#anchor &&= shifted(this.#anchor);
+  }
+
+  #followed<Each extends Place>(place: Each): Each {
+    const { key, index, isGone = false } = place;
     const now = key === null ? -1 : this.list.indexOf(key);
-    if (now >= 0) return { key, index: now, isGone: false };
-    return { key, index, isGone: isGone || index >= this.total || this.list.rowAt(index) !== undefined };
+    if (now >= 0) return { ...place, index: now, isGone: false };
+    return { ...place, isGone: isGone || index >= this.total || this.list.rowAt(index) !== undefined };
   }
 
   #placeAt(wanted: number): Place | null {
     const index = Math.min(Math.max(0, wanted), this.total - 1);
-    return index < 0 ? null : { key: this.list.rowAt(index)?.key ?? null, index };
+    const row = this.list.rowAt(index);
+    return index < 0 ? null : { key: row?.key ?? null, emailId: row?.email.id, index };
   }
 
   /** A row that has left the list must leave the selection, or an action would change mail that the user does not see. */
@@ -207,10 +226,11 @@ export class ListController {
   }
 
   async selectWhere(matches: (row: Row) => boolean): Promise<void> {
-    const from = Math.max(0, Math.min(this.#firstVisible - checkedMax / 2, this.total - checkedMax));
     if (this.total === 0) return;
-    await this.#readRows(from, Math.min(this.total, from + checkedMax) - 1, false, (rows) => {
-      this.select(rows.filter(matches));
+    const from = Math.max(0, Math.min(this.#firstVisible - checkedMax / 2, this.total - checkedMax));
+    const rows = this.list.rowsBetween(from, Math.min(this.total, from + checkedMax) - 1);
+    await this.#whileReading({ from: 0, to: -1 }, rows, (read) => {
+      this.select(read.filter(matches));
       if (this.total > checkedMax) toast(words.list.selectedNearby(checkedMax));
     });
   }
@@ -220,34 +240,44 @@ export class ListController {
     if (row === undefined) return;
     if (this.#pending !== null) await this.#pending.reading;
     if (!this.#picked.delete(row.key)) this.#picked.set(row.key, row);
-    this.#anchor = { key: row.key, index, picked: new Map(this.#picked) };
+    this.#anchor = { ...this.#placeAt(index)!, picked: new Map(this.#picked) };
     this.placeCursor(index);
   }
 
   /** Selects from the last row that was ticked, or else from the cursor. A second range replaces the first. */
   async extendTo(wanted: number): Promise<void> {
-    const [start, end] = [this.#placeAt(this.cursorIndex), this.#placeAt(wanted)];
+    const [start, end] = [this.cursor ?? this.#placeAt(this.#firstVisible), this.#placeAt(wanted)];
     if (start === null || end === null) return;
-    const { index, picked } = (this.#anchor ??= { ...start, picked: new Map(this.#picked) });
-    const [from, to] = [Math.min(index, end.index), Math.max(index, end.index)];
+    const anchor = (this.#anchor ??= { ...start, picked: new Map(this.#picked) });
+    const [from, to] = [Math.min(anchor.index, end.index), Math.max(anchor.index, end.index)];
     if (to - from + 1 === this.total && this.total > checkedMax) this.select('all');
-    else if (to - from >= rangeMax) return toast(words.list.rangeTooLong(rangeMax), { tone: 'bad' });
+    else if (to - from >= rangeMax) return void toast(words.list.rangeTooLong(rangeMax), { tone: 'bad' });
     this.#setCursor(end.index);
     if (this.#anchor === null) return;
-    await this.#readRows(from, to, !this.isAll, (rows) => {
-      this.#picked = new Map([...picked, ...rows.map((row) => [row.key, row] as const)]);
+    const rows = this.#exactIndex(anchor).then((index) => this.list.rowsBetween(index, end.index));
+    await this.#whileReading({ from, to: this.isAll ? from - 1 : to }, rows, (read) => {
+      this.#picked = new Map([...anchor.picked, ...read.map((row) => [row.key, row] as const)]);
     });
   }
 
-  async #readRows(from: number, to: number, isShown: boolean, use: (rows: Row[]) => void): Promise<void> {
-    const reading = this.list
-      .rowsBetween(from, to)
-      .then((rows) => void (this.#pending === pending && use(rows)))
+  /** Asks the server for a row that is no longer loaded, because new mail may have moved it. */
+  async #exactIndex({ key, emailId, index }: Place): Promise<number> {
+    const { accountId, filter, spec } = this.list;
+    if (key === null || this.list.indexOf(key) >= 0) return index;
+    const query = { accountId, filter, anchor: emailId, limit: 1, collapseThreads: !spec.isFlat };
+    const [[, result] = []] = await jmapResponses([['Email/query', query]]);
+    return result?.position ?? index;
+  }
+
+  /** @param shown the rows that look selected meanwhile */
+  async #whileReading(shown: Span, rows: Promise<Row[]>, use: (rows: Row[]) => void): Promise<void> {
+    const reading = rows
+      .then((read) => void (this.#pending === pending && use(read)))
       .finally(() => {
         if (this.#pending === pending) this.#pending = null;
         changed();
       });
-    const pending = { from, to: isShown ? to : from - 1, reading };
+    const pending = { ...shown, reading };
     this.#pending = pending;
     changed();
     await reading;

@@ -6,6 +6,7 @@ import { h, type RefObject, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useReducer, useRef } from 'preact/hooks';
 import { attempt } from '../controls.ts';
 import { useSendTimes } from '../drafts/scheduled.ts';
+import { currentRoute } from '../routes.ts';
 import { words } from '../words.ts';
 import type { ListController } from './controller.ts';
 import { heightOf, positionAt, scrolled, visibleRange } from './geometry.ts';
@@ -18,16 +19,25 @@ const restMs = 60;
 
 interface GridProps {
   readonly controller: ListController;
-  readonly element: RefObject<HTMLDivElement>;
+  readonly element: RefObject<HTMLDivElement | null>;
 }
 
 export function Grid({ controller, element }: GridProps): VNode<any> {
-  const { list, cursor, openKey } = controller;
   const sendTimes = useSendTimes();
   const probe = useRef<HTMLDivElement>(null);
   const onScroll = useScrolling(controller, element, probe);
   const onPointerOver = usePrefetch(controller);
-  const { geometry, position } = controller;
+  useEffect(() => {
+    // The page does not scroll, so the list takes these keys while nothing has the focus.
+    const onKeyDown = (event: KeyboardEvent): void => {
+      if (event.target !== document.body || currentRoute().threadId !== null) return;
+      handleKey(controller, event);
+      if (event.defaultPrevented) element.current!.focus({ preventScroll: true });
+    };
+    addEventListener('keydown', onKeyDown);
+    return () => removeEventListener('keydown', onKeyDown);
+  }, [controller]);
+  const { list, cursor, openKey, geometry, position } = controller;
   const [first, last] = visibleRange(geometry, position.topPx, extraRows);
   const indexes = Array.from({ length: Math.max(0, last - first + 1) }, (_, offset) => first + offset);
   if (cursor !== null && cursor.index < first) indexes.unshift(cursor.index);
@@ -82,8 +92,8 @@ export function Grid({ controller, element }: GridProps): VNode<any> {
 /** Keeps the controller's geometry and position, and the element's `scrollTop`, in step. Returns the handler of `scroll`. */
 function useScrolling(
   controller: ListController,
-  element: RefObject<HTMLElement>,
-  probe: RefObject<HTMLElement>,
+  element: RefObject<HTMLElement | null>,
+  probe: RefObject<HTMLElement | null>,
 ): () => void {
   const { list } = controller;
   const [, render] = useReducer((count: number, _: void) => count + 1, 0);
@@ -93,6 +103,7 @@ function useScrolling(
   const total = list.total ?? Math.ceil(viewportPx / rowPx / 2);
   controller.geometry = { rowPx, viewportPx, total };
   const shift = controller.position.topPx > 0 ? shiftOf(controller, last.first, last.emailIds) : 0;
+  if (shift !== 0) controller.shiftUnloaded(shift);
   if (shift !== 0 || total !== totalBefore)
     controller.position = positionAt(controller.geometry, controller.position.topPx + shift * rowPx);
   const [first, end] = visibleRange(controller.geometry, controller.position.topPx);

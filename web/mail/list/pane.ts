@@ -1,6 +1,6 @@
 /** The middle pane: the search box, the title or the actions for a selection, and the list. */
 import { type ComponentChildren, h, type VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { capitalized } from '../../common/format.ts';
 import { Link } from '../../common/router.ts';
 import { setPreferences } from '../account/preferences.ts';
@@ -35,11 +35,10 @@ export function ListPane(): VNode<any> {
   // A closed conversation, an ended selection and an emptied list each take the focused element with them.
   const focusState = `${threadId === null} ${count === 0} ${hasRows}`;
   const lastFocusState = useRef(focusState);
-  useLayoutEffect(() => {
+  useEffect(() => {
     const hasChanged = focusState !== lastFocusState.current;
     lastFocusState.current = focusState;
-    const restore = (): void => void (document.activeElement === document.body && focusList());
-    if (hasChanged) queueMicrotask(restore);
+    if (hasChanged && document.activeElement === document.body) focusList();
   }, [focusState]);
   return h(
     'section',
@@ -145,7 +144,7 @@ function note({ list, folder, total }: ListController, queryError: Error | null)
       textButton(words.list.retry, () => list.reload()),
     );
   if (folder === undefined) {
-    const offers = isSearch(list) && list.total !== null && list.leftOut?.length > 0;
+    const offers = isSearch(list) && list.total !== null && list.leftOut.length > 0;
     return (
       offers &&
       line(

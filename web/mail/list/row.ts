@@ -153,7 +153,7 @@ const isMe = ({ email }: Address): boolean =>
     (own) => own.toLowerCase() === email.toLowerCase(),
   );
 
-const subjectOf = ({ email }: Row): string => email.subject?.trim().slice(0, 300) || words.list.noSubject;
+const subjectOf = ({ emails }: Row): string => emails[0]!.subject?.trim().slice(0, 300) || words.list.noSubject;
 
 const spoken = (text: string): VNode<any> => h('span', { class: 'visually-hidden' }, `${text}, `);
 
