@@ -74,7 +74,7 @@ async function returnsToDeepLink(t: TestContext, world: World): Promise<void> {
   atEnd(t, () => provider.stop());
   for (const [name, value] of Object.entries(provider.settings))
     await world.node.admin('settings-set', { key: name, value });
-  t.after(() => world.cli(['unset', 'oidc.issuer']));
+  t.after(() => world.node.admin('settings-set', { key: 'oidc.issuer', value: 'none' }));
   const ways = [
     async () => {
       await enterPassword(page, address, password);
@@ -98,6 +98,13 @@ async function returnsToDeepLink(t: TestContext, world: World): Promise<void> {
   }
 }
 
+/** A tab learns of the end at its next request, which the event `online` causes. */
+async function endSession(world: World, address: string, pages: readonly Page[]): Promise<void> {
+  await world.node.admin('account-session-revoke', { address, id: null });
+  for (const page of pages) await page.evaluate(`dispatchEvent(new Event('online'))`);
+  await Promise.all(pages.map(showsSignIn));
+}
+
 const stored = `(async () => localStorage.length + (await indexedDB.databases()).length)()`;
 
 async function signsOut(t: TestContext, world: World): Promise<void> {
@@ -107,8 +114,7 @@ async function signsOut(t: TestContext, world: World): Promise<void> {
   await Promise.all([showsFolder(page, 'Inbox'), showsFolder(second, 'Sent')]);
   await page.evaluate(`localStorage.setItem('draft', 'x'); indexedDB.open('files'); 0`);
 
-  await world.node.admin('account-session-revoke', { address, id: null });
-  await Promise.all([showsSignIn(page), showsSignIn(second)]);
+  await endSession(world, address, [page, second]);
   await enterPassword(page, address, password);
   await Promise.all([showsFolder(page, 'Inbox'), showsFolder(second, 'Sent')]);
   equal(await page.evaluate(`localStorage.getItem('draft')`), 'x', 'an expired session keeps the storage');
@@ -126,7 +132,7 @@ async function forgetsEarlierUser(t: TestContext, world: World): Promise<void> {
   const { page, address } = await world.newUser(t, { mail: [{ raw: message('For the first') }] });
   const next = await world.newAccount({ mail: [{ raw: message('For the second') }] });
   await page.getByText('For the first').waitFor();
-  await world.node.admin('account-session-revoke', { address, id: null });
+  await endSession(world, address, [page]);
   await enterPassword(page, next.address, next.password);
   await page.getByText('For the second').waitFor();
   equal(await page.getByText('For the first').count(), 0);
