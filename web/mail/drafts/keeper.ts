@@ -59,8 +59,7 @@ export class Keeper implements DraftKeeper, Work {
   constructor(world: Surroundings, kept: Kept) {
     this.#world = world;
     this.server = world.server;
-    // The browser may have crashed before it wrote the last attempt to its disk.
-    this.kept = kept.intent === null ? kept : { ...kept, triedRevision: kept.revision };
+    this.kept = kept;
   }
 
   get draft(): Draft {
@@ -211,7 +210,9 @@ export class Keeper implements DraftKeeper, Work {
 
   start(intent: Intent): void {
     this.failure = null;
-    this.change({ intent, phase: 'closed', notice: null, revision: this.kept.revision + 1 });
+    const revision = this.kept.revision + 1;
+    // It counts as tried from the start, because a browser that crashes can lose its later writes.
+    this.change({ intent, phase: 'closed', notice: null, revision, triedRevision: revision });
     this.#world.report(this, 'sending');
     void this.save();
   }

@@ -47,6 +47,8 @@ export function onKeepersChange(listener: () => void): () => void {
 }
 
 function changed(): void {
+  // The outbox notice shows the message instead.
+  if (shown?.keeper.failure && shown.keeper.isPending) shown.remove();
   for (const listener of listeners) listener();
 }
 
@@ -111,12 +113,12 @@ function hold(keeper: Keeper, release?: () => void): Keeper {
   return keeper;
 }
 
-const removeToast = new Map<Keeper, () => void>();
+/** Only the last message has a toast, whose Undo must not outlive another way of cancelling. */
+let shown: { readonly keeper: Keeper; readonly remove: () => void } | undefined;
 
 function report(keeper: Keeper, what: Report): void {
   const { draft, intent, notice } = keeper.kept;
-  removeToast.get(keeper)?.();
-  removeToast.delete(keeper);
+  if (shown?.keeper === keeper) shown.remove();
   if (what !== 'sending') void store.refresh();
   const waiter = waiters.get(keeper);
   if (waiter !== undefined || intent?.given !== undefined || (what === 'reopened' && keeper.kept.phase !== 'open')) {
@@ -126,16 +128,19 @@ function report(keeper: Keeper, what: Report): void {
     return waiter === undefined && problem !== null ? toastError(problem) : waiter?.(problem);
   }
   const action = { label: words.undo, run: () => keeper.undo() };
-  const show = (...args: Parameters<typeof toast>): void => void removeToast.set(keeper, toast(...args));
-  if (what === 'reopened') return void compose({ kind: 'resume', draft });
+  const show = (...args: Parameters<typeof toast>): void => {
+    shown?.remove();
+    shown = { keeper, remove: toast(...args) };
+  };
+  if (what === 'reopened') return compose({ kind: 'resume', draft });
   if (what === 'conflict') toast(words.conflict, { tone: 'bad' });
   if (what === 'tooLate') toast(words.tooLate, { tone: 'bad' });
   if (what === 'discarded') toast(words.discarded, { action, shownMs: 10_000 });
   // After this time, the outbox notice takes its place.
   if (what === 'sending') show(words.sending, { shownMs: slowMs, ...(intent!.holdSeconds > 0 && { action }) });
   if (what !== 'sent') return;
-  if (intent!.at !== null) toast(words.scheduledFor(fullDate(intent!.at)), { action, shownMs: 10_000 });
-  else toast(words.sent, intent!.holdSeconds > 0 ? { action, shownMs: intent!.holdSeconds * 1_000 } : {});
+  if (intent!.at !== null) show(words.scheduledFor(fullDate(intent!.at)), { action, shownMs: 10_000 });
+  else show(words.sent, intent!.holdSeconds > 0 ? { action, shownMs: intent!.holdSeconds * 1_000 } : {});
 }
 
 /** How long a message may be on its way before the outbox notice shows it. */
@@ -175,7 +180,7 @@ async function watch(id: string): Promise<void> {
     (await lock(id, Infinity))?.();
     // A tab that only reloads gets its composer back.
     await new Promise((resolve) => setTimeout(resolve, 2 * reloadMs));
-    const keeper = await takeOver(id, 100);
+    const keeper = await takeOver(id, 0);
     if (keeper?.kept.phase !== 'open') continue;
     keeper.close();
     if (keeper.kept.revision > 0 && (await keeper.save())) toast(words.rescued);
@@ -186,7 +191,8 @@ async function watch(id: string): Promise<void> {
 export function resumeDrafts(): void {
   const retry = (): void => keepers().forEach((keeper) => void (keeper.failure && keeper.save()));
   addEventListener('online', retry);
-  store.onChange(() => keepers().forEach((each) => void (each.failure instanceof Refusal && each.save())));
+  // A push follows a new sign-in, a failover, and the deletion of mail from a full mailbox.
+  store.onChange(retry);
   addEventListener('storage', ({ key }) => {
     isSignedOut ||= key === null;
     const id = draftIdOf(key ?? '');
@@ -202,13 +208,13 @@ export function resumeDrafts(): void {
   for (const id of storedIds())
     void takeOver(id, reloadMs).then(async (keeper) => {
       if (keeper === null) await watch(id);
-      else if (keeper.kept.phase === 'open') await compose({ kind: 'resume', draft: keeper.draft });
+      else if (keeper.kept.phase === 'open') compose({ kind: 'resume', draft: keeper.draft });
     });
 }
 
 /** Returns true if the server has everything. */
 export async function saveAll(): Promise<boolean> {
-  await Promise.all(storedIds().flatMap((id) => (held.has(id) ? [] : takeOver(id, 100))));
+  await Promise.all(storedIds().flatMap((id) => (held.has(id) ? [] : takeOver(id, 0))));
   const saved = await Promise.all(keepers().map((keeper) => keeper.save()));
   const lacks = (kept: Kept | null): boolean =>
     kept !== null && (kept.intent !== null || kept.revision > kept.savedRevision);
@@ -221,7 +227,7 @@ async function findLocal(matches: (kept: Kept) => boolean): Promise<Keeper | nul
   const stored = storedIds()
     .map(readKept)
     .find((kept) => kept !== null && matches(kept));
-  const keeper = own ?? (stored ? await takeOver(stored.draft.id, 100) : null);
+  const keeper = own ?? (stored ? await takeOver(stored.draft.id, 0) : null);
   if (keeper === null && stored && readKept(stored.draft.id) !== null) throw new Refusal(words.otherTab);
   if (keeper?.kept.intent) throw new Refusal(words.stillSending);
   if (keeper !== null && keeper.kept.phase !== 'open') keeper.undo();
@@ -230,6 +236,7 @@ async function findLocal(matches: (kept: Kept) => boolean): Promise<Keeper | nul
 
 /** Returns false, and tells the user, if the message has left. */
 export async function cancelScheduled(submission: Submission): Promise<boolean> {
+  shown?.remove();
   const isCancelled = await cancelSubmission(server, submission);
   if (!isCancelled) toast(words.tooLate, { tone: 'bad' });
   return isCancelled;

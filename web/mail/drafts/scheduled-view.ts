@@ -25,7 +25,7 @@ export async function unschedule({ submission }: Scheduled, then: 'nothing' | 'e
   if (keeper === null) return void toast(own.cancelled);
   const problem = then === 'send' ? keeper.send() : null;
   if (problem !== null) toast(words.send.notSent(problem), { tone: 'bad' });
-  if (then === 'edit' || problem !== null) await compose({ kind: 'resume', draft: keeper.draft });
+  if (then === 'edit' || problem !== null) compose({ kind: 'resume', draft: keeper.draft });
 }
 
 export const subjectOf = ({ email }: Scheduled): string =>

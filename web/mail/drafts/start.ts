@@ -35,5 +35,5 @@ export async function flushDrafts(): Promise<boolean> {
 
 export function OutboxNotice(): VNode<any> | null {
   const { value } = useLoad(start, []);
-  return value === undefined ? null : h(value.OutboxRows, null);
+  return value === undefined ? null : h<object>(value.OutboxRows, null);
 }

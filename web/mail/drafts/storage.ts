@@ -31,7 +31,7 @@ export function readKept(id: string): Kept | null {
 /** A quote can be large and rarely changes, so it is not written at each keystroke. */
 const writtenQuotes = new Map<string, Draft['quote']>();
 
-/** Returns false if the browser has refused. An older state then stays, which is safe to continue from. */
+/** Returns false if the browser has refused. */
 export function writeKept(kept: Kept): boolean {
   const { id, quote } = kept.draft;
   const write = (): true => {
@@ -40,7 +40,10 @@ export function writeKept(kept: Kept): boolean {
     localStorage.setItem(keyOf('draft', id), JSON.stringify({ ...kept, draft: { ...kept.draft, quote: null } }));
     return true;
   };
-  return tried(write) ?? false;
+  if (tried(write)) return true;
+  // An older state is safe to continue from, unless it would send what the user has stopped.
+  if ((kept.intent === null || kept.intent.isWithdrawn) && readKept(id)?.intent) removeKept(id);
+  return false;
 }
 
 export function removeKept(id: string): void {
@@ -88,9 +91,11 @@ type Release = () => void;
 export function lock(id: string, waitMs: number): Promise<Release | null> {
   if (!('locks' in navigator)) return askTabs(id);
   return new Promise((resolve) => {
-    const options = waitMs === Infinity ? {} : { signal: AbortSignal.timeout(waitMs) };
+    const isTimed = waitMs > 0 && waitMs < Infinity;
+    const options = isTimed ? { signal: AbortSignal.timeout(waitMs) } : { ifAvailable: waitMs === 0 };
+    const keep = (granted: Lock | null) => (granted ? new Promise<void>((release) => resolve(release)) : resolve(null));
     navigator.locks
-      .request(keyOf('draft', id), options, () => new Promise<void>((release) => resolve(release)))
+      .request(keyOf('draft', id), options, keep)
       .catch((error: Error) => resolve(error.name === 'SecurityError' ? askTabs(id) : null));
   });
 }

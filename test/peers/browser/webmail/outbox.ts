@@ -1,0 +1,79 @@
+/** Nothing typed is lost and nothing is sent twice. `test/web/mail/drafts/` has the combinations of failures. */
+import { deepEqual, equal, match } from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { body, composer, expectTexts, isSubmission, press, write } from './drafting.ts';
+import { checkView, type World } from './world.ts';
+
+export async function run(t: TestContext, world: World): Promise<void> {
+  await t.test('a draft survives a reload with its upload, and Undo brings it back', async (t) => {
+    const { page, jmap, address } = await world.newUser(t);
+    await page.route('**/jmap/upload/**', () => {});
+    await write(page, address, 'Plan', 'Before');
+    await page
+      .locator('.composer [type=file]')
+      .setInputFiles({ name: 'plan.txt', mimeType: 'text/plain', buffer: Buffer.from('Plan') });
+    await page.waitForFunction(
+      'indexedDB.databases().then((all) => all.some(({ name }) => name === "ringpost-files"))',
+    );
+    await page.unrouteAll();
+    await page.reload();
+    await body(page).getByText('Before').waitFor();
+    await expectTexts(jmap, 'drafts', ['Before']);
+    await press(page, 'Send');
+    await page.getByText('Message sent.').waitFor();
+    await press(page, 'Undo');
+    await composer(page).getByText('plan.txt').waitFor();
+    await expectTexts(jmap, 'sent', []);
+    await expectTexts(jmap, 'drafts', ['Before']);
+    deepEqual(
+      (await jmap.call('EmailSubmission/get', {})).list.map((each: any) => each.undoStatus),
+      ['canceled'],
+    );
+  });
+
+  await t.test('a message that is sent offline waits, and a lost reply sends no second copy', async (t) => {
+    const { page, tab, jmap, address } = await world.newUser(t);
+    await write(page, address, 'From the train', 'Offline');
+    await page.context().setOffline(true);
+    await press(page, 'Send');
+    await page.getByText('Not sent yet.').waitFor();
+    tab.errors.splice(0);
+    await page.route('**/jmap/api', async (route) => {
+      if (!isSubmission(route.request().postData())) return await route.continue();
+      await route.fetch();
+      await route.abort();
+    });
+    await page.context().setOffline(false);
+    await page.getByText('Message sent.').waitFor();
+    await expectTexts(jmap, 'sent', ['Offline']);
+    await expectTexts(jmap, 'drafts', []);
+    equal((await jmap.call('EmailSubmission/get', {})).list.length, 1);
+  });
+
+  await t.test('a scheduled message can be edited and sent now, and deleting it does not hide it', async (t) => {
+    const { page, tab, jmap, address } = await world.newUser(t);
+    await write(page, address, 'Minutes of the board meeting', 'Later');
+    const schedule = async (): Promise<void> => {
+      await press(page, 'Send later');
+      await page.getByRole('menuitem', { name: /Tomorrow morning/ }).click();
+      await page.getByRole('link', { name: /^Scheduled/ }).click();
+    };
+    await schedule();
+    await page.getByRole('button', { name: /^Cancel and edit/ }).click();
+    await body(page).getByText('Later').waitFor();
+    await schedule();
+    await expectTexts(jmap, 'drafts', ['Later']);
+    await expectTexts(jmap, 'sent', []);
+    await page.getByRole('button', { name: /^Send now/ }).waitFor();
+    const [{ emailId }] = (await jmap.call('EmailSubmission/get', {})).list.filter(
+      (each: any) => each.undoStatus === 'pending',
+    );
+    const [trash] = (await jmap.call('Mailbox/query', { filter: { role: 'trash' } })).ids;
+    await jmap.call('Email/set', { update: { [emailId]: { mailboxIds: { [trash]: true } } } });
+    match(await page.locator('.outbox-row').innerText(), /Deleted, but it will still be sent/);
+    await checkView(tab, 'outbox-scheduled');
+    await page.getByRole('button', { name: /^Send now/ }).click();
+    await expectTexts(jmap, 'sent', ['Later']);
+    await page.getByText('Nothing is scheduled').waitFor();
+  });
+}
