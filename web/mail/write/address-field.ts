@@ -69,6 +69,7 @@ function Chips({ keeper, field, input }: FieldProps & { readonly input: () => HT
         { ...button, title: text, 'aria-label': label, onClick: edit },
         isValid ? null : h(MailIcon, { name: 'alert' }),
         address.name && h('bdi', null, address.name),
+        ' ',
         // A name alone could hide where a reply goes.
         h('bdi', { class: address.name ? 'muted' : undefined }, address.email),
       ),
@@ -155,6 +156,7 @@ export function Recipients({ keeper, field, children }: FieldProps): VNode<any> 
       },
       h(Avatar, { address }),
       address.name && h('bdi', null, address.name),
+      ' ',
       h('bdi', { class: address.name ? 'muted' : undefined }, address.email),
     );
   const keepFocus = (event: Event): void => event.preventDefault();
@@ -167,12 +169,16 @@ export function Recipients({ keeper, field, children }: FieldProps): VNode<any> 
     children,
     h(
       'div',
-      { class: 'composer-chips' },
+      {
+        class: 'composer-chips',
+        onClick: (event: Event) => event.target === event.currentTarget && input.current!.focus(),
+      },
       h(Chips, { keeper, field, input: () => input.current! }),
       h('input', {
         ref: input,
         id,
         name: field,
+        class: typed[field] === '' ? undefined : 'has-text',
         value: typed[field],
         role: 'combobox',
         inputMode: 'email',

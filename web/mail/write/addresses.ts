@@ -76,7 +76,7 @@ function bareAddress(text: string): string {
 }
 
 const tokens =
-  /"[^"\n]{1,64}"@[^\s,;<>]+|"(?:[^"\\]|\\.|""){0,998}"|<[^<>\n,;]{0,320}>|\[[^[\]\n,;]{0,320}\]|\([^()\n\t;]{0,320}\)|[,;\t\n]|[^\s,;<([]+|\S/gs;
+  /"[^"\\\n]{1,64}"@[^\s,;<>]+|"(?:[^"\\]|\\.|""){0,998}"|<[^<>\n,;]{0,320}>|\[[^[\]\n,;]{0,320}\]|\([^()\n\t;]{0,320}\)|[,;\t\n]|<?[^\s,;<([]+|\S/gs;
 const fillers = /^(?:(?:to|cc|bcc|from|an|von|mailto):|and|und|&|[-–•*|])$/i;
 
 /** Reads the tokens between two separators. */
@@ -91,7 +91,7 @@ function readCell(cell: readonly string[], column: number): Item[] {
   for (const [index, token] of cell.entries()) {
     const inner = /^[<[(](.+)[>\])]$/.exec(token)?.[1];
     const email = bareAddress(inner ?? token);
-    const isName = /^<./.test(cell[index + 1] ?? '') && !token.startsWith('<');
+    const isName = /^<.+>$/.test(cell[index + 1] ?? '') && !token.startsWith('<');
     if (inner !== undefined && (token.startsWith('<') || isValidAddress(email))) {
       items.push({ name: takeWords(), email, isBracketed: true, column });
     } else if (isName || !token.includes('@')) {
@@ -144,6 +144,9 @@ function readLines(text: string): Line[] {
     [cell, separator] = [[], token];
     line.hasTabs ||= token === '\t';
     if (token !== '\n') continue;
+    // A header field can wrap between a name and its address.
+    const [above, start] = [lines.at(-1)?.items, line.items[0]];
+    if (start?.isBracketed && isNameless(start) && isText(above?.at(-1))) start.name = above.pop()!.name;
     if (line.items.length > 0) lines.push(line);
     [line, column] = [{ items: [], hasTabs: false }, 0];
   }

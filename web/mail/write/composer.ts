@@ -29,7 +29,7 @@ interface ComposerProps {
   readonly onDone: () => void;
 }
 
-/** Puts what was typed before the panel appeared into the fields that would have taken it. Returns the last of them. */
+/** Puts what was typed before the panel appeared into the fields that would have taken it. */
 function replay(keeper: DraftKeeper, editor: Editor | null, typed: string, focus: (name: string) => HTMLElement): void {
   const { draft } = keeper;
   const isAddressed = draft.to.length > 0 && draft.typed.to === '';
@@ -157,7 +157,7 @@ export function Composer(props: ComposerProps): VNode<any> {
   const editor = useRef<Editor | null>(null);
   const focus = (name: string): HTMLElement => {
     const element = root.current?.querySelector<HTMLElement>(name === 'body' ? '.composer-text' : `[name=${name}]`);
-    element?.focus({ preventScroll: true });
+    element?.focus({ preventScroll: name === 'body' });
     return element!;
   };
   const focusText = (): void => void focus('body');
@@ -209,7 +209,7 @@ export function Composer(props: ComposerProps): VNode<any> {
       h(Heading, { keeper, onSender: (sender) => changeSender(keeper, editor.current, sender) }),
       h(Body, { keeper, editor, onEditor: render, focusText }),
     ),
-    h(Files, { keeper, onRemove: focusText }),
+    h(Files, { keeper, onRemove: ({ cid }) => (editor.current?.removePicture(cid), focusText()) }),
     problem !== null && h('p', { class: 'composer-problem', role: 'alert' }, problem),
     h(
       'div',

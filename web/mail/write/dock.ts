@@ -25,16 +25,19 @@ function resize(panel: Panel, size: Size, wait: Wait | null = null): void {
   if (size !== 'minimised') for (const other of panels) other.size = 'minimised';
   Object.assign(panel, { size, wait: wait ?? panel.wait });
   render();
+  if (size === 'minimised') giveBackFocus(panel);
 }
 
 function remove(panel: Panel): void {
   panels = panels.filter((each) => each !== panel);
   render();
-  if (panel.size !== 'minimised') requestAnimationFrame(() => giveBackFocus(panel));
+  if (panel.size !== 'minimised') giveBackFocus(panel);
 }
 
 function giveBackFocus({ wait }: Panel): void {
-  if (document.activeElement === document.body) (wait?.opener as HTMLElement | null)?.focus({ preventScroll: true });
+  requestAnimationFrame(() => {
+    if (document.activeElement === document.body) (wait?.opener as HTMLElement | null)?.focus({ preventScroll: true });
+  });
 }
 
 export async function openPanel(start: Start, wait: Wait): Promise<void> {

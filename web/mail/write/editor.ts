@@ -80,6 +80,19 @@ export class Editor extends Squire {
     return this;
   }
 
+  /** Squire would carry on a format that was turned off just before Enter, and leave the new line out of view. */
+  override splitBlock(isLineBreak: boolean, range?: Range): this {
+    const absent = ['B', 'I', 'U'].filter((tag) => !this.hasFormat(tag));
+    super.splitBlock(isLineBreak, range);
+    const { startContainer: node } = this.getSelection();
+    const line = (node instanceof Element ? node : node.parentElement)?.closest('div, p, li');
+    if (isLineBreak || !line) return this;
+    line.scrollIntoView({ block: 'nearest' });
+    if (line.textContent.replaceAll('\u200b', '') === '')
+      for (const tag of absent) if (this.hasFormat(tag)) this.changeFormat(null, { tag });
+    return this;
+  }
+
   override destroy(): void {
     super.destroy();
     for (const loading of this.#urls.values()) void loading.then((url) => url && URL.revokeObjectURL(url));
@@ -153,6 +166,10 @@ export class Editor extends Squire {
     image.addEventListener('load', () => image.naturalWidth > imageWidthPxMax && (image.width = imageWidthPxMax));
     this.saveUndoState().insertElement(image);
     return true;
+  }
+
+  removePicture(cid: string | null): void {
+    for (const image of this._root.querySelectorAll('img')) if (image.dataset.cid === cid) image.remove();
   }
 
   appendQuote(html: string): void {

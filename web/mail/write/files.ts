@@ -25,7 +25,9 @@ export const isShownIn = (html: string | null | undefined, { cid }: Attachment):
 
 /** A picture in the text is listed only while it needs attention. */
 const isListed = (draft: Draft, file: Attachment): boolean =>
-  file.cid === null || ((file.blobId === null || file.problem !== undefined) && isShownIn(draft.html, file));
+  file.cid === null ||
+  ((file.blobId === null || file.problem !== undefined) &&
+    isShownIn(draft.html?.concat(draft.quote?.html ?? ''), file));
 
 /** Attaches the content again, as an ordinary file. */
 export async function attachAgain(keeper: DraftKeeper, { key, name, type }: Attachment): Promise<void> {
@@ -45,7 +47,7 @@ export function Files({
   onRemove,
 }: {
   readonly keeper: DraftKeeper;
-  readonly onRemove: () => void;
+  readonly onRemove: (file: Attachment) => void;
 }): VNode<any> | null {
   const files = keeper.draft.attachments.filter((file) => isListed(keeper.draft, file));
   const view = (file: Attachment): VNode<any> => {
@@ -68,7 +70,7 @@ export function Files({
       h(IconButton, {
         icon: 'close',
         label: words.write.remove(name),
-        onClick: () => (keeper.detach(key), onRemove()),
+        onClick: () => (keeper.detach(key), onRemove(file)),
       }),
       problem === undefined
         ? blobId === null && h('progress', { value: keeper.progress(key), 'aria-label': words.write.uploading(name) })

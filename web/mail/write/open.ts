@@ -1,5 +1,5 @@
 /** The entry to the composer. It is loaded at the start, and loads the rest when the page is idle or the user asks. */
-import { h, type VNode } from 'preact';
+import { type ComponentType, h, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ApiError } from '../../common/api.ts';
 import { toast } from '../../common/toast.ts';
@@ -25,7 +25,7 @@ export interface Wait {
   end(): string;
 }
 
-let dock: (() => VNode<any>) | null = null;
+let dock: ComponentType | null = null;
 let showDock = (): void => {};
 
 async function load(): Promise<typeof import('./dock.ts')> {
