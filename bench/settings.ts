@@ -58,7 +58,7 @@ export interface Settings {
   readonly backlog: number;
   /** campaign: recipients in each call of `SendBulkEmail`. */
   readonly entries: number;
-  /** round-trips: the round-trip time between regions. */
+  /** round-trips: the round-trip time between regions; webmail: between browser and server. */
   readonly roundTripMs: number;
   /** backup: the size of the stored mail, in units of 10^9 bytes. */
   readonly gigabytes: number;
@@ -101,7 +101,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --from ADDRESS            with --target: the sender (default: sender@load.example)
   --metrics URL,…           with --target: the metrics of every node, for CPU per message and entries per commit
   --recipients 100          distinct recipients (1000 for cluster-scaling); --pick round-robin|uniform
-  --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox;
+  --messages 1000000        mailbox-scale, restart, imap, webmail (10000), imap-large (100000): messages in the mailbox;
                             campaign (10000): recipients of the long run
   --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts; actors: actors
   --connections 10000       idle-connections, imap-idle (2000); cluster-overload (18000): most sessions of the offer;
@@ -115,7 +115,8 @@ export const usage = `npm run bench -- <scenario> [flags]
   --suppressed 10000        campaign: addresses on the suppression list
   --backlog 5000            campaign: bulk messages that a transactional message has to pass; 0 skips that part
   --entries 50              campaign: recipients per SendBulkEmail call
-  --round-trip 200          round-trips: milliseconds between regions and back; --mails (10): messages of each kind
+  --round-trip 200          round-trips: milliseconds between regions and back; --mails (10): messages of each kind;
+                            webmail (50): between the browser and the server
   --gigabytes 0.5           backup, object-storage: size of the stored mail
   --corpus DIR              search, storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
   --scale 10                search: also measure Ringpost with this many times the --messages (60460)
@@ -167,7 +168,7 @@ const flags = {
   suppressed: { type: 'string', default: '10000' },
   backlog: { type: 'string', default: '5000' },
   entries: { type: 'string', default: '50' },
-  'round-trip': { type: 'string', default: '200' },
+  'round-trip': { type: 'string' },
   gigabytes: { type: 'string', default: '0.5' },
   scale: { type: 'string' },
   corpus: { type: 'string', default: '' },
@@ -195,6 +196,7 @@ export interface ScenarioDefaults {
   readonly seconds?: number;
   readonly messages?: number;
   readonly connections?: number;
+  readonly roundTripMs?: number;
   /** Left out: the scenario starts what it needs, and takes no --nodes. */
   readonly nodes?: readonly number[];
 }
@@ -254,7 +256,7 @@ export function parseSettings(
     suppressed: number('--suppressed', values.suppressed, 0, 5_000_000),
     backlog: number('--backlog', values.backlog, 0, 10_000_000),
     entries: number('--entries', values.entries, 1, 50),
-    roundTripMs: number('--round-trip', values['round-trip'], 2, 2000),
+    roundTripMs: number('--round-trip', values['round-trip'] ?? String(defaults.roundTripMs ?? 200), 2, 2000),
     gigabytes: number('--gigabytes', values.gigabytes, 0.001, 1000),
     corpus: values.corpus,
     scale: Math.round(number('--scale', values.scale ?? '1', 1, 100)),

@@ -102,6 +102,8 @@ export const targets = {
   search: { rareWord: 0.05, commonWord: 0.2, headers: 1, burstRatioMin: 0.9 },
   /** jmap: the time of the first page with ten times the messages, and the CPU of a delivery into a prepared mailbox. */
   jmap: { growthMax: 2, deliveryCpuMax: 1.05 },
+  /** webmail: each time over that of Roundcube, and all compressed script. */
+  webmail: { timeRatioMax: 1 / 3, scriptKbMax: 200 },
   /** imap-large: how much longer others' mail may wait for its 250 beside `STORE 1:*`, at most. */
   bulkDelayMsMax: 50,
   /** imap: mails a second of ours over those of the peer, on one connection and on several. */

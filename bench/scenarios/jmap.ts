@@ -1,9 +1,9 @@
 /** `jmap`: the requests of a webmail in a small and a large mailbox, and what the rows for JMAP add to a delivery. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { adminCall } from '../../drill/harness/admin-call.ts';
 import { until } from '../../drill/harness/wait.ts';
-import { threadedMail } from '../jmap/threaded-mail.ts';
+import { importThreads, writeThreads } from '../jmap/threaded-mail.ts';
 import { Webmail } from '../jmap/webmail.ts';
 import { benchAddress, benchAddresses } from '../load/recipients.ts';
 import { comparisonTable, sum } from '../measure/comparison.ts';
@@ -106,7 +106,7 @@ async function timeRequests(
     progress(`filling ${store.messages} messages`);
     inboxIds.push(
       await once(store, 'ringpost', 'filled', () =>
-        withStarted(store, 'ringpost', (server) => fill(server, store.messages)),
+        withStarted(store, 'ringpost', (server) => importThreads(server, writeThreads(store))),
       ),
     );
   }
@@ -119,25 +119,6 @@ async function timeRequests(
       ),
     ),
   );
-}
-
-/** Returns the id of the inbox, once all background work is done. */
-async function fill(server: RunningServer, messages: number): Promise<string> {
-  const mbox = join(dirname(server.socketPath!), '../threads.mbox');
-  writeFileSync(mbox, '');
-  for (const { receivedAt, text } of threadedMail(messages)) {
-    const [weekday, day, month, year, time] = receivedAt.toUTCString().split(/,? /);
-    writeFileSync(mbox, `From a@threads.example ${weekday} ${month} ${day} ${time} ${year}\r\n${text}\r\n`, {
-      flag: 'a',
-    });
-  }
-  await runOn(server, 'mailbox', 'import', benchAddress(0), mbox, '--folder', 'INBOX');
-  rmSync(mbox);
-  await runOn(server, 'mailbox', 'index', benchAddress(0), '--wait');
-  // A small mailbox is prepared only at its first use.
-  const inboxId = await (await Webmail.signIn(server.httpPort!, benchAddress(0))).inboxId();
-  await runOn(server, 'mailbox', 'index', benchAddress(0), '--wait');
-  return inboxId;
 }
 
 async function timeRound(server: RunningServer, inboxId: string, read: ReadThreadMessages): Promise<Timings> {

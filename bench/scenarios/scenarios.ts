@@ -33,6 +33,7 @@ import { smtpIn } from './smtp-in.ts';
 import { smtpOut } from './smtp-out.ts';
 import { storageCpu, storageDisk } from './storage.ts';
 import { standby } from './standby.ts';
+import { webmail } from './webmail.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['cost', cost],
@@ -50,6 +51,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['search', search],
   ['search-burst', searchBurst],
   ['jmap', jmap],
+  ['webmail', webmail],
   ['logins', logins],
   ['log-shipping', logShipping],
   ['restart', restart],

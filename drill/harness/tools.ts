@@ -21,6 +21,7 @@ const packageOf = {
   'fail2ban-regex': 'fail2ban',
   faketime: 'faketime',
   fetchmail: 'fetchmail',
+  'firefox-esr': 'firefox-esr',
   fish: 'fish',
   haproxy: 'haproxy',
   ip: 'iproute2',
@@ -90,6 +91,12 @@ export function findTool(tool: Tool): string | null {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/sbin', '/usr/lib/dovecot'];
   const paths = folders.filter((folder) => folder !== '').map((folder) => join(folder, tool));
   return paths.find(isExecutable) ?? null;
+}
+
+/** For Playwright. The flags keep Chromium from contacting its vendor. */
+export function chromiumOptions(): { executablePath: string; args: string[] } {
+  const args = ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'];
+  return { executablePath: findTool('chromium') ?? 'chromium', args };
 }
 
 function isExecutable(path: string): boolean {
