@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 
 const using = ['core', 'mail', 'submission'].map((name) => `urn:ietf:params:jmap:${name}`);
 
-export function jmapClient(port: number, address: string, secret: string) {
+export function jmapClient(port: number, address: string, secret: string, extensions: readonly string[] = []) {
   const authorization = `Basic ${btoa(`${address}:${secret}`)}`;
   const send = (path: string, body?: string | Uint8Array<ArrayBuffer>, type = 'application/json'): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}${path}`, {
@@ -24,7 +24,8 @@ export function jmapClient(port: number, address: string, secret: string) {
     /** Returns the arguments of the response, which have a `type` if it is an error. */
     async call(name: string, args: object = {}): Promise<any> {
       const methodCalls = [[name, { accountId: await accountId(), ...args }, 'c']];
-      return (await json('/jmap/api', JSON.stringify({ using, methodCalls }))).methodResponses[0][1];
+      return (await json('/jmap/api', JSON.stringify({ using: [...using, ...extensions], methodCalls })))
+        .methodResponses[0][1];
     },
     upload: async (text: string): Promise<string> =>
       (await json(`/jmap/upload/${await accountId()}`, text, 'text/plain')).blobId,

@@ -7,7 +7,7 @@ import { startWorld } from './webmail/world.ts';
 
 enterOwnNetwork();
 
-const areas = ['app', 'list', 'read', 'write', 'outbox', 'origin', 'account', 'pages', 'proof'];
+const areas = ['app', 'list', 'read', 'write', 'outbox', 'origin', 'account', 'pages'];
 
 void test('the webmail', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);

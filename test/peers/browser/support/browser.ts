@@ -1,24 +1,35 @@
 /**
- * A real Chromium, and the checks that every page must pass.
+ * Real browsers, and the checks that every page must pass.
  *
  * With `SCREENSHOTS=folder`, `checkPage` also saves each page in light, in dark and at the size of a phone.
  */
 import { deepEqual } from 'node:assert/strict';
 import { join } from 'node:path';
 import axe from 'axe-core';
-import { type Browser, chromium, type Page } from 'playwright-core';
-import { findTool } from '../../../../drill/harness/tools.ts';
+import { type Browser, chromium, firefox, type Page } from 'playwright-core';
+import { chromiumOptions, findTool } from '../../../../drill/harness/tools.ts';
 
 const desktop = { width: 1360, height: 860 };
 const phone = { width: 390, height: 800 };
 const timeoutMs = 60_000;
 
-/** They keep Chromium from contacting its vendor. */
-const flags = ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'];
+export const launchBrowser = (): Promise<Browser> => chromium.launch(chromiumOptions());
 
-export function launchBrowser(): Promise<Browser> {
-  const executablePath = findTool('chromium') ?? 'chromium';
-  return chromium.launch({ executablePath, args: flags });
+/** A stock Firefox, over WebDriver BiDi. It resolves no name but localhost, and exits rather than connect to another machine. */
+export async function launchFirefox(): Promise<Browser> {
+  const browser = await firefox.launch({
+    channel: 'moz-firefox',
+    executablePath: findTool('firefox-esr') ?? 'firefox-esr',
+    env: { ...process.env, MOZ_DISABLE_NONLOCAL_CONNECTIONS: '1' },
+    firefoxUserPrefs: { 'network.dns.disabled': true, 'services.settings.server': 'data:,#remote-settings-dummy/v1' },
+  });
+  // Playwright sends this command for every context and has no option to omit it. Firefox ESR 153 does not know it.
+  const session = Object.getPrototypeOf((browser as any)._connection.toImpl(browser)._browserSession);
+  const { send } = session;
+  session.send = function (method: string, parameters: unknown) {
+    return method === 'emulation.setMediaFeaturesOverride' ? Promise.resolve({}) : send.call(this, method, parameters);
+  };
+  return browser;
 }
 
 export interface Tab {

@@ -352,14 +352,14 @@ const notes: readonly (readonly [Person, number, string, string, string, (readon
   [
     helen,
     20,
-    'Projects/Eastbrook Library',
+    'Projects/Library',
     'The brief, final version',
     'We need room for 30,000 books, 60 seats and a corner where children may be loud.',
   ],
   [
     tomas,
     11,
-    'Projects/Eastbrook Library',
+    'Projects/Library',
     'Loads on the gallery',
     'Books are heavier than people. I have allowed 7.5 kN per square metre.',
     unread,
@@ -367,7 +367,7 @@ const notes: readonly (readonly [Person, number, string, string, string, (readon
   [
     maya,
     14,
-    'Projects/Eastbrook Library',
+    'Projects/Library',
     'Notes from the public meeting',
     'About eighty people came. Most questions were about parking and the old beech tree.',
   ],

@@ -1,4 +1,4 @@
-/** One node with a scripted DNS server and relay, one Chromium, and users who each have a signed-in tab. */
+/** One node with a scripted DNS server and relay, one browser, and users who each have a signed-in tab. */
 import { equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -35,7 +35,7 @@ export interface UserOptions {
 
 const password = 'correct horse battery staple';
 
-export async function startWorld(t: TestContext, sets: readonly string[] = []) {
+export async function startWorld(t: TestContext, sets: readonly string[] = [], launch = launchBrowser) {
   const directory = tempDir(t);
   /** The relay reads this table at each command, so a test may change it. */
   const remoteScript: RemoteScript = {};
@@ -47,7 +47,7 @@ export async function startWorld(t: TestContext, sets: readonly string[] = []) {
   };
   const [node, browser] = await Promise.all([
     RingpostNode.start(spec).then((started) => ownedBy(t, started)),
-    launchBrowser().then((launched) => {
+    launch().then((launched) => {
       atEnd(t, () => launched.close());
       return launched;
     }),
@@ -77,7 +77,7 @@ export async function startWorld(t: TestContext, sets: readonly string[] = []) {
     const suffix = ++users === 1 ? '' : users;
     const { address = `ann${suffix}@example.org`, name = 'Ann Lindqvist', quotaBytes = null } = options;
     await node.admin('account-add', { address, password, displayName: name, quotaBytes });
-    const jmap = jmapClient(node.httpPort, address, password);
+    const jmap = jmapClient(node.httpPort, address, password, ['urn:ringpost:webmail']);
     const sharedAddress = `info${suffix}@example.org`;
     if (options.hasSample) {
       await node.admin('shared-create', { address: sharedAddress, displayName: 'Front desk' });
