@@ -10,6 +10,9 @@ const droppedProperty = /^(?:--|animation|transition|color-scheme|cursor|view-tr
 /** The frame is as high as its content, so a length that depends on its height would grow without end. */
 const viewportHeight = /\d(?:[sld]?v|cq)(?:h|b|min|max)\b/;
 const droppedMedia = /height|aspect-ratio|orientation|prefers-color-scheme: dark/;
+/** Each selector may be tried on each element, and these also on its siblings or descendants. */
+const slowSelector = /:has\(|:nth-[\w-]+\([^)]{0,40} of |~.*~/;
+const selectorPartsMax = 4_000;
 
 function channelsOf(colour: string): number[] | null {
   return colour.startsWith('rgb') ? colour.match(/[\d.]+/g)!.map(Number) : null;
@@ -34,6 +37,7 @@ export class CssCleaner {
   readonly #imageUrl: (url: string) => string | null;
   readonly #probe = document.createElement('div').style;
   readonly #cleaned = new Map<string, string>();
+  #selectorsLeft = selectorPartsMax;
 
   /** @param imageUrl returns the URL to load instead, or null */
   constructor(imageUrl: (url: string) => string | null) {
@@ -61,12 +65,17 @@ export class CssCleaner {
 
   #rules(rules: CSSRuleList, depth: number): string {
     const cleaned = Array.from(rules, (rule) => {
-      if (rule instanceof CSSStyleRule)
-        return `${rule.selectorText}{${this.#clean(rule.style, /(?:^|[\s,])a\b|hyperlink/i.test(rule.selectorText))}}`;
+      if (rule instanceof CSSStyleRule) return this.#styleRule(rule);
       if (!(rule instanceof CSSMediaRule) || depth > 3 || droppedMedia.test(rule.conditionText)) return '';
       return `@media ${rule.conditionText}{${this.#rules(rule.cssRules, depth + 1)}}`;
     });
     return cleaned.join('');
+  }
+
+  #styleRule({ selectorText, style }: CSSStyleRule): string {
+    this.#selectorsLeft -= selectorText.split(/[ :[]/).length;
+    if (this.#selectorsLeft < 0 || slowSelector.test(selectorText)) return '';
+    return `${selectorText}{${this.#clean(style, /(?:^|[\s,])a\b|hyperlink/i.test(selectorText))}}`;
   }
 
   #clean(style: CSSStyleDeclaration, isLink: boolean): string {

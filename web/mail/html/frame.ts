@@ -42,6 +42,7 @@ display:flow-root!important;position:relative!important;overflow:visible!importa
 pre{white-space:pre-wrap}
 blockquote[type=cite]{margin:.5em 0;padding-inline-start:12px;border-inline-start:2px solid #8a93a380}
 img:not([src]){display:inline-block;overflow:hidden;font-size:12px}
+img[width][height]:not([src]){content:linear-gradient(#8881,#8881)}
 :where(body>:first-child){margin-top:0}`;
 export const plainMailSheet = 'img{max-width:100%;object-fit:contain}:where(img[src]){height:auto}';
 const themedSheet = (darkMedia: string): string => `

@@ -9,28 +9,52 @@ export interface Limits {
   readonly characters: number;
   /** Elements, texts and attributes. */
   readonly nodes: number;
+  /** Visible text, which costs more to lay out than markup does. */
+  readonly textCharacters: number;
 }
 
-export const firstLimits: Limits = { characters: 2_000_000, nodes: 40_000 };
+export const firstLimits: Limits = { characters: 2_000_000, nodes: 25_000, textCharacters: 200_000 };
 /** For a user who has asked for the whole message. */
-export const wholeLimits: Limits = { characters: 20_000_000, nodes: 400_000 };
+export const wholeLimits: Limits = { characters: 20_000_000, nodes: 250_000, textCharacters: 5_000_000 };
 
 const depthMax = 300;
 const attributesMax = 200;
 const tagsPerPiece = 100;
 
-/** Even in an inert document, a base element is checked against the policy and logged. `basefont` has no effect. */
-export const withoutBase = (html: string): string => html.replace(/<base(?=[\s/>])/gi, '<basefont');
+/**
+ * Renames what has an effect even in an inert document. Chromium loads a track there, and logs a base element and an event handler
+ * as violations. The content of a template would escape the limits. `basefont` does nothing, and `audio` is dropped with its content.
+ */
+export function disarmed(html: string): string {
+  const withoutHandlers = (tag: string): string =>
+    tag.replace(/"[^"]*"|'[^']*'|(?<=[\s"'])on(?=[a-z]{3,30} ?=)/gi, (found) => (/^on/i.test(found) ? 'off' : found));
+  return html
+    .replace(/<(?:base|track)(?=[\s/>])/gi, '<basefont')
+    .replace(/(?<=<\/?)template(?=[\s/>])/gi, 'audio')
+    .replace(/<[a-z][^<>]*/gi, withoutHandlers);
+}
 
 function isTooDeep(node: Node | null): boolean {
   for (let depth = 0; node; node = node.parentNode) if (++depth > depthMax) return true;
   return false;
 }
 
+/** Empties the text beyond the limit. Returns true if there was any. */
+export function cutText(root: HTMLElement, { textCharacters }: Limits): boolean {
+  const texts = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
+  let left = textCharacters;
+  for (let text = texts.nextNode(); text !== null; text = texts.nextNode()) {
+    const value = text.nodeValue!;
+    if (value.trim() === '') continue;
+    if (value.length > left) text.nodeValue = value.slice(0, Math.max(left, 0));
+    left -= value.length;
+  }
+  return left < 0;
+}
+
 /** The result is not sanitised. */
 export function parseHtml(realm: Window, html: string, limits: Limits): { root: HTMLElement; isCut: boolean } {
-  // The content of a template would escape the observer. That of an audio element is as invisible.
-  const text = withoutBase(html.slice(0, limits.characters)).replace(/(?<=<\/?)template(?=[\s/>])/gi, 'audio');
+  const text = disarmed(html.slice(0, limits.characters));
   const inert = realm.document.implementation.createHTMLDocument();
   // An element such as <img name="write"> hides the document's property of that name.
   const [write, close, find] = [inert.write.bind(inert), inert.close.bind(inert), inert.querySelector.bind(inert)];
@@ -46,7 +70,8 @@ export function parseHtml(realm: Window, html: string, limits: Limits): { root: 
     for (const node of added) {
       const attributes = (node as Element).attributes?.length || 0;
       nodes += 1 + attributes;
-      if (attributes > attributesMax) node.parentNode?.removeChild(node);
+      // Each comment before the html element would make the next one slower.
+      if (attributes > attributesMax || node.nodeType === Node.COMMENT_NODE) node.parentNode?.removeChild(node);
       isTooLarge ||= attributes > attributesMax;
     }
     isTooLarge ||= nodes > limits.nodes || isTooDeep(added.at(-1) ?? null);

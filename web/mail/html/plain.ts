@@ -3,9 +3,10 @@ import { prepareLinks } from './links.ts';
 import { linesOf, spansOf } from './text.ts';
 
 const limits = {
-  first: { characters: 300_000, lines: 5_000 },
+  first: { characters: 200_000, lines: 4_000 },
   whole: { characters: 5_000_000, lines: 100_000 },
 } as const;
+const linksMax = 2_000;
 const originalMessage =
   /^\s*(?:-{2,10} ?(?:Original Message|Ursprüngliche Nachricht|Message d'origine) ?-{2,10}|_{30,})\s*$/i;
 
@@ -23,11 +24,19 @@ export function plainElement(text: string, contentType: string, isWhole: boolean
   const levels: HTMLElement[] = [root];
   let block: string[] = [];
   let kind = '';
+  let links = 0;
   const endBlock = (): void => {
     if (block.length === 0) return;
     const element = Object.assign(document.createElement('div'), { dir: 'auto', className: kind });
-    for (const { text: content, href } of spansOf(`${block.join('\n')}\n`))
-      element.append(href ? Object.assign(document.createElement('a'), { href, textContent: content }) : content);
+    let rest = '';
+    for (const { text: textContent, href } of spansOf(`${block.join('\n')}\n`)) {
+      if (href === undefined || ++links > linksMax) rest += textContent;
+      else {
+        element.append(rest, Object.assign(document.createElement('a'), { href, textContent }));
+        rest = '';
+      }
+    }
+    element.append(rest);
     levels.at(-1)!.append(element);
     block = [];
   };

@@ -7,7 +7,7 @@
 import DOMPurify from 'dompurify';
 import { CssCleaner } from './css.ts';
 import { parserWindow } from './frames.ts';
-import { firstLimits, type Limits, parseHtml, withoutBase } from './parse.ts';
+import { cutText, disarmed, firstLimits, type Limits, parseHtml } from './parse.ts';
 import { cidOf, isRasterData, linkUrl, remoteUrl } from './urls.ts';
 
 export interface Purified {
@@ -52,7 +52,7 @@ function sanitised(html: string, limits: Limits): { root: HTMLElement; sheets: s
   const realm = parserWindow();
   if (realm === null) {
     // Only while the server is unreachable. It is as safe, but the browser logs each inline style.
-    const root = DOMPurify.sanitize(withoutBase(html.slice(0, unparsedCharactersMax)), config) as HTMLElement;
+    const root = DOMPurify.sanitize(disarmed(html.slice(0, unparsedCharactersMax)), config) as HTMLElement;
     return { root, sheets: [], isCut: html.length > unparsedCharactersMax };
   }
   const { root, isCut } = parseHtml(realm, html, limits);
@@ -66,6 +66,7 @@ function sanitised(html: string, limits: Limits): { root: HTMLElement; sheets: s
 
 export function purify(html: string, { allowsRemote, keepsOwnLinks, limits = firstLimits }: Options = {}): Purified {
   const { root, sheets, isCut } = sanitised(html, limits);
+  const isTextCut = cutText(root, limits);
   let remoteCount = 0;
   const imageUrl = (given: string): string | null => {
     if (isRasterData(given)) return given;
@@ -105,5 +106,5 @@ export function purify(html: string, { allowsRemote, keepsOwnLinks, limits = fir
   const style = root.ownerDocument.createElement('style');
   style.textContent = sheets.map((text) => ((charactersLeft -= text.length) < 0 ? '' : css.sheet(text))).join('');
   root.querySelector('head')?.append(style);
-  return { root, remoteCount, hasColours: css.hasColours, isCut };
+  return { root, remoteCount, hasColours: css.hasColours, isCut: isCut || isTextCut };
 }

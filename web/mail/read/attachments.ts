@@ -1,5 +1,5 @@
 /** The cards of attached files, their downloads, and the preview of images. */
-import { h, type VNode } from 'preact';
+import { type ComponentChildren, h, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Button } from '../../common/button.ts';
 import { confirmed, Dialog, showDialog } from '../../common/dialog.ts';
@@ -37,18 +37,18 @@ interface PictureProps {
   readonly accountId: string;
   readonly part: BodyPart;
   readonly alt: string;
-  readonly pending?: VNode<any>;
-  readonly fallback: VNode<any>;
+  readonly pending?: ComponentChildren;
+  readonly fallback?: ComponentChildren;
 }
 
-export function Picture({ accountId, part, alt, pending, fallback }: PictureProps): VNode<any> | null {
+export function Picture({ accountId, part, alt, pending, fallback }: PictureProps): ComponentChildren {
   const [url, setUrl] = useState<string | null | undefined>(undefined);
   useEffect(() => {
     const loading = imageUrl(accountId, part).catch(() => null);
     void loading.then(setUrl);
     return () => void loading.then((loaded) => loaded && URL.revokeObjectURL(loaded));
   }, []);
-  if (url === undefined) return pending ?? null;
+  if (url === undefined) return pending;
   return url === null ? fallback : h('img', { src: url, alt, decoding: 'async', onError: () => setUrl(null) });
 }
 

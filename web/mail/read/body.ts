@@ -1,5 +1,5 @@
 /** The body of a message: its parts in order, the notices about them, and its attachments. */
-import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
+import { type ComponentChildren, h, type VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button } from '../../common/button.ts';
 import { ErrorNotice } from '../../common/states.ts';
@@ -94,8 +94,7 @@ export function MessageBody({ message, email, attached }: BodyProps): VNode<any>
 
   const view = (part: BodyPart): VNode<any> => {
     const key = part.partId;
-    if (!isTextPart(part))
-      return h(Picture, { key, accountId, part, alt: fileNameOf(part), fallback: h(Fragment, null) });
+    if (!isTextPart(part)) return h(Picture, { key, accountId, part, alt: fileNameOf(part) });
     const onFindings = (each: Findings): void => setFound((known) => new Map(known).set(part, each));
     const [common, text] = [{ key, message, foldsQuote, isWhole, onFindings }, valueOf(part)!.value];
     if (part.type === 'text/plain') return h(PlainText, { ...common, text, part });

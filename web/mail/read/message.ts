@@ -168,7 +168,13 @@ function OpenMessage({ message, email, folderId, marks, onCollapse }: OpenProps)
   );
 }
 
-function AttachedMessage({ accountId, part }: { readonly accountId: string; readonly part: BodyPart }): VNode<any> {
+function AttachedMessage({
+  accountId,
+  part,
+}: {
+  readonly accountId: string;
+  readonly part: BodyPart;
+}): ComponentChildren {
   const { value: message, error, reload } = useLoad(() => parseMessage(accountId, part.blobId!), []);
   if (message === undefined) return error ? h(ErrorNotice, { error, retry: reload }) : h(Loading, null);
   return h(

@@ -158,8 +158,8 @@ function Conversation(props: ThreadProps & { readonly emails: readonly Email[] }
   // Decided when a message is first seen, so that it stays open once it is read.
   const states = useRef(new Map<string, boolean>()).current;
   const unread = emails.filter((email) => isUnread(email) && !states.has(email.id)).slice(0, openedUnreadMax);
-  for (const email of emails.filter(({ id }) => !states.has(id)))
-    states.set(email.id, !isDraft(email) && (email === last || email.id === emailId || unread.includes(email)));
+  for (const email of emails.filter((each) => !states.has(each.id) && !isDraft(each)))
+    states.set(email.id, email === last || email.id === emailId || unread.includes(email));
   const isOpen = (email: Email): boolean => emails.length === 1 || states.get(email.id) === true;
   useMarkAsRead(emails, emails.filter(isOpen));
 
@@ -178,7 +178,7 @@ function Conversation(props: ThreadProps & { readonly emails: readonly Email[] }
   }, []);
   const setOpen = (some: readonly Email[], on: boolean): void => {
     focusId.current = cards()[focusedAt()]?.dataset.email ?? null;
-    for (const email of some) states.set(email.id, on && !isDraft(email));
+    for (const email of some) if (!isDraft(email)) states.set(email.id, on);
     setChange({});
   };
   const step = (by: number): void => {
