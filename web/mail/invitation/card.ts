@@ -109,7 +109,7 @@ interface AnswersProps {
 }
 
 async function sendAnswer(props: AnswersProps, { identity, from }: Sender, answer: Answer): Promise<void> {
-  const { message, email, invitation, organiser } = props;
+  const { email, invitation, organiser } = props;
   const text = words.origin.invitation;
   // The organiser's calendar looks for the address as it has spelled it.
   const invited = invitation.attendees.find((each) => isSame(each, from))?.email ?? from.email;
@@ -118,12 +118,11 @@ async function sendAnswer(props: AnswersProps, { identity, from }: Sender, answe
     { partId: 'text', type: 'text/plain' },
     { partId: 'calendar', type: 'text/calendar; method=REPLY' },
   ];
+  // Without References: in the conversation, the reply would fold the invitation away.
   const reply = {
     from: [from],
     to: [{ name: organiser.name, email: organiser.email }],
     subject: `${text.statuses[answer]}: ${(invitation.title || text.untitled).replace(/\s+/g, ' ')}`,
-    inReplyTo: message.messageId?.slice(0, 1) ?? null,
-    references: message.messageId?.slice(0, 1) ?? null,
     bodyStructure: { type: 'multipart/alternative', subParts },
     bodyValues: {
       text: { value: `${text.replied[answer](nameOf(from))}\n` },

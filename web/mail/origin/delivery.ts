@@ -1,6 +1,6 @@
 /** The state of each recipient of a sent message. It takes one line until it is opened, or something has gone wrong. */
 import { h, type VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import type { RecipientState } from '../../../actors/edge/jmap/webmail/delivery.ts';
 import { useLoad } from '../../common/use-load.ts';
 import { jmap } from '../data/jmap.ts';
@@ -21,6 +21,7 @@ const looks: Readonly<Record<State, readonly [tone: string, icon: MailIconName]>
   scheduled: ['neutral', 'clock'],
   cancelled: ['neutral', 'close'],
   unknown: ['neutral', 'info'],
+  relayed: ['good', 'check'],
   accepted: ['good', 'check'],
   delivered: ['good', 'check'],
 };
@@ -28,8 +29,7 @@ const rankOf = ({ state }: RecipientState): number => Object.keys(looks).indexOf
 
 /** How long the server keeps its trace. */
 const keptMs = 30 * 86_400_000;
-/** Mail that another client has sent causes no push. */
-const pollMs: Partial<Record<State, number>> = { sending: 5_000, waiting: 60_000, scheduled: 60_000 };
+const pollMs = { first: 3_000, max: 60_000 };
 
 export function DeliveryStates({ message, email }: { readonly message: Message; readonly email: Email }) {
   const isOwn = message.from?.some((from) => store.identities.some((each) => each.email === from.email.toLowerCase()));
@@ -45,7 +45,7 @@ function summaryOf(recipients: readonly RecipientState[]): string {
   const { state } = recipients[0]!;
   const count = recipients.filter((each) => each.state === state).length;
   if (count === recipients.length) return state === 'unknown' ? text.unknown : text.states[state];
-  return state === 'accepted'
+  return looks[state][0] === 'good'
     ? text.allAccepted(recipients.length)
     : text.some(text.states[state], count, recipients.length);
 }
@@ -68,17 +68,22 @@ function row({ email, state, reason, reply, until, isLate }: RecipientState): VN
 }
 
 function Recipients({ email: { accountId, id } }: { readonly email: Email }): VNode<any> {
-  const [everyMs, setEveryMs] = useState<number | undefined>(undefined);
+  const polls = useRef(0);
   const load = async (): Promise<RecipientState[]> => {
     const [{ recipients }] = await jmap([['Delivery/get', { accountId, emailId: id }]], { retries: 2 });
     return (recipients ?? []).sort((a: RecipientState, b: RecipientState) => rankOf(a) - rankOf(b));
   };
-  const { value: recipients, error, reload } = useLoad(load, [], { everyMs });
-  const periods = recipients?.flatMap(({ state }) => pollMs[state] ?? []) ?? [];
-  const period = error !== null ? 30_000 : periods.length > 0 ? Math.min(...periods) : undefined;
-  useEffect(() => setEveryMs(period), [period]);
+  const { value: recipients, error, reload } = useLoad(load, []);
+  const has = (...states: State[]): boolean => recipients?.some(({ state }) => states.includes(state)) === true;
+  // Mail that another client has sent causes no push.
+  useEffect(() => {
+    if (error === null && !has('sending', 'waiting', 'scheduled')) return;
+    const ms = has('sending') ? Math.min(pollMs.first * 2 ** polls.current++, pollMs.max) : pollMs.max;
+    const timer = setInterval(() => document.hidden || reload(), ms);
+    return () => clearInterval(timer);
+  }, [recipients, error]);
   // A late bounce arrives as new mail.
-  const mayBounce = recipients?.some(({ state }) => state === 'accepted') === true;
+  const mayBounce = has('accepted', 'relayed');
   useEffect(
     () =>
       store.onChange((changedId, types) => {

@@ -13,10 +13,9 @@ export { UnsubscribeButton } from './unsubscribe.ts';
 
 /** The checked form is preferred: in it, a look-alike letter shows as `xn--`. */
 function domainOf(message: Message): string {
-  const checked = originOf(message)?.checks.filter(({ method }) => method === 'dmarc') ?? [];
-  const shown = message.from?.[0]?.email.split('@').at(-1) || '?';
-  const isSame = checked.length === 1 && originOf(message)?.sender !== 'unproven';
-  return ((isSame && checked[0]!.domain) || shown).slice(0, 253);
+  const { sender, checks = [] } = originOf(message) ?? {};
+  const checked = sender === 'unproven' ? [] : checks.flatMap((each) => (each.method === 'dmarc' && each.domain) || []);
+  return checked.join(', ') || message.from?.[0]?.email.split('@').at(-1)?.slice(0, 253) || '?';
 }
 
 const senderText = (message: Message): string =>

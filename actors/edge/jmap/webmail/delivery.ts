@@ -8,7 +8,7 @@ import { domainToASCII } from 'node:url';
 import { errorData } from '../../../../runtime/base/errors.ts';
 import type { InspectedEvent } from '../../../admin/status/trace.ts';
 import { clusterSettings } from '../../../base/settings/protocol.ts';
-import { policyOf } from '../../../delivery/delivery-domain/policy.ts';
+import { policyOf, wayOf } from '../../../delivery/delivery-domain/policy.ts';
 import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
 import { localDomains } from '../../../directory/local-domain/protocol.ts';
 import { classifyReply } from '../../../mail/bounce/classify-reply.ts';
@@ -27,8 +27,17 @@ export type FailureReason = BounceReason | 'rejectedByFilter' | 'suppressed' | '
 
 export interface RecipientState {
   readonly email: string;
-  /** `delivered` is for a hosted address, and `accepted` for another server. `sending` has had no attempt yet. */
-  readonly state: 'delivered' | 'accepted' | 'sending' | 'waiting' | 'scheduled' | 'cancelled' | 'bounced' | 'unknown';
+  /** `delivered` is for a hosted address, `accepted` for another server, and `relayed` for our relay. `sending` has had no attempt yet. */
+  readonly state:
+    | 'delivered'
+    | 'accepted'
+    | 'relayed'
+    | 'sending'
+    | 'waiting'
+    | 'scheduled'
+    | 'cancelled'
+    | 'bounced'
+    | 'unknown';
   readonly reason?: FailureReason;
   readonly reply?: string;
   /** When a scheduled message leaves, or a waiting one expires. */
@@ -62,13 +71,17 @@ export async function recipientStates(
 ): Promise<readonly RecipientState[] | null> {
   const sent = (await fromRecords(call, account, message)) ?? (await fromTrace(call, account, message));
   if (sent === null) return null;
-  const has = (wanted: State['state']): boolean => sent.recipients.some(({ state }) => state === wanted);
-  const bounces = has('accepted') ? await lateBounces(call, account, message) : null;
-  const settings = has('waiting') ? await call.services.core.query(clusterSettings, { kind: 'all' }, call.options) : {};
-  return sent.recipients.map((each) => {
-    if (each.state === 'accepted') return { ...each, ...bounces!.get(keyOf(each.email)) };
+  const mayBounce = sent.recipients.some(({ state }) => state === 'accepted');
+  const bounces = mayBounce ? await lateBounces(call, account, message) : null;
+  const settings = await call.services.core.query(clusterSettings, { kind: 'all' }, call.options);
+  return sent.recipients.map((each): RecipientState => {
+    const domain = domainOf(each.email);
+    if (each.state === 'accepted') {
+      const isRelayed = !settings[`routes.${domain}`]?.value && wayOf(domain, settings).route !== null;
+      return { ...each, ...(isRelayed && { state: 'relayed' }), ...bounces!.get(keyOf(each.email)) };
+    }
     if (each.state !== 'waiting' || each.reason === 'held') return each;
-    return { ...each, until: formatUtcDate(sent.sentMs + policyOf(domainOf(each.email), settings).expireMs) };
+    return { ...each, until: formatUtcDate(sent.sentMs + policyOf(domain, settings).expireMs) };
   });
 }
 

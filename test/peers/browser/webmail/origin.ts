@@ -2,9 +2,12 @@
 import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Page } from 'playwright-core';
+import { steadyPort } from '../../../../drill/harness/process-ports.ts';
+import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
+import { deliver as transmit } from '../../../../drill/harness/smtp-delivery.ts';
 import { keyRecord, signed } from '../../../actors/inbound/inspect/authentication/world.ts';
 import { until } from '../../../support/smtp-until.ts';
-import { checkView, type World } from './world.ts';
+import { checkView, startWorld } from './world.ts';
 
 const message = (from: string, to: string, subject: string, more = '', body = 'See you there.'): string =>
   `From: ${from}\nTo: ${to}\nSubject: ${subject}\nMessage-ID: <${subject.replaceAll(' ', '.')}@example.net>\n${more}\n${body}\n`.replaceAll(
@@ -31,11 +34,23 @@ END:VCALENDAR`;
 const open = (page: Page, subject: string): Promise<void> => page.getByText(subject, { exact: true }).first().click();
 const shows = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
 
-export async function run(t: TestContext, world: World): Promise<void> {
+export async function run(t: TestContext): Promise<void> {
+  // Mail from loopback is not inspected, so this node's SMTP listener takes a PROXY header.
+  const port = await steadyPort();
+  const listener = { address: `127.0.0.1:${port}`, proxyProtocol: true, trusted: ['127.0.0.1'] };
+  const world = await startWorld(t, [`smtp.listen=${JSON.stringify([listener])}`]);
   const { zone } = world.dns;
   zone.set('TXT _dmarc.shop.example', ['v=DMARC1; p=quarantine']);
   zone.set('TXT s._domainkey.shop.example', keyRecord);
-  const { page, tab, jmap, address, add, deliver } = await world.newUser(t, { path: null });
+  const { page, tab, jmap, address, add } = await world.newUser(t, { path: null });
+
+  async function deliver(raw: string): Promise<void> {
+    const client = new SmtpClient({ port });
+    client.write('PROXY TCP4 192.0.2.7 192.0.2.1 40000 25\r\n');
+    await client.hello('out.shop.example');
+    equal((await transmit(client, { from: 'b@shop.example', to: [address] }, Buffer.from(raw))).outcome, 'accepted');
+    await client.quit();
+  }
 
   /** Waits for the next message to this address at the relay. */
   async function relayed(to: string, count = 1): Promise<string> {
@@ -81,37 +96,31 @@ export async function run(t: TestContext, world: World): Promise<void> {
     equal(await page.locator('.origin-mark').count(), 0);
   });
 
-  await t.test('a sent message follows its recipients', async (t) => {
-    const gate = Promise.withResolvers<void>();
-    t.after(() => (gate.resolve(), delete world.remoteScript.RCPT));
-    world.remoteScript.RCPT = (socket, line) => {
-      const reply = line.includes('gone')
-        ? '550 5.1.1 No such user'
-        : line.includes('full')
-          ? '452 4.2.2 Over quota'
-          : '250 Ok';
-      void gate.promise.then(() => socket.write(`${reply}\r\n`));
-      return 'HANG';
-    };
-    const to = `${address}, eva@example.net, full@example.net, gone@example.net`;
+  await t.test('a sent message follows its recipients', async () => {
+    world.remoteScript.RCPT = (_socket, line) =>
+      line.includes('gone') ? '550 5.1.1 No such user' : line.includes('full') ? '452 4.2.2 Over quota' : '250 Ok';
+    await world.cli(['queue', 'pause', 'example.net']);
+    const colleague = await world.newAccount();
+    const to = `${colleague.address}, eva@example.net, full@example.net, gone@example.net`;
     const [emailId] = await add([{ raw: message(address, to, 'Site visit'), folder: 'sent', keywords: ['$seen'] }]);
     const identityId = (await jmap.call('Identity/get')).list[0].id;
     ok((await jmap.call('EmailSubmission/set', { create: { s: { identityId, emailId } } })).created);
     await page.goto(`${world.origin}/mail/sent`);
     await open(page, 'Site visit');
-    await shows(page, /Sending for \d of 4/);
-    gate.resolve();
-    await shows(page, 'Not delivered for 1 of 4 recipients');
+    await shows(page, /Sending: \d of 4/);
+    await world.cli(['queue', 'resume', 'example.net']);
+    await shows(page, 'Not delivered: 1 of 4 recipients');
     await shows(page, /The mailbox is full\. Delivery is retried until/);
     await shows(page, 'The address does not exist.');
+    await shows(page, 'Accepted by the outgoing relay');
     await checkView(tab, 'origin-delivery');
 
     const raw = message(address, 'gone@example.net', 'From another client');
-    ok((await jmap.send('/v1/messages', raw, 'message/rfc822')).ok);
+    ok((await jmap.send('/v1/messages?to=gone@example.net', raw, 'message/rfc822')).ok);
     await add([{ raw, folder: 'sent' }]);
     await open(page, 'From another client');
     await page.getByRole('heading', { name: 'From another client' }).waitFor();
-    await page.locator('.delivery summary').getByText('Not delivered', { exact: true }).waitFor({ timeout: 20_000 });
+    await page.locator('.delivery summary').getByText('Not delivered', { exact: true }).waitFor();
   });
 
   await t.test('an invitation is answered from the invited address, and the answer is remembered', async () => {
