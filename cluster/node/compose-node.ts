@@ -44,6 +44,8 @@ export function composeNode<Settings>(application: NodeApplication<Settings>): C
   const services = allServices(serviceList, log);
   let member: NodeCluster | undefined;
   let wholeTarget: CoreTarget | undefined;
+  /** The threads of services need the application's amendments, like those of the edges. */
+  let workerTarget: CoreTarget | undefined;
   const clusterOptions: NodeClusterOptions = {
     ...application,
     kinds: [...application.kinds.values()],
@@ -58,7 +60,7 @@ export function composeNode<Settings>(application: NodeApplication<Settings>): C
     ...application,
     async setUp(core, target) {
       await application.setUp?.(core, target);
-      services.start(core, wholeTarget!);
+      services.start(core, workerTarget!);
     },
     async openLog(parts) {
       serviceList.push(new NodeScrub({ parts, config: config.scrub, log, target: () => wholeTarget! }));
@@ -71,7 +73,7 @@ export function composeNode<Settings>(application: NodeApplication<Settings>): C
     warnings: services.warnings,
     wrapTarget(target) {
       wholeTarget = target;
-      return application.wrapTarget?.(target) ?? target;
+      return (workerTarget = application.wrapTarget?.(target) ?? target);
     },
     inspections: (core) =>
       new Map([...member!.inspections, ...services.inspections, ...(application.inspections?.(core) ?? [])]),
