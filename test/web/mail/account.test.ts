@@ -87,7 +87,7 @@ void test('a filter link gives only valid conditions, and leads back only to the
   for (const back of ['//evil.example', 'javascript:x', '/mail/../console', '/mailx', '/mail//evil.example'])
     assert.equal(backOf(back), null, back);
   const property = fc.property(
-    fc.string({ unit: fc.constantFrom(...'a&#%\n\0😀 '), maxLength: 300, size: 'max' }),
+    fc.string({ unit: fc.constantFrom('a', '&', '#', '%', '\n', '\0', '😀', ' '), maxLength: 300, size: 'max' }),
     (subject) => {
       for (const { text } of parseFilterLink(`#${new URLSearchParams({ subject })}`).suggestions)
         assert.ok(text.length <= 200 && /^[^\p{Cc}\p{Cs}]+$/u.test(text));

@@ -149,6 +149,6 @@ function scriptsCard({ otherScripts }: Filters, show: (filters: Filters) => void
     );
   });
   const description =
-    'These were written or edited elsewhere, and this page never changes them. Either one script or your filters can be in use.';
+    'These were written or edited elsewhere, and this page changes them only if you ask. Either one script or your filters can be in use.';
   return h(Card, { title: 'Sieve scripts', description }, h('ul', { class: 'items' }, items));
 }

@@ -13,7 +13,7 @@ const waitMs = { withMatches: 150, without: 3_000 };
 const messages = new Map<string, SentMessage>();
 const colleagues = new Map<string, Promise<Address[]>>();
 let contacts: readonly Address[] | undefined;
-let firstPage: Promise<void> | undefined;
+let firstPage: Promise<boolean> | undefined;
 let isRead = false;
 let isReading = false;
 let readTotal: number | undefined;
@@ -61,13 +61,13 @@ async function follow(): Promise<void> {
 async function readAll(folderId: string): Promise<void> {
   isRead = false;
   messages.clear();
-  for (let page = 0, isMore = true; isMore && page < sent.pages; page++) {
+  for (let page = 0; page < sent.pages; page++) {
     const read = readPage(folderId, page * sent.perPage, sent.perPage).then((isFull) => {
-      isMore = isFull;
       if (contacts?.length === 0) contacts = ranked([...messages.values()]);
+      return isFull;
     });
-    firstPage ??= read.catch(() => undefined);
-    await read;
+    firstPage ??= read.catch(() => false);
+    if (!(await read)) break;
   }
   isRead = true;
 }

@@ -2,7 +2,7 @@
  * The user's preferences. The server has them, and the browser keeps the last known values for the next start and for other tabs.
  * A change shows at once. It names only its own fields, so that it cannot undo one from another tab or device.
  */
-import { useLayoutEffect, useReducer } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Preferences } from '../../../actors/user-data/mailbox/protocol.ts';
 import { toast } from '../../common/toast.ts';
 import { asError } from '../../common/use-load.ts';
@@ -30,7 +30,7 @@ let known: Preferences = {
 };
 let shown = known;
 const pending: Change[] = [];
-const renders = new Set<() => void>();
+const renders = new Set<(next: Preferences) => void>();
 /** Requests run one at a time, so that an older answer never replaces a newer one. */
 let lastRequest: Promise<void> | null = null;
 let isSignedOut = false;
@@ -50,7 +50,7 @@ function show(): void {
   if (JSON.stringify(next) === JSON.stringify(shown)) return;
   shown = next;
   applyTheme(shown.theme);
-  for (const render of renders) render();
+  for (const render of renders) render(shown);
 }
 
 function showAndStore(): void {
@@ -112,11 +112,10 @@ export function startPreferences(): Promise<void> {
 export const preferences = (): Preferences => shown;
 
 export function usePreferences(): Preferences {
-  const [, render] = useReducer((count: number, _: void) => count + 1, 0);
+  const [, render] = useState(shown);
   useLayoutEffect(() => {
-    const listener = (): void => render();
-    renders.add(listener);
-    return () => void renders.delete(listener);
+    renders.add(render);
+    return () => void renders.delete(render);
   }, []);
   return shown;
 }

@@ -13,10 +13,8 @@ const text = words.account.blocks;
 const setBlocked = (sender: string, isBlocked: boolean): Promise<Blocks> =>
   withRetries({ retries: 2 }, () => own('block-set', { sender, isBlocked }));
 
-const isSame = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
-
 function agreesToApply(address: string, { addresses, ownScript }: Blocks): Promise<boolean> {
-  const earlier = addresses.filter((each) => !isSame(each, address));
+  const earlier = addresses.filter((each) => each.toLowerCase() !== address.toLowerCase());
   return confirmed({
     title: text.question(address),
     submitLabel: ownScript === null ? text.turnOn : text.addLines,
@@ -46,14 +44,9 @@ export async function blockSender(address: string): Promise<boolean> {
   }
 }
 
-export async function unblockSender(address: string): Promise<void> {
+async function unblockSender(address: string): Promise<void> {
   await setBlocked(address, false);
   toast(text.unblocked(address));
-}
-
-export async function isBlocked(address: string): Promise<boolean> {
-  const { addresses, isApplied } = await own('block-list', {});
-  return isApplied && addresses.some((each) => isSame(each, address));
 }
 
 /** The values are in the fragment, which reaches no server or proxy log. `account/filter-link.ts` reads them. */

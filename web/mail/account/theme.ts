@@ -17,8 +17,3 @@ export function applyTheme(theme?: Preferences['theme']): void {
   document.documentElement.style.colorScheme = chosen;
   document.documentElement.dataset.theme = chosen || 'system';
 }
-
-export function isDark(): boolean {
-  const { colorScheme } = document.documentElement.style;
-  return colorScheme === '' ? matchMedia('(prefers-color-scheme: dark)').matches : colorScheme === 'dark';
-}

@@ -102,7 +102,7 @@ export const account = {
     mailtoHint: 'Your browser asks you to confirm.',
     remote: 'Remote images',
     remoteHint:
-      'An image can tell its sender when and where you read a message. They load without asking only for these senders.',
+      'Images can tell a sender when and where you read a message, so they load by themselves only for these senders.',
     noRemote: 'No sender is allowed.',
   },
 };

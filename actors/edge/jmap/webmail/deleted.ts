@@ -45,9 +45,10 @@ export async function queryDeleted(call: Call, given: Arguments): Promise<object
   const keptSeconds = Number((await settingsOf(call))(keepDeletedKey)) / 1_000;
   let next = before == null ? null : keptIdOf(before);
   if (before != null && next === null) throw invalidArguments('"before" must be the "next" of an earlier response.');
+  if (keptSeconds === 0) return { accountId, keptSeconds, list: [], next: null };
   const words = folded(text).split(' ');
   const found = new Map<string, object>();
-  for (let page = 0; keptSeconds > 0 && page < pagesPerCallMax && found.size < limit; page++) {
+  for (let page = 0; page < pagesPerCallMax && found.size < limit; page++) {
     await call.pause();
     const answer = await call.services.core.query(ref, { kind: 'deletedEmails', after: next, areDrafts }, call.options);
     next = answer.next;
@@ -62,7 +63,7 @@ export async function queryDeleted(call: Call, given: Arguments): Promise<object
     }
     if (next === null) break;
   }
-  return { accountId, keptSeconds, list: [...found.values()], next: keptSeconds > 0 && next ? idOf(next) : null };
+  return { accountId, keptSeconds, list: [...found.values()], next: next && idOf(next) };
 }
 
 /** `recovered` has the name of each message's folder, or null if the message was in the mailbox already. */

@@ -95,7 +95,7 @@ async function indexOf(services: JmapServices, domain: string): Promise<Index | 
     cache.set(domain, cached);
     cached.building = buildIndex(services, domain)
       .catch(nullIfFailed)
-      .catch((error: unknown) => void services.bug('JMAP directory', error))
+      .catch((error: unknown) => (services.bug('JMAP directory', error), null))
       .then((index) => {
         const untilMs = clock.monotonicMs() + freshMsOf(index?.words.length ?? 0);
         cache.set(domain, Object.assign(cached, { index: index ?? cached.index, building: null, untilMs }));
@@ -127,11 +127,12 @@ export async function queryPeople(call: Call, given: Arguments): Promise<object>
   const isOff = (await settingsOf(call))('webmail.directory') === 'false';
   if (isOff || needles.length === 0 || !domain.startsWith(domainStart))
     return { accountId, list: [], isComplete: true };
-  const matches = (words: string): boolean => needles.every((needle) => words.includes(needle));
+  const matches = (entry: string): boolean => needles.every((needle) => entry.includes(needle));
   const [first, index] = await Promise.all([accountsStartingWith(call, domain, start), indexOf(call.services, domain)]);
   const candidates = new Set(first);
-  for (let at = 0; index !== null && at < index.words.length && candidates.size < checkedMax; at++)
-    if (matches(index.words[at]!)) candidates.add(index.accountIds[at]!);
+  const { words = [], accountIds = [] } = index ?? {};
+  for (let at = 0; at < words.length && candidates.size < checkedMax; at++)
+    if (matches(words[at]!)) candidates.add(accountIds[at]!);
   const list: object[] = [];
   const waiting = [...candidates];
   while (waiting.length > 0 && list.length < foundMax) {

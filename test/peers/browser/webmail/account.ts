@@ -35,7 +35,7 @@ async function settings(t: TestContext, world: World): Promise<void> {
   await button(page, 'Link').click();
   await page.getByLabel('Web or email address').fill('example.org');
   await page.keyboard.press('Enter');
-  await page.getByRole('link', { name: 'Example <Ltd>' }).or(page.locator('.signature a')).waitFor();
+  await page.locator('.signature a').waitFor();
   await button(page, 'Save').click();
   await page.getByText('Your name and signature are saved.').waitFor();
   const [{ name, textSignature, htmlSignature }] = (await jmap.call('Identity/get', {})).list;
@@ -44,6 +44,7 @@ async function settings(t: TestContext, world: World): Promise<void> {
   await page.getByLabel('Address to block').fill('Pest@example.net');
   await button(page, 'Block').click();
   await button(page, 'Unblock: pest@example.net').waitFor();
+  await page.getByLabel('Your name').focus();
   await checkView(tab, 'account-settings');
 
   await Promise.all([saved(page), page.getByLabel('Theme').selectOption('dark')]);
@@ -51,9 +52,7 @@ async function settings(t: TestContext, world: World): Promise<void> {
   await other.close();
   const elsewhere = await world.signIn(t, address);
   await elsewhere.page.locator('html[data-theme=dark]').waitFor();
-  await button(elsewhere.page, /^(Write|Compose)/)
-    .first()
-    .click();
+  await button(elsewhere.page, 'New message').first().click();
   await elsewhere.page.getByRole('combobox', { name: 'To' }).fill('ang');
   await elsewhere.page.getByRole('option', { name: /Angus Reid/ }).waitFor();
   await elsewhere.page.getByRole('option', { name: /Zoë Ångström/ }).waitFor();

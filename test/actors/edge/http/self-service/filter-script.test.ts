@@ -99,7 +99,7 @@ void test('a script counts as edited after any change but that of its line ends'
 });
 
 void test('any blocked addresses compile and are read back', () => {
-  const address = fc.string({ unit: fc.constantFrom(...'a"\\,;]{#$é@ '), minLength: 1 });
+  const address = fc.string({ unit: fc.constantFrom(...'a"\\,;]{#$é@ '.split('')), minLength: 1 });
   const property = fc.property(fc.array(address, { minLength: 1 }), (addresses) => {
     const source = scriptOfBlocked(addresses);
     assert.deepEqual(checkScript(source).targets, []);

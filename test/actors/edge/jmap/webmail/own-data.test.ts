@@ -155,5 +155,8 @@ void test('deleted mail is listed in pages without its copies and drafts, and co
   await cli('mailbox', 'quota', 'dee@example.org', 'none');
   const { recovered, notRecovered } = await user.call('DeletedEmail/set', { recover: [...recover, '__proto__'] });
   assert.deepEqual([Object.values(recovered), Object.keys(notRecovered)], [['INBOX', 'Work', null], ['__proto__']]);
-  assert.deepEqual([await subjects(), (await user.call('Email/query')).ids.length], [[], 3]);
+  assert.deepEqual(
+    [await subjects(), (await world.core.query(user.ref, { kind: 'summary' }, user.options)).messages],
+    [[], 3],
+  );
 });
