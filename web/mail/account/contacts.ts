@@ -7,8 +7,7 @@ import { matching, ranked, type SentMessage } from './ranking.ts';
 const suggestionsMax = 8;
 /** The newest messages of Sent are read once in each page, in this many pages, and a few after each change. */
 const sent = { pages: 4, perPage: 500, perChange: 25 };
-/** The server must not delay what the browser already knows. */
-const waitMs = { withMatches: 150, without: 3_000 };
+const waitMsMax = 5_000;
 
 const messages = new Map<string, SentMessage>();
 const colleagues = new Map<string, Promise<Address[]>>();
@@ -92,18 +91,18 @@ function colleaguesFor(text: string): Promise<Address[]> {
   return found;
 }
 
-const within = <Value>(ms: number, work: Promise<Value> | undefined): Promise<Value | undefined> =>
-  Promise.race([work, new Promise<undefined>((resolve) => setTimeout(resolve, ms))]);
+const within = <Value>(work: Promise<Value> | undefined): Promise<Value | undefined> =>
+  Promise.race([work, new Promise<undefined>((resolve) => setTimeout(resolve, waitMsMax))]);
 
-/** Never rejects. */
-export async function suggestAddresses(text: string): Promise<Address[]> {
+/** Never rejects. @param onKnown receives the start of the result before the server has answered */
+export async function suggestAddresses(text: string, onKnown?: (first: Address[]) => void): Promise<Address[]> {
   const typed = text.trim().toLowerCase();
   if (typed === '' || typed.length > 100) return [];
   if (contacts === undefined) warmContacts();
-  if (contacts!.length === 0) await within(waitMs.without, firstPage);
+  if (contacts!.length === 0) await within(firstPage);
   const [personal, byDomain] = matching(contacts!, typed);
-  const ms = personal.length + byDomain.length > 0 ? waitMs.withMatches : waitMs.without;
-  const people = personal.length >= suggestionsMax ? [] : ((await within(ms, colleaguesFor(typed))) ?? []);
+  if (personal.length > 0) onKnown?.(personal.slice(0, suggestionsMax));
+  const people = personal.length >= suggestionsMax ? [] : ((await within(colleaguesFor(typed))) ?? []);
   const all = new Map<string, Address>();
   for (const { name, email } of [...personal, ...people, ...byDomain]) {
     const known = all.get(email.toLowerCase());

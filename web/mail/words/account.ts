@@ -32,13 +32,13 @@ export const account = {
 
   deleted: {
     title: 'Recover deleted mail',
-    kept: (period: string) => `Mail that you delete permanently is kept here for ${period}.`,
+    kept: (period: string) => `Deleted mail is kept here for ${period}.`,
     notKept: 'This server keeps no deleted mail',
     notKeptHint: 'Look in Trash, or ask your administrator to restore the message from a backup.',
     kinds: 'Kind of mail',
     mail: 'Mail',
     drafts: 'Drafts',
-    search: 'Search sender and subject',
+    search: 'Sender or subject',
     none: 'Nothing to recover',
     noneHint: 'Mail that is still in Trash is not listed here.',
     noMatch: 'No deleted message matches',

@@ -17,7 +17,7 @@ export async function run(t: TestContext, world: World): Promise<void> {
 }
 
 async function settings(t: TestContext, world: World): Promise<void> {
-  await world.newAccount({ address: 'zoe@example.org', name: 'Zoë Ångström' });
+  await world.newAccount({ address: 'angstrom@example.org', name: 'Zoë Ångström' });
   const mail = [
     { raw: 'From: ann@example.org\nTo: Angus Reid <ar@example.net>\nSubject: Hi\n\nHello', folder: 'sent' },
   ];
