@@ -32,7 +32,7 @@ export function Grid({ controller, element }: GridProps): VNode<any> {
     const onKeyDown = (event: KeyboardEvent): void => {
       if (event.target !== document.body || currentRoute().threadId !== null) return;
       handleKey(controller, event);
-      if (event.defaultPrevented) element.current!.focus({ preventScroll: true });
+      if (event.defaultPrevented) takeFocus();
     };
     addEventListener('keydown', onKeyDown);
     return () => removeEventListener('keydown', onKeyDown);
@@ -62,10 +62,11 @@ export function Grid({ controller, element }: GridProps): VNode<any> {
     const sendAt = row.emails.map(({ id }) => sendTimes.get(id)).find(Boolean);
     return h(MailRow, { key: row.key, controller, row, index, isOpen: row.key === openKey, attributes, sendAt });
   };
-  const onFocusIn = ({ target }: FocusEvent): void => {
-    if (target !== element.current) element.current!.focus({ preventScroll: true });
-    else if (cursor === null && element.current!.matches(':focus-visible')) controller.placeCursor();
+  const onFocus = (): void => {
+    if (controller.cursor === null && element.current!.matches(':focus-visible')) controller.placeCursor();
   };
+  // A press focuses the row's link. Taking the focus back at once would stop a drag from starting.
+  const takeFocus = (): void => element.current!.focus({ preventScroll: true });
   return h(
     'div',
     {
@@ -81,7 +82,9 @@ export function Grid({ controller, element }: GridProps): VNode<any> {
       'aria-activedescendant': cursor ? idOf(cursor.index) : undefined,
       onScroll,
       onPointerOver,
-      onFocusIn,
+      onFocus,
+      onClickCapture: takeFocus,
+      onDragStart: takeFocus,
       onKeyDown: (event: KeyboardEvent) => handleKey(controller, event),
     },
     h('div', { ref: probe, class: 'list-probe' }),
