@@ -132,10 +132,12 @@ async function forgetsEarlierUser(t: TestContext, world: World): Promise<void> {
   const { page, address } = await world.newUser(t, { mail: [{ raw: message('For the first') }] });
   const next = await world.newAccount({ mail: [{ raw: message('For the second') }] });
   await page.getByText('For the first').waitFor();
+  await page.evaluate('window.isEarlierPage = true');
   await endSession(world, address, [page]);
   await enterPassword(page, next.address, next.password);
   await page.getByText('For the second').waitFor();
   equal(await page.getByText('For the first').count(), 0);
+  equal(await page.evaluate('window.isEarlierPage'), undefined, 'nothing stays in memory');
 }
 
 async function survivesFailedImport(t: TestContext, world: World): Promise<void> {

@@ -121,7 +121,7 @@ void describe('the webmail', () => {
     );
     let bytes = 0;
     for (const path of paths)
-      bytes += (await (await app.request(path, { headers: { 'accept-encoding': 'gzip' } })).arrayBuffer()).byteLength;
+      bytes += (await (await app.request(path, { headers: { 'accept-encoding': 'br' } })).arrayBuffer()).byteLength;
     assert.ok(bytes < 200_000, `${bytes} bytes`);
   });
 });
