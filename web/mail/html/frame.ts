@@ -37,7 +37,8 @@ interface FrameProps {
 /** The message's own sheet comes later, and overrides what is not important. */
 export const mailSheet = `
 html{height:auto!important;min-height:0!important;margin:0!important}
-body{margin:0;font:15px/1.5 Inter,system-ui,sans-serif;overflow-wrap:break-word;height:auto!important;min-height:0!important;
+body{margin:0;font:15px/1.5 Inter,system-ui,sans-serif;font-variant-ligatures:no-contextual;overflow-wrap:break-word;
+height:auto!important;min-height:0!important;
 display:flow-root!important;position:relative!important;overflow:visible!important}
 pre{white-space:pre-wrap}
 blockquote[type=cite]{margin:.5em 0;padding-inline-start:12px;border-inline-start:2px solid #8a93a380}
@@ -85,7 +86,9 @@ function followSize(frame: HTMLIFrameElement, root: HTMLElement, body: HTMLEleme
     fitWidth(root, body, leastZoom);
     const height = Math.min(Math.ceil(contentHeight()), heightPxMax);
     frame.style.height = `${height}px`;
-    frame.style.height = `${height + view.innerHeight - root.clientHeight}px`;
+    // Only now do a scroll bar, and whatever overflows the body, have a height.
+    const extra = view.innerHeight - root.clientHeight + Math.max(0, root.scrollHeight - view.innerHeight);
+    frame.style.height = `${Math.min(height + extra, heightPxMax)}px`;
     // Measured after the change, so that content which grows with the frame cannot start a loop.
     settled = size();
   };

@@ -40,9 +40,10 @@ async function whenLoaded(frame: HTMLIFrameElement): Promise<HTMLIFrameElement> 
 const canMove = 'moveBefore' in shelf;
 
 function addSpares(allowsRemote: boolean): void {
+  if (!canMove) return;
   const kind = allowsRemote ? 'remote' : 'local';
   spares[kind] = spares[kind].filter((frame) => frame.isConnected);
-  while (canMove && spares[kind].length < sparesMax) {
+  while (spares[kind].length < sparesMax) {
     const frame = addFrame(shelf, allowsRemote);
     spares[kind].push(frame);
     whenLoaded(frame).catch(() => undefined);

@@ -23,13 +23,14 @@ const tagsPerPiece = 100;
 
 /**
  * Renames what has an effect even in an inert document. Chromium loads a track there, and logs a base element and an event handler
- * as violations. The content of a template would escape the limits. `basefont` does nothing, and `audio` is dropped with its content.
+ * as violations. A frameset would hide the text, and the content of a template would escape the limits. `basefont` does nothing,
+ * and `audio` is dropped with its content.
  */
 export function disarmed(html: string): string {
   const withoutHandlers = (tag: string): string =>
     tag.replace(/"[^"]*"|'[^']*'|(?<=[\s"'])on(?=[a-z]{3,30} ?=)/gi, (found) => (/^on/i.test(found) ? 'off' : found));
   return html
-    .replace(/<(?:base|track)(?=[\s/>])/gi, '<basefont')
+    .replace(/<(?:base|track|frameset)(?=[\s/>])/gi, '<basefont')
     .replace(/(?<=<\/?)template(?=[\s/>])/gi, 'audio')
     .replace(/<[a-z][^<>]*/gi, withoutHandlers);
 }

@@ -24,8 +24,9 @@ export const isMessagePart = ({ type, name }: BodyPart): boolean =>
   /^message\/(?:rfc822|global)$/.test(type) || /\.eml$/i.test(name ?? '');
 
 export function fileNameOf(part: BodyPart): string {
-  const { message, unnamed } = words.read.files;
-  return safeName(part.name ?? '') || (isMessagePart(part) ? `${message}.eml` : unnamed);
+  const { message, invitation, unnamed } = words.read.files;
+  const other = part.type === 'text/calendar' ? `${invitation}.ics` : unnamed;
+  return safeName(part.name ?? '') || (isMessagePart(part) ? `${message}.eml` : other);
 }
 
 export const emlNameOf = ({ subject }: Message): string => `${safeName(subject ?? '') || words.read.files.message}.eml`;

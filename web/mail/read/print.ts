@@ -62,7 +62,10 @@ function addPart(page: HTMLElement, printed: Printed, part: BodyPart, value: Mes
     : purify(value.value, { allowsRemote: allowsRemote(message, email), limits: wholeLimits });
   const holder = page.appendChild(element('div'));
   if (mail.isCut || value.isTruncated) page.append(element('p', words.read.cut.tooLarge));
-  if (isPlain) return void holder.append(mail.root);
+  if (isPlain) {
+    holder.append(mail.root);
+    return undefined;
+  }
   holder.className = 'html';
   const body = prepareRoot(mail.root, mailSheet + (mail.hasColours ? '' : plainMailSheet));
   const images = loadInlineImages(mail.root, message);

@@ -73,6 +73,7 @@ export const read = {
   files: {
     unnamed: 'attachment',
     message: 'message',
+    invitation: 'invite',
     download: 'Download',
     downloadNamed: (name: string): string => `Download ${name}`,
     previous: 'Previous image',

@@ -5,17 +5,21 @@ import type { TestContext } from 'node:test';
 import type { Mail } from '../support/mail-import.ts';
 import { barChart, filePart, multipart, textPart } from '../support/mime.ts';
 import { htmlMail, startTrap, trySamples } from './hostile-mail.ts';
-import { checkView, type User, type World } from './world.ts';
+import { checkView, type User as Account, type World } from './world.ts';
+
+type User = Account & { readonly origin: string };
 
 const frame = "document.querySelector('.mail-frame iframe')";
 const mail = (subject: string, body: string, more = ''): string =>
   `From: Bob <bob@example.net>\nTo: ann@example.org\nSubject: ${subject}\n${more}${body}`;
 
 /** Imports the messages of one conversation, and opens it without loading the page again. */
-async function open({ page, add, jmap, accountId }: User, ...mails: (string | Mail)[]): Promise<string[]> {
+async function open({ page, add, jmap, accountId, origin }: User, ...mails: (string | Mail)[]): Promise<string[]> {
   const ids = await add(mails.map((each) => (typeof each === 'string' ? { raw: each } : each)));
   const { list } = await jmap.call('Email/get', { accountId, ids, properties: ['threadId'] });
-  await page.evaluate(`history.pushState(null, '', '/mail/inbox/${list[0].threadId}');
+  if (page.url() === 'about:blank') await page.goto(`${origin}/mail/inbox/${list[0].threadId}`);
+  else
+    await page.evaluate(`history.pushState(null, '', '/mail/inbox/${list[0].threadId}');
     dispatchEvent(new PopStateEvent('popstate'))`);
   await page
     .locator(ids.map((id) => `[data-email="${id}"] :is(iframe[title], .mail-text)`).join())
@@ -257,8 +261,7 @@ async function printing(user: User): Promise<void> {
 }
 
 export async function run(t: TestContext, world: World): Promise<void> {
-  const user = await world.newUser(t);
-  await user.page.locator('h1').waitFor();
+  const user = { ...(await world.newUser(t, { path: null })), origin: world.origin };
   await t.test('a conversation folds, follows the keys and is marked as read', () => conversation(user));
   await t.test('only a quote that ends a reply is folded', () => quotes(user));
   await t.test('images load on request, and a deceptive link warns', (t) => remoteContent(t, user, world));
