@@ -173,6 +173,8 @@ export class ListController {
   moveTo(index: number, opens = currentRoute().threadId !== null && this.count === 0): void {
     this.#anchor = null;
     this.#opensCursor = opens;
+    // The next row stays in view, so that a toast does not cover the cursor.
+    this.#setCursor(index + 1);
     this.placeCursor(index);
     this.openWhenLoaded();
   }

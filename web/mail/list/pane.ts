@@ -13,7 +13,7 @@ import { flaggedSearch } from '../folders/tree.ts';
 import { folderName } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { type KeyName, useKeys } from '../keys.ts';
-import { currentRoute, go, hrefOf, useRoute } from '../routes.ts';
+import { currentRoute, go, hrefOf } from '../routes.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
 import { CommandButtons, commandsFor, offeredFor, perform } from './commands.ts';
@@ -24,7 +24,6 @@ import { tickBox } from './row.ts';
 import { SearchBox } from './search-box.ts';
 
 export function ListPane(): VNode<any> {
-  const { threadId } = useRoute();
   const { controller, wanted } = useController();
   const { list, count } = controller;
   const body = useRef<HTMLDivElement>(null);
@@ -32,8 +31,8 @@ export function ListPane(): VNode<any> {
   const focusList = (): void => body.current?.focus({ preventScroll: true });
   useListKeys(controller, focusList);
   const hasRows = list.total === null ? list.error === null : list.total > 0;
-  // A closed conversation, an ended selection and an emptied list each take the focused element with them.
-  const focusState = `${threadId === null} ${count === 0} ${hasRows}`;
+  // An ended selection and an emptied list each take the focused element with them.
+  const focusState = `${count === 0} ${hasRows}`;
   const lastFocusState = useRef(focusState);
   useEffect(() => {
     const hasChanged = focusState !== lastFocusState.current;

@@ -13,8 +13,15 @@ export function ThreadBar(): VNode<any> {
   const { opened, total } = controller;
   const subject = controller.ofOpen();
   const bar = useRef<HTMLDivElement>(null);
-  // On a narrow screen the conversation hides the list, which had the focus.
-  useLayoutEffect(() => void (isNarrow() && bar.current!.focus()), []);
+  useLayoutEffect(() => {
+    // On a narrow screen the conversation hides the list, which had the focus.
+    if (isNarrow()) bar.current!.focus();
+    const restore = (): void => {
+      if (document.activeElement === document.body)
+        document.getElementById('list-grid')?.focus({ preventScroll: true });
+    };
+    return () => queueMicrotask(restore);
+  }, []);
   const step = (by: 1 | -1): VNode<any> => {
     const index = controller.neighbour(by);
     return h(IconButton, {
