@@ -113,7 +113,7 @@ export function webmailApp(core: Pick<CoreApi, 'query'>): Hono {
       const isBrowser = c.req.header('accept')?.includes('text/html') === true && !serviceHost.test(hostHeaderOf(c));
       return isBrowser && (await offBy()) === null ? c.redirect('/mail', 302) : await next();
     })
-    .get('/web/:version{[0-9a-f]+}/:name', versionedFile)
+    .get('/web/:version{[0-9a-f]+}/:name', (c, next) => versionedFile(c, next))
     .get('/mail/frame', (c) => c.html(frame, 200, frameHeaders(c.req.query('remote') === '1')))
     .get('/mail/manifest.json', (c) => c.json(manifest, 200, { 'content-type': 'application/manifest+json' }))
     .get('/mail/service-worker.js', async (c) =>

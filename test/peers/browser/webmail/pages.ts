@@ -185,7 +185,10 @@ async function notifies(t: TestContext, world: World): Promise<void> {
   const context = page.context();
   const shown: string[] = [];
   let next = Promise.withResolvers<void>();
-  await context.exposeFunction('notified', (text: string) => void (shown.push(text), next.resolve()));
+  await context.exposeFunction('notified', (text: string) => {
+    shown.push(text);
+    next.resolve();
+  });
   await context.addInitScript(inBackground);
   const tabs = [page, await context.newPage(), await context.newPage()];
   await Promise.all(tabs.map((each) => each.goto(`${world.origin}/mail`)));
