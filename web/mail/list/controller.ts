@@ -212,7 +212,7 @@ export class ListController {
     this.placeCursor(index);
     const { email, emails } = row;
     if (email.keywords.$draft && emails.length === 1 && email.accountId === store.ownId)
-      void compose({ kind: 'draft', email });
+      compose({ kind: 'draft', email });
     else go(this.routeTo(row));
     this.sync();
   }
@@ -376,7 +376,7 @@ let shown: ListController | null = null;
 export function useController(): { readonly controller: ListController; readonly wanted: MailList } {
   const { accountId, folder, search } = useRoute();
   const { isFlat } = usePreferences();
-  const [, render] = useReducer((count: number, _: void) => count + 1, 0);
+  const [, render] = useReducer<number, void>((count) => count + 1, 0);
   useLayoutEffect(() => {
     const listener = (): void => render();
     renders.add(listener);

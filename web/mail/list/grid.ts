@@ -30,7 +30,7 @@ export function Grid({ controller, element }: GridProps): VNode<any> {
   useEffect(() => {
     // The page does not scroll, so the list takes these keys while nothing has the focus.
     const onKeyDown = (event: KeyboardEvent): void => {
-      if (event.target !== document.body || currentRoute().threadId !== null) return;
+      if (event.defaultPrevented || event.target !== document.body || currentRoute().threadId !== null) return;
       handleKey(controller, event);
       if (event.defaultPrevented) takeFocus();
     };
@@ -99,7 +99,7 @@ function useScrolling(
   probe: RefObject<HTMLElement | null>,
 ): () => void {
   const { list } = controller;
-  const [, render] = useReducer((count: number, _: void) => count + 1, 0);
+  const [, render] = useReducer<number, void>((count) => count + 1, 0);
   const last = useRef({ controller, first: 0, emailIds: [] as string[], scrollPx: -1 }).current;
   if (last.controller !== controller) Object.assign(last, { controller, emailIds: [], scrollPx: -1 });
   const { rowPx, viewportPx, total: totalBefore } = controller.geometry;

@@ -52,7 +52,7 @@ export function snippetParts(snippet: string, leadMax: number): string[] {
   const parts = snippet
     .split(/<\/?mark>/)
     .map((part) => part.replace(/&(#?\w{2,4});/g, (all, name) => entities.get(name) ?? all));
-  const lead = [...parts[0]!];
+  const lead = Array.from(parts[0]!);
   if (parts.length === 1 || lead.length <= leadMax) return parts;
   const end = lead.slice(-leadMax).join('');
   return parts.with(0, `…${end.slice(end.indexOf(' ') + 1)}`);
