@@ -79,7 +79,10 @@ void test(
       const before = await counts();
       let isHeld = false;
       await page.route('**/jmap/api', async (route) => {
-        if (!isHeld && route.request().postData()!.includes(`"${method}"`)) (isHeld = true), relay.hold();
+        if (!isHeld && route.request().postData()!.includes(`"${method}"`)) {
+          isHeld = true;
+          relay.hold();
+        }
         await route.continue();
       });
       let serving: ClusterNode | undefined;

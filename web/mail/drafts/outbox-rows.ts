@@ -49,7 +49,7 @@ function KeeperRow({ keeper }: { readonly keeper: Keeper }): VNode<any> | null {
 }
 
 export function OutboxRows(): VNode<any> {
-  const [, render] = useReducer((count: number, _: void) => count + 1, 0);
+  const [, render] = useReducer<number, void>((count) => count + 1, 0);
   useLayoutEffect(() => onKeepersChange(render), []);
   const trashId = store.folderWithRole(store.ownId, 'trash')?.id;
   const isDeleted = ({ email }: Scheduled): boolean =>

@@ -1,14 +1,14 @@
 /** The entry to drafts and sending. The first page does not wait for the rest. */
-import { h, type VNode } from 'preact';
+import { type FunctionComponent, h, type VNode } from 'preact';
 import { useLoad } from '../../common/use-load.ts';
 import { backOff } from '../data/jmap.ts';
 import { watchScheduled } from './scheduled.ts';
 
-let started: Promise<typeof import('./outbox-rows.ts')> | undefined;
+let started: Promise<FunctionComponent> | undefined;
 
-async function load(attempt = 0): Promise<typeof import('./outbox-rows.ts')> {
+async function load(attempt = 0): Promise<FunctionComponent> {
   try {
-    return await import('./outbox-rows.ts');
+    return (await import('./outbox-rows.ts')).OutboxRows;
   } catch {
     await backOff(attempt);
     return await load(attempt + 1);
@@ -34,6 +34,6 @@ export async function flushDrafts(): Promise<boolean> {
 }
 
 export function OutboxNotice(): VNode<any> | null {
-  const { value } = useLoad(start, []);
-  return value === undefined ? null : h<object>(value.OutboxRows, null);
+  const { value } = useLoad(async () => ({ Rows: await start() }), []);
+  return value === undefined ? null : h(value.Rows, null);
 }

@@ -19,7 +19,7 @@ async function begin(fields: Partial<Draft> = {}) {
   const user = await world.addUser(`user${++users}@example.org`);
   const device = new Device(world, user);
   const keeper = await device.write({ to: [{ name: null, email: user.caller.facts.address }], ...fields });
-  const texts = async (folder: string) => (await emailsIn(user, folder)).map(({ text }) => text.trim()).sort();
+  const texts = async (folder: string) => (await emailsIn(user, folder)).map(({ text }): string => text.trim()).sort();
   /** The texts in the inbox, Sent and Drafts. */
   const folders = () => Promise.all(['INBOX', 'Sent', 'Drafts'].map(texts));
   const expect = async (...expected: string[][]): Promise<void> => {
