@@ -1,5 +1,4 @@
 /** The webmail in Chromium, on one node. `WEBMAIL=read,list` runs only those files of webmail/. */
-import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';
 import { enterOwnNetwork } from '../own-network.ts';
@@ -7,12 +6,21 @@ import { startWorld } from './webmail/world.ts';
 
 enterOwnNetwork();
 
-const areas = ['app', 'list', 'read', 'write', 'outbox', 'origin', 'account', 'pages'];
+const areas = {
+  app: () => import('./webmail/app.ts'),
+  list: () => import('./webmail/list.ts'),
+  read: () => import('./webmail/read.ts'),
+  write: () => import('./webmail/write.ts'),
+  outbox: () => import('./webmail/outbox.ts'),
+  origin: () => import('./webmail/origin.ts'),
+  account: () => import('./webmail/account.ts'),
+  pages: () => import('./webmail/pages.ts'),
+};
 
 void test('the webmail', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);
-  for (const area of process.env.WEBMAIL?.split(',') ?? areas) {
-    const file = new URL(`webmail/${area}.ts`, import.meta.url);
-    if (existsSync(file)) await t.test(area, async (part) => (await import(file.href)).run(part, world));
+  for (const name of process.env.WEBMAIL?.split(',') ?? Object.keys(areas)) {
+    const load = areas[name as keyof typeof areas] ?? (() => import(`./webmail/${name}.ts`));
+    await t.test(name, async (part) => (await load()).run(part, world));
   }
 });
