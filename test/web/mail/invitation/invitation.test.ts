@@ -48,7 +48,7 @@ const instant = (zoneName: string, time: string): number | null => {
   return periodOf(calendar, event)!.start.ms;
 };
 
-test("each form of time is shown in the reader's zone", () => {
+void test("each form of time is shown in the reader's zone", () => {
   const cases = [
     ['DTSTART:20270705T120000Z DTEND:20270705T133000Z', /^Mon,? 5 Jul 2027, 13:00.*14:30 BST$/],
     ['DTSTART;TZID=America/New_York:20270105T090000 DURATION:PT45M', /5 Jan 2027, 14:00.*14:45 GMT$/],
@@ -64,14 +64,14 @@ test("each form of time is shown in the reader's zone", () => {
   assert.equal(when('DTSTART:20270230T120000Z'), null);
 });
 
-test('a skipped time has the earlier offset, and a repeated one is the first (RFC 5545 §3.3.5)', () => {
+void test('a skipped time has the earlier offset, and a repeated one is the first (RFC 5545 §3.3.5)', () => {
   for (const name of ['America/New_York', 'Eastern']) {
     assert.equal(instant(name, '20070311T023000'), Date.parse('2007-03-11T07:30Z'));
     assert.equal(instant(name, '20071104T013000'), Date.parse('2007-11-04T05:30Z'));
   }
 });
 
-test('the rules of a VTIMEZONE agree with the time zone database', () => {
+void test('the rules of a VTIMEZONE agree with the time zone database', () => {
   const pairs = [
     ['W. Europe Standard Time', 'Europe/Berlin', 1997],
     ['(UTC+10:00) Canberra, Sydney', 'Australia/Sydney', 2009],
@@ -88,7 +88,7 @@ test('the rules of a VTIMEZONE agree with the time zone database', () => {
   fc.assert(agrees, { ...seeded, numRuns: 500 });
 });
 
-test('a simple recurrence is put into words, and any other only named', () => {
+void test('a simple recurrence is put into words, and any other only named', () => {
   const cases = [
     ['FREQ=DAILY;COUNT=5', 'Every day, 5 times'],
     ['FREQ=WEEKLY;INTERVAL=2;BYDAY=MO,WE;WKST=SU', 'Every 2 weeks on Monday and Wednesday'],
@@ -102,7 +102,7 @@ test('a simple recurrence is put into words, and any other only named', () => {
   assert.equal(early!.repeats, 'Every week on Sunday');
 });
 
-test('people, escapes and alarms are told apart', () => {
+void test('people, escapes and alarms are told apart', () => {
   const { title, organiser, attendees } = read(
     'summary;LANGUAGE=en:Tea\\, cake\\; C:\\\\new',
     'ORGANIZER;CN="Lee; Ann: ^\'A^\'";EMAIL=ann@example.org:/principal/1',
@@ -115,7 +115,7 @@ test('people, escapes and alarms are told apart', () => {
   assert.deepEqual(attendees, [{ name: null, email: 'Bob@example.org', status: 'ACCEPTED' }]);
 });
 
-test('a reply names the occurrence, its zone and one attendee, and cannot be given further lines', () => {
+void test('a reply names the occurrence, its zone and one attendee, and cannot be given further lines', () => {
   const kept = [
     'UID:04000000\\,8200',
     'SEQUENCE:3',
@@ -131,7 +131,7 @@ test('a reply names the occurrence, its zone and one attendee, and cannot be giv
   ]);
 });
 
-test('folded lines have at most 75 bytes, and read back even if folded within a character', () => {
+void test('folded lines have at most 75 bytes, and read back even if folded within a character', () => {
   const value = fc
     .string({ unit: 'grapheme', maxLength: 120, size: 'max' })
     .map((text) => text.replace(/\p{Cc}/gu, ''));
@@ -149,7 +149,7 @@ test('folded lines have at most 75 bytes, and read back even if folded within a 
   assert.equal(decodeCalendar(Uint8Array.of(0xe9)), 'é');
 });
 
-test('no damage to a calendar makes reading or answering throw', () => {
+void test('no damage to a calendar makes reading or answering throw', () => {
   const sample = calendarOf(
     ...['UID:1', 'DTSTART;TZID=Eastern:20270705T090000', 'DURATION:P1W2DT3H', 'ATTENDEE;CN="B":mailto:b@example.org'],
     'RRULE:FREQ=WEEKLY;INTERVAL=2;BYDAY=MO,2TU;UNTIL=20280101T000000Z',

@@ -73,7 +73,7 @@ const mixedStates = [
   'gone@remote.test bounced unknownUser',
 ];
 
-test('a JMAP submission shows each recipient, and a bounce that comes later', async () => {
+void test('a JMAP submission shows each recipient, and a bounce that comes later', async () => {
   const submission = await draft(ann, { Subject: 'Mixed', To: mixed.join(', '), 'Message-ID': '<mixed@example.org>' });
   assert.equal(await recipientsOf(submission.emailId), null);
   const { sendAt } = await create(ann, 'EmailSubmission', submission);
@@ -101,7 +101,7 @@ test('a JMAP submission shows each recipient, and a bounce that comes later', as
   await expectStates(submission.emailId, mixedStates.with(1, 'ok@remote.test bounced mailboxFull'));
 });
 
-test('a held submission is scheduled', async () => {
+void test('a held submission is scheduled', async () => {
   const held = envelope('ann@example.org', ['bob@example.org'], { HOLDFOR: '3600' });
   const submission = { ...(await draft(ann, {})), envelope: held };
   const { sendAt } = await create(ann, 'EmailSubmission', submission);
@@ -110,14 +110,14 @@ test('a held submission is scheduled', async () => {
   ]);
 });
 
-test('mail of another client is found by its Message-ID, but only for its submitter', async () => {
+void test('mail of another client is found by its Message-ID, but only for its submitter', async () => {
   const raw = sampleMessage({ From: 'ann@example.org', To: mixed.join(', ') });
   await attempted((await send(ann, raw, mixed)).mailId, mixed);
   await expectStates((await ann.append(raw, { folder: 'Sent' })).emailId, mixedStates);
   assert.equal(await recipientsOf((await bob.append(raw, { folder: 'Sent' })).emailId, bob), null);
 });
 
-test('guessing the members of an alias or the target of a redirect confirms nothing', async () => {
+void test('guessing the members of an alias or the target of a redirect confirms nothing', async () => {
   const cy = await world.addUser('cy@example.org');
   await world.addUser('dee@example.org');
   await admin.json(['address', 'add', 'team@example.org', '--to', 'cy@example.org', 'member@remote.test']);
@@ -135,7 +135,7 @@ async function activate({ caller }: JmapUser, script: string): Promise<void> {
   await admin.json(['sieve', 'put', caller.facts.address, '-'], script);
 }
 
-test('a copy that a script files into Junk says so', async () => {
+void test('a copy that a script files into Junk says so', async () => {
   const eve = await world.addUser('eve@example.org');
   await activate(eve, 'require "fileinto"; if header :is "subject" "Blocked" { fileinto "Junk"; }');
   for (const [Subject, junk] of [
@@ -147,7 +147,7 @@ test('a copy that a script files into Junk says so', async () => {
   }
 });
 
-test('one-click posts once to the stored URL, and neither to a private address nor after a redirect', async (t) => {
+void test('one-click posts once to the stored URL, and neither to a private address nor after a redirect', async (t) => {
   const { certificate: cert, key } = await selfSigned('list.test');
   const requests: string[] = [];
   const server = createServer({ cert, key }, async (request, response) => {

@@ -28,7 +28,7 @@ const claims =
   receivedLine({ ...reception, protocol: 'ESMTPSA', tls: { protocol: 'TLSv1.3', cipher: 'X' } });
 const zone = { 'TXT _dmarc.shop.example': ['v=DMARC1; p=quarantine'], 'TXT s._domainkey.shop.example': keyRecord };
 
-test('a sender is verified only by a pass that is aligned with From', async (t) => {
+void test('a sender is verified only by a pass that is aligned with From', async (t) => {
   const receive = await edge(t, { zone, settings: { 'inbound.ownDomainPolicy': 'quarantine' } });
   const bank = signed('bank.example', messageFrom('a@bank.example'));
   const cases: [expected: string, ...Parameters<typeof receive>][] = [
@@ -48,12 +48,12 @@ test('a sender is verified only by a pass that is aligned with From', async (t) 
   }
 });
 
-test('a failure that the operator has exempted is not called forged', async (t) => {
+void test('a failure that the operator has exempted is not called forged', async (t) => {
   const receive = await edge(t, { isAllowed: true });
   assert.equal((await receive(messageFrom('a@bank.example'))).sender, 'unproven');
 });
 
-test('one-click needs a valid signature over both fields, each of which occurs once', async (t) => {
+void test('one-click needs a valid signature over both fields, each of which occurs once', async (t) => {
   const receive = await edge(t);
   const urls = 'List-Unsubscribe: <mailto:off@list.example>,\r\n <https://list.example/off?id=1>\r\n';
   const post = 'List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n';
@@ -75,7 +75,7 @@ test('one-click needs a valid signature over both fields, each of which occurs o
   assert.equal((await receive(from(unsafe + post))).unsubscribe, null);
 });
 
-test('each other way in has its own verdict, and a message without a prefix has none', async () => {
+void test('each other way in has its own verdict, and a message without a prefix has none', async () => {
   const message = messageFrom('a@shop.example', claims);
   const login = receivedLine({ ...reception, protocol: 'UTF8SMTPSA' });
   const cases = [
@@ -95,7 +95,7 @@ test('each other way in has its own verdict, and a message without a prefix has 
   assert.deepEqual(hop, { name: 'laptop', address: '2001:db8::1', tls: 'TLSv1.3 with cipher X' });
 });
 
-test('the cause of a spam score is its heaviest test', async () => {
+void test('the cause of a spam score is its heaviest test', async () => {
   const causeOf = async (tests: string, field = 'X-Ringpost-Junk: score\r\n') =>
     (await originOf('\r\n', `X-Spam-Status: Yes, score=9.0 required=5.0\r\n\ttests=${tests}\r\n${field}`)).junk;
   assert.equal(await causeOf('SPF_FAIL=3.0,\r\n\tBAYES_SPAM=6.0'), 'classifier');
@@ -103,7 +103,7 @@ test('the cause of a spam score is its heaviest test', async () => {
   assert.equal(await causeOf('BAYES_SPAM=9.0', ''), null);
 });
 
-test('no greeting or recipient of a client passes for a login or for TLS', async () => {
+void test('no greeting or recipient of a client passes for a login or for TLS', async () => {
   const pieces = [
     ' ',
     'by x with ESMTPSA',
