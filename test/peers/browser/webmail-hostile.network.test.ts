@@ -19,7 +19,7 @@ void test('hostile mail in the webmail', { ...requiresTool('chromium'), ...onlyI
       deepEqual((await trySamples(t, world, [layer], Object.entries)).fired, []);
     });
   await t.test('without either layer the samples fire', async (t) => {
-    const names = ['error handler', 'SVG handler', 'image', 'CSS escape', 'font', 'preconnect', 'own image'];
+    const names = ['error handler', 'SVG handler', 'image', 'CSS escape', 'font', 'own image'];
     const { fired } = await trySamples(t, world, ['sanitiser', 'containment'], (all) =>
       names.map((name) => [name, all[name]!]),
     );

@@ -110,12 +110,10 @@ async function printAll(emails: readonly Email[]): Promise<void> {
 
 type Answer = 'reply' | 'replyAll' | 'forward';
 
-async function answer(kind: Answer, email: Email | undefined): Promise<void> {
+/** The composer opens before the message has loaded, so that the keys typed next are not shortcuts. */
+function answer(kind: Answer, email: Email | undefined): void {
   if (email === undefined) return;
-  compose({
-    kind,
-    message: cachedMessage(email.accountId, email.id) ?? (await loadMessage(email.accountId, email.id)),
-  });
+  compose({ kind, message: cachedMessage(email.accountId, email.id) ?? loadMessage(email.accountId, email.id) });
 }
 
 /** The buttons wait for the message, because its body would push them down. */
