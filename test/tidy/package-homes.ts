@@ -19,6 +19,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   comlink: 'runtime/threads/',
   commander: 'runtime/cli/',
   'dns-packet': 'actors/base/dns/',
+  dompurify: 'web/mail/html/purify.ts',
   entities: 'actors/mail/mime/html-text.ts',
   hashring: 'cluster/placement/ring.ts',
   hono: 'actors/edge/http/',
@@ -49,6 +50,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   saxes: 'runtime/xml/reader.ts',
   'smol-toml': 'runtime/config/',
   'smtp-server': 'actors/edge/smtp/',
+  'squire-rte': 'web/mail/write/editor.ts',
   tldts: [
     'actors/delivery/routing/redirect.ts',
     'actors/delivery/reports/domains.ts',
