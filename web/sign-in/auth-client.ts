@@ -19,10 +19,10 @@ export const canUsePasskeys =
   typeof globalThis.PublicKeyCredential?.parseRequestOptionsFromJSON === 'function' &&
   !/^[\d.]+$|:/.test(location.hostname);
 
-export async function signInWithPasskey(realm: Realm): Promise<SignedIn> {
+export async function signInWithPasskey(realm: Realm, stays = false): Promise<SignedIn> {
   const { options } = await authPost(realm, 'passkey/options', {});
   const publicKey = PublicKeyCredential.parseRequestOptionsFromJSON(options as PublicKeyCredentialRequestOptionsJSON);
-  return authPost(realm, 'passkey', { credential: await jsonOf(navigator.credentials.get({ publicKey })) });
+  return authPost(realm, 'passkey', { credential: await jsonOf(navigator.credentials.get({ publicKey })), stays });
 }
 
 export async function addPasskey(realm: Realm, label: string): Promise<Enrolled> {

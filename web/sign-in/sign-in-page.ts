@@ -43,7 +43,12 @@ export function SignInPage({ realm, state, problem, update, signOut }: SignInPag
   if (state.stage === 'signedOut') {
     const title = realm === 'operator' ? 'Sign in to the console' : 'Sign in to your mail account';
     const footer = h('p', { class: 'muted' }, lockedOutHints[realm]);
-    return h(Panel, { title, footer }, notice, h(FirstStep, { realm, oidcLabel: state.oidcLabel, update }));
+    return h(
+      Panel,
+      { title, footer },
+      notice,
+      h(FirstStep, { realm, oidcLabel: state.oidcLabel, mayStay: state.mayStay === true, update }),
+    );
   }
   const footer = h(Button, { kind: 'quiet', onClick: signOut }, `Not ${state.name}? Start again`);
   if (state.stage === 'secondFactor') {

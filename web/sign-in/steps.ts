@@ -3,7 +3,7 @@ import { Fragment, h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Realm, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { Button } from '../common/button.ts';
-import { Form, TextField } from '../common/form.ts';
+import { CheckField, Form, TextField } from '../common/form.ts';
 import { Icon } from '../common/icons.ts';
 import { ErrorNotice } from '../common/states.ts';
 import { useAction } from '../common/use-load.ts';
@@ -18,14 +18,17 @@ interface FirstStepProps extends StepProps {
   /** Set if the user is already known. */
   readonly name?: string;
   readonly oidcLabel: string | null;
+  readonly mayStay?: boolean;
 }
 
-export function FirstStep({ realm, name: knownName, oidcLabel, update }: FirstStepProps): VNode<any> {
+export function FirstStep({ realm, name: knownName, oidcLabel, mayStay, update }: FirstStepProps): VNode<any> {
   const [name, setName] = useState(knownName ?? '');
   const [password, setPassword] = useState('');
+  const [stays, setStays] = useState(false);
   const other = useAction();
-  const submit = async (): Promise<void> => update(await authPost(realm, 'password', { name: name.trim(), password }));
-  const passkey = (): void => other.run(async () => update(await signInWithPasskey(realm)));
+  const submit = async (): Promise<void> =>
+    update(await authPost(realm, 'password', { name: name.trim(), password, stays }));
+  const passkey = (): void => other.run(async () => update(await signInWithPasskey(realm, stays)));
   const provider = (): void =>
     other.run(async () => {
       location.assign((await authPost(realm, 'oidc', { returnTo: location.pathname + location.search })).url);
@@ -55,6 +58,7 @@ export function FirstStep({ realm, name: knownName, oidcLabel, update }: FirstSt
         onChange: setPassword,
         input: { type: 'password', required: true, autocomplete: 'current-password', autofocus: isKnown },
       }),
+      mayStay && h(CheckField, { label: 'Stay signed in on this device', value: stays, onChange: setStays }),
     ),
     (canUsePasskeys || oidcLabel !== null) && h('span', { class: 'divider muted' }, 'or'),
     canUsePasskeys && h(Button, { onClick: passkey }, h(Icon, { name: 'key' }), 'Use a passkey'),

@@ -20,6 +20,8 @@ export interface SignedOut {
   readonly stage: 'signedOut';
   /** The name of the OpenID Connect provider. Null if this realm has none. */
   readonly oidcLabel: string | null;
+  /** Set if a sign-in by password or passkey can ask for a long session, with `stays`. */
+  readonly mayStay?: true;
 }
 
 export interface SignedIn {
@@ -85,14 +87,14 @@ export interface AuthGets {
 
 /** `options` go to `PublicKeyCredential.parse…OptionsFromJSON`, and `credential` is the result of `PublicKeyCredential.toJSON`. */
 export interface AuthPosts {
-  password: { body: { name: string; password: string }; answer: SignedIn };
+  password: { body: { name: string; password: string; stays?: boolean }; answer: SignedIn };
   /** A TOTP code or a recovery code. */
   code: { body: { code: string }; answer: SignedIn };
   /** The token of a one-time link, such as `/console#link=TOKEN`. */
   link: { body: { token: string }; answer: SignedIn };
   /** In the stage `secondFactor` a passkey completes the sign-in. Otherwise it signs in by itself, without a name. */
   'passkey/options': { body: Empty; answer: { options: object } };
-  passkey: { body: { credential: object }; answer: SignedIn };
+  passkey: { body: { credential: object; stays?: boolean }; answer: SignedIn };
   /**
    * The page navigates to `url`. The browser returns to `/console` or `/account`, after a failure with `#error=CODE`.
    * For an account, `returnTo` may name another path below `/mail` or `/account`.

@@ -35,4 +35,12 @@ export const signInSettings: SettingTable = {
     does: 'A browser session ends this long after the sign-in, even if it is in use. A change applies to new sessions.',
     permission,
   },
+  'auth.staySignedIn': {
+    is: duration('a duration up to 30d, or none', 0, 720 * hourMs),
+    byDefault: String(720 * hourMs),
+    does:
+      'How long the session of a mail user lasts who chooses "Stay signed in". The choice is offered only while this is ' +
+      'above auth.sessionLifetime. With the default, it is not offered if auth.sessionIdle or auth.sessionLifetime is lowered.',
+    permission,
+  },
 };

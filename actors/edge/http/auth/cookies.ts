@@ -1,5 +1,5 @@
 /**
- * The cookies of sign-in. Scripts cannot read them, and they end with the browser session.
+ * The cookies of sign-in. Scripts cannot read them, and they end with the browser session unless the user stays signed in.
  *
  * Over TLS they are Secure and have the `__Host-` prefix, so no other host of the domain can set them. Plain HTTP is allowed only on
  * loopback, where not every browser accepts a Secure cookie.
@@ -25,13 +25,14 @@ const nameOf = (c: EdgeContext, purpose: Purpose): string => `${isSecure(c) ? '_
 export const readCookie = (c: EdgeContext, purpose: Purpose): string => getCookie(c, nameOf(c, purpose)) ?? '';
 
 /** A null value deletes the cookie. */
-export function writeCookie(c: EdgeContext, purpose: Purpose, value: string | null): void {
+export function writeCookie(c: EdgeContext, purpose: Purpose, value: string | null, keptMs = 0): void {
   setCookie(c, nameOf(c, purpose), value ?? '', {
     path: '/',
     httpOnly: true,
     secure: isSecure(c),
     // The identity provider's redirect comes from another site.
     ...(purpose === 'oidc' ? { sameSite: 'Lax', maxAge: flowSeconds } : { sameSite: 'Strict' }),
+    ...(keptMs > 0 ? { maxAge: Math.ceil(keptMs / 1_000) } : {}),
     ...(value === null ? { maxAge: 0 } : {}),
   });
 }

@@ -10,6 +10,7 @@ import {
   type Session,
   signInOf,
 } from '../../../directory/sign-in/protocol.ts';
+import { signInSettings } from '../../../directory/sign-in/settings.ts';
 import type { AuthRequest } from './context.ts';
 import { writeCookie } from './cookies.ts';
 import { type Current, callerOf, csrfTokenOf, findSession, needsNewPassword } from './session.ts';
@@ -17,23 +18,41 @@ import type { FactorKind, SignedIn, SignedOut } from '../../../admin/sign-in/sha
 
 const userAgentCharactersMax = 200;
 
-/** Opens a session with the command that `open` sends. It replaces the session that the browser had. */
+/** Returns how long a user may stay signed in, or 0. An operator who has shortened sessions must allow it explicitly. */
+function stayMsOf({ realm, setting }: AuthRequest): number {
+  const change = (key: string): number => Number(setting(key)) - Number(signInSettings[key]!.byDefault);
+  const isShortened = change('auth.sessionIdle') < 0 || change('auth.sessionLifetime') < 0;
+  const stayMs = Number(setting('auth.staySignedIn'));
+  if (realm !== 'account' || (isShortened && change('auth.staySignedIn') === 0)) return 0;
+  return stayMs > Number(setting('auth.sessionLifetime')) ? stayMs : 0;
+}
+
+const isStaying = (request: AuthRequest, { lifetimeMs }: Session): boolean => lifetimeMs === stayMsOf(request);
+
+/**
+ * Opens a session with the command that `open` sends. It replaces the session that the browser had.
+ * @param stays null for a sign-in by link or identity provider, whose session must end soon after the provider removes a user
+ */
 export async function startSession(
   request: AuthRequest,
   user: User,
   open: (session: NewSession) => Promise<Session>,
+  stays: boolean | null = null,
 ): Promise<SignedIn> {
   const { c, core, setting } = request;
   const token = newToken(user.subject, request.random);
   const previous = await findSession(c, request, request.realm);
+  // A user who confirms a sensitive change keeps the earlier choice.
+  const hasChosen = previous?.user.subject.id === user.subject.id && isStaying(request, previous.session);
+  const stayMs = stays !== null && (stays || hasChosen) ? stayMsOf(request) : 0;
   const session = await open({
     secretHash: hashSecret(token),
     stamp: user.stamp,
     clientAddress: c.env.client.address.replace(/^::ffff:(?=\d+\.)/i, ''),
     // The text is shown in terminals.
     userAgent: (c.req.header('user-agent') ?? '').slice(0, userAgentCharactersMax).replaceAll(/\p{C}/gu, '?'),
-    idleMs: Number(setting('auth.sessionIdle')),
-    lifetimeMs: Number(setting('auth.sessionLifetime')),
+    idleMs: stayMs || Number(setting('auth.sessionIdle')),
+    lifetimeMs: stayMs || Number(setting('auth.sessionLifetime')),
   });
   if (previous !== null) {
     await core.ask(signInOf(previous.user.subject), { kind: 'revoke', id: previous.session.id }, signInOptions);
@@ -43,8 +62,9 @@ export async function startSession(
 
 /** Sets the cookie of a session that has a new token. */
 export async function adoptSession(request: AuthRequest, current: Current): Promise<SignedIn> {
-  writeCookie(request.c, request.realm, current.token);
-  const { stage, methods } = current.session;
+  const { stage, methods, lifetimeMs } = current.session;
+  const isKept = stage === 'complete' && isStaying(request, current.session);
+  writeCookie(request.c, request.realm, current.token, isKept ? lifetimeMs : 0);
   if (stage === 'complete') await recordAudit(request, actOf(request, current, 'sign-in', { methods }), 'ok');
   return await signedIn(request, current);
 }
@@ -88,7 +108,8 @@ export async function factorsOf({ core, log }: AuthRequest, { subject, facts }: 
 }
 
 export function signedOut(request: AuthRequest): SignedOut {
-  return { stage: 'signedOut', oidcLabel: hasOidc(request) ? request.setting('oidc.label') : null };
+  const oidcLabel = hasOidc(request) ? request.setting('oidc.label') : null;
+  return { stage: 'signedOut', oidcLabel, ...(stayMsOf(request) > 0 && { mayStay: true }) };
 }
 
 export function hasOidc({ realm, setting }: AuthRequest): boolean {

@@ -15,12 +15,16 @@ import type { FactorKind, SignedIn } from '../../../admin/sign-in/shapes.ts';
 export const signInRoutes = {
   async password(request, body) {
     const user = await userOfPassword(request, textField(body, 'name').trim(), textField(body, 'password'));
-    return await startSession(request, user, (session) =>
-      request.core.ask(
-        signInOf(user.subject),
-        { kind: 'open', session, method: 'password', isMultiFactor: false },
-        signInOptions,
-      ),
+    return await startSession(
+      request,
+      user,
+      (session) =>
+        request.core.ask(
+          signInOf(user.subject),
+          { kind: 'open', session, method: 'password', isMultiFactor: false },
+          signInOptions,
+        ),
+      body.stays === true,
     );
   },
 
@@ -60,7 +64,7 @@ export const signInRoutes = {
   async passkey(request, body) {
     const credential = objectField(body, 'credential');
     const pending = await pendingSession(request);
-    return await logged(request, withPasskey(request, pending, credential), pending);
+    return await logged(request, withPasskey(request, pending, credential, body.stays === true), pending);
   },
 } satisfies Partial<PostRoutes>;
 
@@ -79,7 +83,12 @@ async function withLink(request: AuthRequest, token: string): Promise<SignedIn> 
   );
 }
 
-async function withPasskey(request: AuthRequest, pending: Current | null, credential: Body): Promise<SignedIn> {
+async function withPasskey(
+  request: AuthRequest,
+  pending: Current | null,
+  credential: Body,
+  stays: boolean,
+): Promise<SignedIn> {
   const { core } = request;
   const { claimedSubject, verifyAssertion } = await import('./passkeys.ts');
   const subject = pending?.user.subject ?? claimedSubject(request, credential);
@@ -90,8 +99,11 @@ async function withPasskey(request: AuthRequest, pending: Current | null, creden
     const user = await userOf(request, subject);
     // A passkey alone would let an operator of the identity provider in after the provider has removed them.
     if (user === null || user.isFromProvider) throw passkeyRejected();
-    return await startSession(request, user, (session) =>
-      core.ask(ref, { kind: 'openWithPasskey', session, use }, signInOptions),
+    return await startSession(
+      request,
+      user,
+      (session) => core.ask(ref, { kind: 'openWithPasskey', session, use }, signInOptions),
+      stays,
     );
   }
   const token = newToken(subject, request.random);

@@ -66,6 +66,29 @@ void test('owners and operators list and revoke sessions', async () => {
   assert.deepEqual(world.signInRows(), []);
 });
 
+void test('a mail user can stay signed in, unless the operator has shortened sessions', async () => {
+  const world = new AuthWorld();
+  await world.addAccount();
+  const signIn = async (stays?: boolean, browser = world.browser('account')) => {
+    const { headers } = await browser.post('password', { name: ann, password, stays });
+    return { browser, seconds: Number(/Max-Age=(\d+)/.exec(headers.get('set-cookie')!)?.[1] ?? 0) };
+  };
+  const [staying, brief] = [await signIn(true), await signIn()];
+  assert.deepEqual([staying.seconds, brief.seconds], [30 * 86_400, 0]);
+  world.advance(29 * 24 * 60 * minuteMs);
+  assert.deepEqual([await staying.browser.stage(), await brief.browser.stage()], ['complete', 'signedOut']);
+  assert.equal((await signIn(false, staying.browser)).seconds, 30 * 86_400, 'confirming keeps the choice');
+  assert.equal((await world.browser('operator').get('session')).body.mayStay, undefined);
+  world.set({ 'auth.sessionIdle': '10m' });
+  assert.equal((await signIn(true)).seconds, 0);
+  world.set({ 'auth.staySignedIn': '2d' });
+  assert.equal((await signIn(true)).seconds, 2 * 86_400);
+  world.set({ 'auth.staySignedIn': 'none' });
+  assert.equal((await signIn(true)).seconds, 0);
+  await world.admin('account-session-revoke', { address: ann, id: null });
+  assert.equal(await staying.browser.stage(), 'signedOut');
+});
+
 void test('a new password, disabling and removal end sessions and links permanently', async () => {
   const world = new AuthWorld();
   await world.addAccount();
