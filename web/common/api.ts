@@ -70,12 +70,14 @@ export function send(method: string, path: string, body?: object, signal?: Abort
 
 /** Runs `transfer`, and runs it again if the user has renewed the session. */
 export async function exchange(transfer: (headers: Headers) => Promise<Response>): Promise<Response> {
+  // The refusal of another request can replace the credentials before this one returns.
+  const used = credentials;
   const response = await transfer(sessionHeaders()).catch(() => {
     throw unreachable();
   });
   if (response.ok) return response;
   const error = await errorOf(response);
-  if (await credentials?.recover(error)) return exchange(transfer);
+  if (await used?.recover(error)) return exchange(transfer);
   throw error;
 }
 

@@ -2,7 +2,7 @@
 import { type ComponentType, Fragment, h, render, type VNode } from 'preact';
 import type { Realm, SessionState, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { ApiError, setCredentials } from '../common/api.ts';
-import { Dialog, showDialog } from '../common/dialog.ts';
+import { confirmed, Dialog, showDialog } from '../common/dialog.ts';
 import { dropPreloaded, takePreloaded } from '../common/preloaded.ts';
 import { escapeAllText, removeAllControls } from '../common/safe-text.ts';
 import { ErrorNotice } from '../common/states.ts';
@@ -12,7 +12,7 @@ import { authGet, authPost } from './auth-client.ts';
 import { type Session, SessionContext } from './session.ts';
 import { Panel, SignInPage } from './sign-in-page.ts';
 import { FirstStep, SecondStep } from './steps.ts';
-import { clearAtNextLoad, clearStoredData, finishClearing } from './stored-data.ts';
+import { clearAtNextLoad, clearStoredData, finishClearing, hasUnsavedMail } from './stored-data.ts';
 
 interface Options {
   /** The app shows mail, and keeps a user's data outside its components. The page then loads again for each user. */
@@ -27,6 +27,13 @@ const sessionCodes = new Set([
   'credentialRevoked',
   'mustChangePassword',
 ]);
+
+const unsavedQuestion = {
+  title: 'Sign out and lose unsaved mail?',
+  text: 'A draft or a message has not reached the server yet. To keep it, cancel and open the webmail first.',
+  submitLabel: 'Sign out',
+  isDanger: true,
+};
 
 export function startApp(realm: Realm, app: ComponentType<Session>, { isWebmail = false }: Options = {}): void {
   if (isWebmail) removeAllControls();
@@ -102,10 +109,13 @@ class Gate {
 
   async #signOut(): Promise<void> {
     const isComplete = this.#state?.stage === 'complete';
+    const clears = isComplete && this.#tabs !== null;
+    // The webmail saves first, and asks by itself.
+    if (clears && !this.#isWebmail && hasUnsavedMail() && !(await confirmed(unsavedQuestion))) return;
     const state = await authPost(this.#realm, 'sign-out', {});
-    if (isComplete && this.#tabs !== null) {
+    if (clears) {
       await clearStoredData();
-      this.#tabs.postMessage(state.stage);
+      this.#tabs?.postMessage(state.stage);
       if (this.#isWebmail) return this.#leave({ clears: true });
     }
     this.#show(state);
@@ -126,7 +136,7 @@ class Gate {
   #adopt(state: SessionState | null): void {
     this.#state = state;
     const headers = state === null || state.stage === 'signedOut' ? {} : { 'x-csrf-token': state.csrfToken };
-    setCredentials({ headers, recover: (error) => this.#recover(error) });
+    setCredentials({ headers, recover: (error) => this.#recover(error, state) });
   }
 
   #show(state: SessionState | null, problem: Error | null = null): void {
@@ -155,7 +165,8 @@ class Gate {
     return h(SessionContext.Provider, { value: session }, h(this.#app, { ...session, key: state.name }));
   }
 
-  async #recover({ code }: ApiError): Promise<boolean> {
+  /** @param sent the session with which the request was sent */
+  async #recover({ code }: ApiError, sent: SessionState | null): Promise<boolean> {
     const before = this.#state;
     if (before === null || before.stage === 'signedOut') return false;
     if (code === 'recentSignInRequired' && before.stage === 'complete') {
@@ -169,7 +180,8 @@ class Gate {
     // Another tab may have replaced the session.
     const now = await authGet(this.#realm, 'session');
     this.#show(now, now.stage === 'signedOut' ? new Error('Your session has ended. Sign in again.') : null);
-    return now.stage === 'complete' && now.name === before.name && now.csrfToken !== before.csrfToken;
+    if (sent === null || sent.stage === 'signedOut') return false;
+    return now.stage === 'complete' && now.name === sent.name && now.csrfToken !== sent.csrfToken;
   }
 
   /** Signs the user in again in a dialog, so that the page keeps what was typed. */

@@ -10,6 +10,18 @@ async function attempt(step: () => unknown): Promise<void> {
   }
 }
 
+/** Reads the drafts that `mail/drafts/storage.ts` has written. */
+export function hasUnsavedMail(): boolean {
+  try {
+    return Object.keys(localStorage)
+      .filter((key) => key.startsWith('ringpost.draft.'))
+      .map((key) => JSON.parse(localStorage.getItem(key)!))
+      .some(({ intent, revision, savedRevision }) => intent !== null || revision > savedRevision);
+  } catch {
+    return false;
+  }
+}
+
 export async function clearStoredData(): Promise<void> {
   await Promise.all([
     attempt(() => localStorage.clear()),

@@ -1,6 +1,7 @@
 /** Nothing typed is lost and nothing is sent twice. `test/web/mail/drafts/` has the combinations of failures. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { until } from '../../../../drill/harness/wait.ts';
 import { body, composer, expectTexts, isSubmission, press, write } from './drafting.ts';
 import { checkView, type World } from './world.ts';
 
@@ -48,6 +49,38 @@ export async function run(t: TestContext, world: World): Promise<void> {
     await expectTexts(jmap, 'sent', ['Offline']);
     await expectTexts(jmap, 'drafts', []);
     equal((await jmap.call('EmailSubmission/get', {})).list.length, 1);
+  });
+
+  await t.test('a request is repeated after another one has found the new session', async (t) => {
+    const { page, jmap, address, password, deliver } = await world.newUser(t);
+    const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    await page.route('**/jmap/api', async (route) => {
+      if (route.request().postData()!.includes('keywords/$seen')) await (held.resolve(), released.promise);
+      await route.continue();
+    });
+    await deliver('From: sender@example.net\nSubject: Late\n\nHello\n');
+    await page.getByRole('row', { name: /Late/ }).click();
+    await held.promise;
+    await page.request.post(`${world.origin}/auth/account/password`, { data: { name: address, password } });
+    await write(page, address, 'Early', 'Renewed');
+    await page.keyboard.press('Control+s');
+    await expectTexts(jmap, 'drafts', ['Renewed']);
+    released.resolve();
+    const unread = async () => (await jmap.call('Email/query', { filter: { notKeyword: '$seen' } })).ids;
+    await until('it is read', async () => (await unread()).length === 0, 20_000, 100);
+  });
+
+  await t.test('the account pages ask before a sign-out removes an unsaved draft', async (t) => {
+    const { page, address } = await world.newUser(t);
+    await page.locator('.new-message').waitFor();
+    await page.route('**/jmap/api', (route) => route.abort());
+    await write(page, address, 'Unsaved', 'Only here');
+    await page.goto(`${world.origin}/account`);
+    await press(page, 'Sign out');
+    await page.getByRole('dialog').getByRole('button', { name: 'Cancel' }).click();
+    await page.unrouteAll();
+    await page.goto(`${world.origin}/mail`);
+    await body(page).getByText('Only here').waitFor();
   });
 
   await t.test('a scheduled message can be edited and sent now, and deleting it does not hide it', async (t) => {
