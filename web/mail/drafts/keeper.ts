@@ -210,6 +210,8 @@ export class Keeper implements DraftKeeper, Work {
 
   start(intent: Intent): void {
     this.failure = null;
+    // A phone's Back gesture can close the composer behind the dialog that confirms the sending.
+    this.#isEnded = false;
     const revision = this.kept.revision + 1;
     // It counts as tried from the start, because a browser that crashes can lose its later writes.
     this.change({ intent, phase: 'closed', notice: null, revision, triedRevision: revision });

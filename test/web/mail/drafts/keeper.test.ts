@@ -205,6 +205,16 @@ void test('two devices keep both texts with the file, and the second is warned b
   await expect([], [], ['', 'one', 'two']);
 });
 
+void test('a message is sent although its composer has closed behind a dialog', async () => {
+  const { device, keeper, expect } = await begin();
+  keeper.update({ text: 'confirmed' });
+  keeper.close();
+  await device.settle();
+  keeper.send();
+  await device.settle();
+  await expect(['confirmed'], ['confirmed'], []);
+});
+
 void test('a refusal returns the message with its reason', async () => {
   const { device, keeper, expect } = await begin({ text: 'hello', to: [{ name: null, email: 'nobody@example.org' }] });
   keeper.send();
