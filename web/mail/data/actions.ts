@@ -146,12 +146,17 @@ async function carryOut(accountId: string, target: Target, action: Action, place
     return void (await writing);
   }
   const { list } = target;
+  const mustWait = store.isWriting;
   await store.whileWriting(async () => {
     list.isEmptied = place.folderId !== null && !('on' in action) && !target.except?.size;
     if (list.spec.search === '') show(accountId, changesOf(shown));
     try {
-      await queue;
-      finish(await write(accountId, changesOf(await allResults(target))));
+      // Earlier changes can wait long for the network, and the user has not chosen the mail that arrives meanwhile.
+      const earlier = queue;
+      const chosen = mustWait ? new Set([...shown, ...(await allResults(target))].map(({ id }) => id)) : null;
+      await earlier;
+      const emails = (await allResults(target)).filter(({ id }) => chosen?.has(id) ?? true);
+      finish(await write(accountId, changesOf(emails)));
     } finally {
       await list.reload();
       list.isEmptied = false;

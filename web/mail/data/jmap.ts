@@ -76,7 +76,7 @@ export async function withRetries<Value>(
 
 /** Waits for 0.25 to 15 seconds, or until the network returns. */
 export function backOff(attempt: number): Promise<void> {
-  const ms = Math.min(250 * 2 ** attempt, 10_000) * (1 + Math.random() / 2);
+  const ms = Math.round(Math.min(250 * 2 ** attempt, 10_000) * (1 + Math.random() / 2));
   return new Promise((resolve) => {
     const signal = AbortSignal.timeout(ms);
     signal.addEventListener('abort', () => resolve());

@@ -67,6 +67,9 @@ function listen(signal: AbortSignal): Promise<boolean> {
         () => refreshInTurn(allAccounts()),
         () => undefined,
       );
+    } else if (store.isBehind) {
+      // The socket can outlast the failover of a mailbox, so no new connection repeats a failed refresh.
+      void refreshInTurn(allAccounts());
     } else if (changed.length > 0) void refreshInTurn(changed.map(([id]) => id));
     sessionState = message.sessionState ?? sessionState;
   };

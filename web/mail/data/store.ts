@@ -25,6 +25,8 @@ export type Patch = Readonly<Record<string, true | null>>;
 /** Something on the screen that must be read again after a change. */
 export interface Watcher {
   readonly accountId: string;
+  /** Why the last read has failed. */
+  readonly error?: Error | null;
   reload(): Promise<void>;
 }
 
@@ -62,6 +64,11 @@ class Store {
 
   get isWriting(): boolean {
     return this.#writing > 0;
+  }
+
+  /** True if a read has failed that may work now. */
+  get isBehind(): boolean {
+    return !this.isOnline || [...this.watchers].some(({ error }) => isTransient(error));
   }
 
   folders(accountId: string): readonly Folder[] {

@@ -2,13 +2,15 @@
 import type { Action } from '../data/actions.ts';
 import type { Folder } from '../data/types.ts';
 
+/** Differs between tabs, so that a drag from another one cannot complete a drag that was cancelled here. */
+const dragType = `application/x-ringpost-mail-${Math.random()}`;
 let dragged: ((action: Action) => unknown) | null = null;
 
 /** @param label appears at the pointer */
 export function startDrag(event: DragEvent, label: string, run: (action: Action) => unknown): void {
   dragged = run;
   const image = Object.assign(document.createElement('div'), { className: 'drag-label', textContent: label });
-  event.dataTransfer!.setData('application/x-ringpost-mail', '1');
+  event.dataTransfer!.setData(dragType, '1');
   event.dataTransfer!.effectAllowed = 'copyMove';
   event.dataTransfer!.setDragImage(document.body.appendChild(image), -8, -8);
   // The browser takes its picture after this event.
@@ -21,7 +23,7 @@ export function dropProps(folder: Folder): object {
   const mark = ({ currentTarget }: DragEvent, on: boolean): void =>
     void (currentTarget as Element).toggleAttribute('data-drop', on);
   const onDragOver = (event: DragEvent): void => {
-    if (dragged === null || !event.dataTransfer!.types.includes('application/x-ringpost-mail')) return;
+    if (dragged === null || !event.dataTransfer!.types.includes(dragType)) return;
     if (!folder.myRights.mayAddItems || folder.role === 'drafts') return;
     event.preventDefault();
     event.dataTransfer!.dropEffect = isLabel(event) ? 'copy' : 'move';

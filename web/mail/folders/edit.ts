@@ -76,6 +76,6 @@ export async function removeFolder(folder: Folder): Promise<void> {
   if (!(await confirmed({ ...text.removeQuestion(name, totalEmails, hasTrash), isDanger: true }))) return;
   if (hasTrash) await trashContents(folder);
   if (currentRoute().folder?.id === id) go({ folder: store.folderWithRole(store.ownId, 'inbox')! }, { replace: true });
-  await setFolder(accountId, { destroy: [id], onDestroyRemoveEmails: !hasTrash });
+  await setFolder(accountId, { destroy: [id], onDestroyRemoveEmails: !hasTrash && totalEmails > 0 });
   toast(text.removed(name));
 }

@@ -1,0 +1,94 @@
+/** Requests, actions and pushes of the webmail, with stand-ins for the browser and the server. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { until } from '../../../drill/harness/wait.ts';
+
+const sockets: any[] = [];
+Object.assign(globalThis, {
+  addEventListener() {},
+  location: new URL('http://localhost/mail'),
+  document: {
+    addEventListener() {},
+    querySelectorAll: () => [],
+    createElement: () => ({ remove() {} }),
+    body: { appendChild() {} },
+  },
+  WebSocket: class {
+    constructor() {
+      sockets.push(this);
+    }
+    close() {}
+  },
+});
+const { exchange, setCredentials } = await import('../../../web/common/api.ts');
+const { act } = await import('../../../web/mail/data/actions.ts');
+const { followChanges } = await import('../../../web/mail/data/push.ts');
+const { store } = await import('../../../web/mail/data/store.ts');
+
+/** Answers each method call. */
+function serve(answer: (name: string, args: any) => unknown): void {
+  globalThis.fetch = async (_, { body }: any) => {
+    const methodResponses = [];
+    for (const [name, args, id] of JSON.parse(body).methodCalls)
+      methodResponses.push([name, (await answer(name, args)) ?? { list: [] }, id]);
+    return Response.json({ methodResponses });
+  };
+}
+
+Object.assign(store, { ownId: 'A', accounts: [{ id: 'A' }] });
+
+void test('a late refusal is judged by the credentials with which its request was sent', async () => {
+  setCredentials({ headers: { token: 'old' }, recover: async () => true });
+  const response = await exchange(async (headers) => {
+    setCredentials({ headers: { token: 'new' }, recover: async () => false });
+    return new Response('{}', { status: headers.get('token') === 'new' ? 200 : 403 });
+  });
+  equal(response.status, 200);
+});
+
+void test('an action on all results spares the mail that arrives while it waits', async () => {
+  const emailOf = (id: string): any => ({ id, accountId: 'A', mailboxIds: { F1: true }, keywords: {} });
+  const [ids, changed, network] = [['seen'], [] as string[], Promise.withResolvers<void>()];
+  serve(async (name, { update }) => {
+    if (name === 'Email/query') return { total: ids.length };
+    if (name === 'Email/get') return { list: ids.map(emailOf) };
+    if (name === 'Email/set') await network.promise.then(() => changed.push(...Object.keys(update)));
+    return undefined;
+  });
+  const list: any = { accountId: 'A', spec: { folderId: 'F1', search: '' }, loadedRows: [], reload() {} };
+  await act({ emails: [emailOf('earlier')], folderId: 'F1' }, { kind: 'flag', on: true });
+  await act(
+    { list, all: true },
+    { kind: 'move', folder: { id: 'F2', accountId: 'A', name: 'Old', role: null } as any },
+  );
+  await new Promise(setImmediate);
+  ids.push('new');
+  network.resolve();
+  await until('both are written', () => !store.isWriting, 5_000);
+  deepEqual(changed, ['earlier', 'seen']);
+});
+
+void test('a failed refresh is repeated although the socket has stayed open', async (t) => {
+  serve(() => undefined);
+  await store.refresh();
+  store.isOnline = false;
+  t.after(followChanges());
+  sockets[0].onmessage({ data: '{"@type":"Response"}' });
+  await until('it has refreshed', () => store.isOnline, 5_000);
+});
+
+void test('a drag from another tab does not complete one that was cancelled here', async () => {
+  const path = '../../../web/mail/folders/drag.ts';
+  const [here, other] = await Promise.all([import(path), import(`${path}?other`)]);
+  const isAccepted = (source: any): boolean => {
+    const types: string[] = [];
+    const event = Object.assign(new Event('dragover', { cancelable: true }), {
+      dataTransfer: { types, setData: (type: string) => types.push(type), setDragImage() {} },
+    });
+    Object.defineProperty(event, 'currentTarget', { value: { toggleAttribute() {} } });
+    source.startDrag(event, '', () => {});
+    here.dropProps({ myRights: { mayAddItems: true } }).onDragOver(event);
+    return event.defaultPrevented;
+  };
+  deepEqual([here, other].map(isAccepted), [true, false]);
+});
