@@ -13,6 +13,7 @@ import { headerBytesMax, headerFields } from '../../mail/header-fields.ts';
 import { withoutFields } from '../../mail/sealed-fields.ts';
 import type { HeaderEdits } from '../../mail/sieve/actions.ts';
 import { editedMessage } from '../../mail/sieve/header-edits.ts';
+import { authorEditedLine } from '../../mail/verdict-fields.ts';
 import { headerLines } from '../routing/copies.ts';
 import { foreignAddress } from '../routing/own-address.ts';
 import { type Arrival, type FilteredMail, type FilterRun, takePlanBytes } from './filtered-mail.ts';
@@ -135,6 +136,17 @@ export async function withHonestEdits({ router }: FilterRun, edited: Arrival, or
     (name) => name === 'authentication-results',
   );
   return { ...edited, recipient: { ...edited.recipient, prefix: headerLines(lines) } };
+}
+
+/** For a copy that stays in the account. Its owner can share it, so it must not pass for the authenticated message of someone else. */
+export function withAuthorEditsMarked(edited: Arrival, original: Arrival): Arrival {
+  if (edited === original) return original;
+  const [after, before] = [headerValues(startOf(edited)), headerValues(startOf(original))];
+  const isSame = (name: string): boolean => isDeepStrictEqual(after(name), before(name));
+  const isReadable = headerFields(startOf(edited)).end < headerBytesMax;
+  if (isReadable && [...authorFields, 'authentication-results', 'received'].every(isSame)) return edited;
+  const prefix = new Uint8Array(Buffer.concat([edited.recipient.prefix, Buffer.from(authorEditedLine)]));
+  return { ...edited, recipient: { ...edited.recipient, prefix } };
 }
 
 function withoutLabels(arrival: Arrival): string {

@@ -31,7 +31,7 @@ import type {
 } from '../../mail/sieve/actions.ts';
 import { parseSharedName } from '../../user-data/mailbox/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
-import { contentOf, withEdits, withHonestEdits } from './edited-mail.ts';
+import { contentOf, withAuthorEditsMarked, withEdits, withHonestEdits } from './edited-mail.ts';
 import { type Arrival, type FilterRun, isSpam, takePlanBytes } from './filtered-mail.ts';
 import { FolderFinder, hasUse } from './folder-finder.ts';
 import { prepareNotification } from './notify.ts';
@@ -200,7 +200,7 @@ async function planStores(
     try {
       const isShared = folder !== null && folders?.isShared(folder) === true;
       const own = await withEdits(run, arrival, action.headerEdits);
-      const edited = isShared ? await withHonestEdits(run, own, arrival) : own;
+      const edited = isShared ? await withHonestEdits(run, own, arrival) : withAuthorEditsMarked(own, arrival);
       const edits = edited === arrival ? {} : { prefix: edited.recipient.prefix, ...contentOf(edited, arrival) };
       if (!isShared) {
         stores.push({ ...store, ...edits });

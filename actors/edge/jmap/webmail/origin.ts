@@ -7,7 +7,7 @@
 import { domainToASCII } from 'node:url';
 import { headerForms, type RawField, rawFields } from '../../../mail/header-forms.ts';
 import { type OpenMessage, readFields } from '../../../mail/mime/open-message.ts';
-import { junkField, oneClickField, oneClickStamp } from '../../../mail/verdict-fields.ts';
+import { authorEditedLine, junkField, oneClickField, oneClickStamp } from '../../../mail/verdict-fields.ts';
 
 /** One result of Authentication-Results (RFC 8601). */
 export interface Check {
@@ -86,8 +86,10 @@ const valuesOf = (fields: readonly RawField[], name: string): string[] =>
   fields.flatMap(({ lowerName, value }) => (lowerName === name ? value : []));
 
 export async function readOrigin(message: OpenMessage): Promise<Origin> {
-  const own = rawFields(Buffer.from(message.prefix));
-  const all = await readFields(message, message.root);
+  const prefix = Buffer.from(message.prefix);
+  const own = rawFields(prefix);
+  // Each has its own limit, so that the fields which redirects have added cannot hide a Resent-From.
+  const all = [...own, ...(await readFields({ ...message, prefix: new Uint8Array(0) }, message.root))];
   const received = lastValue(own, 'received');
   // As `mail/received.ts` writes it. The client's words have no spaces or brackets.
   const [, name, address = '', tls = null, protocol = ''] =
@@ -102,6 +104,7 @@ export async function readOrigin(message: OpenMessage): Promise<Origin> {
     sender = valuesOf(all, 'resent-from').length > 0 ? 'resent' : 'account';
   else if (checks.length > 0) sender = await checkedSender(checks, valuesOf(all, 'from'));
   else sender = name === undefined ? 'program' : 'unchecked';
+  if (sender !== 'forged' && prefix.includes(`\n${authorEditedLine}`)) sender = 'unproven';
   return {
     sender,
     // The device of a colleague is not shown.

@@ -147,6 +147,20 @@ void test('a copy that a script files into Junk says so', async () => {
   }
 });
 
+void test('a copy whose author a script has changed is not verified', async () => {
+  const fay = await world.addUser('fay@example.org');
+  const received = 'Received: by mail.test with HTTPS id m;\r\n';
+  for (const [Subject, edits, expected] of [
+    ['Label', 'addheader "X-Label" "a";', 'account'],
+    ['Author', 'deleteheader "From"; addheader "From" "ann@example.org";', 'unproven'],
+    ['Results', 'addheader "Authentication-Results" "x; dmarc=pass header.from=example.org";', 'unproven'],
+  ]) {
+    await activate(fay, `require "editheader"; ${edits}`);
+    await send(bob, sampleMessage({ From: 'bob@example.org', Subject: Subject! }), ['fay@example.org'], { received });
+    assert.equal((await find(fay, Subject!))['ringpost:origin'].sender, expected, Subject);
+  }
+});
+
 void test('one-click posts once to the stored URL, and neither to a private address nor after a redirect', async (t) => {
   const { certificate: cert, key } = await selfSigned('list.test');
   const requests: string[] = [];

@@ -91,6 +91,8 @@ void test('each other way in has its own verdict, and a message without a prefix
     assert.deepEqual([sender, checks, junk], [expected, [], null]);
   }
   assert.equal((await originOf(`Resent-From: ann@example.org\r\n${message}`, login)).sender, 'resent');
+  const padded = `${'X-A: b\r\n'.repeat(1_900)}Resent-From: ann@example.org\r\n${message}`;
+  assert.equal((await originOf(padded, 'X-B: c\r\n'.repeat(3_500) + login)).sender, 'resent');
   const { hop } = await originOf(message, receivedLine({ ...reception, tls: { protocol: 'TLSv1.3', cipher: 'X' } }));
   assert.deepEqual(hop, { name: 'laptop', address: '2001:db8::1', tls: 'TLSv1.3 with cipher X' });
 });
