@@ -37,7 +37,9 @@ export function authApp(context: AuthContext): Hono<HttpEnv> {
     await requireUpgrade(context.core);
     await settings.load();
     const setting = settings.read;
-    if (realm === 'account' && setting('selfService.enabled') === 'false') throw accountSignInOff();
+    // A user can always sign out, because that clears what the webmail has stored in the browser.
+    const isClosed = setting('selfService.enabled') === 'false' && c.req.path !== '/auth/account/sign-out';
+    if (realm === 'account' && isClosed) throw accountSignInOff();
     return { ...context, c, realm, setting, changes, origin: originOf(c, claimedOrigin, setting('auth.publicUrl')) };
   };
   app.onError((error, c) => {

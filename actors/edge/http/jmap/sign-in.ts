@@ -15,6 +15,7 @@ import type { Caller } from '../../jmap/call.ts';
 import { authenticateAccessToken } from '../../listener/bearer-login.ts';
 import { currentCredential } from '../../listener/current-credential.ts';
 import { bearerMechanisms } from '../../listener/sasl-bearer.ts';
+import type { SettingReader } from '../../../base/live-settings.ts';
 import { readCookie } from '../auth/cookies.ts';
 import { type Current, needsNewPassword, requireCsrfToken, sessionOfToken, touch } from '../auth/session.ts';
 import type { RouteContext } from '../pages.ts';
@@ -30,12 +31,14 @@ const checkMsMax = 20_000;
 
 export class SignIn {
   readonly #context: RouteContext;
+  readonly #setting: SettingReader;
   readonly #key: string;
   /** By the HMAC of what the client sent. */
   readonly #remembered = new LruCache<string, { readonly who: Authenticated; readonly untilMs: number }>(rememberedMax);
 
-  constructor(context: RouteContext) {
+  constructor(context: RouteContext, setting: SettingReader) {
     this.#context = context;
+    this.#setting = setting;
     this.#key = randomText(context.random, 52);
   }
 
@@ -86,13 +89,13 @@ export class SignIn {
 
   async #cookieLogin(c: Context<JmapEnv>, baseUrl: string): Promise<Login> {
     const { node } = this.#context;
-    const current = await usableSession(this.#context, readCookie(c, 'account'));
+    const current = await usableSession(this.#context, this.#setting, readCookie(c, 'account'));
     if (current === null) throw notAuthenticated();
     if (needsNewPassword(current)) throw mustChangePassword();
     if (c.req.method !== 'GET' && c.req.method !== 'HEAD') requireCsrfToken(c, current);
     // A stream that reconnects by itself is no activity of the user, and neither is an image.
     if (c.req.method === 'POST' && c.req.header('x-background') === undefined) await touch(node, current);
-    return sessionLogin(this.#context, current, c.env.client, baseUrl);
+    return sessionLogin(this.#context, this.#setting, current, c.env.client, baseUrl);
   }
 }
 
@@ -121,12 +124,19 @@ function credentialLogin(context: RouteContext, who: Authenticated, client: Requ
   return { caller: callerOf(who), baseUrl, refresh };
 }
 
-async function usableSession({ node }: RouteContext, token: string): Promise<Current | null> {
+async function usableSession({ node }: RouteContext, setting: SettingReader, token: string): Promise<Current | null> {
+  if (setting('selfService.enabled') === 'false') return null;
   const current = await sessionOfToken(node, 'account', token);
   return current?.session.stage === 'complete' ? current : null;
 }
 
-function sessionLogin(context: RouteContext, first: Current, client: RequestClient, baseUrl: string): Login {
+function sessionLogin(
+  context: RouteContext,
+  setting: SettingReader,
+  first: Current,
+  client: RequestClient,
+  baseUrl: string,
+): Login {
   const { token } = first;
   const callerOf = ({ user, session }: Current): Caller => ({
     principal: { kind: 'account', id: user.subject.id },
@@ -137,7 +147,7 @@ function sessionLogin(context: RouteContext, first: Current, client: RequestClie
     isEncrypted: client.isEncrypted,
   });
   const refresh = async (isActive = false): Promise<Caller | null> => {
-    const current = await usableSession(context, token);
+    const current = await usableSession(context, setting, token);
     if (current !== null && isActive) await touch(context.node, current);
     return current && callerOf(current);
   };

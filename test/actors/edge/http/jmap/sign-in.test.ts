@@ -117,6 +117,16 @@ void describe('sign-in to JMAP', () => {
     assert.deepEqual([signedOut.status, signedOut.headers.get('www-authenticate')], [401, 'Bearer realm="Ringpost"']);
   });
 
+  void test('with self-service off, an earlier session is refused, and can sign out', async (t) => {
+    const { address, auth } = await world.addLogin('closed@example.org');
+    const { browser, cookie } = await browserOf(address);
+    t.after(() => world.set({ 'selfService.enabled': 'true' }));
+    await world.set({ 'selfService.enabled': 'false' });
+    assert.equal(await world.statusWith({ ...cookie, 'x-csrf-token': browser.csrfToken }), 401);
+    assert.equal(await world.statusWith(auth), 200);
+    await browser.ok('sign-out');
+  });
+
   void test('CORS is granted to the configured origins, and other pages are refused even with a password', async () => {
     const { auth } = await world.addLogin('cors@example.org');
     const origin = 'https://webmail.example.org';
