@@ -55,6 +55,10 @@ async function storedBlocks({ core, account, principal }: OwnContext, store: Scr
   return { addresses, active, isApplied: script?.includes.has(blockScriptName) === true };
 }
 
+/** @throws {OperationError} `blocksEdited` */
+export const areBlocksApplied = async (context: OwnContext, store: ScriptStore): Promise<boolean> =>
+  (await storedBlocks(context, store)).isApplied;
+
 const ownScriptOf = ({ active }: StoredBlocks): string | null =>
   active === null || active.name === blockScriptName || rulesOfScript(active.source) !== null ? null : active.name;
 

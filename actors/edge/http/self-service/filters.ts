@@ -16,6 +16,7 @@ import { limits } from '../../../mail/sieve/limits.ts';
 import { parseFolderName } from '../../../user-data/mailbox/folder-names.ts';
 import { mailboxes, type ScriptEntry } from '../../../user-data/mailbox/protocol.ts';
 import { AddressLookup } from '../../../delivery/routing/lookup.ts';
+import { areBlocksApplied } from './blocks.ts';
 import { type OwnContext, ownEndpoint } from './endpoint.ts';
 import { filterRules } from './filter-rules.ts';
 import { blockedOfScript, blockScriptName, rulesOfScript, scriptOfRules } from './filter-script.ts';
@@ -127,7 +128,8 @@ export const filterSave = ownEndpoint({
     if (forwardsOf(rules).some((address) => !before.isActive || !forwardsOf(before.rules).includes(address))) {
       await context.requireRecentSignIn();
     }
-    const source = scriptOfRules(rules, before.hasBlocks);
+    // Blocks that were turned off may be an intruder's, and stay off.
+    const source = scriptOfRules(rules, before.hasBlocks && (await areBlocksApplied(context, storeOf(context))));
     if (Buffer.byteLength(source) > limits.scriptBytes) {
       throw refused('tooManyFilters', {
         problem: `The filters need more than the ${limits.scriptBytes / 1024} KiB that a script can have.`,

@@ -266,6 +266,16 @@ void test("after account secure, a new block brings back neither an intruder's b
   await soon(() => placesOf(address), ['INBOX', 'INBOX']);
 });
 
+void test("after account secure, saving filters does not bring back an intruder's blocks", async () => {
+  const { address, call, save, block } = await signedIn();
+  await block('bank@far.example');
+  await world.admin.json(['account', 'secure', address, '--yes']);
+  assert.equal((await save([rule({ kind: 'flag' })])).isActive, true);
+  assert.equal((await call('block-list', {})).isApplied, false);
+  await world.send([address], { from: 'bank@far.example' });
+  await soon(() => placesOf(address), ['INBOX']);
+});
+
 void test('the changes of an account are limited for an hour', () => {
   let nowMs = 0;
   const limit = new ChangeLimit({ monotonicMs: () => nowMs });
