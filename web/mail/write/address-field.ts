@@ -87,15 +87,57 @@ function useSuggestions(text: string, chips: readonly Address[]) {
   const [found, setFound] = useState({ text: '', addresses: [] as readonly Address[], active: -1 });
   useLayoutEffect(() => {
     let isCurrent = true;
+    const show = (all: readonly Address[]): void => {
+      const addresses = all.filter((each) => !chips.some((chip) => addressKey(chip) === addressKey(each)));
+      const first = isComplete(text) ? -1 : 0;
+      // The second answer only adds entries, so the chosen one stays.
+      if (isCurrent) setFound((last) => ({ text, addresses, active: last.text === text ? last.active : first }));
+    };
     if (text.trim() === '') setFound({ text, addresses: [], active: -1 });
-    else
-      void suggestAddresses(text.trim()).then((all) => {
-        const addresses = all.filter((each) => !chips.some((chip) => addressKey(chip) === addressKey(each)));
-        if (isCurrent) setFound({ text, addresses, active: isComplete(text) ? -1 : 0 });
-      });
+    else void suggestAddresses(text.trim(), show).then(show);
     return () => void (isCurrent = false);
   }, [text]);
   return [found, setFound] as const;
+}
+
+interface SuggestionsProps {
+  readonly id: string;
+  readonly addresses: readonly Address[];
+  readonly active: number;
+  readonly onChoose: (address: Address) => void;
+}
+
+function Suggestions({ id, addresses, active, onChoose }: SuggestionsProps): VNode<any> {
+  useEffect(() => {
+    document.getElementById(`${id}-${active}`)?.scrollIntoView({ block: 'nearest' });
+  }, [active]);
+  const option = (address: Address, at: number): VNode<any> =>
+    h(
+      'div',
+      {
+        id: `${id}-${at}`,
+        role: 'option',
+        'aria-selected': at === active,
+        onClick: () => onChoose(address),
+      },
+      h(Avatar, { address }),
+      address.name && h('bdi', null, address.name),
+      ' ',
+      h('bdi', { class: address.name ? 'muted' : undefined }, address.email),
+    );
+  const keepFocus = (event: Event): void => event.preventDefault();
+  return h(
+    'div',
+    {
+      id: `${id}-list`,
+      class: 'composer-suggestions',
+      role: 'listbox',
+      hidden: addresses.length === 0,
+      'aria-label': words.write.suggestions,
+      onMouseDown: keepFocus,
+    },
+    addresses.map(option),
+  );
 }
 
 export function Recipients({ keeper, field, children }: FieldProps): VNode<any> {
@@ -106,7 +148,6 @@ export function Recipients({ keeper, field, children }: FieldProps): VNode<any> 
   const [found, setFound] = useSuggestions(hasFocus ? typed[field] : '', chips);
   const { addresses, active } = found;
   const isOpen = addresses.length > 0;
-  useEffect(() => document.getElementById(`${id}-${active}`)?.scrollIntoView({ block: 'nearest' }), [active]);
   useLayoutEffect(() => void (hasFocus && input.current!.scrollIntoView({ block: 'nearest' })), [chips.length]);
 
   const onInput = (event: InputEvent): void => {
@@ -145,21 +186,6 @@ export function Recipients({ keeper, field, children }: FieldProps): VNode<any> 
     // The user may have gone to another window for the rest of the address.
     if (document.hasFocus() && input.current?.isConnected) commit(keeper, field);
   };
-  const option = (address: Address, at: number): VNode<any> =>
-    h(
-      'div',
-      {
-        id: `${id}-${at}`,
-        role: 'option',
-        'aria-selected': at === active,
-        onClick: () => commit(keeper, field, address),
-      },
-      h(Avatar, { address }),
-      address.name && h('bdi', null, address.name),
-      ' ',
-      h('bdi', { class: address.name ? 'muted' : undefined }, address.email),
-    );
-  const keepFocus = (event: Event): void => event.preventDefault();
   const valid = chips.filter(({ email }) => isValidAddress(email));
   const invalidCount = chips.length - valid.length;
   return h(
@@ -214,17 +240,6 @@ export function Recipients({ keeper, field, children }: FieldProps): VNode<any> 
       { id: `${id}-count`, class: 'visually-hidden', 'aria-live': 'polite' },
       chips.length > 0 && words.write.recipientCount(chips.length),
     ),
-    h(
-      'div',
-      {
-        id: `${id}-list`,
-        class: 'composer-suggestions',
-        role: 'listbox',
-        hidden: !isOpen,
-        'aria-label': words.write.suggestions,
-        onMouseDown: keepFocus,
-      },
-      addresses.map(option),
-    ),
+    h(Suggestions, { id, addresses, active, onChoose: (address) => commit(keeper, field, address) }),
   );
 }

@@ -100,9 +100,9 @@ function readCell(cell: readonly string[], column: number): Item[] {
       // A spreadsheet quotes a cell that holds several addresses.
       for (const each of parseAddresses(unquoted(token).replaceAll('"', ' ')))
         items.push({ name: each.name ?? '', email: each.email, column });
-    } else if (words.length === 1 && /^\p{Ll}/u.test(words[0] as string)) {
+    } else if (token.startsWith('<') || (words.length === 1 && /^\p{Ll}/u.test(words[0] as string))) {
       // "ann lee@example.org" is a mistyped address, and must not reach lee@example.org.
-      items.push({ name: '', email: `${takeWords()} ${token}`, column });
+      items.push({ name: '', email: `${takeWords()} ${token}`.trim(), column });
     } else items.push({ name: takeWords(), email, column });
   }
   const last = items.at(-1);

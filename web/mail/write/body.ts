@@ -13,7 +13,7 @@ import { addressKey, withoutRepeats } from './addresses.ts';
 import { htmlOfText, signatureHtml, textOfNodes } from './convert.ts';
 import { Editor } from './editor.ts';
 import { attachAgain, isShownIn } from './files.ts';
-import type { Quote } from './quote.ts';
+import { forwardsMessage, type Quote } from './quote.ts';
 import type { Sender } from './reply.ts';
 import { signatureText } from './start.ts';
 
@@ -41,7 +41,7 @@ export function changeSender(keeper: DraftKeeper, editor: Editor | null, { ident
 }
 
 export async function switchFormat(keeper: DraftKeeper): Promise<void> {
-  const { html, text, quote, original, attachments } = keeper.draft;
+  const { html, text, quote, attachments } = keeper.draft;
   const [richSignature, signature] = [signatureHtml(identityOf(keeper)), signatureText(identityOf(keeper))];
   if (html === null) {
     const isSigned = signature !== '' && text.endsWith(`\n${signature}`);
@@ -52,9 +52,11 @@ export async function switchFormat(keeper: DraftKeeper): Promise<void> {
   const { toPlainTitle: title, toPlainText, toPlain: submitLabel } = words.write;
   const formats = (of: string): number => of.match(/<(?:b|i|u|s|img|table|h\d)[ >]/g)?.length ?? 0;
   if (formats(html) > formats(richSignature) && !(await confirmed({ title, text: toPlainText, submitLabel }))) return;
-  keeper.update({ html: null, text: replaced(text, textOfNodes(sanitiseForEditor(richSignature)), signature) });
-  const withPictures = html + (original?.keyword === '$forwarded' ? (quote?.html ?? '') : '');
+  const withPictures = html + (forwardsMessage(keeper.draft) ? (quote?.html ?? '') : '');
+  // First, so that the message cannot be sent without them.
   for (const file of attachments) if (isShownIn(withPictures, file)) await attachAgain(keeper, file);
+  const plain = replaced(keeper.draft.text, textOfNodes(sanitiseForEditor(richSignature)), signature);
+  keeper.update({ html: null, text: plain });
 }
 
 interface BodyProps {
@@ -102,7 +104,7 @@ function PlainText({ keeper }: BodyProps): VNode<any> {
 function Quoted({ keeper, editor, focusText }: BodyProps & { readonly focusText: () => void }): VNode<any> | null {
   const [isOpen, setOpen] = useState(false);
   const [removed, setRemoved] = useState<Quote | null>(null);
-  const { quote, html, attachments, original } = keeper.draft;
+  const { quote, html, attachments } = keeper.draft;
   const link = (label: string, run: () => void): VNode<any> =>
     h('button', { type: 'button', class: 'composer-link', onClick: () => (run(), focusText()) }, label);
   if (quote === null) {
@@ -114,7 +116,7 @@ function Quoted({ keeper, editor, focusText }: BodyProps & { readonly focusText:
     editor.current.appendQuote(quote.html);
     keeper.update({ quote: null });
   };
-  const label = original?.keyword === '$forwarded' ? words.write.forwarded : words.write.quoted;
+  const label = forwardsMessage(keeper.draft) ? words.write.forwarded : words.write.quoted;
   const accountId = attachments.find((file) => isShownIn(quote.html, file))?.accountId ?? store.ownId;
   const message = { accountId, attachments, htmlBody: [], subject: null } as unknown as Message;
   return h(

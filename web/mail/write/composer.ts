@@ -151,7 +151,7 @@ function useSending(
 
 export function Composer(props: ComposerProps): VNode<any> {
   const { keeper, size, wait, onDone } = props;
-  const [, render] = useReducer((count: number, _: void) => count + 1, 0);
+  const [, render] = useReducer<number, void>((count) => count + 1, 0);
   const root = useRef<HTMLElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const editor = useRef<Editor | null>(null);
@@ -175,7 +175,7 @@ export function Composer(props: ComposerProps): VNode<any> {
     const key = `${(event.ctrlKey || event.metaKey) && !event.altKey ? 'Ctrl+' : ''}${event.key}`;
     if (key === 'Ctrl+Enter' && size !== 'minimised') void attempt(() => send());
     else if (key === 'Ctrl+s') void keeper.save();
-    else if (key === 'Ctrl+k' && editor.current?.getRoot() === event.target) void editLink(editor.current!);
+    else if (key === 'Ctrl+k' && editor.current?.getRoot() === event.target) void editLink(editor.current);
     else if (key === 'Enter' && (event.target as HTMLInputElement).name === 'subject') focusText();
     else if (key === 'Escape') {
       keeper.close();
@@ -194,7 +194,7 @@ export function Composer(props: ComposerProps): VNode<any> {
     'div',
     {
       ref: root,
-      class: `composer ${size}`,
+      class: `composer ${size}${keeper.draft.inReplyTo.length > 0 ? ' is-reply' : ''}`,
       role: 'dialog',
       'aria-label': label,
       'data-no-keys': '',

@@ -56,7 +56,7 @@ function linesIn(parent: Node, isInPre: boolean): string[] {
     for (const [at, each] of linesIn(element, isPre).entries()) lines.push(marked(each, at));
   };
   const addChildren = (node: Node, isPre: boolean): void => {
-    let number = Number((node as Partial<HTMLOListElement>).start ?? 1);
+    let number = (node as Partial<HTMLOListElement>).start ?? 1;
     for (const child of node.childNodes) {
       if (child.nodeType === Node.TEXT_NODE) addText(child.nodeValue!.replaceAll('\u200b', ''), isPre);
       if (child.nodeType !== Node.ELEMENT_NODE) continue;

@@ -41,7 +41,7 @@ function giveBackFocus({ wait }: Panel): void {
 }
 
 export async function openPanel(start: Start, wait: Wait): Promise<void> {
-  void warmContacts();
+  warmContacts();
   const [message] = await Promise.all(['message' in start ? start.message : null, sanitiserReady()]);
   const origin = message && `${start.kind} ${message.accountId} ${message.blobId}`;
   const keeper = panels.find((each) => origin !== null && each.origin === origin)?.keeper ?? (await keeperFor(start));
@@ -81,7 +81,7 @@ function useBack(isCovering: boolean): void {
 }
 
 export function Dock(): VNode<any> {
-  const [, update] = useReducer((count: number, _: void) => count + 1, 0);
+  const [, update] = useReducer<number, void>((count) => count + 1, 0);
   render = update;
   useLayoutEffect(() => {
     const onChange = (): void => update();

@@ -28,11 +28,11 @@ export interface Wait {
 let dock: ComponentType | null = null;
 let showDock = (): void => {};
 
-async function load(): Promise<typeof import('./dock.ts')> {
+async function load(): Promise<(start: Start, wait: Wait) => Promise<void>> {
   const module = await import('./dock.ts');
   dock = module.Dock;
   showDock();
-  return module;
+  return module.openPanel;
 }
 
 /** An unseen field takes the keys, so that they are neither lost nor taken as shortcuts. It also opens a phone's keyboard. */
@@ -58,7 +58,8 @@ function catchKeys(typed: string): Wait {
 async function open(start: Start, typed: string): Promise<void> {
   const wait = start.kind === 'resume' ? { opener: document.activeElement, end: () => '' } : catchKeys(typed);
   try {
-    await (await load()).openPanel(start, wait);
+    const openPanel = await load();
+    await openPanel(start, wait);
   } catch (error) {
     const kept = wait.end();
     const action = { label: words.write.tryAgain, run: () => open(start, kept) };

@@ -9,10 +9,15 @@ import { type Draft, randomId } from '../drafts/draft.ts';
 import { addressText } from '../format.ts';
 import { sanitiseForQuote } from '../html/sanitise.ts';
 import { textOfPart } from '../html/text.ts';
+import { isPicture } from '../read/files.ts';
 import { words } from '../words.ts';
 import { escapeHtml, htmlOfText, quotedLine, quoteStyle, textOfNodes } from './convert.ts';
 
 export type Quote = NonNullable<Draft['quote']>;
+
+/** The draft for an attached message names no original. */
+export const forwardsMessage = ({ original, quote }: Draft): boolean =>
+  original?.keyword === '$forwarded' || quote?.text.startsWith(words.write.forwardLine) === true;
 
 const keptProperty =
   /^(?:color|background-.+|font-.+|text-(?:align|decoration-.+|transform|wrap-mode)|line-height|letter-spacing|direction|vertical-align|white-space.*|word-break|overflow-.+|list-style-.+|(?:m(?:in|ax)-)?(?:width|height)|(?:margin|padding)-.+|border-(?!image).+|box-sizing|display|float|clear|table-layout|opacity|visibility)$/;
@@ -117,7 +122,7 @@ export function quoteOf(message: Message, isForward: boolean): { quote: Quote; s
   const shown = new Map<BodyPart, string>();
   const parts = [...message.attachments, ...message.htmlBody];
   const pieces = message.htmlBody.map((part) => {
-    if (part.type.startsWith('image/')) {
+    if (isPicture(part)) {
       shown.set(part, part.cid ?? `${randomId()}@inline`);
       const source = escapeHtml(`cid:${shown.get(part)}`);
       return {
@@ -133,7 +138,7 @@ export function quoteOf(message: Message, isForward: boolean): { quote: Quote; s
     for (const element of box.querySelectorAll('[src^="cid:"], [background^="cid:"]')) {
       const cid = (element.getAttribute('src') ?? element.getAttribute('background'))!.slice(4);
       const image = parts.find((each) => each.cid === cid);
-      if (image) shown.set(image, cid);
+      if (image && isPicture(image)) shown.set(image, cid);
     }
     // The text alternative of the original could say something that the user has not seen.
     return {

@@ -8,6 +8,7 @@ import type { AddressField, Draft } from '../drafts/draft.ts';
 import { words } from '../words.ts';
 import { isValidAddress } from './addresses.ts';
 import { isShownIn } from './files.ts';
+import { forwardsMessage } from './quote.ts';
 
 export const addressFields = ['to', 'cc', 'bcc'] as const;
 const daysMax = 30;
@@ -32,8 +33,7 @@ export async function forgotten(draft: Draft, signature: string): Promise<'subje
   const word = mentionsFile.exec([draft.references.length > 0 ? '' : draft.subject, ...own].join('\n'))?.[0];
   // "See the attached" in a forward can mean the original itself.
   const hasFile =
-    draft.original?.keyword === '$forwarded' ||
-    draft.attachments.some((file) => file.cid === null || isShownIn(draft.html, file));
+    forwardsMessage(draft) || draft.attachments.some((file) => file.cid === null || isShownIn(draft.html, file));
   return word === undefined || hasFile || (await confirmed({ title: noFileTitle, text: noFile(word), submitLabel }))
     ? null
     : 'body';

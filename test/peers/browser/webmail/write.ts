@@ -11,12 +11,13 @@ import { checkView, type User, type World } from './world.ts';
 
 const chart = barChart([0.3, 0.8, 0.5]);
 
-const original = (to: string): string => `From: Bob Ray <bob@example.net>
+/** @param mark gives the message a conversation of its own */
+const original = (to: string, mark = ''): string => `From: Bob Ray <bob@example.net>
 Reply-To: Bob Ray <bob.ray@example.net>
 To: ${to}, Cy Dunn <cy@example.net>
-Subject: AW: Figures
-Message-ID: <second@example.net>
-References: <first@example.net>
+Subject: AW: ${mark}Figures
+Message-ID: <${mark}second@example.net>
+References: <${mark}first@example.net>
 Date: Tue, 1 Dec 2026 09:00:00 +0000
 MIME-Version: 1.0
 ${multipart('mixed', [
@@ -98,7 +99,11 @@ async function newMessage({ page, tab, world, panel, button, to, body, received,
   await page.route('**/mail-rest.js*', (route) => loading.promise.then(() => route.fallback()));
   await page.goto(`${world.origin}/mail`, { waitUntil: 'commit' });
   await page.getByRole('heading', { level: 1 }).waitFor();
-  await page.keyboard.type('ceve@example.net\tPlan /?\tHello');
+  for (const text of ['ceve@example.net', 'Plan /?']) {
+    await page.keyboard.type(text);
+    await page.keyboard.press('Tab');
+  }
+  await page.keyboard.type('Hello');
   loading.resolve();
   await body.waitFor();
   await page.keyboard.type(' ');
@@ -157,6 +162,7 @@ async function newMessage({ page, tab, world, panel, button, to, body, received,
 async function open({ page, add }: Scene, raw: string, title: string): Promise<void> {
   await add([{ raw }]);
   await page.getByText(title).first().click();
+  await page.getByRole('heading', { level: 2, name: title }).waitFor();
   await page.getByRole('button', { name: 'Reply', exact: true }).first().waitFor();
 }
 
@@ -188,6 +194,7 @@ async function replies(scene: Scene): Promise<void> {
   match(all.html!, /<blockquote.*<p style="color: rgb\(176, 0, 32\); font-size: 20px;">Up by/s);
   doesNotMatch(all.html!, /<style|<script|agree to pay|position|-90px|transform|class="big"/);
 
+  await open(scene, original(address, 'New'), 'NewFigures');
   await page.keyboard.type('rSee below');
   await button('Edit quoted text').click();
   await body.locator('blockquote img[src^="blob:"]').waitFor();
@@ -196,6 +203,7 @@ async function replies(scene: Scene): Promise<void> {
   doesNotMatch(edited.html!, /255, 255, 255|<style|position/);
   deepEqual([edited.cc, filesOf(edited)], [undefined, ['chart.png inline']]);
 
+  await open(scene, original(address, 'Last'), 'LastFigures');
   await page.keyboard.type('rNo quote');
   await button('Remove').click();
   const bare = await received(() => button('Send').click());
@@ -285,7 +293,7 @@ async function questions({ page, tab, world, panel, button, to, subject, body, r
 
 async function reopened(scene: Scene): Promise<void> {
   const { page, panel, button, to, body, received } = scene;
-  const inner = `Content-Type: message/rfc822; name=inner.eml\n\n${original('list@example.net').replace(/Figures|first@|second@/g, 'Old$&')}`;
+  const inner = `Content-Type: message/rfc822; name=inner.eml\n\n${original('list@example.net', 'Old')}`;
   await page.goto(`${scene.world.origin}/mail/inbox`);
   await open(
     scene,
@@ -309,7 +317,6 @@ async function reopened(scene: Scene): Promise<void> {
     .first()
     .click();
   await page.getByRole('row', { name: /OldFigures/ }).click();
-  await page.getByRole('button', { name: 'Edit draft' }).first().click();
   await body.locator('img[src^="blob:"]').waitFor();
   await button('Enlarge').click();
   await panel.getByRole('button', { name: /Quoted text|Forwarded message/, expanded: false }).click();
