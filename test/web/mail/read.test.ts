@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import type { BodyPart } from '../../../web/mail/data/types.ts';
 import { linesOf, spansOf } from '../../../web/mail/html/text.ts';
 import { deceptionOf, isRasterData, linkUrl, remoteUrl } from '../../../web/mail/html/urls.ts';
-import { isExecutable, safeName } from '../../../web/mail/read/files.ts';
+import { isExecutable, isPicture, safeName, shownParts } from '../../../web/mail/read/files.ts';
 
 const seeded = { seed: 1, numRuns: 500 };
 const textOf = (...pieces: string[]) => fc.string({ unit: fc.constantFrom(...pieces), maxLength: 12 });
@@ -96,4 +96,19 @@ void test('the name of a file cannot hide that it is a program', () => {
   for (const name of ['a.EXE', 'a.exe. .', 'a\u202efdp.scr', `${'a'.repeat(500)}.js`, 'a.html']) ok(runs(name), name);
   ok(!runs('a.exe.pdf'));
   equal(safeName(`../a\u202e.pdf${' '.repeat(99)}.exe`), '.._a.pdf .exe');
+});
+
+void test('only a picture is carried unlisted in a quote', () => {
+  const passes = (type: string, name: string | null): boolean => isPicture({ type, name } as BodyPart);
+  ok(passes('image/png', 'chart.png') && passes('image/jpeg', null) && passes('application/octet-stream', 'logo.gif'));
+  for (const type of ['image/png', 'application/octet-stream'])
+    for (const name of ['bill.exe', 'bill.doc', 'bill.zip.', 'bill.appref-ms']) ok(!passes(type, name), name);
+  ok(!passes('application/pdf', 'chart.png') && !passes('image/svg+xml', null));
+});
+
+void test('each text of a body is searched once, however many images come before it', () => {
+  const [image, text, blank] = ['image/png', 'text/plain', 'text/html'].map((type) => ({ type }) as BodyPart);
+  let reads = 0;
+  const shown = shownParts([image!, image!, text!, image!, blank!], (part) => (reads++, part === text ? 'a' : ' '));
+  deepEqual([shown, reads], [[image, image, text], 2]);
 });

@@ -15,7 +15,8 @@ const slowSelector = /:has\(|:nth-[\w-]+\([^)]{0,40} of |~.*~/;
 const selectorPartsMax = 4_000;
 
 function channelsOf(colour: string): number[] | null {
-  return colour.startsWith('rgb') ? colour.match(/[\d.]+/g)!.map(Number) : null;
+  // A relative colour, such as rgb(from red r g b), has no numbers.
+  return colour.startsWith('rgb') ? (colour.match(/[\d.]+/g)?.map(Number) ?? null) : null;
 }
 
 /** Black and greys, which mail clients write without the author's choice. */

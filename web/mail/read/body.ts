@@ -17,7 +17,7 @@ import { MailIcon } from '../icons.ts';
 import { words } from '../words.ts';
 import { Attachments, Picture, saveMessage } from './attachments.ts';
 import { allowsRemote, remoteAllowed, trustableSender, wholeValues } from './content.ts';
-import { fileNameOf, filesOf, isTextPart } from './files.ts';
+import { fileNameOf, filesOf, isTextPart, shownParts } from './files.ts';
 
 const partsMax = { first: 12, whole: 100 } as const;
 
@@ -73,11 +73,7 @@ export function MessageBody({ message, email, attached }: BodyProps): VNode<any>
 
   const isWhole = whole !== null;
   const valueOf = (part: BodyPart) => (whole ?? message.bodyValues)[part.partId ?? ''];
-  const isShown = (part: BodyPart): boolean =>
-    isTextPart(part) ? /\S/.test(valueOf(part)?.value ?? '') : isRasterType(part.type) && isBetweenTexts(part);
-  const isBetweenTexts = (part: BodyPart): boolean =>
-    message.htmlBody.slice(message.htmlBody.indexOf(part)).some((each) => isTextPart(each) && isShown(each));
-  const all = message.htmlBody.filter(isShown);
+  const all = shownParts(message.htmlBody, (part) => valueOf(part)?.value ?? '');
   const parts = all.slice(0, isWhole ? partsMax.whole : partsMax.first);
   const findings = [...found.values()];
   const isRemote = allowsRemote(message, email);

@@ -1,5 +1,6 @@
 /** The names and kinds of attached files. */
 import type { BodyPart, Message } from '../data/types.ts';
+import { isRasterType } from '../html/urls.ts';
 import { words } from '../words.ts';
 
 const nameCharactersMax = 150;
@@ -39,7 +40,20 @@ export const kindOf = (part: BodyPart): string =>
 export const isExecutable = (part: BodyPart): boolean =>
   executableEnding.test(fileNameOf(part)) || executableType.test(part.type);
 
+/** A reply carries a picture of its quote without listing it, so no other file may pass for one. */
+export const isPicture = (part: BodyPart): boolean =>
+  /^(?:image\/|application\/octet-stream$)/.test(part.type) &&
+  /^(?:PNG|P?JPE?G|JFIF|GIF|WEBP|AVIF|BMP|TIFF?|HEI[CF]|)$/.test(kindOf(part)) &&
+  !isExecutable(part);
+
 export const isTextPart = ({ type }: BodyPart): boolean => type === 'text/plain' || type === 'text/html';
+
+/** The texts of a body that are not blank, and the images before the last of them. */
+export function shownParts(parts: readonly BodyPart[], textOf: (part: BodyPart) => string): BodyPart[] {
+  const hasText = parts.map((part) => isTextPart(part) && /\S/.test(textOf(part)));
+  const last = hasText.lastIndexOf(true);
+  return parts.filter((part, at) => hasText[at] || (at < last && isRasterType(part.type)));
+}
 
 /** The parts that are not text of the body, each once. */
 export function filesOf({ attachments, htmlBody }: Message): BodyPart[] {

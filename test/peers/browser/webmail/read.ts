@@ -185,7 +185,7 @@ async function files(user: User): Promise<void> {
     multipart('mixed', [textPart('plain', 'Between'), wrap(mail('Core', textPart('plain', 'Deepest')))]),
   );
   const related = multipart('related', [
-    textPart('html', '<p>First</p><img src="cid:a%40x"><img src="cid:b@x">'),
+    textPart('html', '<p style="color:rgb(from red r g b)">First</p><img src="cid:a%40x"><img src="cid:b@x">'),
     filePart('image/png', 'inline.png', barChart([1]), 'a@x'),
     filePart('image/svg+xml', 'drawing.svg', '<svg xmlns="http://www.w3.org/2000/svg"/>', 'b@x'),
   ]);
