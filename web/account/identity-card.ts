@@ -9,7 +9,7 @@ import { Notice } from '../common/states.ts';
 import { toast } from '../common/toast.ts';
 import { errorOf, jmap } from '../mail/data/jmap.ts';
 import { store } from '../mail/data/store.ts';
-import type { Identity } from '../mail/data/types.ts';
+import type { Identity } from '../mail/data/objects.ts';
 import { MailIcon } from '../mail/icons.ts';
 import { account } from '../mail/words/account.ts';
 import { htmlOfRuns, linkOf, type Run, runsOfHtml, textOfRuns } from './signature-text.ts';

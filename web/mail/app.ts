@@ -10,7 +10,7 @@ import { attempt, IconButton } from './controls.ts';
 import { undoLast } from './data/actions.ts';
 import { store, useStore } from './data/store.ts';
 import { emailsOfThread } from './data/threads.ts';
-import type { Role } from './data/types.ts';
+import type { Role } from './data/objects.ts';
 import { OutboxNotice } from './drafts/start.ts';
 import { openDrawer } from './folders/drawer.ts';
 import { pickFolder } from './folders/pick.ts';

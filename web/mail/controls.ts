@@ -2,7 +2,7 @@
 import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { toastError } from '../common/toast.ts';
-import type { Address } from './data/types.ts';
+import type { Address } from './data/objects.ts';
 import { nameOf } from './format.ts';
 import { MailIcon, type MailIconName } from './icons.ts';
 import { type KeyName, keyOf } from './keys.ts';

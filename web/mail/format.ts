@@ -1,5 +1,5 @@
 /** Dates, numbers and names for people. Formats follow the browser's locale and time zone. */
-import type { Address, Folder } from './data/types.ts';
+import type { Address, Folder } from './data/objects.ts';
 import { words } from './words.ts';
 
 /** Creating a format takes milliseconds, so each is created at its first use. */

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { BodyPart } from '../../../web/mail/data/types.ts';
+import type { BodyPart } from '../../../web/mail/data/objects.ts';
 import { linesOf, spansOf } from '../../../web/mail/html/text.ts';
 import { deceptionOf, isRasterData, linkUrl, remoteUrl } from '../../../web/mail/html/urls.ts';
 import { isExecutable, isPicture, safeName, shownParts } from '../../../web/mail/read/files.ts';

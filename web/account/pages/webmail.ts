@@ -10,7 +10,7 @@ import { useLoad } from '../../common/use-load.ts';
 import { allowRemote, setPreferences, startPreferences, usePreferences } from '../../mail/account/preferences.ts';
 import { jmap } from '../../mail/data/jmap.ts';
 import { store } from '../../mail/data/store.ts';
-import type { Identity } from '../../mail/data/types.ts';
+import type { Identity } from '../../mail/data/objects.ts';
 import { notificationState, toggleNotifications } from '../../mail/install/notifications.ts';
 import { canRegisterMailto, registerMailto } from '../../mail/install/start.ts';
 import { account } from '../../mail/words/account.ts';

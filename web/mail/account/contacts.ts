@@ -1,7 +1,7 @@
 /** Address completion, from the recipients of the mail in Sent and from the people of the user's domain. */
 import { jmap, ref } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Address } from '../data/types.ts';
+import type { Address } from '../data/objects.ts';
 import { matching, ranked, type SentMessage } from './ranking.ts';
 
 const suggestionsMax = 8;

@@ -5,7 +5,7 @@ import { own } from '../../account/api.ts';
 import { confirmed } from '../../common/dialog.ts';
 import { toast, toastError } from '../../common/toast.ts';
 import { withRetries } from '../data/jmap.ts';
-import type { Message } from '../data/types.ts';
+import type { Message } from '../data/objects.ts';
 import { words } from '../words.ts';
 
 const text = words.account.blocks;

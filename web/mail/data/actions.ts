@@ -21,7 +21,7 @@ import { errorOf, idsMax, jmap, ref } from './jmap.ts';
 import { listFor, type MailList, type Row } from './list.ts';
 import { store } from './store.ts';
 import { mutableProperties, readEmails } from './threads.ts';
-import type { Email, Folder, Role } from './types.ts';
+import type { Email, Folder, Role } from './objects.ts';
 
 export type { Action };
 

@@ -1,6 +1,6 @@
 /** Decides what an action changes in each email. It knows nothing of the page or the server. */
 import type { Patch } from './store.ts';
-import type { Email, Folder, Role } from './types.ts';
+import type { Email, Folder, Role } from './objects.ts';
 
 export type Action =
   | { readonly kind: 'archive' | 'delete' | 'junk' | 'notJunk' }

@@ -4,7 +4,7 @@ import { asError } from '../../common/use-load.ts';
 import { type Call, jmap, ref } from './jmap.ts';
 import { store, useStore, type Watcher } from './store.ts';
 import { emailsOfThread, listProperties, mutableProperties, readEmails, readThreads } from './threads.ts';
-import type { Email } from './types.ts';
+import type { Email } from './objects.ts';
 
 export interface ListSpec {
   readonly accountId: string;

@@ -3,7 +3,7 @@ import { ApiError } from '../../common/api.ts';
 import { words } from '../words.ts';
 import { jmap } from './jmap.ts';
 import { messageGone } from './threads.ts';
-import type { Email, Message } from './types.ts';
+import type { Email, Message } from './objects.ts';
 
 const messageProperties = [
   ...['blobId', 'from', 'sender', 'replyTo', 'to', 'cc', 'bcc', 'subject', 'sentAt'],

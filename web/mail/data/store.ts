@@ -10,7 +10,7 @@ import { request } from '../../common/api.ts';
 import { takePreloaded } from '../../common/preloaded.ts';
 import { words } from '../words.ts';
 import { backOff, errorOf, isTransient, jmap, withRetries } from './jmap.ts';
-import type { Email, Folder, Identity, Role } from './types.ts';
+import type { Email, Folder, Identity, Role } from './objects.ts';
 
 export interface Account {
   readonly id: string;

@@ -5,7 +5,7 @@ import { asError } from '../../common/use-load.ts';
 import { words } from '../words.ts';
 import { type Call, errorOf, idsMax, type Invocation, jmap, jmapResponses, ref, withRetries } from './jmap.ts';
 import { store, useStore } from './store.ts';
-import type { Email } from './types.ts';
+import type { Email } from './objects.ts';
 
 export const mutableProperties: readonly string[] = ['threadId', 'mailboxIds', 'keywords'];
 export const listProperties: readonly string[] = [

@@ -5,7 +5,7 @@ import { toast, toastError } from '../../common/toast.ts';
 import { preferences } from '../account/preferences.ts';
 import { blobUrl, jmapResponses, upload } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Email } from '../data/types.ts';
+import type { Email } from '../data/objects.ts';
 import { fullDate } from '../format.ts';
 import { send as words } from '../words/send.ts';
 import { compose } from '../write/open.ts';

@@ -4,7 +4,7 @@
  * A version is destroyed only after its successor is known to exist. Emails never change, so that cannot destroy the edits of
  * another device. A create names the state in which the earlier attempts were looked for, so a delayed attempt fails.
  */
-import type { Email, Identity } from '../data/types.ts';
+import type { Email, Identity } from '../data/objects.ts';
 import { send as words } from '../words/send.ts';
 import type { Attachment, Draft } from './draft.ts';
 import {

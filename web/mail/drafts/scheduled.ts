@@ -1,7 +1,7 @@
 /** The messages that the server holds for later. They stay in Drafts until the server sends them and moves them to Sent. */
 import { jmap, ref } from '../data/jmap.ts';
 import { store, useStore } from '../data/store.ts';
-import type { Email } from '../data/types.ts';
+import type { Email } from '../data/objects.ts';
 import type { Submission } from './work.ts';
 
 export interface Scheduled {

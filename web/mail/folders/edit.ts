@@ -7,7 +7,7 @@ import { toast } from '../../common/toast.ts';
 import { trashContents } from '../data/actions.ts';
 import { errorOf, jmap } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Folder } from '../data/types.ts';
+import type { Folder } from '../data/objects.ts';
 import { currentRoute, go } from '../routes.ts';
 import { words } from '../words.ts';
 import { flattened, treeOf } from './order.ts';

@@ -1,6 +1,6 @@
 /** Puts the folders of an account into the order of their tree. */
 import { store } from '../data/store.ts';
-import type { Folder } from '../data/types.ts';
+import type { Folder } from '../data/objects.ts';
 import { folderName } from '../format.ts';
 
 export interface Branch {

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Dialog, showDialog } from '../../common/dialog.ts';
 import { attempt } from '../controls.ts';
 import { store } from '../data/store.ts';
-import type { Folder } from '../data/types.ts';
+import type { Folder } from '../data/objects.ts';
 import { MailIcon } from '../icons.ts';
 import { words } from '../words.ts';
 import { flattened, treeOf } from './order.ts';

@@ -6,7 +6,7 @@ import { IconButton, Menu, type MenuItems } from '../controls.ts';
 import { act } from '../data/actions.ts';
 import { listFor } from '../data/list.ts';
 import { type Account, store } from '../data/store.ts';
-import type { Folder } from '../data/types.ts';
+import type { Folder } from '../data/objects.ts';
 import { useScheduledCount } from '../drafts/scheduled.ts';
 import { folderName, formatNumber } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';

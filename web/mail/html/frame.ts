@@ -7,7 +7,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { watchInput } from '../../common/api.ts';
 import { ErrorNotice } from '../../common/states.ts';
 import { asError } from '../../common/use-load.ts';
-import type { BodyPart, Message } from '../data/types.ts';
+import type { BodyPart, Message } from '../data/objects.ts';
 import { loadFrame, loadParser, parserWindow, takeSpare } from './frames.ts';
 import { loadInlineImages } from './images.ts';
 import { guardLinks, prepareLinks } from './links.ts';

@@ -1,7 +1,7 @@
 /** Images that are parts of a message. The page fetches them, because a frame may not load from our origin. */
 import { send } from '../../common/api.ts';
 import { blobUrl } from '../data/jmap.ts';
-import type { BodyPart, Message } from '../data/types.ts';
+import type { BodyPart, Message } from '../data/objects.ts';
 import { isRasterType } from './urls.ts';
 
 const inlineImagesMax = 100;

@@ -6,7 +6,7 @@
 import { withoutControls } from '../../common/safe-text.ts';
 import { jmap, ref } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Email } from '../data/types.ts';
+import type { Email } from '../data/objects.ts';
 import { nameOf } from '../format.ts';
 import { hrefOf } from '../routes.ts';
 import { install as words } from '../words/install.ts';

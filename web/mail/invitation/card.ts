@@ -6,7 +6,7 @@ import { Button } from '../../common/button.ts';
 import { toast, toastError } from '../../common/toast.ts';
 import { useAction, useLoad } from '../../common/use-load.ts';
 import { blobUrl, withRetries } from '../data/jmap.ts';
-import type { BodyPart, Email, Message } from '../data/types.ts';
+import type { BodyPart, Email, Message } from '../data/objects.ts';
 import { nameOf } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { answererOf, mayAnswer, type MessageProps, remember } from '../origin/facts.ts';

@@ -3,7 +3,7 @@ import { h, type VNode } from 'preact';
 import { IconButton, Menu } from '../controls.ts';
 import type { Action } from '../data/actions.ts';
 import { store } from '../data/store.ts';
-import type { Folder, Role } from '../data/types.ts';
+import type { Folder, Role } from '../data/objects.ts';
 import { pickFolder } from '../folders/pick.ts';
 import type { MailIconName } from '../icons.ts';
 import type { KeyName } from '../keys.ts';

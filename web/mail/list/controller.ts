@@ -10,7 +10,7 @@ import { jmapResponses } from '../data/jmap.ts';
 import { type MailList, type Row, useList } from '../data/list.ts';
 import { store } from '../data/store.ts';
 import { emailsOfThread } from '../data/threads.ts';
-import type { Email, Folder } from '../data/types.ts';
+import type { Email, Folder } from '../data/objects.ts';
 import { currentRoute, go, type Route, useRoute } from '../routes.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';

@@ -5,7 +5,7 @@ import { attempt, Avatar } from '../controls.ts';
 import type { Row } from '../data/list.ts';
 import { prefetchMessages } from '../data/messages.ts';
 import { store } from '../data/store.ts';
-import type { Address, Folder } from '../data/types.ts';
+import type { Address, Folder } from '../data/objects.ts';
 import { startDrag } from '../folders/drag.ts';
 import { dateAndTime, folderName, formatNumber, fullDate, shortDate } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';

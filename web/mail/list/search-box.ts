@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { suggestAddresses } from '../account/contacts.ts';
 import { IconButton } from '../controls.ts';
 import { store } from '../data/store.ts';
-import type { Address, Folder } from '../data/types.ts';
+import type { Address, Folder } from '../data/objects.ts';
 import { MailIcon } from '../icons.ts';
 import { useKeys } from '../keys.ts';
 import { currentRoute, go, useRoute } from '../routes.ts';

@@ -5,7 +5,7 @@ import type { RecipientState } from '../../../actors/edge/jmap/webmail/delivery.
 import { useLoad } from '../../common/use-load.ts';
 import { jmap } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Email, Message } from '../data/types.ts';
+import type { Email, Message } from '../data/objects.ts';
 import { fullDate } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { words } from '../words.ts';

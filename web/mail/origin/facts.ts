@@ -2,7 +2,7 @@
 import type { Origin } from '../../../actors/edge/jmap/webmail/origin.ts';
 import { jmap } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Email, Message, Role } from '../data/types.ts';
+import type { Email, Message, Role } from '../data/objects.ts';
 import { type Sender, senderAs, senderFor } from '../write/reply.ts';
 
 export interface MessageProps {

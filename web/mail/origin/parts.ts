@@ -1,7 +1,7 @@
 /** Shows what the server knows about a received message: its sender, its connection, and why it is in Junk. */
 import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import type { Check } from '../../../actors/edge/jmap/webmail/origin.ts';
-import type { Message } from '../data/types.ts';
+import type { Message } from '../data/objects.ts';
 import { formatNumber } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { words } from '../words.ts';

@@ -5,7 +5,7 @@ import { Button } from '../../common/button.ts';
 import { confirmed } from '../../common/dialog.ts';
 import { toast } from '../../common/toast.ts';
 import { jmap } from '../data/jmap.ts';
-import type { Email, Message } from '../data/types.ts';
+import type { Email, Message } from '../data/objects.ts';
 import { nameOf } from '../format.ts';
 import { words } from '../words.ts';
 import { parseMailto } from '../write/mailto.ts';

@@ -6,7 +6,7 @@ import { confirmed, Dialog, showDialog } from '../../common/dialog.ts';
 import { Loading } from '../../common/states.ts';
 import { IconButton } from '../controls.ts';
 import { blobUrl } from '../data/jmap.ts';
-import type { BodyPart, Message } from '../data/types.ts';
+import type { BodyPart, Message } from '../data/objects.ts';
 import { formatSize } from '../format.ts';
 import { imageUrl } from '../html/images.ts';
 import { isRasterType } from '../html/urls.ts';

@@ -5,7 +5,7 @@ import { Button } from '../../common/button.ts';
 import { ErrorNotice } from '../../common/states.ts';
 import { useLoad } from '../../common/use-load.ts';
 import { allowRemote, usePreferences } from '../account/preferences.ts';
-import type { BodyPart, Email, Message } from '../data/types.ts';
+import type { BodyPart, Email, Message } from '../data/objects.ts';
 import { nameOf } from '../format.ts';
 import { type Findings, MailFrame } from '../html/frame.ts';
 import { guardLinks } from '../html/links.ts';

@@ -3,7 +3,7 @@ import { preferences } from '../account/preferences.ts';
 import { send } from '../../common/api.ts';
 import { blobUrl } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Address, BodyPart, Email, Message, Role } from '../data/types.ts';
+import type { Address, BodyPart, Email, Message, Role } from '../data/objects.ts';
 import { contentTypeOf } from '../html/text.ts';
 import { isAuthenticated } from '../origin/parts.ts';
 import { words } from '../words.ts';

@@ -9,7 +9,7 @@ import { Avatar, IconButton, Menu, type MenuItem } from '../controls.ts';
 import { type Action, act } from '../data/actions.ts';
 import { cachedMessage, loadMessage, parseMessage, prefetchMessages } from '../data/messages.ts';
 import { store } from '../data/store.ts';
-import type { Address, BodyPart, Email, Message } from '../data/types.ts';
+import type { Address, BodyPart, Email, Message } from '../data/objects.ts';
 import { addressText, dateAndTime, fullDate, nameOf, shortDate } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { OriginDetails, OriginMark, OriginNotices, UnsubscribeButton } from '../origin/parts.ts';

@@ -2,7 +2,7 @@
  * Prints messages from one sandboxed frame, because a browser does not break a nested frame into pages. Each HTML body has its own
  * shadow tree, so that its styles reach neither the header nor the other messages.
  */
-import type { BodyPart, Email, Message } from '../data/types.ts';
+import type { BodyPart, Email, Message } from '../data/objects.ts';
 import { addressText, formatSize, fullDate } from '../format.ts';
 import { fitWidth, mailSheet, plainMailSheet, prepareRoot } from '../html/frame.ts';
 import { loadFrame, loadParser } from '../html/frames.ts';

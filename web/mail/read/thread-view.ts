@@ -8,7 +8,7 @@ import { act } from '../data/actions.ts';
 import { cachedMessage, loadMessage } from '../data/messages.ts';
 import { store } from '../data/store.ts';
 import { useThread } from '../data/threads.ts';
-import type { Email, Folder } from '../data/types.ts';
+import type { Email, Folder } from '../data/objects.ts';
 import { useSendTimes } from '../drafts/scheduled.ts';
 import { folderName } from '../format.ts';
 import { prepareFrames } from '../html/frames.ts';

@@ -3,7 +3,7 @@ import { type ComponentChildren, h, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { suggestAddresses } from '../account/contacts.ts';
 import { Avatar } from '../controls.ts';
-import type { Address } from '../data/types.ts';
+import type { Address } from '../data/objects.ts';
 import type { AddressField, DraftKeeper } from '../drafts/draft.ts';
 import { addressText } from '../format.ts';
 import { MailIcon } from '../icons.ts';

@@ -3,7 +3,7 @@ import { Fragment, h, type VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { confirmed } from '../../common/dialog.ts';
 import { store } from '../data/store.ts';
-import type { Identity, Message } from '../data/types.ts';
+import type { Identity, Message } from '../data/objects.ts';
 import type { DraftKeeper } from '../drafts/draft.ts';
 import { MailFrame } from '../html/frame.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';

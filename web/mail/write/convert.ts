@@ -1,5 +1,5 @@
 /** Converts between the HTML and the plain text of a message. */
-import type { Identity } from '../data/types.ts';
+import type { Identity } from '../data/objects.ts';
 import { linesOf, spansOf } from '../html/text.ts';
 
 export const escapeHtml = (text: string): string => text.replace(/[&<>"]/g, (found) => `&#${found.charCodeAt(0)};`);

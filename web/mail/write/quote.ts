@@ -4,7 +4,7 @@
  * The recipient gets the quote in one document with the user's own words. So its style sheet is moved into the elements that it
  * selects, and every style that could reach beyond the quote is dropped.
  */
-import type { Address, BodyPart, Message } from '../data/types.ts';
+import type { Address, BodyPart, Message } from '../data/objects.ts';
 import { type Draft, randomId } from '../drafts/draft.ts';
 import { addressText } from '../format.ts';
 import { sanitiseForQuote } from '../html/sanitise.ts';

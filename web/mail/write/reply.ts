@@ -1,5 +1,5 @@
 /** Decides the sender, the recipients, the subject and the threading of a reply or a forward. */
-import type { Address, Identity, Message } from '../data/types.ts';
+import type { Address, Identity, Message } from '../data/objects.ts';
 import { addressKey, withoutRepeats } from './addresses.ts';
 
 export interface Sender {

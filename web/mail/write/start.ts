@@ -3,7 +3,7 @@ import { send } from '../../common/api.ts';
 import { preferences } from '../account/preferences.ts';
 import { blobUrl, jmap } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
-import type { Identity, Message } from '../data/types.ts';
+import type { Identity, Message } from '../data/objects.ts';
 import { type Attachment, type Draft, type DraftKeeper, newDraft, randomId } from '../drafts/draft.ts';
 import { keepDraft, openDraft } from '../drafts/keepers.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';

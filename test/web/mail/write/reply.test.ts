@@ -1,7 +1,7 @@
 /** Who gets a reply, from which address, and how it is threaded. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Identity, Message } from '../../../../web/mail/data/types.ts';
+import type { Identity, Message } from '../../../../web/mail/data/objects.ts';
 import { referencesFor, replyRecipients, senderFor, subjectWith } from '../../../../web/mail/write/reply.ts';
 
 const identities = ['ann@x.org', 'boss@x.org', '*@x.org'].map((email) => ({ id: email, name: '', email }) as Identity);
