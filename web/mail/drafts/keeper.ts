@@ -35,6 +35,7 @@ const refusedMs = 60_000;
 /** The server writes the attachments again with each version, so each MB adds a second to the pause. */
 const bytesPerMs = 1_000;
 const backOffMs = (failures: number): number => Math.min(15_000, 250 * 2 ** failures);
+const uploadBackOffMs = (failures: number): number => 3_000 * 2 ** Math.min(failures, 4);
 
 export class Keeper implements DraftKeeper, Work {
   readonly server: Server;
@@ -50,6 +51,8 @@ export class Keeper implements DraftKeeper, Work {
   #cancelPause: (() => void) | null = null;
   #cancelDeadline: (() => void) | null = null;
   #failures = 0;
+  #uploadFailures = 0;
+  #wakeUpload: (() => void) | null = null;
   #mismatches = 0;
   #isDue = false;
   #isEnded = false;
@@ -176,13 +179,27 @@ export class Keeper implements DraftKeeper, Work {
       };
     } catch (error) {
       if (error instanceof Refusal) result = { problem: error.message };
-      else if (!upload.abort.signal.aborted) await new Promise<void>((wake) => this.#world.after(3_000, wake));
+      else if (!upload.abort.signal.aborted) await this.#pauseUpload(upload.abort.signal);
     }
     this.#upload = null;
     if (result === null) return void this.#uploadNext();
+    this.#uploadFailures = 0;
     changeFiles(this, (file) => (file.key === key ? result : null));
     if (this.kept.intent === null) this.change({ revision: this.kept.revision + 1 });
     void (this.#nextUpload() === undefined ? this.save() : this.#uploadNext());
+  }
+
+  #pauseUpload(signal: AbortSignal): Promise<void> {
+    return new Promise((wake) => {
+      this.#wakeUpload = wake;
+      this.#world.after(uploadBackOffMs(this.#uploadFailures++), wake);
+      signal.addEventListener('abort', () => wake());
+    });
+  }
+
+  /** Ends the pause after a failed upload. */
+  retryUpload(): void {
+    this.#wakeUpload?.();
   }
 
   async save(): Promise<boolean> {
@@ -286,6 +303,8 @@ export class Keeper implements DraftKeeper, Work {
     try {
       return await this.#step();
     } catch (error) {
+      // Another device can take the email before the next attempt.
+      this.#unsentId = null;
       if (error instanceof CallError && error.code === 'stateMismatch' && ++this.#mismatches % 5 !== 0)
         this.#isDue = true;
       else if (error instanceof Refusal && intent !== null) {
@@ -300,7 +319,11 @@ export class Keeper implements DraftKeeper, Work {
     const { intent, phase, revision, savedRevision, triedRevision, baseId, obsoleteIds } = this.kept;
     void this.#uploadNext();
     // First, so that no older version can be sent from another device.
-    if (obsoleteIds.length > 0) return await destroyObsolete(this).then(() => true);
+    if (obsoleteIds.length > 0) {
+      if (await destroyObsolete(this)) this.#reportTaken();
+      this.#mismatches = 0;
+      return true;
+    }
     const isDue = this.#isDue || phase !== 'open';
     this.#isDue = false;
     if (intent?.final !== undefined) return await this.#deliver(intent.final, intent.isWithdrawn === true);
@@ -311,11 +334,7 @@ export class Keeper implements DraftKeeper, Work {
     this.#cancelDeadline?.();
     this.#cancelDeadline = null;
     const states = await compare(this);
-    if (states === 'taken' && this.kept.phase !== 'discarded') {
-      if (this.kept.intent !== null) this.#reopen(words.notSent(words.elsewhere));
-      else this.change({ notice: words.conflict });
-      if (this.kept.phase === 'closed') this.#world.report(this, 'conflict');
-    }
+    if (states === 'taken') this.#reportTaken();
     if (typeof states === 'string' || this.kept.intent !== intent) return (this.#isDue = true);
     if (this.kept.phase === 'discarded') {
       await trashBase(this);
@@ -327,6 +346,13 @@ export class Keeper implements DraftKeeper, Work {
     if (this.kept.savedRevision === savedRevision) this.#isDue = true;
     this.#unsentId = this.kept.intent?.final?.emailId ?? null;
     return true;
+  }
+
+  #reportTaken(): void {
+    if (this.kept.phase === 'discarded') return;
+    if (this.kept.intent !== null) this.#reopen(words.notSent(words.elsewhere));
+    else this.change({ notice: words.conflict });
+    if (this.kept.phase === 'closed') this.#world.report(this, 'conflict');
   }
 
   async #requireSendable({ at }: Intent): Promise<void> {
@@ -344,7 +370,8 @@ export class Keeper implements DraftKeeper, Work {
     if (outcome === 'sent' || outcome === 'tooLate') {
       this.#end();
       this.#world.report(this, outcome);
-    } else this.#reopen(outcome === 'unsure' ? words.unsure : null);
+    } else if (outcome === 'taken') this.#reportTaken();
+    else this.#reopen(outcome === 'unsure' ? words.unsure : null);
     return true;
   }
 }

@@ -3,7 +3,7 @@ import { ApiError, send } from '../../common/api.ts';
 import { confirmed } from '../../common/dialog.ts';
 import { toast, toastError } from '../../common/toast.ts';
 import { preferences } from '../account/preferences.ts';
-import { blobUrl, jmapResponses, upload } from '../data/jmap.ts';
+import { blobUrl, isTransient, jmapResponses, upload } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
 import type { Email } from '../data/objects.ts';
 import { fullDate } from '../format.ts';
@@ -90,7 +90,10 @@ const browser: Surroundings = {
     try {
       return (await upload(store.ownId, file, onProgress, signal)).blobId;
     } catch (error) {
-      throw error instanceof ApiError && [400, 413].includes(error.status) ? new Refusal(error.message) : error;
+      // A new sign-in repairs 401. Only the user can make room after 507.
+      const isRefused =
+        error instanceof ApiError && error.status !== 401 && (error.status === 507 || !isTransient(error));
+      throw isRefused ? new Refusal(error.message) : error;
     }
   },
   download: async ({ accountId, blobId, name, type }) =>
@@ -191,6 +194,7 @@ async function watch(id: string): Promise<void> {
 export function resumeDrafts(): void {
   const retry = (): void => keepers().forEach((keeper) => void (keeper.failure && keeper.save()));
   addEventListener('online', retry);
+  addEventListener('online', () => keepers().forEach((keeper) => keeper.retryUpload()));
   // A push follows a new sign-in, a failover, and the deletion of mail from a full mailbox.
   store.onChange(retry);
   addEventListener('storage', ({ key }) => {
@@ -249,7 +253,7 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
   try {
     const known = await findLocal(hasEmail);
     if (known !== null) return known;
-    const { draft, messageId, submission } = await readDraft(server, email, store.identities);
+    const { draft, messageId, isInDrafts, submission } = await readDraft(server, email, store.identities);
     // The reply that names this email may have been lost.
     const isUnconfirmed = (kept: Kept): boolean =>
       kept.triedRevision > kept.savedRevision && messageId.includes(kept.draft.id);
@@ -262,9 +266,12 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
       const isAgreed = await confirmed({ title, text: editText(fullDate(submission.sendAt)), submitLabel });
       if (!isAgreed || !(await cancelScheduled(submission))) return null;
     }
-    // A draft in a shared mailbox stays there, and the user edits a copy.
-    const keeper = new Keeper(browser, keptOf(draft, isOwn ? email.id : null));
-    keeper.change(isUnsure ? { notice: words.unsure, isBaseSendable: false } : {});
+    // A draft in a shared mailbox or outside Drafts stays there, and the user edits a copy.
+    const keeper = new Keeper(
+      browser,
+      keptOf(draft, isInDrafts || (isOwn && submission !== undefined && !isUnsure) ? email.id : null),
+    );
+    keeper.change(isUnsure ? { notice: words.unsure, unsureId: email.id } : {});
     return keeper;
   } catch (error) {
     toastError(error);

@@ -2,7 +2,8 @@
  * The steps that keep a draft on the server. Each can be interrupted at any point, and repeated by any tab.
  *
  * A version is destroyed only after its successor is known to exist. Emails never change, so that cannot destroy the edits of
- * another device. A create names the state in which the earlier attempts were looked for, so a delayed attempt fails.
+ * another device. Only an unsent draft in Drafts is destroyed. A create or destroy names the state in which its conditions were
+ * checked, so a delayed attempt fails.
  */
 import type { Email, Identity } from '../data/objects.ts';
 import { send as words } from '../words/send.ts';
@@ -21,6 +22,7 @@ import {
 } from './draft-email.ts';
 import {
   call,
+  filedAs,
   liveSubmission,
   type MethodCall,
   Refusal,
@@ -29,6 +31,7 @@ import {
   type Server,
   type Submission,
   submissionCalls,
+  successorKeyword,
   type Work,
 } from './work.ts';
 
@@ -63,7 +66,7 @@ function adopt(
   const isIntended = intent !== null && final !== null && revision === work.kept.revision;
   work.change({
     baseId: id,
-    isBaseSendable: final !== null,
+    triedState: null,
     savedRevision: revision,
     obsoleteIds: baseId === null ? obsoleteIds : [...obsoleteIds, baseId],
     ...(isIntended && { intent: { ...intent, final: { emailId: id, submissionState: final.submissionState } } }),
@@ -105,25 +108,74 @@ async function recover(work: Work, states: States): Promise<boolean> {
   return found.length > 0;
 }
 
-/**
- * Compares the stored state with the server before a change.
- * @returns `recovered` if the stored state has changed, and `taken` if the base was replaced, sent or deleted elsewhere
- */
-export async function compare(work: Work): Promise<States | 'recovered' | 'taken'> {
-  const { server } = work;
-  const { baseId, isBaseSendable, triedRevision, savedRevision } = work.kept;
-  const ids = baseId === null ? [] : [baseId];
+/** Reads the emails, and which of them are still unsent drafts in Drafts. */
+async function inspect({ server, kept }: Work, ids: readonly string[]) {
+  const draftsId = await server.folderId('drafts');
   const [emails, submissions, , own] = await call(server, [
     ['Email/get', { ids, properties: ['keywords', 'mailboxIds'] }],
     ['EmailSubmission/get', { ids: [] }],
-    ...(isBaseSendable ? submissionCalls({ emailIds: ids }, 2) : []),
+    ...(ids.length > 0 ? submissionCalls({ emailIds: ids }, 2) : []),
   ]);
-  const states = { emailState: emails.state, submissionState: submissions.state };
+  const byId = new Map<string | null, Email>((emails.list as Email[]).map((email) => [email.id, email]));
+  const isSubmitted = (id: string): boolean =>
+    id !== kept.unsureId &&
+    liveSubmission((own.list as Submission[]).filter(({ emailId }) => emailId === id)) !== undefined;
+  const isDraft = (id: string): boolean => {
+    const email = byId.get(id);
+    if (!email?.mailboxIds[draftsId] || isSubmitted(id)) return false;
+    // Some clients do not set the keyword.
+    return '$draft' in email.keywords || Object.keys(email.mailboxIds).length === 1;
+  };
+  const states: States = { emailState: emails.state, submissionState: submissions.state };
+  return { states, byId, isDraft };
+}
+
+/**
+ * A version whose reply was lost leaves no trace of its own once another client has replaced it. Returns true if the sender has
+ * since written a message with the same subject or recipients, which may stem from it.
+ */
+async function hasLookalike({ server, kept: { draft, triedState, intent } }: Work): Promise<boolean> {
+  if (!triedState) return false;
+  const [changes, emails] = await call(
+    server,
+    [
+      ['Email/changes', { sinceState: triedState, maxChanges: 500 }],
+      [
+        'Email/get',
+        { '#ids': resultOf(0, 'Email/changes', '/created'), properties: ['messageId', 'from', 'to', 'subject'] },
+      ],
+    ],
+    ['cannotCalculateChanges', 'invalidResultReference'],
+  );
+  if (changes === null || changes.hasMoreChanges) return intent !== null;
+  const keyOf = (list: Draft['to'] | null): string => (list ?? []).map(({ email }) => email.toLowerCase()).join();
+  const isAlike = ({ from, to, subject }: StoredEmail): boolean =>
+    keyOf(from) === keyOf([draft.from]) &&
+    ((draft.subject !== '' && subject === draft.subject) || (draft.to.length > 0 && keyOf(to) === keyOf(draft.to)));
+  return (emails.list as StoredEmail[]).some((email) => email.messageId?.[0]?.includes(draft.id) || isAlike(email));
+}
+
+/**
+ * Compares the stored state with the server before a change.
+ * @returns `recovered` if the stored state has changed, and `taken` if the draft was replaced, sent or deleted elsewhere
+ */
+export async function compare(work: Work): Promise<States | 'recovered' | 'taken'> {
+  const { server } = work;
+  const { baseId, trashedId, triedRevision, savedRevision } = work.kept;
+  const { states, byId, isDraft } = await inspect(work, baseId === null ? [] : [baseId]);
+  // Before the recovery, which then adopts every version of our own that this has seen.
+  const isCopied = await hasLookalike(work);
   if (triedRevision > savedRevision && (await recover(work, states))) return 'recovered';
-  const [base] = emails.list as Email[];
-  const isDraft = base && (base.keywords['$draft'] ?? base.mailboxIds[await server.folderId('drafts')]);
-  if (baseId === null || (isDraft && liveSubmission(own?.list ?? []) === undefined)) return states;
-  work.change({ baseId: null, isBaseSendable: false });
+  const base = byId.get(baseId);
+  if (base?.id === trashedId && base.keywords['$draft'] && base.mailboxIds[await server.folderId('trash')]) {
+    if (work.kept.phase === 'discarded') return states;
+    await call(server, [['Email/set', { update: { [base.id]: filedAs('drafts', await server.folderId('drafts')) } }]]);
+    work.change({ trashedId: null });
+    return 'recovered';
+  }
+  const isTaken = baseId !== null && !isDraft(baseId);
+  if (!isTaken && !isCopied) return states;
+  work.change({ triedState: null, ...(isTaken && { baseId: null }) });
   return 'taken';
 }
 
@@ -169,29 +221,47 @@ export async function createVersion(work: Work, states: States, isGuarded: boole
     mailboxIds,
     keywords: { $draft: true, $seen: true },
   };
-  work.change({ triedRevision: revision });
+  const { triedState } = work.kept;
+  work.change({ triedRevision: revision, triedState: triedState ?? states.emailState });
   const [{ created, notCreated }, { list }] = await call(server, [
     ['Email/set', { ifInState: isGuarded ? states.emailState : null, create: { version: email } }],
     ['Email/get', { ids: ['#version'], properties: ['attachments'] }],
   ]).catch((error: unknown) => {
     const { code, status } = error as { code?: string; status?: number };
-    throw code === 'requestTooLarge' || status === 413 ? new Refusal(words.tooLarge) : error;
+    const isTooLarge = code === 'requestTooLarge' || status === 413;
+    if (isTooLarge || code === 'stateMismatch') work.change({ triedState });
+    throw isTooLarge ? new Refusal(words.tooLarge) : error;
   });
   if (created !== null)
     return adopt(work, created.version.id, revision, list[0] ? blobsOf(files, list[0]) : new Map(), intent && states);
+  work.change({ triedState });
   if (notCreated.version.type !== 'blobNotFound' || intent?.given) throw refusalOf(notCreated.version);
   await replaceBlobs(work, notCreated.version.notFound);
 }
 
-/** A refusal leaves a second draft, which is better than a draft that cannot be sent. */
-export async function destroyObsolete(work: Work): Promise<void> {
-  await call(work.server, [['Email/set', { destroy: work.kept.obsoleteIds }]]);
+/**
+ * Returns true if a replaced version was changed, sent or deleted elsewhere.
+ * A refusal leaves a second draft, which is better than a draft that cannot be sent.
+ */
+export async function destroyObsolete(work: Work): Promise<boolean> {
+  const { baseId, obsoleteIds } = work.kept;
+  const { states, byId, isDraft } = await inspect(work, [...obsoleteIds, ...(baseId === null ? [] : [baseId])]);
+  // The next step finds out what has become of a base that is no draft any more.
+  const isOpen = baseId !== null && isDraft(baseId) && !byId.get(baseId)!.keywords[successorKeyword];
+  const isTaken = isOpen && !isDraft(obsoleteIds.at(-1)!);
+  const destroy = obsoleteIds.filter(isDraft);
+  const update = isOpen && !isTaken ? { [baseId]: { [`keywords/${successorKeyword}`]: true } } : {};
+  if (destroy.length > 0) await call(work.server, [['Email/set', { ifInState: states.emailState, update, destroy }]]);
   work.change({ obsoleteIds: [] });
+  return isTaken;
 }
 
 /** In Trash, the attachments stay available for Undo. */
-export async function trashBase({ server, kept: { baseId } }: Work): Promise<void> {
+export async function trashBase(work: Work): Promise<void> {
+  const { server } = work;
+  const { baseId } = work.kept;
   if (baseId === null) return;
+  work.change({ trashedId: baseId });
   await call(server, [
     ['Email/set', { update: { [baseId]: { mailboxIds: { [await server.folderId('trash')]: true } } } }],
   ]);
@@ -202,11 +272,19 @@ export async function readDraft(
   server: Server,
   { accountId, id }: Pick<Email, 'accountId' | 'id'>,
   identities: readonly Identity[],
-): Promise<{ readonly draft: Draft; readonly messageId: string; readonly submission: Submission | undefined }> {
+): Promise<{
+  readonly draft: Draft;
+  readonly messageId: string;
+  readonly isInDrafts: boolean;
+  readonly submission: Submission | undefined;
+}> {
   const [{ list }, , submissions, , thread] = await call(
     server,
     [
-      ['Email/get', { accountId, ids: [id], properties: [...draftProperties, 'threadId'], fetchAllBodyValues: true }],
+      [
+        'Email/get',
+        { accountId, ids: [id], properties: [...draftProperties, 'threadId', 'mailboxIds'], fetchAllBodyValues: true },
+      ],
       ...submissionCalls({ emailIds: accountId === server.accountId ? [id] : [] }, 1),
       ['Thread/get', { accountId, '#ids': resultOf(0, 'Email/get', '/list/*/threadId') }],
       ['Email/get', { accountId, '#ids': resultOf(3, 'Thread/get', '/list/*/emailIds'), properties: ['messageId'] }],
@@ -227,6 +305,7 @@ export async function readDraft(
   return {
     draft: { ...draft, original },
     messageId: email.messageId?.[0] ?? '',
+    isInDrafts: accountId === server.accountId && (await server.folderId('drafts')) in list[0].mailboxIds,
     submission: liveSubmission(submissions.list),
   };
 }

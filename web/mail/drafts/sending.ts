@@ -19,8 +19,11 @@ import {
   type Work,
 } from './work.ts';
 
-/** `unsure`: the message may have been sent, and only the user can decide to send it again. */
-export type Outcome = 'sent' | 'tooLate' | 'withdrawn' | 'unsure';
+/**
+ * `unsure`: the message may have been sent. `taken`: it was changed, sent or deleted elsewhere.
+ * In both cases only the user can decide to send it.
+ */
+export type Outcome = 'sent' | 'tooLate' | 'withdrawn' | 'unsure' | 'taken';
 
 /** The server recognises a repeat for a day. The clocks of its nodes may differ. */
 const repeatableMs = 23 * 3_600_000;
@@ -98,7 +101,7 @@ export async function resolve(work: Work): Promise<Outcome> {
     [
       ['EmailSubmission/changes', { sinceState: submissionState }],
       ...submissionCalls({ emailIds: [emailId] }, 1),
-      ['Email/get', { ids: [emailId], properties: ['keywords'] }],
+      ['Email/get', { ids: [emailId], properties: ['keywords', 'mailboxIds'] }],
     ],
     ['cannotCalculateChanges'],
   );
@@ -107,7 +110,7 @@ export async function resolve(work: Work): Promise<Outcome> {
   // After a restore of the server, the lack of a record proves nothing.
   const isHistoryComplete = changes !== null && !changes.hasMoreChanges && changes.destroyed.length === 0;
   const unsure = (): Outcome => {
-    work.change({ isBaseSendable: false, ...(email === undefined && { baseId: null }) });
+    work.change({ unsureId: emailId, ...(email === undefined && { baseId: null }) });
     return 'unsure';
   };
   const { isWithdrawn } = work.kept.intent!;
@@ -117,8 +120,13 @@ export async function resolve(work: Work): Promise<Outcome> {
       if (email !== undefined && !email.keywords['$draft']) await call(server, [['Email/set', { update }]]);
       return 'withdrawn';
     }
-    if (email !== undefined && !email.keywords['$draft']) return await complete(work, email);
+    if (email?.mailboxIds[await server.folderId('sent')] && !email.keywords['$draft'])
+      return await complete(work, email);
     if (!isHistoryComplete) return unsure();
+    if (!email?.keywords['$draft'] || !email.mailboxIds[await server.folderId('drafts')]) {
+      work.change({ baseId: null });
+      return 'taken';
+    }
     return isWithdrawn ? 'withdrawn' : await submit(work, submissions.state);
   }
   if (isWithdrawn && submission.undoStatus === 'pending' && (await cancelSubmission(server, submission)))

@@ -26,8 +26,12 @@ export interface Kept {
   readonly triedRevision: number;
   /** The email that the next version replaces. */
   readonly baseId: string | null;
-  /** True if another tab or client could have submitted that email. */
-  readonly isBaseSendable: boolean;
+  /** The state of the emails before the first create whose outcome is unknown. */
+  readonly triedState: string | null;
+  /** An email that may have been sent, about which the user has been warned. */
+  readonly unsureId: string | null;
+  /** An email that this keeper has moved to Trash, and takes back after Undo. */
+  readonly trashedId: string | null;
   /** Replaced emails that are still to be destroyed. */
   readonly obsoleteIds: readonly string[];
   readonly intent: Intent | null;
@@ -42,7 +46,9 @@ export const keptOf = (draft: Draft, baseId: string | null = null): Kept => ({
   savedRevision: 0,
   triedRevision: 0,
   baseId,
-  isBaseSendable: baseId !== null,
+  triedState: null,
+  unsureId: null,
+  trashedId: null,
   obsoleteIds: [],
   intent: null,
   notice: null,
@@ -138,10 +144,14 @@ export const liveSubmission = (list: readonly Submission[]): Submission | undefi
 export const isConfirmed = ({ deliveryStatus }: Submission): boolean =>
   Object.values(deliveryStatus).some((each) => each.delivered !== 'unknown' || !each.smtpReply.startsWith('451 4.3.0'));
 
+/** Set on a version by the call that destroys its predecessor. If the predecessor is gone without it, another client has taken it. */
+export const successorKeyword = '$ringpost-successor';
+
 /** The patch that makes an email a draft again, or a sent message. */
 export const filedAs = (role: 'drafts' | 'sent', folderId: string): object => ({
   mailboxIds: { [folderId]: true },
   'keywords/$draft': role === 'drafts' ? true : null,
+  ...(role === 'sent' && { [`keywords/${successorKeyword}`]: null }),
 });
 
 /** Returns false if the message has left already. */

@@ -12,6 +12,7 @@ import { coreWith } from '../../../actors/edge/jmap/sending/sending-world.ts';
 /** A number lets the node fail at that command: before it if the number is even, and else after it. */
 export type Fault = 'dropRequest' | 'dropReply' | 'delay' | 'crashBefore' | 'crashAfter' | number | null;
 
+const uploadPausesMs = [3_000, 6_000, 12_000, 24_000, 48_000];
 const isResting = ({ phase, obsoleteIds }: Kept): boolean => phase === 'open' && obsoleteIds.length === 0;
 
 export class Device {
@@ -136,7 +137,7 @@ export class Device {
       undoSeconds: () => this.undoSeconds,
       // The tests decide when to save. Only an upload waits for a timer.
       after(ms, run) {
-        if (ms === 3_000 && !tab.isDead) setImmediate(run);
+        if (uploadPausesMs.includes(ms) && !tab.isDead) setImmediate(run);
         return () => {};
       },
     };

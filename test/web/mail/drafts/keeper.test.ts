@@ -205,6 +205,54 @@ void test('two devices keep both texts with the file, and the second is warned b
   await expect([], [], ['', 'one', 'two']);
 });
 
+/** The points at which the connection is lost after Send, and whether the saved version is still there then. */
+const cuts = {
+  'the reply to the create': ['create', 'dropReply', true],
+  'the destroy': ['destroy', 'dropRequest', true],
+  'the submission': ['onSuccessUpdateEmail', 'dropRequest', false],
+} as const;
+
+for (const [name, [argument, fault, hasSaved]] of Object.entries(cuts))
+  for (const leftover of hasSaved ? ['saved', 'final'] : ['final'])
+    for (const deed of ['send', 'discard'] as const)
+      void test(`it asks if ${name} is lost and another device chooses to ${deed} the ${leftover} version`, async () => {
+        const { user, device, keeper, submissions } = await begin();
+        keeper.update({ text: 'once' });
+        await device.settle();
+        const savedId = keeper.kept.baseId!;
+        device.faultOf = (calls) => (calls.some(([, args]) => argument in args) ? fault : null);
+        keeper.send();
+        await device.attempt();
+        const other = new Device(world, user);
+        const { id } = (await emailsIn(user, 'Drafts')).find(
+          (each) => (each.id === savedId) === (leftover === 'saved'),
+        );
+        (await other.open(id))[deed]();
+        await other.settle();
+        device.faultOf = () => null;
+        await device.settle();
+        assert.equal((await submissions()).length, Number(deed === 'send'));
+        assert.equal(keeper.status.problem, words.notSent(words.elsewhere));
+        keeper.send();
+        await device.settle();
+        assert.equal(device.reports.at(-1), 'sent');
+      });
+
+void test('a version that another client has sent is not destroyed after a lost reply', async () => {
+  const { user, device, keeper, expect } = await begin();
+  keeper.update({ text: 'sent' });
+  await device.settle();
+  const message = { identityId: keeper.draft.identityId, emailId: keeper.kept.baseId };
+  device.failAt('Email/set', 'dropReply');
+  keeper.update({ text: 'newer' });
+  await device.attempt();
+  const filed = { mailboxIds: { [`F${await user.folderId('Sent')}`]: true }, 'keywords/$draft': null };
+  await user.call('EmailSubmission/set', { create: { message }, onSuccessUpdateEmail: { '#message': filed } });
+  await device.settle();
+  await expect(['sent'], ['sent'], ['newer']);
+  assert.equal(keeper.status.problem, words.conflict);
+});
+
 void test('a message is sent although its composer has closed behind a dialog', async () => {
   const { device, keeper, expect } = await begin();
   keeper.update({ text: 'confirmed' });
