@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { until } from '../../../drill/harness/wait.ts';
 
 const sockets: any[] = [];
+const page = new EventTarget();
 Object.assign(globalThis, {
-  addEventListener() {},
+  addEventListener: page.addEventListener.bind(page),
   location: new URL('http://localhost/mail'),
   document: {
     addEventListener() {},
@@ -91,4 +92,26 @@ void test('a drag from another tab does not complete one that was cancelled here
     return event.defaultPrevented;
   };
   deepEqual([here, other].map(isAccepted), [true, false]);
+});
+
+void test('leaving is questioned once a change of the user has waited, but not for a quiet one', async (t) => {
+  let nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs);
+  const isQuestioned = (): boolean => !page.dispatchEvent(new Event('beforeunload', { cancelable: true }));
+  const network = Promise.withResolvers<void>();
+  serve((name) => (name === 'Email/set' ? network.promise : undefined));
+  const target = { emails: [{ id: 'M', accountId: 'A', mailboxIds: {}, keywords: {} } as any], folderId: null };
+  const answers: boolean[] = [];
+  for (const isQuiet of [true, false]) {
+    await act(target, { kind: 'read', on: true, isQuiet });
+    answers.push(isQuestioned());
+    nowMs += 3_000;
+    answers.push(isQuestioned());
+  }
+  network.resolve();
+  t.mock.restoreAll();
+  deepEqual(answers, [false, false, false, true]);
+  await until('both are written', () => !store.isWriting, 5_000);
+  await new Promise(setImmediate);
+  equal(isQuestioned(), false);
 });

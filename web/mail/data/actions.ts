@@ -43,7 +43,24 @@ const neededRoles: Readonly<Partial<Record<Action['kind'], Role>>> = {
 let queue: Promise<unknown> = Promise.resolve();
 let undo: (() => Promise<void>) | null = null;
 
-addEventListener('beforeunload', (event) => void (store.isWriting && !store.isOnline && event.preventDefault()));
+/** The user's changes that the server has not confirmed. They are in memory only, so a reload loses them. */
+const unconfirmed = new Set<{ readonly sinceMs: number }>();
+const overdueMs = 2_000;
+
+addEventListener('beforeunload', (event) => {
+  const [oldest] = unconfirmed;
+  if (oldest === undefined) return;
+  if (!store.isOnline || store.progress !== null || performance.now() - oldest.sinceMs > overdueMs)
+    event.preventDefault();
+});
+
+function guardUnload(work: Promise<unknown>): Promise<unknown> {
+  const entry = { sinceMs: performance.now() };
+  unconfirmed.add(entry);
+  return work.finally(() => unconfirmed.delete(entry));
+}
+
+const isQuiet = (action: Action): boolean => 'isQuiet' in action && action.isQuiet === true;
 
 /** Resolves once the action shows, to false if the user has cancelled it or it cannot start. Never rejects. */
 export async function act(target: Target, action: Action): Promise<boolean> {
@@ -64,7 +81,8 @@ export async function act(target: Target, action: Action): Promise<boolean> {
           : 1;
     if (isPermanent(action, place) && !(await confirmed({ ...words.app.deleteQuestion(count), isDanger: true })))
       return false;
-    void carryOut(accountId, target, action, place, count).catch(toastError);
+    const work = carryOut(accountId, target, action, place, count);
+    void (isQuiet(action) ? work : guardUnload(work)).catch(toastError);
     return true;
   } catch (error) {
     toastError(error);
@@ -90,7 +108,7 @@ export async function undoLast(): Promise<void> {
   undo = null;
   if (last === null) return void toast(words.app.nothingToUndo, { key: 'action' });
   toast(words.app.undone, { key: 'action', shownMs: 3_000 });
-  await last().catch(toastError);
+  await guardUnload(last()).catch(toastError);
 }
 
 function report(text: string, revert: (() => Promise<void>) | null): void {
@@ -124,7 +142,9 @@ async function carryOut(accountId: string, target: Target, action: Action, place
       'folder' in action ? folderName(action.folder) : '',
     );
   const finish = (changes: readonly Change[]): void => {
-    if ('isQuiet' in action && action.isQuiet) return;
+    if (isQuiet(action)) return;
+    const isInTrash = action.kind === 'delete' && !isPermanent(action, place);
+    if (changes.length === 0) return report(isInTrash ? words.app.alreadyInTrash : words.app.unchanged, null);
     report(
       text(),
       isPermanent(action, place) ? null : () => write(accountId, changes.map(inverse).reverse()).then(() => undefined),
@@ -132,8 +152,9 @@ async function carryOut(accountId: string, target: Target, action: Action, place
   };
   if (!('all' in target)) {
     const changes = changesOf(shown);
-    finish(changes);
     const unseen = rows && !('list' in target && target.list.spec.isFlat) ? unloadedMembers(accountId, rows) : [];
+    const isDecided = changes.length > 0 || unseen.length === 0;
+    if (isDecided) finish(changes);
     const writing = write(accountId, changes);
     if (unseen.length > 0) {
       // Only the newest emails of a very long conversation are loaded.
@@ -141,6 +162,7 @@ async function carryOut(accountId: string, target: Target, action: Action, place
       const rest = unseen.flatMap((id) => store.email(accountId, id) ?? []);
       const more = changesOf(pick(rest, shown.at(-1)!).filter((email) => rest.includes(email)));
       changes.push(...more);
+      if (!isDecided) finish(changes);
       await write(accountId, more);
     }
     return void (await writing);
@@ -156,7 +178,10 @@ async function carryOut(accountId: string, target: Target, action: Action, place
       const chosen = mustWait ? new Set([...shown, ...(await allResults(target))].map(({ id }) => id)) : null;
       await earlier;
       const emails = (await allResults(target)).filter(({ id }) => chosen?.has(id) ?? true);
-      finish(await write(accountId, changesOf(emails)));
+      const changes = changesOf(emails);
+      const made = await write(accountId, changes);
+      // Otherwise the toast of the refusal stays.
+      if (made.length > 0 || changes.length === 0) finish(made);
     } finally {
       await list.reload();
       list.isEmptied = false;
@@ -276,5 +301,5 @@ export async function trashContents({ accountId, id: folderId }: Folder): Promis
     const isOnlyHere = Object.keys(mailboxIds).length === 1;
     return { id, patch: { [`mailboxIds/${folderId}`]: null, ...(isOnlyHere && { [`mailboxIds/${trash.id}`]: true }) } };
   });
-  await write(accountId, changes);
+  await guardUnload(write(accountId, changes));
 }

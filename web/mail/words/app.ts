@@ -37,6 +37,8 @@ export const app = {
   undo: 'Undo',
   undone: 'Undone.',
   nothingToUndo: 'There is nothing to undo.',
+  unchanged: 'Nothing was changed.',
+  alreadyInTrash: 'Already in Trash. To delete permanently, open Trash.',
   stop: 'Stop',
   stopped: 'Stopped. Nothing was changed.',
   progress: (done: number, total: number): string => `${number(done)} of ${messages(total)}…`,
