@@ -34,13 +34,15 @@ export function Dialog({ title, onClose, isWide, children }: DialogProps): VNode
   );
 }
 
+type FormDialogProps = DialogProps & FormProps & { readonly cancelLabel?: string };
+
 /** A dialog with one form. It closes when `onSubmit` succeeds. */
-export function FormDialog({ title, onClose, isWide, onSubmit, ...form }: DialogProps & FormProps): VNode<any> {
+export function FormDialog({ title, onClose, isWide, onSubmit, cancelLabel, ...form }: FormDialogProps): VNode<any> {
   const submit = async (): Promise<void> => {
     await onSubmit();
     onClose();
   };
-  const actions = [form.actions, h(Button, { onClick: onClose }, 'Cancel')];
+  const actions = [form.actions, h(Button, { onClick: onClose }, cancelLabel ?? 'Cancel')];
   return h(Dialog, { title, onClose, isWide }, h(Form, { ...form, onSubmit: submit, actions }));
 }
 
@@ -61,6 +63,7 @@ interface Question {
   readonly title: string;
   readonly text: ComponentChildren;
   readonly submitLabel: string;
+  readonly cancelLabel?: string;
   readonly isDanger?: boolean;
 }
 

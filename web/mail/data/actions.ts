@@ -5,6 +5,7 @@
 import type { ApiError } from '../../common/api.ts';
 import { confirmed } from '../../common/dialog.ts';
 import { toast, toastError } from '../../common/toast.ts';
+import { cancelBeforeDelete } from '../drafts/scheduled.ts';
 import { folderName } from '../format.ts';
 import { words } from '../words.ts';
 import {
@@ -81,6 +82,9 @@ export async function act(target: Target, action: Action): Promise<boolean> {
           : 1;
     if (isPermanent(action, place) && !(await confirmed({ ...words.app.deleteQuestion(count), isDanger: true })))
       return false;
+    const isDeletion = action.kind === 'delete' || (action.kind === 'move' && action.folder.id === place.roles.trash);
+    const deleted = async () => ('all' in target ? await allResults(target) : chosenEmails(target, action, place));
+    if (isDeletion && accountId === store.ownId && !(await cancelBeforeDelete(folderId, deleted))) return false;
     const work = carryOut(accountId, target, action, place, count);
     void (isQuiet(action) ? work : guardUnload(work)).catch(toastError);
     return true;
@@ -89,6 +93,11 @@ export async function act(target: Target, action: Action): Promise<boolean> {
     return false;
   }
 }
+
+const chosenEmails = (target: Exclude<Target, { all: true }>, action: Action, place: Place): Email[] =>
+  'rows' in target
+    ? target.rows.flatMap((row) => affected(action, place, row.emails, row.email))
+    : affected(action, place, target.emails, target.emails.at(-1)!);
 
 async function ensureFolder(accountId: string, role: Role): Promise<void> {
   if (accountId === store.ownId) await store.ensureFolder(accountId, role);
@@ -125,10 +134,7 @@ async function carryOut(accountId: string, target: Target, action: Action, place
       : 'rows' in target
         ? target.rows
         : null;
-  const given =
-    'emails' in target
-      ? pick(target.emails, target.emails.at(-1)!)
-      : rows!.flatMap((row) => pick(row.emails, row.email));
+  const given = chosenEmails('all' in target ? { list: target.list, rows: rows! } : target, action, place);
   const shown = given.map((email) => store.email(accountId, email.id) ?? email);
   if ('folder' in action && action.folder.accountId !== accountId)
     return await copy(accountId, 'all' in target ? await allResults(target) : shown, action.folder);
@@ -199,15 +205,15 @@ function show(accountId: string, changes: readonly Change[]): void {
 
 /** Runs `step` for each batch. A long run shows its progress, and the user can stop it. */
 async function inBatches(total: number, size: number, step: (from: number) => Promise<unknown>): Promise<boolean> {
-  let isStopped = false;
-  const stop = (): void => void (isStopped = true);
+  const stopping = new AbortController();
+  const stop = (): void => stopping.abort();
   try {
-    for (let done = 0; done < total && !isStopped; done += size) {
+    for (let done = 0; done < total && !stopping.signal.aborted; done += size) {
       if (total > size) store.progress = { done, total, stop };
       store.changed();
       await step(done);
     }
-    return !isStopped;
+    return !stopping.signal.aborted;
   } finally {
     if (total > size) store.progress = null;
     store.changed();

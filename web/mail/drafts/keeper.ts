@@ -5,7 +5,7 @@
 import { send as words } from '../words/send.ts';
 import { type Attachment, type Draft, type DraftKeeper, type DraftStatus, randomId } from './draft.ts';
 import { includedFiles, isWritable } from './draft-email.ts';
-import { changeFiles, compare, createVersion, destroyObsolete, trashBase } from './saving.ts';
+import { changeFiles, compare, createVersion, destroyObsolete, isOnServer, trashBase } from './saving.ts';
 import { type Outcome, resolve, submit } from './sending.ts';
 import { CallError, type Intent, type Kept, Refusal, type Server, type Work } from './work.ts';
 
@@ -36,6 +36,7 @@ const refusedMs = 60_000;
 const bytesPerMs = 1_000;
 const backOffMs = (failures: number): number => Math.min(15_000, 250 * 2 ** failures);
 const uploadBackOffMs = (failures: number): number => 3_000 * 2 ** Math.min(failures, 4);
+const fullNotice = words.notSent(words.mailboxFull);
 
 export class Keeper implements DraftKeeper, Work {
   readonly server: Server;
@@ -54,6 +55,8 @@ export class Keeper implements DraftKeeper, Work {
   #uploadFailures = 0;
   #wakeUpload: (() => void) | null = null;
   #mismatches = 0;
+  /** Counts the calls of `verify`, and those that the server has answered. */
+  #checks = { asked: 0, answered: 0 };
   #isDue = false;
   #isEnded = false;
   /** The final email that this tab has just created, and so knows to be unsent. */
@@ -69,10 +72,14 @@ export class Keeper implements DraftKeeper, Work {
     return this.kept.draft;
   }
 
-  /** True while the server lacks something that the user has done. */
+  get #isUnverified(): boolean {
+    return this.kept.baseId !== null && this.#checks.answered < this.#checks.asked;
+  }
+
+  /** True while the server lacks, or may lack, something that the user has done. */
   get isPending(): boolean {
     const { revision, savedRevision, intent, phase } = this.kept;
-    const isChanged = revision > savedRevision || this.#nextUpload() !== undefined;
+    const isChanged = revision > savedRevision || this.#nextUpload() !== undefined || this.#isUnverified;
     return !this.#isEnded && (intent !== null || (isChanged && phase !== 'discarded'));
   }
 
@@ -101,11 +108,13 @@ export class Keeper implements DraftKeeper, Work {
   }
 
   update(changes: Partial<Draft>): void {
-    const { draft, revision, phase } = this.kept;
+    const { draft, revision, phase, notice } = this.kept;
     const isSame = ([name, value]: [string, unknown]): boolean =>
       value === draft[name as keyof Draft] || JSON.stringify(value) === JSON.stringify(draft[name as keyof Draft]);
     if (phase !== 'open' || Object.entries(changes).every(isSame)) return;
-    this.change({ draft: { ...draft, ...changes }, revision: revision + 1 });
+    // If the mailbox is still full, the failure of the save says so.
+    const isOutdated = notice === fullNotice || notice === words.notSentYet;
+    this.change({ draft: { ...draft, ...changes }, revision: revision + 1, ...(isOutdated && { notice: null }) });
     const extraMs = Math.min(typingMsMax, this.#bytes() / bytesPerMs);
     this.#cancelPause?.();
     this.#cancelPause = this.#world.after(pauseMs + extraMs, () => void this.save());
@@ -208,6 +217,13 @@ export class Keeper implements DraftKeeper, Work {
     return !this.isPending;
   }
 
+  /** Like `save`, but does not trust an earlier save: a restore from a backup can have removed that version. */
+  verify(): Promise<boolean> {
+    this.#checks.asked++;
+    this.#notify();
+    return this.save();
+  }
+
   send({ at }: { readonly at?: Date } = {}): string | null {
     if (this.kept.intent !== null) return null;
     const { to, cc, bcc, typed } = this.draft;
@@ -252,7 +268,7 @@ export class Keeper implements DraftKeeper, Work {
   close(): void {
     if (this.kept.phase !== 'open') return;
     this.change({ phase: 'closed' });
-    void this.save();
+    void this.verify();
   }
 
   /** Returns to the composer after a close, a discard or a send. A message that was submitted is cancelled first. */
@@ -327,6 +343,7 @@ export class Keeper implements DraftKeeper, Work {
     const isDue = this.#isDue || phase !== 'open';
     this.#isDue = false;
     if (intent?.final !== undefined) return await this.#deliver(intent.final, intent.isWithdrawn === true);
+    if (phase !== 'discarded' && revision <= savedRevision && this.#isUnverified) return await this.#verifyBase();
     const isUploading = this.#nextUpload() !== undefined;
     if (phase === 'discarded' ? baseId === null && triedRevision <= savedRevision : revision <= savedRevision)
       return phase === 'open' || (isUploading && phase === 'closed') ? false : this.#end();
@@ -344,7 +361,18 @@ export class Keeper implements DraftKeeper, Work {
     await createVersion(this, states, this.#mismatches % 5 < 3);
     this.#mismatches = 0;
     if (this.kept.savedRevision === savedRevision) this.#isDue = true;
+    else if (this.kept.notice === fullNotice) this.change({ notice: words.notSentYet });
     this.#unsentId = this.kept.intent?.final?.emailId ?? null;
+    return true;
+  }
+
+  async #verifyBase(): Promise<true> {
+    const { asked } = this.#checks;
+    const isLost = !(await isOnServer(this.server, this.kept.baseId!));
+    const { revision, savedRevision } = this.kept;
+    if (isLost && revision <= savedRevision) this.change({ revision: savedRevision + 1 });
+    this.#isDue ||= isLost;
+    this.#checks.answered = asked;
     return true;
   }
 

@@ -169,7 +169,7 @@ async function takeOver(id: string, waitMs: number): Promise<Keeper | null> {
   if (kept === null) return (release?.(), null);
   withFiles.add(id);
   const keeper = hold(new Keeper(browser, kept), release!);
-  void keeper.save();
+  void keeper.verify();
   return keeper;
 }
 
@@ -219,7 +219,7 @@ export function resumeDrafts(): void {
 /** Returns true if the server has everything. */
 export async function saveAll(): Promise<boolean> {
   await Promise.all(storedIds().flatMap((id) => (held.has(id) ? [] : takeOver(id, 0))));
-  const saved = await Promise.all(keepers().map((keeper) => keeper.save()));
+  const saved = await Promise.all(keepers().map((keeper) => keeper.verify()));
   const lacks = (kept: Kept | null): boolean =>
     kept !== null && (kept.intent !== null || kept.revision > kept.savedRevision);
   return saved.every(Boolean) && !storedIds().some((id) => !held.has(id) && lacks(readKept(id)));
@@ -239,9 +239,9 @@ async function findLocal(matches: (kept: Kept) => boolean): Promise<Keeper | nul
 }
 
 /** Returns false, and tells the user, if the message has left. */
-export async function cancelScheduled(submission: Submission): Promise<boolean> {
+export async function cancelScheduled(submission: Submission, isKept = true): Promise<boolean> {
   shown?.remove();
-  const isCancelled = await cancelSubmission(server, submission);
+  const isCancelled = await cancelSubmission(server, submission, isKept);
   if (!isCancelled) toast(words.tooLate, { tone: 'bad' });
   return isCancelled;
 }
@@ -253,7 +253,7 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
   try {
     const known = await findLocal(hasEmail);
     if (known !== null) return known;
-    const { draft, messageId, isInDrafts, submission } = await readDraft(server, email, store.identities);
+    const { draft, messageId, isInDrafts, isPostdated, submission } = await readDraft(server, email, store.identities);
     // The reply that names this email may have been lost.
     const isUnconfirmed = (kept: Kept): boolean =>
       kept.triedRevision > kept.savedRevision && messageId.includes(kept.draft.id);
@@ -262,8 +262,13 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
     const isUnsure = submission !== undefined && !isConfirmed(submission);
     if (submission !== undefined && !isUnsure) {
       if (submission.undoStatus === 'final') throw new Refusal(words.alreadySent);
-      const { editTitle: title, editText, edit: submitLabel } = words.scheduled;
-      const isAgreed = await confirmed({ title, text: editText(fullDate(submission.sendAt)), submitLabel });
+      const { editTitle: title, editText, edit: submitLabel, keep: cancelLabel } = words.scheduled;
+      const isAgreed = await confirmed({
+        title,
+        text: editText(fullDate(submission.sendAt)),
+        submitLabel,
+        cancelLabel,
+      });
       if (!isAgreed || !(await cancelScheduled(submission))) return null;
     }
     // A draft in a shared mailbox or outside Drafts stays there, and the user edits a copy.
@@ -272,6 +277,11 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
       keptOf(draft, isInDrafts || (isOwn && submission !== undefined && !isUnsure) ? email.id : null),
     );
     keeper.change(isUnsure ? { notice: words.unsure, unsureId: email.id } : {});
+    // An email's date cannot change, so a new version takes its place.
+    if (isPostdated && !isUnsure && keeper.kept.baseId !== null) {
+      keeper.change({ revision: 1 });
+      void keeper.save();
+    }
     return keeper;
   } catch (error) {
     toastError(error);

@@ -18,7 +18,7 @@ const row = (key: string, tone: string, subject: string, text: string, ...button
     'div',
     { key, class: `outbox-row ${tone}` },
     h(MailIcon, { name: 'clock' }),
-    h('span', null, h('bdi', null, subject || words.noSubject), ' ', text),
+    h('span', null, h('bdi', null, subject || words.noSubject), ' – ', text),
     h('div', null, ...buttons),
   );
 
@@ -51,6 +51,8 @@ function KeeperRow({ keeper }: { readonly keeper: Keeper }): VNode<any> | null {
 export function OutboxRows(): VNode<any> {
   const [, render] = useReducer<number, void>((count) => count + 1, 0);
   useLayoutEffect(() => onKeepersChange(render), []);
+  // The page is mounted again after each sign-in, which may follow a restore of the server.
+  useLayoutEffect(() => keepers().forEach((keeper) => void keeper.verify()), []);
   const trashId = store.folderWithRole(store.ownId, 'trash')?.id;
   const isDeleted = ({ email }: Scheduled): boolean =>
     Object.keys(email?.mailboxIds ?? {}).every((id) => id === trashId);

@@ -41,6 +41,8 @@ const newestIn = (folderId: string, at: number, limit: number, properties: reado
   ['Email/get', { '#ids': resultOf(at, 'Email/query', '/ids'), properties }],
 ];
 
+const replacedIdsMax = 100;
+
 interface States {
   readonly emailState: string;
   readonly submissionState: string;
@@ -59,7 +61,7 @@ function adopt(
   blobs: ReadonlyMap<string, string | null>,
   final: States | null,
 ): void {
-  const { baseId, obsoleteIds, intent } = work.kept;
+  const { baseId, obsoleteIds, replacedIds = [], intent } = work.kept;
   changeFiles(work, ({ key }) =>
     blobs.has(key) ? { blobId: blobs.get(key)!, accountId: work.server.accountId } : null,
   );
@@ -69,6 +71,7 @@ function adopt(
     triedState: null,
     savedRevision: revision,
     obsoleteIds: baseId === null ? obsoleteIds : [...obsoleteIds, baseId],
+    replacedIds: baseId === null ? replacedIds : [...replacedIds, baseId].slice(-replacedIdsMax),
     ...(isIntended && { intent: { ...intent, final: { emailId: id, submissionState: final.submissionState } } }),
   });
 }
@@ -155,6 +158,18 @@ async function hasLookalike({ server, kept: { draft, triedState, intent } }: Wor
   return (emails.list as StoredEmail[]).some((email) => email.messageId?.[0]?.includes(draft.id) || isAlike(email));
 }
 
+/** Returns false if the email is in no folder any more. */
+export async function isOnServer(server: Server, id: string): Promise<boolean> {
+  const [{ list }] = await call(server, [['Email/get', { ids: [id], properties: ['mailboxIds'] }]]);
+  return list.length > 0;
+}
+
+/** Returns the replaced version that a restore of the server has put back into Drafts. */
+async function restoredId(work: Work): Promise<string | null> {
+  const { replacedIds = [] } = work.kept;
+  return replacedIds.length === 0 ? null : (replacedIds.findLast((await inspect(work, replacedIds)).isDraft) ?? null);
+}
+
 /**
  * Compares the stored state with the server before a change.
  * @returns `recovered` if the stored state has changed, and `taken` if the draft was replaced, sent or deleted elsewhere
@@ -175,8 +190,11 @@ export async function compare(work: Work): Promise<States | 'recovered' | 'taken
   }
   const isTaken = baseId !== null && !isDraft(baseId);
   if (!isTaken && !isCopied) return states;
-  work.change({ triedState: null, ...(isTaken && { baseId: null }) });
-  return 'taken';
+  const olderId = isTaken && base === undefined ? await restoredId(work) : null;
+  const replacedIds = work.kept.replacedIds?.filter((id) => id !== olderId) ?? [];
+  work.change({ triedState: null, ...(isTaken && { baseId: olderId, replacedIds }) });
+  // A restore also loses the record of a message that was sent elsewhere, so the user decides about sending.
+  return olderId === null || isCopied || work.kept.intent !== null ? 'taken' : 'recovered';
 }
 
 /** A blob can only be used in its own account. */
@@ -276,6 +294,8 @@ export async function readDraft(
   readonly draft: Draft;
   readonly messageId: string;
   readonly isInDrafts: boolean;
+  /** It was scheduled, and has the date for which it was. */
+  readonly isPostdated: boolean;
   readonly submission: Submission | undefined;
 }> {
   const [{ list }, , submissions, , thread] = await call(
@@ -283,7 +303,12 @@ export async function readDraft(
     [
       [
         'Email/get',
-        { accountId, ids: [id], properties: [...draftProperties, 'threadId', 'mailboxIds'], fetchAllBodyValues: true },
+        {
+          accountId,
+          ids: [id],
+          properties: [...draftProperties, 'threadId', 'mailboxIds', 'receivedAt'],
+          fetchAllBodyValues: true,
+        },
       ],
       ...submissionCalls({ emailIds: accountId === server.accountId ? [id] : [] }, 1),
       ['Thread/get', { accountId, '#ids': resultOf(0, 'Email/get', '/list/*/threadId') }],
@@ -306,6 +331,7 @@ export async function readDraft(
     draft: { ...draft, original },
     messageId: email.messageId?.[0] ?? '',
     isInDrafts: accountId === server.accountId && (await server.folderId('drafts')) in list[0].mailboxIds,
+    isPostdated: submissions.list.length > 0 && Date.parse(list[0].receivedAt) > (await server.nowMs()) + 60_000,
     submission: liveSubmission(submissions.list),
   };
 }

@@ -17,12 +17,14 @@ import { reloadScheduled, type Scheduled, useScheduled } from './scheduled.ts';
 const own = words.send.scheduled;
 
 /** The server cannot change the time of a held message, so every action begins by cancelling it. */
-export async function unschedule({ submission }: Scheduled, then: 'nothing' | 'edit' | 'send'): Promise<void> {
+export async function unschedule({ submission, email }: Scheduled, then: 'nothing' | 'edit' | 'send'): Promise<void> {
   const isCancelled = await cancelScheduled(submission);
   reloadScheduled().catch(() => undefined);
   if (!isCancelled) return;
-  const keeper = then === 'nothing' ? null : await openDraft({ accountId: store.ownId, id: submission.emailId });
-  if (keeper === null) return void toast(own.cancelled);
+  const keeper = email === undefined ? null : await openDraft({ accountId: store.ownId, id: email.id });
+  // Opening has given the draft today's date.
+  if (then === 'nothing') keeper?.close();
+  if (keeper === null || then === 'nothing') return void toast(own.cancelled);
   const problem = then === 'send' ? keeper.send() : null;
   if (problem !== null) toast(words.send.notSent(problem), { tone: 'bad' });
   if (then === 'edit' || problem !== null) compose({ kind: 'resume', draft: keeper.draft });

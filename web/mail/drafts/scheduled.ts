@@ -1,7 +1,9 @@
 /** The messages that the server holds for later. They stay in Drafts until the server sends them and moves them to Sent. */
+import { confirmed } from '../../common/dialog.ts';
 import { jmap, ref } from '../data/jmap.ts';
 import { store, useStore } from '../data/store.ts';
 import type { Email } from '../data/objects.ts';
+import { send as words } from '../words/send.ts';
 import type { Submission } from './work.ts';
 
 export interface Scheduled {
@@ -47,6 +49,31 @@ export function watchScheduled(): void {
     if (accountId === store.ownId && (concerns || isStale)) reload();
   });
   reload();
+}
+
+/**
+ * Asks about the scheduled messages among those that are to be deleted, and cancels their sending.
+ * @param folderId null in a search
+ * @returns false if the deletion must not go ahead
+ */
+export async function cancelBeforeDelete(
+  folderId: string | null,
+  deleted: () => Promise<readonly Pick<Email, 'id'>[]>,
+): Promise<boolean> {
+  const here = scheduled?.filter(({ email }) => folderId === null || email?.mailboxIds[folderId]) ?? [];
+  if (here.length === 0) return true;
+  const ids = new Set((await deleted()).map(({ id }) => id));
+  const submissions = here.map(({ submission }) => submission).filter(({ emailId }) => ids.has(emailId));
+  if (submissions.length === 0) return true;
+  const { deleteQuestion, keep: cancelLabel } = words.scheduled;
+  if (!(await confirmed({ ...deleteQuestion(submissions.length), cancelLabel, isDanger: true }))) return false;
+  const { cancelScheduled } = await import('./keepers.ts');
+  try {
+    for (const submission of submissions) if (!(await cancelScheduled(submission, false))) return false;
+    return true;
+  } finally {
+    await reloadScheduled().catch(() => undefined);
+  }
 }
 
 /** Undefined until the first answer. */

@@ -34,6 +34,8 @@ export interface Kept {
   readonly trashedId: string | null;
   /** Replaced emails that are still to be destroyed. */
   readonly obsoleteIds: readonly string[];
+  /** The last emails that were replaced, oldest first. A restore of the server can bring one back. */
+  readonly replacedIds?: readonly string[];
   readonly intent: Intent | null;
   /** Why the message has come back to the composer. */
   readonly notice: string | null;
@@ -154,9 +156,9 @@ export const filedAs = (role: 'drafts' | 'sent', folderId: string): object => ({
   ...(role === 'sent' && { [`keywords/${successorKeyword}`]: null }),
 });
 
-/** Returns false if the message has left already. */
-export async function cancelSubmission(server: Server, { id }: Submission): Promise<boolean> {
-  const onSuccessUpdateEmail = { [id]: filedAs('drafts', await server.folderId('drafts')) };
+/** Returns false if the message has left already. @param isKept false leaves the email in its folder */
+export async function cancelSubmission(server: Server, { id }: Submission, isKept = true): Promise<boolean> {
+  const onSuccessUpdateEmail = isKept ? { [id]: filedAs('drafts', await server.folderId('drafts')) } : null;
   const update = { [id]: { undoStatus: 'canceled' } };
   const [{ notUpdated }] = await call(server, [['EmailSubmission/set', { update, onSuccessUpdateEmail }]]);
   if (notUpdated === null || notUpdated[id].type === 'cannotUnsend') return notUpdated === null;

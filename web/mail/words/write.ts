@@ -52,7 +52,7 @@ export const write = {
   quoted: 'Quoted text',
   forwarded: 'Forwarded message',
   editQuote: 'Edit quoted text',
-  removeQuote: 'Remove',
+  removeQuote: 'Remove quoted text',
   quoteRemoved: 'Quoted text removed.',
   undo: 'Undo',
   wrote: (date: string | null, author: string): string => `${date === null ? '' : `On ${date}, `}${author} wrote:`,

@@ -77,8 +77,13 @@ function RichText({ keeper, editor, onEditor }: BodyProps): VNode<any> {
       onEditor();
     };
   }, []);
+  const onClick = ({ clientY, target }: MouseEvent): void => {
+    const isBelow = target === root.current && clientY > root.current!.lastElementChild!.getBoundingClientRect().bottom;
+    if (isBelow && getSelection()?.isCollapsed) editor.current?.moveBeforeSignature(signatureHtml(identityOf(keeper)));
+  };
   return h('div', {
     ref: root,
+    onClick,
     class: 'composer-text',
     role: 'textbox',
     'aria-multiline': true,
@@ -86,13 +91,30 @@ function RichText({ keeper, editor, onEditor }: BodyProps): VNode<any> {
   });
 }
 
+/** The bottom of the last line. The field itself fills the panel. */
+function textBottomPx(field: HTMLTextAreaElement): number {
+  const { scrollTop } = field.parentElement!;
+  field.style.cssText = 'flex:none;min-height:0;height:0;padding-bottom:0';
+  const { scrollHeight } = field;
+  field.style.cssText = '';
+  field.parentElement!.scrollTop = scrollTop;
+  return scrollHeight;
+}
+
 function PlainText({ keeper }: BodyProps): VNode<any> {
   const field = useRef<HTMLTextAreaElement>(null);
   const { text } = keeper.draft;
   useLayoutEffect(() => field.current!.setSelectionRange(0, 0), []);
   const onInput = (): void => keeper.update({ text: field.current!.value });
+  const onClick = ({ offsetY }: MouseEvent): void => {
+    const [area, signature] = [field.current!, signatureText(identityOf(keeper))];
+    if (signature === '' || area.selectionStart < text.length || !text.endsWith(`\n${signature}`)) return;
+    const end = text.slice(0, -signature.length - 1).replace(/\n$/, '').length;
+    if (offsetY > textBottomPx(area)) area.setSelectionRange(end, end);
+  };
   return h('textarea', {
     ref: field,
+    onClick,
     class: 'composer-text',
     dir: 'auto',
     'aria-label': words.write.body,

@@ -182,12 +182,34 @@ export class Editor extends Squire {
     this.setHTML(this.content().html + holder.innerHTML).fireEvent('input');
   }
 
-  /** A signature that the user has changed or deleted is left as it is. */
-  replaceSignature(before: string, after: string): void {
+  /** Returns undefined if the user has changed or deleted it. */
+  #signatureBlock(html: string): Element | undefined {
     const print = (node: ParentNode & Node): string =>
       `${node.querySelectorAll('img').length} ${node.textContent!.replace(/[\s\u200b]/g, '')}`;
-    const wanted = print(cleaned(before));
-    const old = before === '' ? null : [...this._root.children].findLast((block) => print(block) === wanted);
+    const wanted = print(cleaned(html));
+    return [...this._root.children].findLast((block) => print(block) === wanted);
+  }
+
+  /** Moves the caret to the end of the user's own text, if only the signature follows that. */
+  moveBeforeSignature(html: string): void {
+    const isBlank = (block: Element): boolean =>
+      !/[^\s\u200b]/.test(block.textContent) && block.querySelector('img') === null;
+    const blocks = [...this._root.children];
+    const at = html === '' ? -1 : blocks.indexOf(this.#signatureBlock(html)!);
+    if (at < 1 || !blocks.slice(at + 1).every(isBlank)) return;
+    // One empty line sets the signature apart.
+    let last: Node = blocks[at > 1 && isBlank(blocks[at - 1]!) ? at - 2 : at - 1]!;
+    while (last.lastChild !== null) last = last.lastChild;
+    const range = new Range();
+    if (last instanceof Text) range.setStart(last, last.length);
+    else if (last.nodeName === 'BR') range.setStartBefore(last);
+    else range.setStartAfter(last);
+    this.setSelection(range);
+  }
+
+  /** A signature that the user has changed or deleted is left as it is. */
+  replaceSignature(before: string, after: string): void {
+    const old = before === '' ? null : this.#signatureBlock(before);
     if (old === undefined || before === after) return;
     this.saveUndoState();
     if (old === null) this._root.append(cleaned(`<div><br></div>${after}`));

@@ -2,6 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { until } from '../../../../drill/harness/wait.ts';
+import { enterPassword } from '../support/sign-in.ts';
 import { body, composer, expectTexts, isSubmission, press, write } from './drafting.ts';
 import { checkView, type World } from './world.ts';
 
@@ -108,5 +109,47 @@ export async function run(t: TestContext, world: World): Promise<void> {
     await page.getByRole('button', { name: /^Send now/ }).click();
     await expectTexts(jmap, 'sent', ['Later']);
     await page.getByText('Nothing is scheduled').waitFor();
+  });
+
+  await t.test('a cancelled message is dated today, and deleting a scheduled one cancels it', async (t) => {
+    const { page, jmap, address } = await world.newUser(t);
+    const states = async () => (await jmap.call('EmailSubmission/get', {})).list.map((each: any) => each.undoStatus);
+    const row = page.getByRole('row', { name: /Agenda/ });
+    const schedule = async (): Promise<void> => {
+      await press(page, 'Send later');
+      await page.getByRole('menuitem', { name: /Tomorrow morning/ }).click();
+      await page.getByRole('link', { name: /^Scheduled/ }).waitFor();
+      await page.getByRole('link', { name: /^Drafts/ }).click();
+      await row.getByText(/Scheduled/).waitFor();
+    };
+    await write(page, address, 'Agenda', 'Soon');
+    await schedule();
+    await row.click();
+    await press(page, 'Keep scheduled');
+    await row.click();
+    await press(page, 'Cancel and edit');
+    const postdated = { after: new Date(Date.now() + 600_000).toISOString().replace(/\.\d+/, '') };
+    const isToday = async () => (await jmap.call('Email/query', { filter: postdated })).ids.length === 0;
+    await until('it is dated today', isToday, 20_000, 100);
+    await schedule();
+    await row.hover();
+    await row.getByRole('checkbox').click();
+    await page.keyboard.press('#');
+    await press(page, 'Cancel and delete');
+    await expectTexts(jmap, 'trash', ['Soon']);
+    deepEqual(await states(), ['canceled', 'canceled']);
+  });
+
+  await t.test('a new sign-in saves a draft again that the server has lost', async (t) => {
+    const { page, jmap, address, password } = await world.newUser(t);
+    await write(page, address, 'Lost', 'Typed');
+    await page.keyboard.press('Control+s');
+    await expectTexts(jmap, 'drafts', ['Typed']);
+    await composer(page).getByText('Saved', { exact: true }).waitFor();
+    await jmap.call('Email/set', { destroy: (await jmap.call('Email/query', {})).ids });
+    await page.context().clearCookies();
+    await page.evaluate('dispatchEvent(new Event("offline"))');
+    await enterPassword(page, address, password);
+    await expectTexts(jmap, 'drafts', ['Typed']);
   });
 }

@@ -205,8 +205,11 @@ async function replies(scene: Scene): Promise<void> {
 
   await open(scene, original(address, 'Last'), 'LastFigures');
   await page.keyboard.type('rNo quote');
-  await button('Remove').click();
+  await button('Remove quoted text').click();
+  await body.click({ position: { x: 200, y: (await body.boundingBox())!.height - 4 } });
+  await page.keyboard.type(' here');
   const bare = await received(() => button('Send').click());
+  equal(bare.text?.trim(), 'No quote here\n\n-- \nAnn\nStudio');
   deepEqual([bare.text?.includes('third'), bare.html?.includes('third'), filesOf(bare)], [false, false, []]);
 }
 

@@ -290,6 +290,10 @@ void test('a full mailbox keeps the old version and the new text', async () => {
   assert.equal(keeper.status.problem, words.notSent(words.mailboxFull));
   await expect([], [], ['old']);
   await setQuota('1000000');
+  await device.settle();
+  assert.deepEqual(keeper.status, { state: 'saved', problem: words.notSentYet });
+  keeper.update({ subject: 'Room again' });
+  assert.equal(keeper.status.problem, null);
   keeper.send();
   await device.settle();
   await expect(['new'], ['new'], []);
@@ -339,6 +343,39 @@ void test('an intent is not repeated if the server has lost its history', async 
   assert.equal(device.keeper.status.problem, words.unsure);
   await expect([], [], ['restored']);
 });
+
+for (const occasion of ['close', 'verify'] as const)
+  for (const hasOlder of [true, false])
+    void test(`${occasion} saves again after a restore ${hasOlder ? 'to an older version' : 'without the draft'}`, async () => {
+      const { user, device, keeper, expect } = await begin();
+      keeper.update({ text: 'old' });
+      await device.settle();
+      const olderId = keeper.kept.baseId!;
+      const move = async (folder: string) =>
+        user.call('Email/set', {
+          update: { [olderId]: { mailboxIds: { [`F${await user.folderId(folder)}`]: true } } },
+        });
+      keeper.update({ text: 'new' });
+      // Trash stands in for the backup: the keeper does not destroy a version there.
+      device.faultOf = (calls) => (calls.some(([, args]) => 'destroy' in args) ? 'dropRequest' : null);
+      await device.attempt();
+      device.faultOf = () => null;
+      await move('Trash');
+      await device.settle();
+      await user.call('Email/set', { destroy: [keeper.kept.baseId] });
+      if (hasOlder) await move('Drafts');
+      const resumed = device.resume(JSON.stringify({ ...keeper.kept, notice: null }));
+      device.faultOf = () => 'dropRequest';
+      void resumed[occasion]();
+      await device.attempt();
+      assert.equal(resumed.status.state, 'local');
+      assert.notEqual(device.stored, null);
+      device.faultOf = () => null;
+      await device.settle();
+      await expect([], [], ['new']);
+      assert.deepEqual(resumed.status, { state: 'saved', problem: hasOlder ? null : words.conflict });
+      assert.equal(device.stored === null, occasion === 'close');
+    });
 
 void test('a browser that has lost its last writes does not send again', async () => {
   const { device, keeper, expect } = await begin({ text: 'once' });
