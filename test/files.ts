@@ -94,7 +94,7 @@ const slowFiles = find([
   'peers/{authentication-differences,client-failover}.network.test.ts',
   'peers/browser/webmail-*.network.test.ts',
   'peers/s3/{garage,library,objects,schedule}.network.test.ts',
-  'process/{backup-create,bin/package,jmap-push}.test.ts',
+  'process/{backup-create,bin/package,jmap,jmap-push,library/kills}.test.ts',
 ]);
 
 export const sourceOf = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8');

@@ -126,12 +126,16 @@ export async function timeSession(
     await page.goto('about:blank');
     await rest();
     await page.goto(`${origin}${product.inbox}`, { waitUntil: 'commit' });
-    return await elapsedMs(page).finally(rest);
+    const ms = await elapsedMs(page);
+    await rest();
+    return ms;
   };
   const time = async (text: string, act: () => Promise<void>): Promise<number> => {
     await page.evaluate(`${watchFor(text)}; ${watchInput}`);
     await act();
-    return await elapsedMs(page).finally(rest);
+    const ms = await elapsedMs(page);
+    await rest();
+    return ms;
   };
   const open = (topic: number): Promise<number> =>
     time(lastLineOf(topic), () => page.getByText(`Topic ${topic}`).first().click());

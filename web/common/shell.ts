@@ -77,7 +77,7 @@ export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode
       h(
         'nav',
         { 'aria-label': 'Pages' },
-        hasWebmail && h('a', { href: '/mail' }, h(Icon, { name: 'inbox' }), 'Mail'),
+        hasWebmail && h('a', { href: '/mail' }, h(Icon, { name: 'inbox' }), 'Open the webmail'),
         links,
       ),
       h(

@@ -139,7 +139,7 @@ function MenuList({ label, items, anchor, close }: MenuListProps): VNode<any> {
         'aria-checked': item.isChecked,
         class: item.isDanger ? 'danger' : undefined,
         tabIndex: -1,
-        onClick: () => (close(), attempt(item.run)),
+        onClick: () => (close(), void attempt(item.run)),
       },
       item.isChecked === undefined ? item.icon && h(MailIcon, { name: item.icon }) : h(MailIcon, { name: 'check' }),
       h('span', null, item.label),

@@ -8,7 +8,7 @@ export function showKeyHelp(): Promise<void> {
   const text = words.app.keys;
   const typed = (key: string): string => key.replace(/^[A-Z]$/, 'Shift+$&');
   const sequence = (keys: string): unknown[] =>
-    keys.split(' ').flatMap((key, index) => [index > 0 && ` ${text.then} `, h('kbd', null, typed(key))]);
+    keys.split(' ').flatMap((key, index) => [index > 0 && ` ${text.sequence} `, h('kbd', null, typed(key))]);
   const group = ([name, keys]: [string, Readonly<Record<string, readonly string[]>>]): VNode<any> =>
     h(
       'section',

@@ -25,7 +25,7 @@ let isStarted = false;
 async function start(): Promise<void> {
   await store.loadSession();
   if (isStarted) return await store.refresh(store.accounts.map(({ id }) => id));
-  startPreferences();
+  void startPreferences();
   const accountId = store.ownId;
   // The first page is read beside the folders, which saves a round trip.
   if (/^\/mail(?:\/inbox.*|\/)?$/.test(location.pathname) && location.search === '')
@@ -37,8 +37,8 @@ async function start(): Promise<void> {
     isShared,
   );
   isStarted = true;
-  void startDrafts();
-  void startInstall();
+  startDrafts();
+  startInstall();
 }
 
 function openMailto(): void {

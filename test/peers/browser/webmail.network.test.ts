@@ -1,6 +1,7 @@
 /** The webmail in Chromium, on one node. `WEBMAIL=read,list` runs only those files of webmail/. */
 import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';
+import { isLongRun } from '../../support/long-run.ts';
 import { enterOwnNetwork } from '../own-network.ts';
 import { startWorld } from './webmail/world.ts';
 
@@ -17,9 +18,12 @@ const areas = {
   pages: () => import('./webmail/pages.ts'),
 };
 
+/** The parts that guard against scripts in mail, lost drafts and second copies. */
+const quickAreas = ['read', 'outbox'];
+
 void test('the webmail', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);
-  for (const name of process.env.WEBMAIL?.split(',') ?? Object.keys(areas)) {
+  for (const name of process.env.WEBMAIL?.split(',') ?? (isLongRun ? Object.keys(areas) : quickAreas)) {
     const load = areas[name as keyof typeof areas] ?? (() => import(`./webmail/${name}.ts`));
     await t.test(name, async (part) => (await load()).run(part, world));
   }

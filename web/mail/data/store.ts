@@ -33,6 +33,7 @@ export interface Watcher {
 type ChangeListener = (accountId: string, types: readonly string[]) => void;
 
 const emailsMax = 10_000;
+const slowWriteMs = 2_000;
 const mailCapability = 'urn:ietf:params:jmap:mail';
 const folderProperties = ['name', 'parentId', 'role', 'sortOrder', 'totalEmails', 'unreadEmails', 'myRights'];
 
@@ -151,9 +152,12 @@ class Store {
   /** Keeps the patches on the screen while `write` runs, and reads the server's state after the last write. */
   async whileWriting<Value>(write: () => Promise<Value>): Promise<Value> {
     this.#writing++;
+    // A write is retried silently, so a read finds out whether the connection is lost.
+    const check = setTimeout(() => void this.refresh(), slowWriteMs);
     try {
       return await write();
     } finally {
+      clearTimeout(check);
       this.#writes++;
       if (--this.#writing === 0) void this.refresh();
     }
@@ -259,7 +263,7 @@ export const store = new Store();
 
 /** Renders the component again at each change. */
 export function useStore(): Store {
-  const [, render] = useReducer((count: number, _: void) => count + 1, 0);
+  const [, render] = useReducer<number, void>((count) => count + 1, 0);
   useLayoutEffect(() => store.subscribe(() => render()), []);
   return store;
 }

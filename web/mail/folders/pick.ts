@@ -99,7 +99,7 @@ function Picker({ accountId, options: { isOffered = takesMail, isChecked }, clos
             role: 'option',
             'aria-selected': index === active,
             'aria-checked': checked,
-            onClick: () => attempt(pick),
+            onClick: () => void attempt(pick),
           },
           h(MailIcon, { name: icon }),
           h('bdi', null, label),

@@ -31,7 +31,7 @@ export const account = {
   },
 
   deleted: {
-    title: 'Recover deleted mail',
+    title: 'Recently deleted',
     kept: (period: string) => `Deleted mail is kept here for ${period}.`,
     notKept: 'This server keeps no deleted mail',
     notKeptHint: 'Look in Trash, or ask your administrator to restore the message from a backup.',

@@ -47,7 +47,7 @@ export const app = {
   noSharedFolder: (name: string): string => `This shared mailbox has no ${name} folder for you. Use Move instead.`,
   deleteQuestion: (count: number) => ({
     title: 'Delete permanently?',
-    text: `${count === 1 ? 'It' : `These ${number(count)}`} will not go to Trash, and this cannot be undone.`,
+    text: `${count === 1 ? 'It' : `These ${number(count)}`} will not go to Trash, and there is no Undo.`,
     submitLabel: 'Delete permanently',
   }),
   done(kind: string, count: number, on: boolean, folder: string): string {
@@ -100,7 +100,7 @@ export const app = {
 
   keys: {
     title: 'Keyboard shortcuts',
-    then: 'then',
+    sequence: 'then',
     groups: { move: 'Move around', act: 'Act', select: 'Select', write: 'Read and write' },
     next: 'Older conversation',
     previous: 'Newer conversation',

@@ -64,7 +64,7 @@ async function returnsToDeepLink(t: TestContext, world: World): Promise<void> {
   await page.getByLabel('Name of the passkey').fill('Laptop');
   await click(page, 'Create passkey');
   await page.getByText('Passkey for localhost').waitFor();
-  await page.getByRole('link', { name: 'Mail', exact: true }).click();
+  await page.getByRole('link', { name: 'Open the webmail' }).click();
   await showsFolder(page, 'Inbox');
 
   const provider = await startOidcProvider({

@@ -17,7 +17,7 @@ import { openMailTab } from '../support/mail-tab.ts';
 import { originOf } from '../support/sign-in.ts';
 import { sampleMail, sharedMail } from './sample-mail.ts';
 
-export { checkView, type MailTab } from '../support/mail-tab.ts';
+export { checkView } from '../support/mail-tab.ts';
 
 export interface UserOptions {
   /** By default ann@example.org, then ann2@example.org, and so on. */

@@ -164,9 +164,11 @@ void test('a copy whose author a script has changed is not verified', async () =
 void test('one-click posts once to the stored URL, and neither to a private address nor after a redirect', async (t) => {
   const { certificate: cert, key } = await selfSigned('list.test');
   const requests: string[] = [];
-  const server = createServer({ cert, key }, async (request, response) => {
-    requests.push(`${request.method} ${request.url} ${request.headers['content-type']} ${await text(request)}`);
-    response.writeHead(request.url === '/moved' ? 307 : 200, { location: '/off' }).end();
+  const server = createServer({ cert, key }, (request, response) => {
+    void text(request).then((body) => {
+      requests.push(`${request.method} ${request.url} ${request.headers['content-type']} ${body}`);
+      response.writeHead(request.url === '/moved' ? 307 : 200, { location: '/off' }).end();
+    });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => server.close());
