@@ -1,10 +1,12 @@
 /** Formats numbers, sizes and times for people. Times are shown in the time zone of the browser. */
 import { h, type VNode } from 'preact';
 
-const numbers = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
-const times = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+/** Creating the first format takes tens of milliseconds, which must not delay a page's first request. */
+let numbers: Intl.NumberFormat | undefined;
+let times: Intl.DateTimeFormat | undefined;
 
-export const formatNumber = (value: number): string => numbers.format(value);
+export const formatNumber = (value: number): string =>
+  (numbers ??= new Intl.NumberFormat('en', { maximumFractionDigits: 1 })).format(value);
 
 /** `1 message`, `1,200 messages`. */
 export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
@@ -25,7 +27,8 @@ export function formatDuration(ms: number): string {
 }
 
 /** @param at milliseconds since 1970, or ISO 8601 */
-export const formatTime = (at: number | string): string => times.format(new Date(at));
+export const formatTime = (at: number | string): string =>
+  (times ??= new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })).format(new Date(at));
 
 /** `5 min ago`, `in 2 h`. */
 export function formatRelative(at: number | string): string {

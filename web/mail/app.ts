@@ -8,6 +8,7 @@ import { asError, useLoad } from '../common/use-load.ts';
 import { usePreferences } from './account/preferences.ts';
 import { attempt, IconButton } from './controls.ts';
 import { undoLast } from './data/actions.ts';
+import { MailList } from './data/list.ts';
 import { store, useStore } from './data/store.ts';
 import { emailsOfThread } from './data/threads.ts';
 import type { Role } from './data/objects.ts';
@@ -46,7 +47,7 @@ export function App(): VNode<any> {
   const title = titleOf(route);
   useEffect(() => void (document.title = withoutControls(title)), [title]);
   // The reader loads once the list is on the screen, so that the first message opens at once.
-  useEffect(() => void loadView('thread').catch(() => undefined), []);
+  useEffect(() => afterFirstList(() => void loadView('thread').catch(() => undefined)), []);
   const isOpen = route.view === 'list' && route.threadId !== null && !route.isLost;
   return h(
     'div',
@@ -55,6 +56,12 @@ export function App(): VNode<any> {
     h('main', { id: 'main', tabIndex: -1 }, h(StatusBar, null), h('div', { class: 'panes' }, panes(route, isFlat))),
     h(Composers, null),
   );
+}
+
+/** Runs work that the first page does not need, once the list has been painted. */
+export function afterFirstList(run: () => void): void {
+  const lists = [...store.watchers].filter((each) => each instanceof MailList);
+  void Promise.all(lists.map((list) => list.loading)).then(() => setTimeout(run, 150));
 }
 
 function panes(route: Route, isFlat: boolean): ComponentChildren {

@@ -61,7 +61,8 @@ export type MenuItems = readonly (MenuItem | '-' | false | null | undefined)[];
 
 interface MenuProps {
   readonly label: string;
-  readonly items: MenuItems;
+  /** A function is called only while the menu is open. */
+  readonly items: MenuItems | (() => MenuItems);
   readonly icon?: MailIconName | undefined;
   /** Replaces the class of an icon button. */
   readonly class?: string | undefined;
@@ -148,7 +149,7 @@ function MenuList({ label, items, anchor, close }: MenuListProps): VNode<any> {
   return h(
     'div',
     { ref: menu, class: 'mail-menu', role: 'menu', popover: 'manual', 'aria-label': label, onKeyDown },
-    items.map((item) => (item === '-' ? h('hr', null) : item && view(item))),
+    (typeof items === 'function' ? items() : items).map((item) => (item === '-' ? h('hr', null) : item && view(item))),
   );
 }
 

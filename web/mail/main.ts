@@ -7,12 +7,13 @@ import { asError, useLoad } from '../common/use-load.ts';
 import { startApp } from '../sign-in/gate.ts';
 import { Panel } from '../sign-in/sign-in-page.ts';
 import { preferences, startPreferences } from './account/preferences.ts';
-import { App } from './app.ts';
+import { afterFirstList, App } from './app.ts';
 import { attempt } from './controls.ts';
 import { listFor } from './data/list.ts';
 import { followChanges } from './data/push.ts';
 import { store } from './data/store.ts';
 import { startDrafts } from './drafts/start.ts';
+import { shortDate } from './format.ts';
 import { startInstall } from './install/start.ts';
 import { words } from './words.ts';
 import { compose } from './write/open.ts';
@@ -32,13 +33,14 @@ async function start(): Promise<void> {
     listFor({ accountId, folderId: inboxId, search: '', isFlat: preferences().isFlat }).open();
   // A link to a shared folder needs the folders of all accounts.
   const isShared = /^\/mail\/F\d+-/.test(location.pathname);
+  // The formats of dates are prepared while the requests are under way.
+  setTimeout(() => [0, 1, 30, 400].map((days) => shortDate(Date.now() - days * 86_400_000)));
   await store.loadFolders(
     store.accounts.map(({ id }) => id),
     isShared,
   );
   isStarted = true;
   startDrafts();
-  startInstall();
 }
 
 function openMailto(): void {
@@ -59,6 +61,7 @@ function Mail(): ComponentChildren {
   useEffect(() => {
     if (outcome !== 'ready') return undefined;
     openMailto();
+    afterFirstList(startInstall);
     return followChanges();
   }, [outcome]);
   if (outcome === 'ready') return h(App, null);

@@ -66,22 +66,18 @@ function Contents({ close }: { readonly close?: () => void }): ComponentChildren
 function UserMenu(): VNode<any> {
   const { username, identities } = useStore();
   const session = useSession();
-  const [, setNotifications] = useState('');
   const name = identities.find(({ email }) => email === username)?.name || null;
   const signOut = async (): Promise<void> => {
     const isSaved = await flushDrafts();
     if (isSaved || (await confirmed({ ...words.app.unsavedQuestion, isDanger: true }))) await session.signOut();
   };
-  const notifications = notificationState();
-  const items: MenuItems = [
+  const items = (notifications = notificationState()): MenuItems => [
     { icon: 'settings', label: words.app.settings, run: () => location.assign('/account/webmail') },
     notifications !== 'unsupported' && {
       icon: 'bell',
       label: notifications === 'on' ? words.app.notificationsOff : words.app.notificationsOn,
       run: async () => {
-        const state = await toggleNotifications();
-        setNotifications(state);
-        if (state === 'blocked') throw new Error(words.app.notificationsBlocked);
+        if ((await toggleNotifications()) === 'blocked') throw new Error(words.app.notificationsBlocked);
       },
     },
     { icon: 'restore', label: words.app.deleted, run: () => go({ view: 'deleted' }) },

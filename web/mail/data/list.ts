@@ -79,6 +79,11 @@ export class MailList implements Watcher {
     return this.isEmptied ? 0 : this.#current().total;
   }
 
+  /** Null unless a read is under way. */
+  get loading(): Promise<void> | null {
+    return this.#loading;
+  }
+
   get loadedRows(): Row[] {
     return [...this.#current().rows.values()];
   }

@@ -11,7 +11,9 @@ import { currentRoute, go, useRoute } from '../routes.ts';
 import { words } from '../words.ts';
 import { completed, isAddressOperator, lastTerm, type Suggestion, suggestionsFor } from './query.ts';
 
-const pauseMs = 150;
+const pauseMs = 25;
+/** A search waits this long for the one before it, so that fast typing does not pile up requests. */
+const busyMsMax = 1_000;
 
 interface SearchBoxProps {
   readonly isBusy: boolean;
@@ -22,11 +24,12 @@ interface SearchBoxProps {
 }
 
 /** The text of the box, which reaches the URL after a pause. All of one search has one entry in the history. */
-function useSearchText() {
+function useSearchText(isBusy: boolean) {
   const { accountId, folder, search } = useRoute();
   const inUrl = folder === null ? search : '';
   const [text, setText] = useState(inUrl);
-  const state = useRef({ sent: inUrl, timer: 0, isSameSearch: false, origin: folder }).current;
+  const state = useRef({ sent: inUrl, timer: 0, isSameSearch: false, origin: folder, isBusy }).current;
+  state.isBusy = isBusy;
   state.origin = folder ?? state.origin;
   useLayoutEffect(() => {
     if (inUrl === state.sent && folder === null) return;
@@ -50,7 +53,11 @@ function useSearchText() {
   const type = (typed: string): void => {
     setText(typed);
     clearTimeout(state.timer);
-    state.timer = window.setTimeout(() => send(typed), pauseMs);
+    const sendAfter = (waitedMs: number): void => {
+      if (waitedMs > 0 && (!state.isBusy || waitedMs >= busyMsMax)) send(typed);
+      else state.timer = window.setTimeout(() => sendAfter(waitedMs + pauseMs), pauseMs);
+    };
+    sendAfter(0);
   };
   const submit = (typed: string): void => {
     setText(typed);
@@ -81,7 +88,7 @@ function useSuggestions(accountId: string, text: string, isOpen: boolean): Sugge
 }
 
 export function SearchBox({ isBusy, onTyping, onLeave }: SearchBoxProps): VNode<any> {
-  const { accountId, text, type, submit } = useSearchText();
+  const { accountId, text, type, submit } = useSearchText(isBusy);
   const input = useRef<HTMLInputElement>(null);
   const [isOpen, setOpen] = useState(false);
   const [active, setActive] = useState(-1);
