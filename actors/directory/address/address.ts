@@ -156,7 +156,7 @@ function setFiltered(turn: Turn, mailboxId: string, filtered: boolean): void {
 /** @throws {OperationError} `badTarget`, `addressRoute`, and what `parseSender` throws */
 function checkTarget(own: string, target: AddressTarget): void {
   const { targets } = (target.type === 'mailbox' ? target.forward : target) ?? {};
-  if (targets === undefined || target.type === 'discard') return;
+  if (targets === undefined || target.type === 'discard' || target.type === 'group') return;
   if (targets.length === 0) throw refused('badTarget', `${own} needs at least one target.`);
   if (targets.length > targetsMax) throw refused('badTarget', `An address can have at most ${targetsMax} targets.`);
   for (const text of targets) {

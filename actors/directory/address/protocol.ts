@@ -20,6 +20,8 @@ export type AddressTarget =
   | { readonly type: 'alias'; readonly targets: readonly string[] }
   /** Sent on to addresses elsewhere, optionally with a copy kept in a mailbox. */
   | { readonly type: 'forward'; readonly targets: readonly string[]; readonly keepIn: string | null }
+  /** The members are in the group actor, and are resolved after the message is accepted. Needs the level 0.2.0. */
+  | { readonly type: 'group'; readonly groupId: string; readonly targets: readonly [] }
   /** Accepted, traced and not stored. Needs the level 0.2.0. */
   | { readonly type: 'discard'; readonly targets: readonly [] };
 

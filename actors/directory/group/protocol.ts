@@ -1,0 +1,114 @@
+/**
+ * The protocol of the group actor: the settings and members of one group or mailing list. Its key is the group's id, which the
+ * address names (`AddressTarget`). All of it needs the release level 0.2.0.
+ */
+import { defineActor } from '../../../runtime/actor/actor.ts';
+
+export const postingRules = ['anyone', 'internal', 'members', 'owners'] as const;
+export const otherPosts = ['reject', 'moderate'] as const;
+export const joiningRules = ['closed', 'confirm'] as const;
+export const replyTargets = ['author', 'list'] as const;
+
+export interface ListSettings {
+  /** Without brackets; '' for none. */
+  readonly subjectTag: string;
+  /** Plain text; '' for none. */
+  readonly footer: string;
+  readonly replyTo: (typeof replyTargets)[number];
+  /** With `confirm`, anyone can join by confirming a message to their address. */
+  readonly joining: (typeof joiningRules)[number];
+  /** The shared mailbox that keeps each post. */
+  readonly archiveMailboxId: string | null;
+}
+
+export interface GroupSettings {
+  readonly name: string;
+  readonly description: string;
+  readonly posting: (typeof postingRules)[number];
+  /** What happens to a post from any other sender. */
+  readonly others: (typeof otherPosts)[number];
+  /** Account ids. An owner need not be a member. */
+  readonly owners: readonly string[];
+  /** Null for a plain group, whose mail is passed on unchanged. */
+  readonly list: ListSettings | null;
+}
+
+export interface Group extends GroupSettings {
+  readonly id: string;
+  /** Normalised. */
+  readonly address: string;
+  readonly memberCount: number;
+  readonly createdMs: number;
+}
+
+export interface Member {
+  /**
+   * A normalised address, or `@domain` for the enabled personal accounts of a hosted domain. A hosted address is resolved for each
+   * post, so it can be an account, an alias or another group.
+   */
+  readonly address: string;
+  /** The form for RCPT TO, if it differs. */
+  readonly given?: string;
+  readonly name?: string;
+  readonly addedMs: number;
+  /** The number of recent days with a bounce. */
+  readonly bounces?: number;
+  /** A suspended member gets no posts. `unsubscribed` also stands for a person whom a nested group or a domain would include. */
+  readonly suspended?: 'bounces' | 'unsubscribed';
+}
+
+export type NewMember = Pick<Member, 'address' | 'given' | 'name'>;
+
+/** The most members in one command or answer. */
+export const membersAtOnce = 500;
+export const membersMax = 200_000;
+export const ownersMax = 50;
+
+export type GroupCommand =
+  /** Repeating it changes nothing. */
+  | { readonly kind: 'create'; readonly address: string; readonly settings: GroupSettings }
+  | {
+      readonly kind: 'set';
+      readonly settings: Partial<Omit<GroupSettings, 'list'>>;
+      readonly list?: Partial<ListSettings> | null;
+    }
+  /** `resumes` also ends the suspension of the added members. An import leaves it out, so that it subscribes nobody again. */
+  | {
+      readonly kind: 'changeMembers';
+      readonly add: readonly NewMember[];
+      readonly remove: readonly string[];
+      readonly resumes?: boolean;
+    }
+  | { readonly kind: 'unsubscribe'; readonly address: string }
+  /** A post has bounced for this member. Enough of them suspend it. */
+  | { readonly kind: 'noteBounce'; readonly address: string; readonly isHard: boolean }
+  | { readonly kind: 'remove' };
+
+export type GroupQuery =
+  | { readonly kind: 'facts' }
+  /** By address. */
+  | { readonly kind: 'members'; readonly after: string | null; readonly limit: number }
+  /** The rows of these addresses, as far as they exist. */
+  | { readonly kind: 'find'; readonly addresses: readonly string[] };
+
+export interface GroupAnswers {
+  create: { readonly created: boolean };
+  set: Group;
+  changeMembers: { readonly added: number; readonly removed: number };
+  unsubscribe: { readonly changed: boolean };
+  noteBounce: { readonly isSuspended: boolean };
+  remove: { readonly removed: boolean };
+  /** Null if the group does not exist. */
+  facts: Group | null;
+  members: { readonly members: readonly Member[]; readonly next: string | null };
+  find: readonly Member[];
+}
+
+export interface GroupProtocol {
+  command: GroupCommand;
+  query: GroupQuery;
+  notice: Extract<GroupCommand, { kind: 'noteBounce' }>;
+  answers: GroupAnswers;
+}
+
+export const groups = defineActor<GroupProtocol>('group');
