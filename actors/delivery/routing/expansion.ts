@@ -1,6 +1,7 @@
 /** Collects the destinations of one recipient while `recipient-router.ts` follows its aliases and forwards. It makes no queries. */
 import { mailboxBehind } from '../../directory/address/protocol.ts';
 import { type Address, conformantAddress, parseSender } from '../../mail/address.ts';
+import type { GroupTarget } from '../../mail/post.ts';
 import type { FoundTarget } from './lookup.ts';
 
 /** An address at another server. */
@@ -24,11 +25,13 @@ interface Gathered {
   readonly filtered: Set<string>;
   /** Keyed by the outgoing form of the address. */
   readonly remote: Map<string, RemoteAddress>;
+  /** Keyed by the id of the group. */
+  readonly groups: Map<string, GroupTarget>;
   /** The mailboxes of accounts that forward without a copy, by the key of the address. */
   readonly bypassed: Map<string, { readonly mailboxId: string; readonly full: boolean }>;
   /** For each key, the keys of the aliases and forwards that name it. */
   readonly namedBy: Map<string, string[]>;
-  /** The keys of the addresses that lead to a mailbox or to another server. */
+  /** The keys of the addresses that lead to a mailbox, a group or another server. */
   readonly delivering: Set<string>;
   /** The keys of the addresses that discard their mail. */
   readonly discarding: Set<string>;
@@ -66,6 +69,7 @@ export function startExpansion(first: Address, isOwnership: boolean): Gathered {
     mailboxIds: new Set(),
     filtered: new Set(),
     remote: new Map(),
+    groups: new Map(),
     bypassed: new Map(),
     namedBy: new Map(),
     delivering: new Set(),
@@ -131,12 +135,16 @@ export function keepUnforwarded(gathered: Gathered): void {
 /** Records the target's mailbox, if any, and returns its alias or forward targets that have not been visited. */
 export function members(
   key: string,
-  { target, full, relayAs, isFiltered, isFallback, mainAddress }: FoundTarget,
+  { target, full, relayAs, isFiltered, isFallback, mainAddress, ownAddress }: FoundTarget,
   gathered: Gathered,
   reachedBy: Member['origin'],
 ): Member[] {
   const { seen, namedBy, isOwnership } = gathered;
   if (target.type === 'discard') gathered.discarding.add(key);
+  if (target.type === 'group') {
+    gathered.groups.set(target.groupId, { groupId: target.groupId, address: ownAddress ?? key });
+    gathered.delivering.add(key);
+  }
   if (isFallback) gathered.fallbacks.add(key);
   const mailboxId = mailboxBehind(target);
   if (mailboxId !== null && isFiltered === true) gathered.filtered.add(mailboxId);

@@ -25,6 +25,8 @@ export interface FoundTarget {
   readonly isFallback?: true;
   /** Set for an address of an alias domain: the address in the main domain whose target this is. */
   readonly mainAddress?: string;
+  /** Set for a group: its address as it is stored, without a detail or an alias domain. */
+  readonly ownAddress?: string;
 }
 
 export type Found =
@@ -114,7 +116,7 @@ export class AddressLookup {
     if (this.#memory?.isForeign(address.domain)) return { kind: 'notLocal' };
     if (address.local.includes(usualSeparator)) return this.#findWithDetail(address, isMain);
     const exact = await this.#resolveLocalPart(address.local, address);
-    if (exact.known) return this.#targetOf(exact);
+    if (exact.known) return this.#targetOf(exact, address.normalised);
     const { exists, policy } = await this.#policyOf(address.domain);
     if (!exists) return { kind: 'notLocal' };
     const { base, detail } = splitDetail(address.local, policy.detailSeparator);
@@ -138,7 +140,7 @@ export class AddressLookup {
       guess === address.local ? asGiven : this.#resolveLocalPart(guess, address),
       this.#policyOf(address.domain),
     ]);
-    if (exact.known) return this.#targetOf(exact);
+    if (exact.known) return this.#targetOf(exact, address.normalised);
     if (!exists) return { kind: 'notLocal' };
     const { base, detail } = splitDetail(address.local, policy.detailSeparator);
     if (detail === null) return this.#fallBack(address, null, address.local, policy, isMain);
@@ -156,8 +158,9 @@ export class AddressLookup {
   ): Found | Promise<Found> {
     if (plain?.known) {
       // The relay host may sort by the detail, so it gets the address as it came.
-      const keepsDetail = plain.relayAs === formatAddress(base, address.domain) && isRelayable(address);
-      return this.#targetOf(keepsDetail ? { ...plain, relayAs: address.normalised } : plain);
+      const stored = formatAddress(base, address.domain);
+      const keepsDetail = plain.relayAs === stored && isRelayable(address);
+      return this.#targetOf(keepsDetail ? { ...plain, relayAs: address.normalised } : plain, stored);
     }
     // RFC 5321 §4.5.1: every domain that accepts mail must accept it for postmaster.
     const postmaster = base === 'postmaster' ? policy.postmaster : null;
@@ -187,7 +190,11 @@ export class AddressLookup {
     return found.kind === 'target' ? { ...found, ...mark } : found;
   }
 
-  #targetOf({ target, full, relayAs, isFiltered }: Extract<Resolution, { known: true }>): Found | Promise<Found> {
+  #targetOf(
+    { target, full, relayAs, isFiltered }: Extract<Resolution, { known: true }>,
+    stored: string,
+  ): Found | Promise<Found> {
+    if (target.type === 'group') return { kind: 'target', target, full: false, ownAddress: stored };
     const found = { kind: 'target', target, full, ...(isFiltered && { isFiltered }) } as const;
     if (relayAs === undefined) return found;
     const address = parseSender(relayAs);

@@ -4,7 +4,7 @@
  *
  * Guarantees:
  * - Alias expansion ends: each address is visited once, within `aliasDepthMax` levels and `aliasMailboxesMax` destinations.
- * - Addresses outside the hosted domains are not expanded.
+ * - Addresses outside the hosted domains are not expanded. Neither are groups, so a member does not own the group's address.
  * - An address goes to a relay host only if its domain is hosted here and names that host.
  * - An account whose forward reaches nobody, because of a loop or a removed target, gets the message itself.
  * - A router with a cache also accepts answers from replicas that are up to a second old. It confirms every refusal.
@@ -17,6 +17,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, conformantAddress, parseAddress, parseSender } from '../../mail/address.ts';
+import type { GroupTarget } from '../../mail/post.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import {
   addRelayed,
@@ -34,6 +35,8 @@ import type { InboundClient, RelayRecipient, RelayVerdict, RelayVerifier } from 
 export interface Destinations {
   readonly mailboxIds: readonly string[];
   readonly remote: readonly RemoteAddress[];
+  /** The groups that get a post. Absent if there is none. */
+  readonly groups?: readonly GroupTarget[];
   /** The mailboxes of accounts that forward without a copy. They get what must not be forwarded. */
   readonly bypassedMailboxIds?: readonly string[];
   /** The mailboxes that have a Sieve script or a vacation notice. Absent if there is none. */
@@ -41,6 +44,9 @@ export interface Destinations {
   /** Set if its only destinations are addresses that discard. */
   readonly isDiscarded?: true;
 }
+
+export const destinationCount = ({ mailboxIds, remote, groups }: Destinations): number =>
+  mailboxIds.length + remote.length + (groups?.length ?? 0);
 
 export type RouteRefusal = 'unknownUser' | 'full' | 'aliasLoops' | 'aliasTooWide';
 
@@ -257,7 +263,7 @@ export class RecipientRouter {
   async #expand(lookup: AddressLookup, first: Address, start: FoundTarget, evenFull: boolean): Promise<Route> {
     const { aliasDepthMax, aliasMailboxesMax } = this.#limits;
     const gathered = startExpansion(first, evenFull);
-    const { mailboxIds, remote } = gathered;
+    const { mailboxIds, remote, groups } = gathered;
     const owners = new Map<string, string>();
     let next = members(first.normalised, start, gathered, {});
     for (let depth = 0; next.length > 0; depth++) {
@@ -281,16 +287,25 @@ export class RecipientRouter {
           next.push(...members(key, each, gathered, origin));
         }
       }
-      if (mailboxIds.size + remote.size > aliasMailboxesMax) return refuse('aliasTooWide');
+      if (mailboxIds.size + remote.size + groups.size > aliasMailboxesMax) return refuse('aliasTooWide');
     }
     keepUnforwarded(gathered);
     clearSharedForwarders(gathered);
-    if (mailboxIds.size + remote.size === 0) return gathered.discarding.size > 0 ? discarded : refuse('unknownUser');
-    if (!gathered.hasRoom && remote.size === 0) return refuse('full');
+    const onward = remote.size + groups.size;
+    if (mailboxIds.size + onward === 0) return gathered.discarding.size > 0 ? discarded : refuse('unknownUser');
+    if (!gathered.hasRoom && onward === 0) return refuse('full');
     const bypassedMailboxIds = [...gathered.bypassed.values()].map(({ mailboxId }) => mailboxId);
     const bypassed = bypassedMailboxIds.length === 0 ? {} : { bypassedMailboxIds };
     const filtered = gathered.filtered.size === 0 ? {} : { filteredMailboxIds: [...gathered.filtered] };
-    return { kind: 'taken', mailboxIds: [...mailboxIds], remote: [...remote.values()], ...bypassed, ...filtered };
+    const posted = groups.size === 0 ? {} : { groups: [...groups.values()] };
+    return {
+      kind: 'taken',
+      mailboxIds: [...mailboxIds],
+      remote: [...remote.values()],
+      ...bypassed,
+      ...filtered,
+      ...posted,
+    };
   }
 
   /**
