@@ -104,6 +104,8 @@ export interface Recipient extends Partial<FilterPlans> {
   readonly index?: number;
   /** Set if a Sieve redirect named `address`. The sender must not learn it. */
   readonly isRedirected?: true;
+  /** The address of the group that has `address` as a member. The sender must not learn the member. */
+  readonly via?: string;
   /** The further recipients of the message that lead to this mailbox. Nodes of earlier releases ignore them. */
   readonly others?: readonly Recipient[];
 }
@@ -123,5 +125,7 @@ export function recipientsOf(delivery: Recipient): readonly Recipient[] {
 }
 
 /** Returns the details that name a recipient in a trace event. */
-export const addressDetail = ({ address, isRedirected }: Recipient): Pick<Recipient, 'address' | 'isRedirected'> =>
-  isRedirected ? { address, isRedirected } : { address };
+export function addressDetail(recipient: Recipient): Pick<Recipient, 'address' | 'isRedirected' | 'via'> {
+  const { address, isRedirected, via } = recipient;
+  return { address, ...(isRedirected && { isRedirected }), ...(via !== undefined && { via }) };
+}

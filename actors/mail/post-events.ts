@@ -1,0 +1,43 @@
+/** The trace events of posts to groups and of held mail. Operators see them by the domain of `address`. A sender sees only `posted`. */
+import type { Turn } from '../../runtime/actor/actor.ts';
+import { senderLine } from './sender-line.ts';
+
+/** The trace has words for these. It shows any other reason as it is. */
+export const postReasons: Readonly<Record<string, string>> = {
+  notAllowed: 'the sender may not post to it',
+  unverified: 'the From address is not authenticated',
+  spam: 'it looks like spam',
+  automatic: 'it is an automatic message',
+  loop: 'it has already passed through this list',
+  noSuchGroup: 'the group was removed',
+  bounces: 'the member is suspended after bounces',
+  unsubscribed: 'the member has unsubscribed',
+  suppressed: 'the address is on the suppression list',
+  duplicate: 'the member gets it by another address or group',
+  disabled: 'the account is disabled',
+  unknown: 'the address does not exist',
+  discarded: 'the address discards its mail',
+  full: 'too much mail is held for this address',
+};
+
+/** `via` is the address of the group that contains `address`. */
+export type PostEvent =
+  /** The fan-out of a group begins. */
+  | { readonly kind: 'posted'; readonly address: string; readonly via?: string }
+  /** A member gets no copy. */
+  | { readonly kind: 'skipped'; readonly address: string; readonly via: string; readonly reason: string }
+  /** No member of the group gets a copy. */
+  | { readonly kind: 'stopped'; readonly address: string; readonly via?: string; readonly reason: string }
+  | { readonly kind: 'reviewHeld'; readonly address: string; readonly reason: string }
+  /** `by` is the address of an owner or the name of an operator. */
+  | { readonly kind: 'reviewReleased' | 'reviewRejected'; readonly address: string; readonly by: string }
+  /** Nobody has decided in time, or there was no space to keep it. */
+  | { readonly kind: 'reviewExpired'; readonly address: string; readonly reason?: string };
+
+export function recordPostEvent(
+  turn: Turn,
+  message: Parameters<typeof senderLine>[0] & { readonly mailId: string },
+  { kind, ...detail }: PostEvent,
+): void {
+  turn.record({ subject: message.mailId, kind, detail, logLines: senderLine(message) });
+}
