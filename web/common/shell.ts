@@ -1,6 +1,6 @@
 /** The frame around the pages of the console and of self-service: navigation, the signed-in user, and the current page. */
 import { type ComponentChildren, type ComponentType, h, type VNode } from 'preact';
-import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button } from './button.ts';
 import { Icon, type IconName } from './icons.ts';
 import { Page } from './layout.ts';
@@ -18,7 +18,7 @@ export interface PageRow {
   readonly path: string;
   readonly title: string;
   readonly icon: IconName;
-  /** The heading in the navigation. */
+  /** The section of the navigation. Pages without one come first, and are always visible. */
   readonly group?: string;
   /** Imports the page when it is first shown. */
   readonly load: () => Promise<ComponentType<PageProps>>;
@@ -56,10 +56,6 @@ export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [pathname]);
-  const links = pages.flatMap((row, index) => [
-    row.group !== undefined && row.group !== pages[index - 1]?.group && h('span', { class: 'nav-group' }, row.group),
-    h(Link, { href: `${base}/${row.path}`, isCurrent: row === page }, h(Icon, { name: row.icon }), row.title),
-  ]);
   const toggle = { 'aria-label': 'Menu', 'aria-expanded': isMenuOpen, onClick: () => setMenuOpen(!isMenuOpen) };
   return h(
     'div',
@@ -74,12 +70,7 @@ export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode
         h(Brand, null),
         h('button', { type: 'button', class: 'button quiet menu', ...toggle }, h(Icon, { name: 'menu' })),
       ),
-      h(
-        'nav',
-        { 'aria-label': 'Pages' },
-        hasWebmail && h('a', { href: '/mail' }, h(Icon, { name: 'inbox' }), 'Open the webmail'),
-        links,
-      ),
+      h(Navigation, { base, pages, current: page }),
       h(
         'div',
         { class: 'user' },
@@ -93,6 +84,30 @@ export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode
       banner,
       page ? h(LazyPage, { key: page.path, page, rest }) : notFound(),
     ),
+  );
+}
+
+/** One section is open at a time, so that the navigation fits the screen of a laptop. */
+function Navigation(props: Pick<ShellProps, 'base' | 'pages'> & { readonly current: PageRow | undefined }): VNode<any> {
+  const { base, pages, current } = props;
+  const [opened, setOpened] = useState(current?.group ?? pages.find(({ group }) => group !== undefined)?.group);
+  useLayoutEffect(() => setOpened((last) => current?.group ?? last), [current]);
+  const link = (row: PageRow): VNode<any> =>
+    h(Link, { href: `${base}/${row.path}`, isCurrent: row === current }, h(Icon, { name: row.icon }), row.title);
+  const sections = [...Map.groupBy(pages, ({ group }) => group)].map(([group, rows]) => {
+    if (group === undefined) return rows.map(link);
+    const onClick = (event: Event): void => {
+      event.preventDefault();
+      setOpened(group === opened ? undefined : group);
+    };
+    const summary = h('summary', { class: 'nav-group', onClick }, group, h(Icon, { name: 'chevron' }));
+    return h('details', { key: group, open: group === opened }, summary, rows.map(link));
+  });
+  return h(
+    'nav',
+    { 'aria-label': 'Pages' },
+    hasWebmail && h('a', { href: '/mail' }, h(Icon, { name: 'inbox' }), 'Open the webmail'),
+    sections,
   );
 }
 

@@ -11,6 +11,7 @@ import { enterOwnNetwork } from '../own-network.ts';
 import { type Remote, startRemote } from '../../support/courier-remote.ts';
 import { startOidcProvider } from '../../support/oidc-provider.ts';
 import { atEnd, tempDir } from '../../support/process-place.ts';
+import { follow } from './pages/world.ts';
 import { checkPage, launchBrowser, openTab, type Tab } from './support/browser.ts';
 import { confirmTotp, enterPassword, originOf, saveRecoveryCodes, totpCode } from './support/sign-in.ts';
 
@@ -62,8 +63,6 @@ async function startWorld(t: TestContext): Promise<World> {
 
 const click = (page: Page, name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click();
 const heading = (page: Page, name: string): Promise<void> => page.getByRole('heading', { name, exact: true }).waitFor();
-const open = (page: Page, name: string): Promise<void> =>
-  page.getByRole('navigation').getByRole('link', { name, exact: true }).click();
 const nodeShows = (page: Page, node: string, text: string): Promise<void> =>
   page
     .getByRole('region', { name: `Node ${node}` })
@@ -129,7 +128,7 @@ async function signsInWithPasskey(world: World): Promise<void> {
       isUserVerified: true,
     },
   });
-  await open(page, 'Your sign-in');
+  await follow(page, 'Your sign-in');
   await click(page, 'Add a passkey');
   await page.getByLabel('Name of the passkey').fill('Work laptop');
   await click(page, 'Create passkey');
@@ -170,7 +169,7 @@ async function signsInWithProvider({ browser, consoleOn }: World): Promise<void>
   await page.getByRole('alert').getByText('no role').waitFor();
   await logIn('carol');
   await page.getByRole('banner').getByText('observer').waitFor();
-  await open(page, 'Cluster');
+  await follow(page, 'Cluster');
   await nodeShows(page, 'n3', 'Up');
   assert.equal(await page.getByRole('button', { name: /^Drain/ }).count(), 0, 'an observer is not offered a drain');
   await checkPage(tab, 'cluster-observer');
@@ -200,10 +199,11 @@ async function signsInWithLink({ browser, cluster }: World): Promise<number> {
 
 async function addsAccount(world: World, address: string): Promise<void> {
   const { page } = world;
-  await open(page, 'Accounts');
+  await follow(page, 'Accounts');
   await click(page, 'Add account');
   const dialog = page.getByRole('dialog', { name: 'Add account' });
   await dialog.getByLabel('Address', { exact: true }).fill(address);
+  await dialog.getByLabel('First sign-in').selectOption('password');
   await dialog.getByLabel('Password', { exact: true }).fill(password);
   await click(page, 'Create account');
   await page.getByRole('table', { name: 'Accounts' }).getByRole('link', { name: address }).waitFor();
@@ -223,7 +223,7 @@ async function retriesDeferredMessage(world: World): Promise<void> {
   const { page, cluster, remote } = world;
   const words = ['send', '--from', ann, '--to', bob, '--to', ann, '--subject', markup];
   expectDone(await cluster.node('n2').cli(words, 'Hello\n'), 'send');
-  await open(page, 'Where is my mail?');
+  await follow(page, 'Where is my mail?');
   await page.getByLabel('Recipient', { exact: true }).fill(bob);
   // The search reads the mail log, which is written in batches, and the page does not repeat it.
   const timeline = page.getByRole('link', { name: 'Timeline' }).first();
@@ -237,7 +237,7 @@ async function retriesDeferredMessage(world: World): Promise<void> {
   await page.getByText('Delivery to far.example deferred').waitFor();
   await assertMarkupIsText(page);
   await checkPage(world, 'timeline');
-  await open(page, 'Queue');
+  await follow(page, 'Queue');
   await page.getByRole('table', { name: 'Queued messages' }).getByText('Deferred').waitFor();
   await assertMarkupIsText(page);
   await checkPage(world, 'queue');
@@ -248,7 +248,7 @@ async function retriesDeferredMessage(world: World): Promise<void> {
 
 async function showsSubjectAsText(world: World): Promise<void> {
   const { page } = world;
-  await open(page, 'Accounts');
+  await follow(page, 'Accounts');
   await page.getByRole('link', { name: ann }).click();
   await click(page, 'Show recent messages');
   await page.getByRole('table', { name: 'Recent messages' }).waitFor();
@@ -261,7 +261,7 @@ async function drainsAnotherNode(world: World): Promise<void> {
   const readiness = async (): Promise<number> =>
     (await fetch(`http://127.0.0.1:${cluster.node('n2').httpPort}/readyz`)).status;
   await cluster.waitSettled();
-  await open(page, 'Cluster');
+  await follow(page, 'Cluster');
   await click(page, 'Drain n2');
   await click(page, 'Drain');
   await nodeShows(page, 'n2', 'Not leading');
@@ -288,7 +288,7 @@ async function survivesKilledNode(world: World): Promise<void> {
   await checkPage(world, 'overview-degraded');
   await addsAccount(world, 'dora@example.org');
 
-  await open(page, 'Cluster');
+  await follow(page, 'Cluster');
   await nodeShows(page, 'n2', 'Up');
   await cluster.node('n2').kill();
   await page.getByRole('alert').getByText('The server did not respond.').waitFor();

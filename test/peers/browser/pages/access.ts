@@ -3,7 +3,7 @@ import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { checkPage, openTab } from '../support/browser.ts';
 import { originOf } from '../support/sign-in.ts';
-import { button, counts, open, rowsOf, shows, submit, takeSecret, type World } from './world.ts';
+import { button, counts, navigationLink, open, rowsOf, shows, submit, takeSecret, type World } from './world.ts';
 
 const password = 'operator-password';
 
@@ -127,7 +127,7 @@ export async function checkRoles({ browser, node }: World): Promise<void> {
     deepEqual(await buttonsOn(page, role), []);
     const found: Record<string, string[]> = {};
     for (const [title, path] of Object.entries(paths)) {
-      if ((await page.getByRole('navigation').getByRole('link', { name: title }).count()) === 0) continue;
+      if ((await navigationLink(page, title).count()) === 0) continue;
       await open(page, title);
       if (path === 'queue') await rowsOf(page, 'Destinations').first().waitFor();
       const buttons = await buttonsOn(page, role);

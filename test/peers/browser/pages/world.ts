@@ -49,10 +49,21 @@ export async function counts(locator: Locator, count: number): Promise<void> {
   await locator.nth(count).waitFor({ state: 'detached' });
 }
 
+export const navigationLink = (page: Page, name: string): Locator =>
+  page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name, exact: true, includeHidden: true });
+
+/** Follows a link of the navigation, and first opens its section if that is closed. */
+export async function follow(page: Page, title: string): Promise<void> {
+  const link = navigationLink(page, title);
+  await link.waitFor({ state: 'attached' });
+  if (!(await link.isVisible())) await link.locator('xpath=../summary').click();
+  await link.click();
+}
+
 export async function open(page: Page, title: string): Promise<void> {
   // A click would wait for a toast that covers its button.
   await page.evaluate('document.querySelectorAll(".toast [aria-label=Dismiss]").forEach((each) => each.click())');
-  await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: title }).click();
+  await follow(page, title);
   await page.getByRole('heading', { level: 1, name: title, exact: true }).waitFor();
 }
 
