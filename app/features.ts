@@ -8,6 +8,7 @@ const modules = await Promise.all([
   import('./features/node.ts'),
   import('./features/accounts.ts'),
   import('./features/domains.ts'),
+  import('./features/groups.ts'),
   import('./features/mailboxes.ts'),
   import('./features/search.ts'),
   import('./features/jmap.ts'),

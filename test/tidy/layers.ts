@@ -18,6 +18,7 @@ export const clusterLayers: Rule = layered('cluster', [
 
 /** The only imports that may run upwards: actors send each other notices through `protocol.ts`. */
 const upwardImports: readonly (readonly [from: string, to: string])[] = [
+  ['actors/directory/group/', 'actors/user-data/mailbox/protocol.ts'],
   ['actors/user-data/mailbox/', 'actors/delivery/delivery-domain/protocol.ts'],
   ['actors/tracking/suppression/', 'actors/delivery/scheduled-mail/protocol.ts'],
   ['actors/tracking/client/tell-events.ts', 'actors/user-data/mailbox/protocol.ts'],

@@ -31,12 +31,32 @@ export interface GroupSettings {
   readonly owners: readonly string[];
   /** Null for a plain group, whose mail is passed on unchanged. */
   readonly list: ListSettings | null;
+  /** A shared mailbox that gets the mail as a member. It cannot leave while it is set here. */
+  readonly sharedMailboxId?: string | null;
 }
+
+export const defaultGroupSettings: GroupSettings = {
+  name: '',
+  description: '',
+  posting: 'internal',
+  others: 'reject',
+  owners: [],
+  list: null,
+};
+
+export const defaultListSettings: ListSettings = {
+  subjectTag: '',
+  footer: '',
+  replyTo: 'author',
+  joining: 'closed',
+  archiveMailboxId: null,
+};
 
 export interface Group extends GroupSettings {
   readonly id: string;
   /** Normalised. */
   readonly address: string;
+  /** Without those who have unsubscribed. */
   readonly memberCount: number;
   readonly createdMs: number;
 }
@@ -50,6 +70,8 @@ export interface Member {
   /** The form for RCPT TO, if it differs. */
   readonly given?: string;
   readonly name?: string;
+  /** The account whose primary address this is, with or without a detail. It may read the shared mailbox and the archive. */
+  readonly account?: { readonly accountId: string; readonly mailboxId: string };
   readonly addedMs: number;
   /** The number of recent days with a bounce. */
   readonly bounces?: number;
@@ -57,12 +79,13 @@ export interface Member {
   readonly suspended?: 'bounces' | 'unsubscribed';
 }
 
-export type NewMember = Pick<Member, 'address' | 'given' | 'name'>;
+export type NewMember = Pick<Member, 'address' | 'given' | 'name' | 'account' | 'suspended'>;
 
 /** The most members in one command or answer. */
 export const membersAtOnce = 500;
 export const membersMax = 200_000;
 export const ownersMax = 50;
+export const memberCharactersMax = 320;
 
 export type GroupCommand =
   /** Repeating it changes nothing. */
@@ -71,6 +94,8 @@ export type GroupCommand =
       readonly kind: 'set';
       readonly settings: Partial<Omit<GroupSettings, 'list'>>;
       readonly list?: Partial<ListSettings> | null;
+      readonly addOwners?: readonly string[];
+      readonly removeOwners?: readonly string[];
     }
   /** `resumes` also ends the suspension of the added members. An import leaves it out, so that it subscribes nobody again. */
   | {
@@ -78,6 +103,15 @@ export type GroupCommand =
       readonly add: readonly NewMember[];
       readonly remove: readonly string[];
       readonly resumes?: boolean;
+    }
+  /** Gives a member another address, and keeps its state. */
+  | { readonly kind: 'renameMember'; readonly from: string; readonly to: string }
+  /** Drops references to an account or an address. It also runs on a full disk. */
+  | {
+      readonly kind: 'forget';
+      readonly members?: readonly string[];
+      readonly ownerId?: string;
+      readonly mailboxId?: string;
     }
   | { readonly kind: 'unsubscribe'; readonly address: string }
   /** A post has bounced for this member. Enough of them suspend it. */
@@ -88,13 +122,15 @@ export type GroupQuery =
   | { readonly kind: 'facts' }
   /** By address. */
   | { readonly kind: 'members'; readonly after: string | null; readonly limit: number }
-  /** The rows of these addresses, as far as they exist. */
-  | { readonly kind: 'find'; readonly addresses: readonly string[] };
+  /** The rows of these addresses, as far as they exist, and those of the account. */
+  | { readonly kind: 'find'; readonly addresses: readonly string[]; readonly accountId?: string };
 
 export interface GroupAnswers {
   create: { readonly created: boolean };
   set: Group;
   changeMembers: { readonly added: number; readonly removed: number };
+  renameMember: Record<string, never>;
+  forget: Record<string, never>;
   unsubscribe: { readonly changed: boolean };
   noteBounce: { readonly isSuspended: boolean };
   remove: { readonly removed: boolean };

@@ -71,9 +71,17 @@ import { claimRecent, recentBoundary } from './recent.ts';
 import { clearIdentity, clearRemoteSenders, recordChanges, records, setRecords } from './records.ts';
 import { replace } from './replace.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
-import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
+import {
+  changeGroupReaders,
+  folderAccess,
+  folderRights,
+  grants,
+  revokeRights,
+  setRights,
+  sharedFolders,
+} from './rights.ts';
 import { isIndexKey } from './rows.ts';
-import { folderTouched, linkShare, listing, subscribeShared, unlinkShare } from './share-links.ts';
+import { folderTouched, linkShare, listing, receiveShare, subscribeShared, unlinkShare } from './share-links.ts';
 import { reportSubmissions } from './submission-reports.ts';
 import { subscribe, subscriptions } from './subscriptions.ts';
 import { syncAppend, syncForget, syncLink, syncLinks, syncOrigins, syncUpdate } from './sync.ts';
@@ -250,6 +258,8 @@ export const mailbox: ActorKind<MailboxProtocol> = {
     else if (notice.kind === 'filed') receiveFiled(turn, notice);
     else if (notice.kind === 'reportSubmissions') reportSubmissions(turn, notice);
     else if (notice.kind === 'folderTouched') folderTouched(turn, notice);
+    else if (notice.kind === 'groupReaders') changeGroupReaders(turn, notice);
+    else if (notice.kind === 'shared') receiveShare(turn, notice.mailboxId);
     else receiveNotice(turn, notice);
   },
   timer: (turn, name) => timers.get(name)?.(turn),

@@ -405,6 +405,14 @@ export function currentFolderName(folders: readonly Folder[], name: string): str
 
 export type MailboxNotice =
   | SubmissionReports
+  /** From the group that has this mailbox: the accounts that have joined it, and the ids of those that have left. */
+  | {
+      readonly kind: 'groupReaders';
+      readonly joined: readonly { readonly accountId: string; readonly mailboxId: string }[];
+      readonly left: readonly string[];
+    }
+  /** That mailbox has given this account rights, as a member of its group. */
+  | { readonly kind: 'shared'; readonly mailboxId: string }
   /** Another account has changed its subscription of this folder. */
   | { readonly kind: 'folderTouched'; readonly folderId: FolderId }
   | { readonly kind: 'deliver'; readonly message: IncomingMessage; readonly recipient: Recipient }

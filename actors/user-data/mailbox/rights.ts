@@ -8,8 +8,15 @@ import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { childOf, parseFolderName } from './folder-names.ts';
 import { forgetAccountMetadata } from './metadata.ts';
-import { type OpenMailbox, openMailbox } from './open-mailbox.ts';
-import type { FolderId, MailboxAnswers, MailboxCommand, MailboxQuery } from './protocol.ts';
+import { findMailbox, type OpenMailbox, openMailbox } from './open-mailbox.ts';
+import {
+  type FolderId,
+  type MailboxAnswers,
+  type MailboxCommand,
+  mailboxes,
+  type MailboxNotice,
+  type MailboxQuery,
+} from './protocol.ts';
 import { folderOf, folders } from './queries.ts';
 import { badId, ownerRights, tooManyFolderRights, tooManyGrantees } from './refusals.ts';
 import { entireMailbox, type Grant, type PassedOnRights, type Rights, rightsIn, rightsOn } from './rights-protocol.ts';
@@ -104,6 +111,24 @@ export function revokeRights(turn: Turn, { accountId }: Command<'revokeRights'>)
   removeGrant(turn, accountId);
   announce(box);
   return { revoked: true };
+}
+
+/** An account that has rights keeps them as they are. Beyond `granteesMax`, a member gets none. */
+export function changeGroupReaders(
+  turn: Turn,
+  { joined, left }: MailboxNotice & { readonly kind: 'groupReaders' },
+): void {
+  const box = findMailbox(turn);
+  if (box === null) return;
+  for (const accountId of left) removeGrant(turn, accountId);
+  const granted = new Set(grants(turn).map(({ accountId }) => accountId));
+  for (const { accountId, mailboxId } of joined) {
+    if (granted.has(accountId) || granted.size >= granteesMax || accountId === box.head.accountId) continue;
+    granted.add(accountId);
+    store(turn, accountId, { rights: 'lr', folders: [] }, []);
+    turn.tell(mailboxes.ref(mailboxId), { kind: 'shared', mailboxId: turn.key });
+  }
+  announce(box);
 }
 
 /** RFC 4314 §4: a new folder starts with the rights of its parent. Writes nothing if it throws. */

@@ -34,6 +34,11 @@ export function linkShare(turn: Turn, { mailboxId, hasPassedOn }: Command<'linkS
   return {};
 }
 
+/** A notice has no caller that could be refused. */
+export function receiveShare(turn: Turn, mailboxId: string): void {
+  if (findMailbox(turn) !== null && links(turn).length < sharesMax) linkShare(turn, { kind: 'linkShare', mailboxId });
+}
+
 export function unlinkShare(turn: Turn, { mailboxId, linkedMs }: Command<'unlinkShare'>): Record<string, never> {
   const stored = turn.get<ShareRow>(keyOf(mailboxId));
   if (stored?.linkedMs === linkedMs && stored.hasPassedOn !== true) turn.delete(keyOf(mailboxId));
