@@ -18,6 +18,7 @@ const modules = await Promise.all([
   import('./features/receiving.ts'),
   import('./features/spam.ts'),
   import('./features/queue.ts'),
+  import('./features/held-mail.ts'),
   import('./features/sendmail.ts'),
   import('./features/tls-policies.ts'),
   import('./features/tracking.ts'),

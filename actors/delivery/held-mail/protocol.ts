@@ -3,7 +3,8 @@
  * Needs the release level 0.2.0.
  */
 import { hash } from 'node:crypto';
-import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import { type ActorRef, type BodyRef, defineActor } from '../../../runtime/actor/actor.ts';
+import { minuteMs } from '../../../runtime/base/durations.ts';
 import type { Post } from '../../mail/post.ts';
 
 /** What a release sends, and to which actor. A post has one target, and goes back to its fan-out. */
@@ -17,20 +18,129 @@ export interface HoldNotice {
   readonly address: string;
   /** `notAllowed`: the sender is known, but may not post. `unverified`: the From address is not authenticated. */
   readonly reason: 'notAllowed' | 'unverified' | 'spam' | 'automatic';
+  /** It comes from a backup, so the original cluster may have released it. */
+  readonly isRestored?: true;
+}
+
+export interface HeldMessage {
+  readonly id: string;
+  readonly mailId: string;
+  readonly address: string;
+  /** Tells this group from a later one with the same address. */
+  readonly groupId: string;
+  readonly reason: HoldNotice['reason'];
+  /** The envelope sender. */
+  readonly sender: string;
+  /** The From field, which can be forged unless `verifiedSender` is set. */
+  readonly from: string;
+  /** The address of a sender who was logged in or authenticated. Only such a sender can get a note. */
+  readonly verifiedSender: string | null;
+  readonly subject: string;
+  readonly sizeBytes: number;
+  readonly heldMs: number;
+  /** The start of the period after which it expires. */
+  readonly keptSinceMs: number;
+  readonly isRestored: boolean;
+}
+
+export type HeldOutcome = 'released' | 'rejected' | 'expired' | 'discarded';
+
+export interface Decision {
+  readonly id: string;
+  /** The first decision on the message. */
+  readonly outcome: HeldOutcome;
+  /** False if that was made earlier. */
+  readonly isChanged: boolean;
+  /** This decision has sent a note to the sender. */
+  readonly isSenderNotified: boolean;
+}
+
+export interface HeldUsage {
+  readonly messages: number;
+  readonly sizeBytes: number;
+}
+
+/** An address whose reviewers should be notified. */
+export interface DueNotice extends HeldUsage {
+  readonly address: string;
+  /** The first message since the last notice. It identifies this notice. */
+  readonly firstId: string;
+}
+
+export type HeldPosition = Pick<HeldMessage, 'heldMs' | 'id'>;
+
+export type HeldMailCommand =
+  /** Refused with `heldMailRestored` for a message from a backup, unless `force` is set. */
+  | { readonly kind: 'release'; readonly id: string; readonly force: boolean }
+  | { readonly kind: 'reject'; readonly id: string; readonly note: string | null }
+  /** Deletes all mail of an address or of `@domain`, and notifies no sender. */
+  | { readonly kind: 'discard'; readonly scope: string; readonly count?: number }
+  /** Deletes what has expired. The partition announces itself when it needs this command. */
+  | { readonly kind: 'tend'; readonly keepMs: number }
+  | { readonly kind: 'notified'; readonly address: string };
+
+export type HeldMailQuery =
+  /** Newest first. A scope is an address, `@domain` or `allHeldMail`. */
+  | {
+      readonly kind: 'list';
+      readonly scopes: readonly string[];
+      readonly after: HeldPosition | null;
+      readonly limit: number;
+    }
+  | { readonly kind: 'find'; readonly id: string }
+  | { readonly kind: 'usage'; readonly address?: string };
+
+export interface HeldMailAnswers {
+  /** Null if the id is unknown. */
+  release: Decision | null;
+  reject: Decision | null;
+  discard: { readonly count: number };
+  tend: readonly DueNotice[];
+  notified: Record<string, never>;
+  list: readonly HeldMessage[];
+  find:
+    | (HeldMessage & { readonly outcome: null; readonly body: BodyRef })
+    | (Pick<HeldMessage, 'id' | 'mailId' | 'address' | 'groupId'> & { readonly outcome: HeldOutcome })
+    | null;
+  usage: { readonly all: HeldUsage; readonly address: HeldUsage };
 }
 
 export interface HeldMailProtocol {
-  command: never;
-  query: never;
+  command: HeldMailCommand;
+  query: HeldMailQuery;
   notice: HoldNotice;
-  answers: object;
+  answers: HeldMailAnswers;
 }
 
 export const heldMail = defineActor<HeldMailProtocol>('held-mail');
 
+export const allHeldMail = '*';
+/** The product of these two fits the read budget of a query. */
+export const scopesAtOnce = 25;
+export const listedMax = 200;
+/** A partition that holds anything announces itself this often. */
+export const tendEveryMs = 10 * minuteMs;
+
 /** Stored data depends on this number. */
 const partitionCount = 16;
 
+export const heldPartitions: readonly ActorRef<HeldMailProtocol>[] = Array.from(
+  { length: partitionCount },
+  (_, partition) => heldMail.ref(String(partition)),
+);
+
+const partitionOf = (address: string): number => hash('sha256', address, 'buffer').readUInt8() % partitionCount;
+
 /** All mail that is held for one address is in one actor, which can so enforce its bounds. */
-export const heldMailOf = (address: string): ActorRef<HeldMailProtocol> =>
-  heldMail.ref(String(hash('sha256', address, 'buffer').readUInt8() % partitionCount));
+export const heldMailOf = (address: string): ActorRef<HeldMailProtocol> => heldPartitions[partitionOf(address)]!;
+
+export const heldIdPattern = /^[0-9a-f]{20}$/;
+
+/** The first digit is the partition. */
+export const heldIdOf = (mailId: string, address: string): string =>
+  partitionOf(address).toString(16) + hash('sha256', `${mailId} ${address}`, 'hex').slice(0, 19);
+
+export const heldMailWith = (id: string): ActorRef<HeldMailProtocol> =>
+  heldPartitions[Number.parseInt(id.charAt(0), 16)]!;
+
+export const newestFirst = (a: HeldPosition, b: HeldPosition): number => b.heldMs - a.heldMs || (a.id < b.id ? 1 : -1);

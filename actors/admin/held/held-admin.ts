@@ -1,0 +1,172 @@
+/** The endpoints of the held mail. The self-service pages run the same ones for the owners of a group. */
+import { z } from 'zod';
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import {
+  allHeldMail,
+  type Decision,
+  heldIdPattern,
+  type HeldMailAnswers,
+  heldMailOf,
+  heldMailWith,
+  type HeldMessage,
+  heldPartitions,
+  listedMax,
+  newestFirst,
+  scopesAtOnce,
+} from '../../delivery/held-mail/protocol.ts';
+import { groups } from '../../directory/group/protocol.ts';
+import { parseAddress } from '../../mail/address.ts';
+import { DomainView } from '../access/domain-view.ts';
+import { domainOfAddress } from '../access/scope.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { ask, query, settingOf } from '../directory.ts';
+import { requireFeature } from '../require-feature.ts';
+import { previewOf, visibleText } from './preview.ts';
+
+export const decidedAtOnce = 100;
+
+export const heldId = z.string().regex(heldIdPattern, 'must be the id of a held message, with 20 hexadecimal digits');
+export const heldIds = z.array(heldId).min(1).max(decidedAtOnce);
+export const heldPosition = z.strictObject({ heldMs: z.int().min(0), id: heldId });
+export const rejectionNote = z
+  .string()
+  .trim()
+  .min(1)
+  .max(250)
+  .regex(/^[^\p{C}\p{Zl}\p{Zp}]*$/u, 'must be one line of text');
+
+export interface HeldListRow extends Omit<HeldMessage, 'subject' | 'keptSinceMs'> {
+  /** Null unless it was asked for. */
+  readonly subject: string | null;
+  readonly expiresMs: number;
+}
+
+export const noSuchHeldMessage = (id: string): OperationError =>
+  refused('noSuchHeldMessage', {
+    problem: `No message is held with the id ${id}.`,
+    fix: 'run "ringpost held list" to see what is still held.',
+  });
+
+/** @throws {OperationError} `noSuchHeldMessage`, also for mail to a domain from the time before it was the caller's */
+export async function findHeld(context: AdminContext, id: string): Promise<NonNullable<HeldMailAnswers['find']>> {
+  await requireFeature(context, '0.2.0');
+  const found = await query(context, heldMailWith(id), { kind: 'find', id });
+  if (found === null) throw noSuchHeldMessage(id);
+  const { domains } = context.caller;
+  const isLimited = context.caller.kind === 'operator' && domains !== null;
+  if (isLimited && !(await DomainView.of(context)).ofMessage(found.mailId).ownsAddress(found.address))
+    throw noSuchHeldMessage(id);
+  return found;
+}
+
+async function domainsOfHeld(context: AdminContext, ids: readonly string[]): Promise<string[]> {
+  await requireFeature(context, '0.2.0');
+  const found = await Promise.all(ids.map((id) => query(context, heldMailWith(id), { kind: 'find', id })));
+  return found.flatMap((each) => (each === null ? [] : [domainOfAddress(each.address)]));
+}
+
+function rowOf({ keptSinceMs, ...message }: HeldMessage, keepMs: number, withSubject: boolean): HeldListRow {
+  const subject = withSubject ? visibleText(message.subject) : null;
+  return { ...message, from: visibleText(message.from), subject, expiresMs: keptSinceMs + keepMs };
+}
+
+const retentionMs = async (context: AdminContext): Promise<number> =>
+  Number(await settingOf(context, 'heldMail.retention'));
+
+export const heldList = adminRow({
+  name: 'held-list',
+  permission: 'held.read',
+  summary: 'List the held messages, the newest first',
+  args: z.strictObject({
+    address: z.string().max(320).nullable().default(null),
+    withSubjects: z.boolean().default(false),
+    after: heldPosition.nullable().default(null),
+    limit: z.int().min(1).max(listedMax).default(listedMax),
+  }),
+  access: {
+    scope: 'filtered',
+    domains: ({ address }) => (address === null ? [] : [parseAddress(address).domain]),
+    also: [{ permission: 'mail.read', when: ({ withSubjects }) => withSubjects }],
+    async limit(page, context) {
+      const view = await DomainView.of(context);
+      return { ...page, rows: page.rows.filter(({ mailId, address }) => view.ofMessage(mailId).ownsAddress(address)) };
+    },
+  },
+  async run(context, { address: given, withSubjects, after, limit }) {
+    await requireFeature(context, '0.2.0');
+    const address = given === null ? null : parseAddress(given).normalised;
+    const scopes =
+      address === null ? (context.caller.domains?.map((domain) => `@${domain}`) ?? [allHeldMail]) : [address];
+    const partitions = address === null ? heldPartitions : [heldMailOf(address)];
+    let messages: HeldMessage[] = [];
+    for (let at = 0; at < scopes.length; at += scopesAtOnce) {
+      const question = { kind: 'list', scopes: scopes.slice(at, at + scopesAtOnce), after, limit } as const;
+      const pages = await Promise.all(partitions.map((ref) => query(context, ref, question)));
+      messages = [...messages, ...pages.flat()].sort(newestFirst).slice(0, limit);
+    }
+    const keepMs = await retentionMs(context);
+    const last = messages[limit - 1];
+    return {
+      rows: messages.map((message) => rowOf(message, keepMs, withSubjects)),
+      next: last === undefined ? null : { heldMs: last.heldMs, id: last.id },
+    };
+  },
+});
+
+export const heldShow = adminRow({
+  name: 'held-show',
+  permission: 'mail.read',
+  summary: 'Show a held message as plain text',
+  args: z.strictObject({ id: heldId }),
+  access: { scope: 'named', domains: ({ id }, context) => domainsOfHeld(context, [id]) },
+  async run(context, { id }) {
+    const found = await findHeld(context, id);
+    if (found.outcome !== null) throw noSuchHeldMessage(id);
+    const { outcome: _outcome, body, ...message } = found;
+    return { ...rowOf(message, await retentionMs(context), true), ...(await previewOf(context.core, body)) };
+  },
+});
+
+export const heldRelease = adminRow({
+  name: 'held-release',
+  permission: 'held.write',
+  summary: 'Deliver held messages',
+  args: z.strictObject({ ids: heldIds, force: z.boolean().default(false) }),
+  access: { scope: 'named', domains: ({ ids }, context) => domainsOfHeld(context, ids) },
+  async run(context, { ids, force }) {
+    const found = await Promise.all(ids.map((id) => findHeld(context, id)));
+    for (const { id, address, groupId, outcome } of found) {
+      if (outcome !== null || (await query(context, groups.ref(groupId), { kind: 'facts' })) !== null) continue;
+      throw refused('heldGroupRemoved', {
+        problem: `The group ${address}, for which ${id} is held, has been removed.`,
+        fix: `run "ringpost held reject ${id}".`,
+      });
+    }
+    return await decideEach(ids, (id) => ask(context, heldMailWith(id), { kind: 'release', id, force }));
+  },
+});
+
+export const heldReject = adminRow({
+  name: 'held-reject',
+  permission: 'held.write',
+  summary: 'Delete held messages without delivering them',
+  args: z.strictObject({ ids: heldIds, note: rejectionNote.nullable().default(null) }),
+  access: { scope: 'named', domains: ({ ids }, context) => domainsOfHeld(context, ids) },
+  async run(context, { ids, note }) {
+    await Promise.all(ids.map((id) => findHeld(context, id)));
+    return await decideEach(ids, (id) => ask(context, heldMailWith(id), { kind: 'reject', id, note }));
+  },
+});
+
+async function decideEach(
+  ids: readonly string[],
+  decide: (id: string) => Promise<Decision | null>,
+): Promise<{ readonly decisions: readonly Decision[] }> {
+  const decisions: Decision[] = [];
+  // One by one, so that members get the posts in the given order. A message can expire between the check and its turn.
+  for (const id of ids)
+    decisions.push((await decide(id)) ?? { id, outcome: 'expired', isChanged: false, isSenderNotified: false });
+  return { decisions };
+}
+
+export const heldAdmin = [heldList, heldShow, heldRelease, heldReject];

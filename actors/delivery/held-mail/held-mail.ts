@@ -1,0 +1,257 @@
+/**
+ * One partition of the held mail. A message leaves it and enters the notice to its fan-out in the same commit, so it is released once.
+ *
+ * It stores every message, because each has been accepted. The edges apply the bounds (`bounds.ts`). The service supplies the
+ * setting for the expiry and notifies the reviewers (`actors/admin/held/service.ts`).
+ */
+import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { hourMs } from '../../../runtime/base/durations.ts';
+import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
+import { parseSender } from '../../mail/address.ts';
+import type { Post } from '../../mail/post.ts';
+import { deliveryDomains } from '../delivery-domain/protocol.ts';
+import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
+import {
+  allHeldMail,
+  type Decision,
+  type DueNotice,
+  heldIdOf,
+  heldMail,
+  type HeldMailAnswers,
+  type HeldMailCommand,
+  type HeldMailProtocol,
+  type HeldMailQuery,
+  type HeldMessage,
+  type HeldOutcome,
+  type HeldUsage,
+  type HoldNotice,
+  listedMax,
+  newestFirst,
+  tendEveryMs,
+} from './protocol.ts';
+import {
+  bodiesOf,
+  decidedKey,
+  type DecidedRow,
+  enter,
+  expiryKey,
+  heldKey,
+  type HeldRow,
+  leave,
+  listKey,
+  noticeKey,
+  type NoticeRow,
+  noUsage,
+  tendTimer,
+  usageKey,
+} from './rows.ts';
+
+const messagesPerTurn = 25;
+const noticeRowsPerTurn = 2_000;
+/** The reviewers of an address get at most one notice in this time. */
+const noticeGapMs = 4 * hourMs;
+
+const eventKinds: Readonly<Record<HeldOutcome, string>> = {
+  released: 'reviewReleased',
+  rejected: 'reviewRejected',
+  expired: 'reviewExpired',
+  discarded: 'reviewDiscarded',
+};
+
+const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
+  release(turn, { id, force }) {
+    const row = turn.get<HeldRow>(heldKey(id));
+    if (row === undefined) return earlierDecision(turn, id);
+    if (row.message.isRestored && !force) {
+      throw refused('heldMailRestored', {
+        problem: `The held message ${id} comes from a backup, and may have been released since that was made.`,
+        fix: `check whether the members have it. If not, run "ringpost held release ${id} --force".`,
+      });
+    }
+    return decide(turn, row, 'released', null);
+  },
+
+  reject(turn, { id, note }) {
+    const row = turn.get<HeldRow>(heldKey(id));
+    if (row === undefined) return earlierDecision(turn, id);
+    return decide(turn, row, 'rejected', note === null ? null : `a moderator rejected the message: ${note}`);
+  },
+
+  discard(turn, command) {
+    const rows = turn.range<HeldMessage>({ prefix: ['l', command.scope], limit: messagesPerTurn });
+    for (const { value } of rows) decide(turn, turn.get<HeldRow>(heldKey(value.id))!, 'discarded', null);
+    const count = (command.count ?? 0) + rows.length;
+    return rows.length < messagesPerTurn ? { count } : new Continue({ ...command, count });
+  },
+
+  tend(turn, command) {
+    const to = ['e', Math.max(0, turn.earliestMs - command.keepMs + 1)];
+    const rows = turn.range({ prefix: ['e'], to, limit: messagesPerTurn });
+    for (const { key } of rows) {
+      turn.delete(key);
+      expire(turn, String(key[2]));
+    }
+    return rows.length < messagesPerTurn ? dueNotices(turn) : new Continue(command);
+  },
+
+  notified(turn, { address }) {
+    turn.put(noticeKey(address), { firstId: null, notifiedMs: turn.nowMs } satisfies NoticeRow);
+    return {};
+  },
+};
+
+export const heldMailKind: ActorKind<HeldMailProtocol> = {
+  kind: heldMail.kind,
+  rowVersion: 1,
+  runsOnFullDisk: () => true,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query,
+  notice: hold,
+  timer(turn) {
+    if (!isEmpty(turn)) askToBeTended(turn);
+  },
+  repairTimes(turn) {
+    const rows = turn.range({ prefix: ['e'], from: ['e', turn.latestMs + skewMsMax + 1], limit: messagesPerTurn });
+    for (const { key } of rows) {
+      const id = String(key[2]);
+      const row = turn.get<HeldRow>(heldKey(id));
+      turn.delete(key);
+      if (row === undefined) turn.put(expiryKey(turn.latestMs, id), null);
+      else keepSince(turn, { ...row, unrepairedMs: row.message.keptSinceMs }, turn.latestMs);
+    }
+    return rows.length < messagesPerTurn ? undefined : 'more';
+  },
+};
+
+function query(view: View, question: HeldMailQuery): HeldMailAnswers[HeldMailQuery['kind']] {
+  if (question.kind === 'usage') {
+    const { address } = question;
+    return { all: usageOf(view, allHeldMail), address: address === undefined ? noUsage : usageOf(view, address) };
+  }
+  if (question.kind === 'find') {
+    const row = view.get<HeldRow>(heldKey(question.id));
+    if (row === undefined) return view.get<DecidedRow>(decidedKey(question.id)) ?? null;
+    return { ...row.message, outcome: null, body: row.parcel.post.message.body };
+  }
+  const { scopes, after } = question;
+  const limit = Math.min(question.limit, listedMax);
+  const rows = scopes.flatMap((scope) => {
+    const from = after === null ? {} : { from: listKey(scope, after.heldMs, after.id) };
+    return view.range<HeldMessage>({ prefix: ['l', scope], ...from, limit, reverse: true }).map(({ value }) => value);
+  });
+  return rows.sort(newestFirst).slice(0, limit);
+}
+
+const usageOf = (view: View, scope: string): HeldUsage => view.get<HeldUsage>(usageKey(scope)) ?? noUsage;
+
+const isEmpty = (view: View): boolean =>
+  ['e', 'n'].every((name) => view.range({ prefix: [name], limit: 1 }).length === 0);
+
+function askToBeTended(turn: Turn): void {
+  turn.announce();
+  turn.setTimer(tendTimer, turn.nowMs + tendEveryMs);
+}
+
+function hold(turn: Turn, { parcel, address, reason, isRestored }: HoldNotice): void {
+  const { mailId, envelope, header, body } = parcel.post.message;
+  const id = heldIdOf(mailId, address);
+  if (turn.get(heldKey(id)) !== undefined || turn.get(decidedKey(id)) !== undefined) return;
+  const message: HeldMessage = {
+    id,
+    mailId,
+    address,
+    groupId: parcel.post.targets[0]!.groupId,
+    reason,
+    sender: envelope.reversePath,
+    from: header.from,
+    verifiedSender: verifiedSenderOf(parcel.post),
+    subject: header.subject,
+    sizeBytes: body.sizeBytes,
+    heldMs: turn.nowMs,
+    keptSinceMs: turn.latestMs,
+    isRestored: isRestored === true,
+  };
+  enter(turn, { message, parcel });
+  for (const each of bodiesOf({ message, parcel })) turn.holdBody(each.body, each.tag);
+  turn.record({ subject: mailId, kind: 'reviewHeld', detail: { address, from: message.sender, heldId: id, reason } });
+  const notice = turn.get<NoticeRow>(noticeKey(address)) ?? { firstId: null, notifiedMs: 0 };
+  if (notice.firstId !== null) return;
+  turn.put(noticeKey(address), { ...notice, firstId: id } satisfies NoticeRow);
+  askToBeTended(turn);
+}
+
+/** The envelope sender of an outside client can be forged even if its From address is authenticated. */
+const verifiedSenderOf = ({ poster, message }: Post): string | null =>
+  poster.address ?? (poster.accountId === null ? null : message.envelope.reversePath || null);
+
+function earlierDecision(view: View, id: string): Decision | null {
+  const row = view.get<DecidedRow>(decidedKey(id));
+  return row === undefined ? null : { id, outcome: row.outcome, isChanged: false, isSenderNotified: false };
+}
+
+function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, note: string | null): Decision {
+  const { id, mailId, address, groupId, sender } = row.message;
+  const { post } = row.parcel;
+  if (outcome === 'released') {
+    const targets = post.targets.map((target) => ({ ...target, isAdmitted: true as const }));
+    turn.tell(fanOutOf(mailId), { kind: 'released', post: { ...post, targets } }, bodiesOfPost(post));
+  } else turn.tell(fanOutOf(mailId), { kind: 'dropped', mailId, groupId });
+  const isSenderNotified = note !== null && notifySender(turn, row, note);
+  leave(turn, row);
+  for (const { body, tag } of bodiesOf(row)) turn.releaseBody(body.hash, tag);
+  turn.put(decidedKey(id), { id, mailId, address, groupId, outcome } satisfies DecidedRow);
+  const by = outcome === 'expired' ? {} : { by: `${turn.principal.kind}:${turn.principal.id}` };
+  turn.record({ subject: mailId, kind: eventKinds[outcome], detail: { address, from: sender, heldId: id, ...by } });
+  return { id, outcome, isChanged: true, isSenderNotified };
+}
+
+/** Requests a DSN. Automatic mail gets none (RFC 3834 §2), and neither does the null sender (RFC 5321 §4.5.5). */
+function notifySender(turn: Turn, { message: held, parcel: { post } }: HeldRow, text: string): boolean {
+  const { verifiedSender, sender, reason } = held;
+  if (verifiedSender === null || sender === '' || reason === 'automatic') return false;
+  let domain: string;
+  try {
+    ({ domain } = parseSender(verifiedSender));
+  } catch (error) {
+    if (error instanceof OperationError) return false;
+    throw error;
+  }
+  const envelope = { reversePath: verifiedSender, submitter: null, tenant: null, stream: null, tags: [] };
+  const wishes = { notify: null, orcpt: null, dsn: { ret: 'headers', envelopeId: null } } as const;
+  // RFC 3463 §3.8: X.7.2 is "mailing list expansion prohibited".
+  const result = { address: post.targets[0]!.given, outcome: 'failed', code: 0, enhanced: '5.7.2', text } as const;
+  const notice = { kind: 'report', report: 'failure', message: { ...post.message, envelope }, wishes, result } as const;
+  turn.tell(deliveryDomains.ref(domain), notice, [post.message.body]);
+  return true;
+}
+
+function expire(turn: Turn, id: string): void {
+  const row = turn.get<HeldRow>(heldKey(id));
+  if (row !== undefined) {
+    const { unrepairedMs, ...rest } = row;
+    if (unrepairedMs !== undefined && !isFuture(turn, unrepairedMs)) return keepSince(turn, rest, unrepairedMs);
+    // A user should learn that their post did not go out. Most posts that expire from outside are spam.
+    const isNoted = row.parcel.post.poster.accountId !== null && !row.message.isRestored;
+    decide(turn, row, 'expired', isNoted ? 'no moderator released the message in time' : null);
+  }
+  turn.delete(decidedKey(id));
+}
+
+function keepSince(turn: Turn, row: HeldRow, keptSinceMs: number): void {
+  leave(turn, row);
+  enter(turn, { ...row, message: { ...row.message, keptSinceMs } });
+}
+
+function dueNotices(turn: Turn): DueNotice[] {
+  return turn.range<NoticeRow>({ prefix: ['n'], limit: noticeRowsPerTurn }).flatMap(({ key, value }) => {
+    const { firstId, notifiedMs } = value;
+    if (turn.nowMs < notifiedMs + noticeGapMs && !isFuture(turn, notifiedMs)) return [];
+    const address = String(key[1]);
+    const usage = usageOf(turn, address);
+    if (firstId !== null && usage.messages > 0) return [{ address, firstId, ...usage }];
+    turn.delete(key);
+    return [];
+  });
+}

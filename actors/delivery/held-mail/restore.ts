@@ -1,0 +1,34 @@
+/**
+ * Adjusts held mail that was restored from a backup. The lost cluster may have released any of it, so each message is marked, and
+ * its release needs a confirmation. Its period starts again, because the reviewers could not reach it meanwhile.
+ */
+import type { ActorRestore } from '../../../runtime/backup/restore/protocol.ts';
+import type { HoldNotice } from './protocol.ts';
+import { bodiesOf, enter, expiryKey, type HeldRow, noticeKey, type NoticeRow, tendTimer } from './rows.ts';
+
+export const heldMailRestore: ActorRestore = {
+  async actor(actor) {
+    // The indexes are built again, in case they have lost rows or name messages that are lost.
+    for (const name of ['l', 'e', 'u', 'n']) for await (const { key } of actor.rows([name])) actor.delete(key);
+    for await (const { key } of actor.rows(['d'])) actor.put(expiryKey(actor.nowMs, String(key[1])), null);
+    for await (const { key, value: row } of actor.rows<HeldRow>(['m'])) {
+      const { id, mailId, address, sender } = row.message;
+      if (actor.isDamaged && !bodiesOf(row).every(({ body, tag }) => actor.keepBody(body, tag))) {
+        actor.delete(key);
+        const text = `Held message ${mailId} from <${sender}> to ${address}: its body is lost.`;
+        actor.lost({ kind: 'queueEntry', text });
+        continue;
+      }
+      enter(actor, { parcel: row.parcel, message: { ...row.message, keptSinceMs: actor.nowMs, isRestored: true } });
+      actor.put(noticeKey(address), { firstId: id, notifiedMs: 0 } satisfies NoticeRow);
+    }
+    actor.setTimer(tendTimer, actor.nowMs);
+  },
+
+  bodyOf([name], row: HeldRow) {
+    const [first] = name === 'm' ? bodiesOf(row) : [];
+    return first === undefined ? null : { hash: first.body.hash, tag: first.tag };
+  },
+
+  notice: (notice: HoldNotice): HoldNotice => ({ ...notice, isRestored: true }),
+};
