@@ -4,6 +4,7 @@
  * `routing/tracker.ts` decides what is tracked, and only once the feature `sendingAtScale` is on. Other mail has none of these fields.
  */
 import type { Envelope } from './message.ts';
+import type { LogPolicy } from './outcome.ts';
 
 /** What an edge knows about a submission. */
 export interface TrackingRequest {
@@ -29,7 +30,18 @@ export interface Tracking extends TrackingRequest {
   readonly account?: string;
   /** The suppression list does not learn that such mail arrived, so its inconclusive bounces do not count either. */
   readonly isUnchecked?: true;
+  /** Of list mail, which has no `Acceptance` to bring it to the event log. */
+  readonly logPolicy?: LogPolicy;
 }
+
+/** The `Tracking.sender` of the copies that a mailing list sends. Their `account` is the address of the list. */
+export const listSender = (groupId: string): string => `list:${groupId}`;
+
+/** Returns the group id in a `listSender`, or null for any other sender. */
+export const listOf = (sender = ''): string | null => (sender.startsWith('list:') ? sender.slice(5) : null);
+
+/** List mail keeps the mail id of its post, so its recipients are numbered above any that the author can name. */
+export const firstListIndex = 100_000;
 
 const bulkStreams: ReadonlySet<string> = new Set(['bulk', 'marketing', 'newsletter', 'broadcast', 'campaign']);
 
