@@ -11,10 +11,15 @@ export default {
     },
   },
   settings: async () => [(await import('../../actors/delivery/held-mail/bounds.ts')).heldMailSettings],
+  metrics: async () => [(await import('../../actors/admin/held/service.ts')).heldMailMetrics],
   permissions: {
     'held.read': { summary: 'See the senders and recipients of held messages', roles: 'all' },
     'held.write': { summary: 'Release and reject held messages', roles: ['support', 'domain-admin'] },
   },
+  words: { held: { task: 'everyday', summary: 'Release or reject mail that waits for a moderator' } },
+  commands: async () => (await import('../../actors/admin/held/held-cli.ts')).heldCli,
+  service: async (context) => (await import('../../actors/admin/held/service.ts')).heldMailService(context),
+  runsInRehearsal: true,
   endpoints: async () => (await import('../../actors/admin/held/held-admin.ts')).heldAdmin,
   lifeCycle: async () => [(await import('../../actors/admin/held/holdings.ts')).heldMailHolding],
 } satisfies Feature;

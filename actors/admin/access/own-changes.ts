@@ -17,7 +17,7 @@ export interface UserContext extends Omit<NoticeContext, 'principal'> {
   readonly caller: Pick<AuditActor, 'via' | 'credentialId' | 'clientAddress'>;
 }
 
-/** For one account and day, over all nodes. The last two count audit records, and the others notices. */
+/** For one account and day, over all nodes. The last three count audit records, and the others notices. */
 export const dailyChangesMax = {
   password: 20,
   appPassword: 100,
@@ -27,6 +27,7 @@ export const dailyChangesMax = {
   share: 100,
   rightsAdded: 2_000,
   rightsRemoved: 2_000,
+  outsideMember: 50,
 } as const;
 
 type ChangeName = keyof typeof dailyChangesMax;

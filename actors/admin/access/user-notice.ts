@@ -56,7 +56,7 @@ export async function notifyUsers(context: AdminContext, notices: readonly UserN
 }
 
 /** Follows aliases, details and the catch-all, but not the forward of an account: its targets are not the owners. */
-async function mailboxesReached(lookup: AddressLookup, start: string): Promise<string[]> {
+export async function mailboxesReached(lookup: AddressLookup, start: string): Promise<string[]> {
   const mailboxIds = new Set<string>();
   // Iterating a Set also visits what is added meanwhile, and each address only once.
   const addresses = new Set([start]);
@@ -72,31 +72,10 @@ async function mailboxesReached(lookup: AddressLookup, start: string): Promise<s
 }
 
 export async function storeNotice(context: NoticeContext, mailboxId: string, notice: Notice): Promise<void> {
-  const { core, principal } = context;
   const { requester, acts, repeatKey } = notice;
-  const mailbox = mailboxes.ref(mailboxId);
-  const { accountId } = await core.query(mailbox, { kind: 'summary' }, { principal });
-  const facts = accountId === null ? null : await core.query(accounts.ref(accountId), { kind: 'facts' }, { principal });
-  if (facts?.exists !== true) return;
-  const bytes = await noticeMessage(context, facts.address, notice);
-  const message = importedMessage(context, bytes);
   const fingerprint = repeatKey === null ? null : `notice ${digest([repeatKey, requester, ...acts])}`;
-  // Without an address the mailbox expects no Sieve plan, as for a copy in Sent.
-  const recipient = { mailboxId, address: '', prefix: new Uint8Array(0), folder: 'INBOX', fingerprint };
-  const options = { principal, bodies: [{ hash: message.body.hash, bytes }] };
-  await core.ask(mailbox, { kind: 'deliver', message, recipient }, options);
-}
-
-/** An act can quote an intruder's text, which must not add lines or reorder the others. */
-const listItem = (act: string): string =>
-  `- ${act.slice(0, actCharactersMax).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')}`;
-
-function noticeMessage({ clock, random }: NoticeContext, to: string, { requester, acts }: Notice) {
-  const atMs = clock.nowMs();
-  const id = timeOrderedId(atMs, random);
-  const domain = domainOfAddress(to);
   const lines = [
-    `At ${formatTime(atMs)}, ${requester} asked to:`,
+    `At ${formatTime(context.clock.nowMs())}, ${requester} asked to:`,
     '',
     ...acts.slice(0, actsListedMax).map(listItem),
     ...(acts.length > actsListedMax ? [`- make ${acts.length - actsListedMax} more changes of this kind`] : []),
@@ -104,15 +83,43 @@ function noticeMessage({ clock, random }: NoticeContext, to: string, { requester
     'This can give another person access to your mail, or let them send mail in your name.',
     'If you did not expect it, contact the administrator of your mail server. The audit log shows the outcome of the request.',
   ];
+  await storeInInbox(context, mailboxId, fingerprint, (to) => ({ subject: `Security notice for ${to}`, lines }));
+}
+
+/** An act can quote an intruder's text, which must not add lines or reorder the others. */
+const listItem = (act: string): string =>
+  `- ${act.slice(0, actCharactersMax).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')}`;
+
+/** Stores a message from the server, unless the mailbox has no account or has got that fingerprint within a day. */
+export async function storeInInbox(
+  context: NoticeContext,
+  mailboxId: string,
+  fingerprint: string | null,
+  textFor: (to: string) => { readonly subject: string; readonly lines: readonly string[] },
+): Promise<void> {
+  const { core, clock, random, principal } = context;
+  const mailbox = mailboxes.ref(mailboxId);
+  const { accountId } = await core.query(mailbox, { kind: 'summary' }, { principal });
+  const facts = accountId === null ? null : await core.query(accounts.ref(accountId), { kind: 'facts' }, { principal });
+  if (facts?.exists !== true) return;
+  const { subject, lines } = textFor(facts.address);
+  const atMs = clock.nowMs();
+  const id = timeOrderedId(atMs, random);
+  const domain = domainOfAddress(facts.address);
   const parts = {
     from: { name: 'Ringpost', address: `postmaster@${domain}` },
-    to: [{ name: '', address: to }],
+    to: [{ name: '', address: facts.address }],
     cc: [],
     replyTo: [],
-    subject: `Security notice for ${to}`,
+    subject,
     text: `${lines.join('\n')}\n`,
     headers: { 'Auto-Submitted': 'auto-generated' },
     attachments: [],
   };
-  return compose(parts, `${id}@${domain}`, { id, atMs });
+  const bytes = await compose(parts, `${id}@${domain}`, { id, atMs });
+  const message = importedMessage(context, bytes);
+  // Without an address the mailbox expects no Sieve plan, as for a copy in Sent.
+  const recipient = { mailboxId, address: '', prefix: new Uint8Array(0), folder: 'INBOX', fingerprint };
+  const options = { principal, bodies: [{ hash: message.body.hash, bytes }] };
+  await core.ask(mailbox, { kind: 'deliver', message, recipient }, options);
 }

@@ -52,16 +52,15 @@ export async function findHeld(context: AdminContext, id: string): Promise<NonNu
   await requireFeature(context, '0.2.0');
   const found = await query(context, heldMailWith(id), { kind: 'find', id });
   if (found === null) throw noSuchHeldMessage(id);
-  const { domains } = context.caller;
-  const isLimited = context.caller.kind === 'operator' && domains !== null;
-  if (isLimited && !(await DomainView.of(context)).ofMessage(found.mailId).ownsAddress(found.address))
-    throw noSuchHeldMessage(id);
+  if (!(await DomainView.of(context)).ofMessage(found.mailId).ownsAddress(found.address)) throw noSuchHeldMessage(id);
   return found;
 }
 
 async function domainsOfHeld(context: AdminContext, ids: readonly string[]): Promise<string[]> {
   await requireFeature(context, '0.2.0');
   const found = await Promise.all(ids.map((id) => query(context, heldMailWith(id), { kind: 'find', id })));
+  // A caller that is limited to domains cannot tell an unknown id from one of another domain.
+  if (context.caller.domains !== null && found.includes(null)) return [];
   return found.flatMap((each) => (each === null ? [] : [domainOfAddress(each.address)]));
 }
 
@@ -142,7 +141,9 @@ export const heldRelease = adminRow({
         fix: `run "ringpost held reject ${id}".`,
       });
     }
-    return await decideEach(ids, (id) => ask(context, heldMailWith(id), { kind: 'release', id, force }));
+    return await decideEach(ids, (id) =>
+      ask(context, heldMailWith(id), { kind: 'release', id, by: context.caller.name, force }),
+    );
   },
 });
 
@@ -154,7 +155,9 @@ export const heldReject = adminRow({
   access: { scope: 'named', domains: ({ ids }, context) => domainsOfHeld(context, ids) },
   async run(context, { ids, note }) {
     await Promise.all(ids.map((id) => findHeld(context, id)));
-    return await decideEach(ids, (id) => ask(context, heldMailWith(id), { kind: 'reject', id, note }));
+    return await decideEach(ids, (id) =>
+      ask(context, heldMailWith(id), { kind: 'reject', id, by: context.caller.name, note }),
+    );
   },
 });
 

@@ -10,6 +10,7 @@ import { hourMs } from '../../../runtime/base/durations.ts';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
 import { parseSender } from '../../mail/address.ts';
+import { type PostEvent, recordPostEvent } from '../../mail/post-events.ts';
 import type { Post } from '../../mail/post.ts';
 import { deliveryDomains } from '../delivery-domain/protocol.ts';
 import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
@@ -53,15 +54,8 @@ const noticeRowsPerTurn = 2_000;
 /** The reviewers of an address get at most one notice in this time. */
 const noticeGapMs = 4 * hourMs;
 
-const eventKinds: Readonly<Record<HeldOutcome, string>> = {
-  released: 'reviewReleased',
-  rejected: 'reviewRejected',
-  expired: 'reviewExpired',
-  discarded: 'reviewDiscarded',
-};
-
 const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
-  release(turn, { id, force }) {
+  release(turn, { id, by, force }) {
     const row = turn.get<HeldRow>(heldKey(id));
     if (row === undefined) return earlierDecision(turn, id);
     if (row.message.isRestored && !force) {
@@ -70,18 +64,18 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
         fix: `check whether the members have it. If not, run "ringpost held release ${id} --force".`,
       });
     }
-    return decide(turn, row, 'released', null);
+    return decide(turn, row, 'released', by, null);
   },
 
-  reject(turn, { id, note }) {
+  reject(turn, { id, by, note }) {
     const row = turn.get<HeldRow>(heldKey(id));
     if (row === undefined) return earlierDecision(turn, id);
-    return decide(turn, row, 'rejected', note === null ? null : `a moderator rejected the message: ${note}`);
+    return decide(turn, row, 'rejected', by, note === null ? null : `a moderator rejected the message: ${note}`);
   },
 
   discard(turn, command) {
     const rows = turn.range<HeldMessage>({ prefix: ['l', command.scope], limit: messagesPerTurn });
-    for (const { value } of rows) decide(turn, turn.get<HeldRow>(heldKey(value.id))!, 'discarded', null);
+    for (const { value } of rows) decide(turn, turn.get<HeldRow>(heldKey(value.id))!, 'discarded', '', null);
     const count = (command.count ?? 0) + rows.length;
     return rows.length < messagesPerTurn ? { count } : new Continue({ ...command, count });
   },
@@ -91,7 +85,7 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
     const rows = turn.range({ prefix: ['e'], to, limit: messagesPerTurn });
     for (const { key } of rows) {
       turn.delete(key);
-      expire(turn, String(key[2]));
+      expire(turn, String(key[2]), Number(key[1]));
     }
     return rows.length < messagesPerTurn ? dueNotices(turn) : new Continue(command);
   },
@@ -157,12 +151,19 @@ function askToBeTended(turn: Turn): void {
 function hold(turn: Turn, { parcel, address, reason, isRestored }: HoldNotice): void {
   const { mailId, envelope, header, body } = parcel.post.message;
   const id = heldIdOf(mailId, address);
-  if (turn.get(heldKey(id)) !== undefined || turn.get(decidedKey(id)) !== undefined) return;
+  const { groupId } = parcel.post.targets[0]!;
+  if (turn.get(heldKey(id)) !== undefined) return;
+  const decided = turn.get<DecidedRow>(decidedKey(id));
+  if (decided !== undefined) {
+    const isUndelivered = decided.outcome === 'released' && (reason === 'noMembers' || reason === 'failed');
+    if (!isUndelivered) return turn.tell(fanOutOf(mailId), { kind: 'dropped', mailId, groupId });
+    turn.delete(decidedKey(id));
+  }
   const message: HeldMessage = {
     id,
     mailId,
     address,
-    groupId: parcel.post.targets[0]!.groupId,
+    groupId,
     reason,
     sender: envelope.reversePath,
     from: header.from,
@@ -175,7 +176,7 @@ function hold(turn: Turn, { parcel, address, reason, isRestored }: HoldNotice): 
   };
   enter(turn, { message, parcel });
   for (const each of bodiesOf({ message, parcel })) turn.holdBody(each.body, each.tag);
-  turn.record({ subject: mailId, kind: 'reviewHeld', detail: { address, from: message.sender, heldId: id, reason } });
+  recordPostEvent(turn, parcel.post.message, { kind: 'reviewHeld', address, reason });
   const notice = turn.get<NoticeRow>(noticeKey(address)) ?? { firstId: null, notifiedMs: 0 };
   if (notice.firstId !== null) return;
   turn.put(noticeKey(address), { ...notice, firstId: id } satisfies NoticeRow);
@@ -191,8 +192,8 @@ function earlierDecision(view: View, id: string): Decision | null {
   return row === undefined ? null : { id, outcome: row.outcome, isChanged: false, isSenderNotified: false };
 }
 
-function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, note: string | null): Decision {
-  const { id, mailId, address, groupId, sender } = row.message;
+function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, by: string, note: string | null): Decision {
+  const { id, mailId, address, groupId } = row.message;
   const { post } = row.parcel;
   if (outcome === 'released') {
     const targets = post.targets.map((target) => ({ ...target, isAdmitted: true as const }));
@@ -202,8 +203,13 @@ function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, note: string | n
   leave(turn, row);
   for (const { body, tag } of bodiesOf(row)) turn.releaseBody(body.hash, tag);
   turn.put(decidedKey(id), { id, mailId, address, groupId, outcome } satisfies DecidedRow);
-  const by = outcome === 'expired' ? {} : { by: `${turn.principal.kind}:${turn.principal.id}` };
-  turn.record({ subject: mailId, kind: eventKinds[outcome], detail: { address, from: sender, heldId: id, ...by } });
+  const events: Record<HeldOutcome, PostEvent> = {
+    released: { kind: 'reviewReleased', address, by },
+    rejected: { kind: 'reviewRejected', address, by },
+    expired: { kind: 'reviewExpired', address },
+    discarded: { kind: 'reviewExpired', address, reason: 'noSuchGroup' },
+  };
+  recordPostEvent(turn, post.message, events[outcome]);
   return { id, outcome, isChanged: true, isSenderNotified };
 }
 
@@ -227,14 +233,16 @@ function notifySender(turn: Turn, { message: held, parcel: { post } }: HeldRow, 
   return true;
 }
 
-function expire(turn: Turn, id: string): void {
+function expire(turn: Turn, id: string, keptSinceMs: number): void {
   const row = turn.get<HeldRow>(heldKey(id));
   if (row !== undefined) {
+    // The message was held again, with a new period.
+    if (row.message.keptSinceMs !== keptSinceMs) return;
     const { unrepairedMs, ...rest } = row;
     if (unrepairedMs !== undefined && !isFuture(turn, unrepairedMs)) return keepSince(turn, rest, unrepairedMs);
     // A user should learn that their post did not go out. Most posts that expire from outside are spam.
     const isNoted = row.parcel.post.poster.accountId !== null && !row.message.isRestored;
-    decide(turn, row, 'expired', isNoted ? 'no moderator released the message in time' : null);
+    decide(turn, row, 'expired', '', isNoted ? 'no moderator released the message in time' : null);
   }
   turn.delete(decidedKey(id));
 }

@@ -16,8 +16,11 @@ export interface HoldNotice {
   readonly parcel: HeldParcel;
   /** The address for which it is held. Its domain decides which admins see it. */
   readonly address: string;
-  /** `notAllowed`: the sender is known, but may not post. `unverified`: the From address is not authenticated. */
-  readonly reason: 'notAllowed' | 'unverified' | 'spam' | 'automatic';
+  /**
+   * `notAllowed`: the sender is known, but may not post. `unverified`: the From address is not authenticated. With `noMembers` and
+   * `failed`, the fan-out could not deliver it, so a message that was released can be held again.
+   */
+  readonly reason: 'notAllowed' | 'unverified' | 'spam' | 'automatic' | 'noMembers' | 'failed';
   /** It comes from a backup, so the original cluster may have released it. */
   readonly isRestored?: true;
 }
@@ -71,8 +74,8 @@ export type HeldPosition = Pick<HeldMessage, 'heldMs' | 'id'>;
 
 export type HeldMailCommand =
   /** Refused with `heldMailRestored` for a message from a backup, unless `force` is set. */
-  | { readonly kind: 'release'; readonly id: string; readonly force: boolean }
-  | { readonly kind: 'reject'; readonly id: string; readonly note: string | null }
+  | { readonly kind: 'release'; readonly id: string; readonly by: string; readonly force: boolean }
+  | { readonly kind: 'reject'; readonly id: string; readonly by: string; readonly note: string | null }
   /** Deletes all mail of an address or of `@domain`, and notifies no sender. */
   | { readonly kind: 'discard'; readonly scope: string; readonly count?: number }
   /** Deletes what has expired. The partition announces itself when it needs this command. */

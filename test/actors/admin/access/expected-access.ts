@@ -65,6 +65,9 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin domain-admin',
     'webhook-add webhook-set webhook-rotate webhook-test webhook-replay webhook-retry webhook-remove',
   ],
+  ['admin support observer domain-admin', 'held-list'],
+  ['admin support domain-admin', 'held-release held-reject'],
+  ['admin', 'held-show'],
   ['socket', 'sign-in-link'],
 ];
 

@@ -1,0 +1,82 @@
+/** Tends the partitions of the held mail that this node leads, when they ask for it. Without held mail, it loads and runs nothing. */
+import { shardOf } from '../../../runtime/actor/shard.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import type { Core } from '../../../runtime/node/core.ts';
+import type { Service } from '../../../runtime/node/service.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import type { MetricTable, ReadingsOf } from '../../../runtime/observe/metric-table.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { heldMail, tendEveryMs } from '../../delivery/held-mail/protocol.ts';
+
+export const heldMailMetrics = {
+  counters: {},
+  histograms: {},
+  gauges: {
+    ringpost_held_messages: { help: 'Messages that wait for a moderator, in the shards that this node leads.' },
+    ringpost_held_bytes: {
+      help: 'The size of the messages that wait for a moderator, in the shards that this node leads.',
+    },
+  },
+} as const satisfies MetricTable;
+
+interface ServiceParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Pick<Logger, 'warn'>;
+}
+
+const principal = { kind: 'node', id: heldMail.kind } as const;
+const readingMsMax = 2_000;
+
+export function heldMailService({ clock, random, log }: ServiceParts): Service {
+  let node: Core;
+  let api: CoreApi;
+  let unwatch: (() => void) | undefined;
+  let work: Promise<void> = Promise.resolve();
+  const [announced, waiting] = [new Set<string>(), new Set<string>()];
+
+  const tend = async (key: string): Promise<void> => {
+    if (!waiting.delete(key)) return;
+    const { tendHeldMail } = await import('./tend.ts');
+    await tendHeldMail({ core: api, clock, random, principal }, heldMail.ref(key));
+  };
+
+  return {
+    attach: (core) => void (node = core),
+    start(core) {
+      api = core;
+      const onAnnounced = (key: string): void => {
+        announced.add(key);
+        waiting.add(key);
+        work = work
+          .then(() => tend(key))
+          .catch((err: unknown) =>
+            log.warn({ err }, 'could not expire held mail or notify its moderators; will retry'),
+          );
+      };
+      // A timer that is due exactly at the end of the period would be missed.
+      unwatch = node.engine.watchAnnounced(heldMail.kind, onAnnounced, 2 * tendEveryMs);
+    },
+    stop() {
+      unwatch?.();
+      waiting.clear();
+      return Promise.resolve();
+    },
+    async readings(): Promise<ReadingsOf<typeof heldMailMetrics>> {
+      const led = [...announced].filter((key) => node.log.serves(shardOf(heldMail.kind, key, api.shardCount)));
+      const options = { principal, timeoutMs: readingMsMax };
+      try {
+        const usages = await Promise.all(led.map((key) => api.query(heldMail.ref(key), { kind: 'usage' }, options)));
+        return {
+          ringpost_held_messages: usages.reduce((sum, { all }) => sum + all.messages, 0),
+          ringpost_held_bytes: usages.reduce((sum, { all }) => sum + all.sizeBytes, 0),
+        };
+      } catch (error) {
+        if (!(error instanceof OperationError)) throw error;
+        return { ringpost_held_messages: null, ringpost_held_bytes: null };
+      }
+    },
+  };
+}
