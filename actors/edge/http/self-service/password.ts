@@ -10,7 +10,7 @@ const charactersMin = 10;
 const bytesMax = 1_024;
 
 /** Length matters more than kinds of characters (NIST SP 800-63B §5.1.1.2). Returns null for an acceptable password. */
-function problemOf(password: string, current: string, address: string): string | null {
+function problemOf(password: string, current: string | null, address: string): string | null {
   const characters = Array.from(password);
   if (characters.length < charactersMin) return `has fewer than ${charactersMin} characters`;
   if (Buffer.byteLength(password) > bytesMax) return `is longer than ${bytesMax} bytes`;
@@ -20,17 +20,21 @@ function problemOf(password: string, current: string, address: string): string |
   return [address, address.split('@')[0]].includes(password.toLowerCase()) ? 'is your address' : null;
 }
 
+/** @throws {OperationError} `weakPassword` */
+export function requireStrongPassword(password: string, current: string | null, address: string): void {
+  const problem = problemOf(password, current, address);
+  if (problem === null) return;
+  throw refused('weakPassword', {
+    problem: `The new password ${problem}.`,
+    fix: 'choose another one, such as several unrelated words.',
+  });
+}
+
 export const passwordChange = ownEndpoint({
   effect: 'sensitive',
   args: z.strictObject({ current: z.string().max(4_096), password: z.string().max(4_096) }),
   async run(context, { current, password }) {
-    const problem = problemOf(password, current, context.account.address);
-    if (problem !== null) {
-      throw refused('weakPassword', {
-        problem: `The new password ${problem}.`,
-        fix: 'choose another one, such as several unrelated words.',
-      });
-    }
+    requireStrongPassword(password, current, context.account.address);
     await context.requirePassword(current);
     await announceChange(context, 'password', ['change your password']);
     await runAsOwner(context, accountPasswd, { password });
