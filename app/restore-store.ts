@@ -2,6 +2,8 @@
 import { restoreAccount } from '../actors/directory/account/restore.ts';
 import { queueRestore } from '../actors/delivery/delivery-domain/restore.ts';
 import { eventLogRestore } from '../actors/tracking/event-log/restore.ts';
+import { fanOutRestore } from '../actors/delivery/fan-out/restore.ts';
+import { heldMailRestore } from '../actors/delivery/held-mail/restore.ts';
 import type { MailboxOwner } from '../actors/user-data/mailbox/restore-rebuild.ts';
 import { mailboxRestore } from '../actors/user-data/mailbox/restore.ts';
 import { scheduledMailRestore } from '../actors/delivery/scheduled-mail/restore.ts';
@@ -27,6 +29,8 @@ export function restoreMailStore(restore: StoreRestore): Promise<RestoredStore> 
     ['scheduled-mail', scheduledMailRestore],
     ['send-limit', sendLimitRestore],
     ['spool', spoolRestore],
+    ['fan-out', fanOutRestore],
+    ['held-mail', heldMailRestore],
     ['sign-in', signInRestore],
     ['event-log', eventLogRestore],
   ]);

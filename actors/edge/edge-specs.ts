@@ -79,7 +79,7 @@ function smtpListeners({ smtp, submission, submissions }: MailConfig): readonly 
 }
 
 /** Returns the URL of the public HTTPS listener, or ''. Behind a proxy only the operator knows it. */
-function ownOriginOf({ https, hostname }: MailConfig): string {
+export function ownOriginOf({ https, hostname }: MailConfig): string {
   const listener = https.listen.find(({ port, tls }) => port !== 0 && tls !== 'none');
   return listener === undefined ? '' : (URL.parse(`https://${hostname}:${listener.port}`)?.origin ?? '');
 }

@@ -16,14 +16,17 @@ export const postReasons: Readonly<Record<string, string>> = {
   duplicate: 'the member gets it by another address or group',
   disabled: 'the account is disabled',
   unknown: 'the address does not exist',
+  shared: 'it is a shared mailbox',
+  aliasLoops: 'its aliases are nested too deeply',
+  aliasTooWide: 'its aliases have too many targets',
   discarded: 'the address discards its mail',
   full: 'too much mail is held for this address',
 };
 
 /** `via` is the address of the group that contains `address`. */
 export type PostEvent =
-  /** The fan-out of a group begins. */
-  | { readonly kind: 'posted'; readonly address: string; readonly via?: string }
+  /** The fan-out of a group begins. A group that is not nested has `given`, the recipient that led to it. */
+  | { readonly kind: 'posted'; readonly address: string; readonly via?: string; readonly given?: string }
   /** A member gets no copy. */
   | { readonly kind: 'skipped'; readonly address: string; readonly via: string; readonly reason: string }
   /** No member of the group gets a copy. */
@@ -33,6 +36,16 @@ export type PostEvent =
   | { readonly kind: 'reviewReleased' | 'reviewRejected'; readonly address: string; readonly by: string }
   /** Nobody has decided in time, or there was no space to keep it. */
   | { readonly kind: 'reviewExpired'; readonly address: string; readonly reason?: string };
+
+export const postEventKinds: ReadonlySet<string> = new Set<PostEvent['kind']>([
+  'posted',
+  'skipped',
+  'stopped',
+  'reviewHeld',
+  'reviewReleased',
+  'reviewRejected',
+  'reviewExpired',
+]);
 
 export function recordPostEvent(
   turn: Turn,

@@ -8,7 +8,7 @@
  * group through the event log. A local copy has the null sender, so it causes no bounce, rejection or vacation reply.
  */
 import { hash } from 'node:crypto';
-import type { BodyAttachment } from '../../../runtime/actor/request.ts';
+import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -35,9 +35,9 @@ import { withOwnFields } from '../routing/own-fields.ts';
 import { assignedPool } from '../routing/pool-choice.ts';
 import { stoppingEntries } from '../routing/suppression-step.ts';
 import { sealingKeySource } from '../routing/unsubscribe-keys.ts';
+import { publicOrigin } from '../routing/unsubscribe-step.ts';
 import { sealToken, type TokenKey, unsubscribePath } from '../routing/unsubscribe-token.ts';
-import { joinPath, publicOrigin } from './links.ts';
-import { listMessage, type MailingList, whyStopped, withListAsAuthor } from './list-message.ts';
+import { joinPath, listMessage, type MailingList, whyStopped, withListAsAuthor } from './list-message.ts';
 
 export interface ListContext {
   readonly core: CoreApi;
@@ -103,10 +103,10 @@ export class ListCopier {
   }
 
   /** @param given a group whose `list` is set. @throws {OperationError} transient */
-  async prepare(post: Post, given: Group): Promise<ListMail | Stopped> {
+  async prepare(post: Post, given: Group, isReleased = false): Promise<ListMail | Stopped> {
     const group = given as MailingList;
     const bytes = await this.#context.core.readBody(post.message.body.hash);
-    const reason = whyStopped(post, bytes, group);
+    const reason = isReleased ? null : whyStopped(post, bytes, group);
     if (reason !== null) return { kind: 'stop', reason };
     await this.#settings.load();
     const origin = publicOrigin(this.#settings.read, this.#context.ownOrigin);
@@ -154,7 +154,7 @@ export class ListCopier {
     const { core, clock } = this.#context;
     const listDomain = domainOf(group);
     const page = origin !== '' && group.list.joining === 'confirm' ? origin + joinPath(group.address) : null;
-    const contacts = { page, owner: await this.#ownerOf(group) };
+    const contacts = { page, owner: await this.#ownerOf(group), hasLinks: origin !== '' };
     // A server that broke long lines later would break the signature.
     const edited = (each: Uint8Array): Uint8Array =>
       listMessage(withShortLines(each as Uint8Array<ArrayBuffer>), group, contacts);

@@ -247,6 +247,7 @@ async function realCore(
       const search = { field: 'messageId', value: messageId, limit, nowMs: systemClock.nowMs() };
       return findSubjects(store, shardCount, search, () => Promise.resolve(true));
     },
+    noticesUnderWay: () => engine.stats.noticesUnderWay,
     // No node of this world has a log store.
     [logsApi.searchCluster.name]: () => [],
     ...inspections,

@@ -1,0 +1,313 @@
+/**
+ * Does one batch of a run: checks the group at the start of a step, builds the copies for one page of members, and has the actor send
+ * them. Only the actor's command has an effect, so a batch can fail or be repeated at any point.
+ *
+ * Mailboxes send the author no report, because it would name a member. Spam reaches local members in Junk, and is held for the others.
+ */
+import type { ActorRef, BodyAttachment } from '../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { type Group, groups } from '../../directory/group/protocol.ts';
+import { hasNonAsciiLocalPart } from '../../mail/address.ts';
+import { nothingWished } from '../../mail/dsn-wishes.ts';
+import { type IncomingMessage, type Recipient, withoutSubmitter } from '../../mail/message.ts';
+import { packedStructureOf } from '../../mail/mime/packed.ts';
+import type { RemoteRecipient } from '../../mail/outgoing.ts';
+import type { PostEvent } from '../../mail/post-events.ts';
+import { type Post, unknownPoster } from '../../mail/post.ts';
+import { deliveredToLine, returnPathLine } from '../../mail/received.ts';
+import { withJunkField } from '../../mail/verdict-fields.ts';
+import { startRun } from '../filter/filter-copies.ts';
+import { withPlans } from '../filter/plan.ts';
+import type { ListCopier, ListMail } from '../lists/list-copy.ts';
+import { localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
+import { admissionOf } from '../routing/posting.ts';
+import type { SendLimiter } from '../routing/send-limiter.ts';
+import { options, type Page, resolvePage } from './members.ts';
+import {
+  type Batch,
+  type Copies,
+  copiesAtOnce,
+  type FanOutAnswers,
+  type FanOutProtocol,
+  type Progress,
+  type Run,
+  type Step,
+} from './protocol.ts';
+
+export interface BatchContext {
+  readonly core: CoreApi;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly lists: Pick<ListCopier, 'prepare'>;
+  readonly sendLimiter?: SendLimiter;
+}
+
+export interface RunRef {
+  readonly actor: ActorRef<FanOutProtocol>;
+  readonly runId: string;
+}
+
+/** A post with more destinations is bulk mail, and yields to smaller ones. */
+export const smallPostMax = 200;
+
+/** Each notice carries its own copy of the MIME structure. */
+const structureCharactersMax = (1024 * 1024) / copiesAtOnce;
+const formsKeptMax = 4;
+const noReports = { ...nothingWished, notify: ['never'] } as const;
+
+/** A post as the members of one list, or of plain groups, get it. */
+interface Form extends Omit<ListMail, 'remoteCopies'>, Partial<Pick<ListMail, 'remoteCopies'>> {
+  /** The body of `local`. */
+  readonly bytes: Uint8Array;
+}
+
+/** A batch while its copies are made. */
+interface Sending {
+  readonly ref: RunRef;
+  readonly run: Run;
+  readonly form: Form;
+  readonly events: PostEvent[];
+  readonly isBulk: boolean;
+  /** The bodies of the form that the actor does not hold yet. */
+  missing: readonly BodyAttachment[];
+  position: number;
+}
+
+interface OutsideCopy {
+  readonly domain: string;
+  readonly member: string;
+  readonly recipient: RemoteRecipient;
+}
+
+export class Batches {
+  readonly #context: BatchContext;
+  /** Least recently used first. */
+  readonly #forms = new Map<string, Form>();
+
+  constructor(context: BatchContext) {
+    this.#context = context;
+  }
+
+  /** @throws {OperationError} */
+  async next(ref: RunRef, run: Run): Promise<FanOutAnswers['batch']> {
+    const { core } = this.#context;
+    const { post, step, cursor } = run;
+    const named = { address: step.address, ...(step.via !== undefined && { via: step.via }) };
+    const group = await factsOf(core, step.groupId);
+    if (group === null) {
+      const events = [{ kind: 'stopped', ...named, reason: 'noSuchGroup' }] as const;
+      return this.endStep(ref, run, { events, hold: 'noMembers' });
+    }
+    const isStart = cursor === null && step.domain === undefined;
+    if (isStart && step.isAdmitted !== true) {
+      const admission = await admissionOf(core, options, group, step.isForwarded ? unknownPoster : post.poster);
+      if (admission !== 'admit') return this.endStep(ref, run, { hold: post.junk === undefined ? admission : 'spam' });
+    }
+    const list = group.list === null && step.listId !== undefined ? await factsOf(core, step.listId) : group;
+    const form = await this.#formOf(ref, run, list?.list == null ? null : list);
+    if (form === null) return this.endStep(ref, run, { hold: 'automatic' });
+
+    const page = await resolvePage(core, step, cursor ?? { after: null }, (mailboxIds) =>
+      core.query(ref.actor, { kind: 'unreached', mailId: post.message.mailId, mailboxIds }, options),
+    );
+    const events: PostEvent[] = isStart
+      ? [{ kind: 'posted', ...named, ...(step.via === undefined && { given: step.given }) }]
+      : [];
+    for (const skipped of page.skipped) events.push({ kind: 'skipped', ...skipped, via: step.address });
+    const nested = await nestedSteps(core, step, list?.list == null ? undefined : list.id, page);
+    const archive = isStart && list === group ? form.archive : null;
+    const isSpam = post.junk !== undefined;
+    const members = page.routed.map((each) => withOwnMailbox(each, isSpam));
+    const routed = isSpam ? members.map(withoutOutside) : members;
+    const isWithheld = isSpam && (archive !== null || members.some((each, at) => isOnlyOutside(each, routed[at]!)));
+    const sending: Sending = {
+      ref,
+      run,
+      form,
+      events,
+      isBulk: Math.max(group.memberCount, run.count) > smallPostMax,
+      missing: form.bodies.filter(({ hash }) => !run.bodies.some((held) => held.hash === hash)),
+      position: run.position,
+    };
+    const progress = { cursor: page.next, nested, events, ...(isWithheld && { hold: 'spam' as const }) };
+    return this.#send(sending, routed, isSpam ? null : archive, progress);
+  }
+
+  /** Ends the current step without further copies. */
+  endStep({ actor, runId }: RunRef, run: Run, progress: Omit<Progress, 'cursor'>): Promise<FanOutAnswers['batch']> {
+    const batch = { kind: 'batch', runId, version: run.version, progress: { ...progress, cursor: null } } as const;
+    return this.#context.core.ask(actor, batch, options);
+  }
+
+  /** Frees the memory of a run that has ended. */
+  forget({ runId }: RunRef): void {
+    for (const key of this.#forms.keys()) if (key.startsWith(`${runId} `)) this.#forms.delete(key);
+  }
+
+  /** Returns null if the list must not send the post. */
+  async #formOf({ runId }: RunRef, { post, step }: Run, list: Group | null): Promise<Form | null> {
+    const { core, lists } = this.#context;
+    const key = `${runId} ${list?.id ?? ''}`;
+    let form = this.#forms.get(key);
+    if (form === undefined && list === null) form = plainForm(post, await core.readBody(post.message.body.hash));
+    if (form === undefined) {
+      // Only the first batch of the list itself decides.
+      const isPassed = step.isReleased === true || step.groupId !== list!.id || step.domain !== undefined;
+      const mail = await lists.prepare(post, list!, isPassed);
+      if (mail.kind === 'stop') return null;
+      form = { ...mail, bytes: mail.bodies[0]!.bytes };
+    }
+    this.#forms.delete(key);
+    this.#forms.set(key, form);
+    if (this.#forms.size > formsKeptMax) this.#forms.delete(this.#forms.keys().next().value!);
+    return form;
+  }
+
+  /** Aliases among the members can make several commands necessary. Only the last one advances. */
+  async #send(
+    sending: Sending,
+    members: readonly RoutedRecipient[],
+    archive: Recipient | null,
+    progress: Progress,
+  ): Promise<FanOutAnswers['batch']> {
+    const { core, sendLimiter } = this.#context;
+    const { ref, run, form } = sending;
+    const { post, step } = run;
+    // The fingerprints are those of the post, so they also match a copy that the member got from the sender directly.
+    const mail = { message: post.message, contentHash: post.contentHash, dsn: post.outgoing.dsn };
+    const routed = (await sendLimiter?.chargeForwards(mail, members)) ?? members;
+    const all: (Recipient | OutsideCopy)[] = archive === null ? [] : [archive];
+    for (const member of routed) {
+      for (const copy of localCopies(mail, [member], () => '', 'INBOX')) all.push(localCopy(sending, member, copy));
+      for (const { domain, recipients } of remoteShares(mail, [member])) {
+        for (const each of recipients)
+          all.push({ domain, member: member.normalised, recipient: { ...each, via: step.address } });
+      }
+    }
+    for (let from = 0; ; from += copiesAtOnce) {
+      const part = all.slice(from, from + copiesAtOnce);
+      const { copies, bodies } = part.length === 0 ? { bodies: [] } : await this.#copiesOf(sending, part);
+      const isLast = from + copiesAtOnce >= all.length;
+      const batch: Batch = {
+        kind: 'batch',
+        runId: ref.runId,
+        version: run.version,
+        ...(copies && { copies }),
+        ...(isLast && { progress }),
+      };
+      const answer = await core.ask(ref.actor, batch, { ...options, bodies });
+      if (isLast || answer === 'stale') return answer;
+    }
+  }
+
+  async #copiesOf(
+    sending: Sending,
+    part: readonly (Recipient | OutsideCopy)[],
+  ): Promise<{ readonly copies?: Copies; readonly bodies: readonly BodyAttachment[] }> {
+    const { core, sendLimiter } = this.#context;
+    const { run, form, missing, position, isBulk } = sending;
+    const { local: message, bytes } = form;
+    const { contentHash, outgoing } = run.post;
+    const filtering = startRun(core, this.#context, options);
+    const { dsn, smtpUtf8 } = outgoing;
+    const mail = { message, contentHash, dsn, bytes, smtpUtf8, sendLimiter, isSenderKnown: false };
+    const unplanned = part.filter((each) => 'mailboxId' in each);
+    const local = await withPlans(filtering, unplanned, { mail, through: [], depth: 0 });
+    const outside = await outsideCopies(
+      sending,
+      part.filter((each) => 'domain' in each),
+    );
+    const remote = [...Map.groupBy(outside, ({ domain }) => domain)].map(([domain, each]) => ({
+      domain,
+      recipients: each.map(({ recipient }) => recipient),
+    }));
+    sending.missing = [];
+    const copies: Copies = {
+      message: (message.structure?.length ?? 0) > structureCharactersMax ? { ...message, structure: null } : message,
+      local,
+      outgoing: {
+        ...form.outgoing,
+        smtpUtf8: form.outgoing.smtpUtf8 || outside.some(({ recipient }) => hasNonAsciiLocalPart(recipient.address)),
+        ...(isBulk && { envelope: { ...form.outgoing.envelope, stream: 'bulk' } }),
+      },
+      remote,
+      ...(sending.position > position && { positions: { from: position, to: sending.position } }),
+    };
+    // A command takes its bodies away from this thread, and later batches need the bytes of the form.
+    const kept = missing.map((body) => ({ ...body, bytes: Uint8Array.from(body.bytes) }));
+    const bodies = [...kept, ...filtering.bodies, ...filtering.variants.values()];
+    return { copies, bodies: [...new Map(bodies.map((body) => [body.hash, body])).values()] };
+  }
+}
+
+const factsOf = (core: CoreApi, groupId: string): Promise<Group | null> =>
+  core.query(groups.ref(groupId), { kind: 'facts' }, options);
+
+/** A plain group passes a message on unchanged. Without a submitter, a bounce hides the member's address. */
+function plainForm({ message: posted, outgoing, localLines }: Post, bytes: Uint8Array): Form {
+  const { structure, inspection: _inspection, acceptance: _acceptance, ...rest } = posted;
+  const message: IncomingMessage = { ...rest, envelope: withoutSubmitter(posted.envelope) };
+  const returnPath = returnPathLine(message.envelope.reversePath);
+  return {
+    kind: 'send',
+    bytes,
+    bodies: [],
+    local: { ...message, structure: structure ?? packedStructureOf(bytes) },
+    outgoing: { ...message, ...outgoing },
+    archive: null,
+    localPrefix: (member) =>
+      Uint8Array.from(Buffer.concat([Buffer.from(returnPath + deliveredToLine(member)), localLines])),
+  };
+}
+
+function localCopy({ run: { post, step }, form }: Sending, member: RoutedRecipient, copy: Recipient): Recipient {
+  const prefix = form.localPrefix(member.normalised);
+  const own = { ...copy, prefix, via: step.address, wishes: noReports };
+  if (post.junk === undefined) return own;
+  return { ...own, folder: 'Junk', createsFolder: true, prefix: withJunkField(prefix, post.junk) };
+}
+
+/** Gives the copies of a list their own links and return paths, and leaves out suppressed addresses. */
+async function outsideCopies(sending: Sending, copies: readonly OutsideCopy[]): Promise<readonly OutsideCopy[]> {
+  const { form, events, run } = sending;
+  if (form.remoteCopies === undefined || copies.length === 0) return copies;
+  const made = await form.remoteCopies(copies.map((copy) => ({ ...copy, position: sending.position++ })));
+  return copies.flatMap((copy, at) => {
+    const recipient = made[at];
+    if (recipient != null) return [{ ...copy, recipient }];
+    events.push({ kind: 'skipped', address: copy.member, via: run.step.address, reason: 'suppressed' });
+    return [];
+  });
+}
+
+/** An account that forwards without a copy gets spam itself. So does one that forwards only to groups, which may lead back. */
+function withOwnMailbox(member: RoutedRecipient, isSpam: boolean): RoutedRecipient {
+  const { mailboxIds, remote, bypassedMailboxIds = [] } = member;
+  if (!isSpam && mailboxIds.length + remote.length > 0) return member;
+  return { ...member, mailboxIds: [...new Set([...mailboxIds, ...bypassedMailboxIds])] };
+}
+
+/** As in `spam-forwards.ts`, the relay host of a hosted domain gets spam. */
+function withoutOutside(member: RoutedRecipient): RoutedRecipient {
+  return { ...member, remote: member.remote.filter(({ isRelayed }) => isRelayed) };
+}
+
+/** True if a destination has lost its copy, and it is not only the forward of an account. */
+function isOnlyOutside(member: RoutedRecipient, left: RoutedRecipient): boolean {
+  return member.remote.some((each) => each.forwarder === undefined && !left.remote.includes(each));
+}
+
+async function nestedSteps(core: CoreApi, step: Step, listId: string | undefined, page: Page): Promise<Step[]> {
+  const { groupId, address, given, isForwarded } = step;
+  const path = [...step.path, groupId];
+  const targets = new Map(page.routed.flatMap(({ groups: found = [] }) => found).map((each) => [each.groupId, each]));
+  const inner = [...targets.values()]
+    .filter((target) => !path.includes(target.groupId))
+    .map(async (target): Promise<Step> => {
+      const inherits = listId !== undefined && (await factsOf(core, target.groupId))?.list == null;
+      return { ...target, given, path, via: address, ...(inherits && { listId }), ...(isForwarded && { isForwarded }) };
+    });
+  return [...page.domains.map((domain) => ({ ...step, domain })), ...(await Promise.all(inner))];
+}

@@ -1,0 +1,132 @@
+/** Reads the next page of the members of a step, and resolves each to its destinations. It changes nothing. */
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { groups, membersAtOnce } from '../../directory/group/protocol.ts';
+import { localDomains } from '../../directory/local-domain/protocol.ts';
+import { sharedDirectory } from '../../directory/shared-directory/protocol.ts';
+import { parseSender } from '../../mail/address.ts';
+import { originalOf, type RoutedRecipient } from '../routing/copies.ts';
+import { RecipientRouter, remoteAddress, type Route, routeLimits } from '../routing/recipient-router.ts';
+import { copiesAtOnce, type Cursor, type Step } from './protocol.ts';
+
+export const options: AskOptions = { principal: { kind: 'node', id: 'fan-out' }, timeoutMs: 20_000 };
+
+interface Candidate {
+  readonly address: string;
+  readonly given?: string;
+  readonly suspended?: string;
+  readonly account?: { readonly accountId: string; readonly mailboxId: string };
+}
+
+export interface Page {
+  readonly routed: RoutedRecipient[];
+  /** The `@domain` members. */
+  readonly domains: string[];
+  readonly skipped: { readonly address: string; readonly reason: string }[];
+  readonly next: Cursor | null;
+}
+
+/** @param unreached returns those of the mailboxes that have no copy yet */
+export async function resolvePage(
+  core: CoreApi,
+  step: Step,
+  { after, isRecheck }: Cursor,
+  unreached: (mailboxIds: string[]) => Promise<readonly string[]>,
+): Promise<Page> {
+  const read = await readCandidates(core, step, after, isRecheck ? membersAtOnce : copiesAtOnce);
+  let { candidates } = read;
+  if (isRecheck) {
+    const missed = new Set(await unreached(candidates.flatMap(({ account }) => account?.mailboxId ?? [])));
+    candidates = candidates.filter(({ account }) => account !== undefined && missed.has(account.mailboxId));
+  }
+  const page: Omit<Page, 'next'> = { routed: [], domains: [], skipped: [] };
+  const suspensions = await suspensionsAbove(core, step, candidates);
+  const route = memberRouter(core);
+  const outcomes = candidates.map(async (member): Promise<string | Route | null> => {
+    const suspended = member.suspended ?? suspensions.get(member.address);
+    if (suspended !== undefined) return suspended;
+    if (member.address.startsWith('@')) return null;
+    return (step.domain === undefined ? null : await whyNoPerson(core, member)) ?? (await route(member));
+  });
+  let mayHaveMoved = after !== null;
+  for (const [at, outcome] of (await Promise.all(outcomes)).entries()) {
+    const { address, given = address, account } = candidates[at]!;
+    if (outcome === null) page.domains.push(address.slice(1));
+    else if (typeof outcome === 'string') page.skipped.push({ address, reason: outcome });
+    else if (outcome.kind === 'refused') {
+      page.skipped.push({ address, reason: outcome.why === 'unknownUser' ? 'unknown' : outcome.why });
+      mayHaveMoved ||= account !== undefined;
+    } else if (outcome.kind === 'taken' && outcome.isDiscarded) page.skipped.push({ address, reason: 'discarded' });
+    else {
+      const outside = (): Pick<RoutedRecipient, 'mailboxIds' | 'remote'> => ({
+        mailboxIds: [],
+        remote: [remoteAddress(given, parseSender(given))],
+      });
+      // A report names the group, so that the author does not learn its members (RFC 3461 §5.2.1).
+      const asked = { given, normalised: address, notify: null, orcpt: originalOf(step.given) };
+      page.routed.push({ ...(outcome.kind === 'taken' ? outcome : outside()), ...asked });
+    }
+  }
+  if (isRecheck) return { ...page, skipped: [], next: read.next === null ? null : { after: read.next, isRecheck } };
+  if (read.next !== null) return { ...page, next: { after: read.next } };
+  return { ...page, next: mayHaveMoved ? { after: null, isRecheck: true } : null };
+}
+
+async function readCandidates(
+  core: CoreApi,
+  { groupId, domain }: Step,
+  after: string | null,
+  limit: number,
+): Promise<{ readonly candidates: readonly Candidate[]; readonly next: string | null }> {
+  if (domain === undefined) {
+    const { members, next } = await core.query(groups.ref(groupId), { kind: 'members', after, limit }, options);
+    return { candidates: members, next };
+  }
+  const { addresses, next } = await core.query(localDomains.ref(domain), { kind: 'addresses', after, limit }, options);
+  const candidates = addresses.flatMap(({ address, type, accountId, mailboxId }) =>
+    type === 'account' && accountId !== null && mailboxId !== null
+      ? [{ address, account: { accountId, mailboxId } }]
+      : [],
+  );
+  return { candidates, next };
+}
+
+/** Returns why members are suspended in the groups that include them indirectly, by address. */
+async function suspensionsAbove(
+  core: CoreApi,
+  step: Step,
+  members: readonly Candidate[],
+): Promise<Map<string, string>> {
+  if (members.length === 0) return new Map();
+  const find = { kind: 'find', addresses: members.map(({ address }) => address) } as const;
+  const above = step.domain === undefined ? step.path : [...step.path, step.groupId];
+  const found = await Promise.all(above.map((id) => core.query(groups.ref(id), find, options)));
+  return new Map(found.flat().flatMap(({ address, suspended }) => (suspended ? [[address, suspended]] : [])));
+}
+
+/** `@domain` stands for the enabled personal accounts. */
+async function whyNoPerson(core: CoreApi, { account }: Candidate): Promise<string | null> {
+  const { accountId } = account!;
+  const [{ exists, enabled }, isShared] = await Promise.all([
+    core.query(accounts.ref(accountId), { kind: 'facts' }, options),
+    core.query(sharedDirectory, { kind: 'has', accountId }, options),
+  ]);
+  if (!exists) return 'unknown';
+  if (isShared) return 'shared';
+  return enabled ? null : 'disabled';
+}
+
+function memberRouter(core: CoreApi): (member: Candidate) => Promise<Route> {
+  const router = new RecipientRouter(core, routeLimits, options, null);
+  const policies = new Map<string, Promise<{ readonly exists: boolean }>>();
+  return async ({ address: text }) => {
+    const address = parseSender(text);
+    const { domain } = address;
+    if (!policies.has(domain)) policies.set(domain, core.query(localDomains.ref(domain), { kind: 'policy' }, options));
+    if (!(await policies.get(domain)!).exists) return { kind: 'elsewhere' };
+    const route = await router.route(address);
+    // The post is accepted, so the quota does not apply.
+    return route.kind === 'refused' && route.why === 'full' ? router.route(address, true) : route;
+  };
+}

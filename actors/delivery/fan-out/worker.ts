@@ -1,0 +1,34 @@
+/** Entry of the thread that sends posts to the members of groups. `service.ts` runs it only while there are posts. */
+import { systemClock as clock } from '../../../runtime/base/clock.ts';
+import { systemRandom as random } from '../../../runtime/base/random.ts';
+import { threadLogger } from '../../../runtime/observe/logger.ts';
+import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
+import { dnsResolver } from '../../base/dns/resolver.ts';
+import { ListCopier } from '../lists/list-copy.ts';
+import { SendLimiter } from '../routing/send-limiter.ts';
+import { awaitRoom, fanOutDueTopic } from './protocol.ts';
+import { FanOutRunner } from './runner.ts';
+
+export interface FanOutWorkerConfig {
+  readonly dnsServers: readonly string[];
+  readonly logLevel: string;
+  /** As in `ListContext`. */
+  readonly ownOrigin: string;
+}
+
+runEdgeWorker<FanOutWorkerConfig>(async (core, { dnsServers, logLevel, ownOrigin }, name) => {
+  const log = threadLogger(name, logLevel);
+  const resolver = dnsResolver({ servers: dnsServers, clock });
+  const runner = new FanOutRunner({
+    core,
+    clock,
+    random,
+    log,
+    lists: new ListCopier({ core, clock, random, resolver, ownOrigin }),
+    sendLimiter: new SendLimiter(core, clock, log),
+    awaitRoom: () => awaitRoom.call(core, null),
+  });
+  core.subscribe(fanOutDueTopic, (key) => void runner.wake(key as string));
+  // A batch can be cut off at any point, so nothing needs to finish.
+  return { stop: async () => runner.stop(), stats: async () => ({}), reloadCertificate: async () => undefined };
+});
