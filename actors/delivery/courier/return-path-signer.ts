@@ -8,6 +8,7 @@
 import type { ClusterSettings } from '../delivery-domain/policy.ts';
 import type { Job } from '../delivery-domain/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
+import { listOf } from '../../mail/tracking.ts';
 import { signReturnPath } from '../../tracking/return-path/address.ts';
 import { returnPathSecretKey } from '../../tracking/return-path/settings.ts';
 import { readOrCreateSrsKeys, type SrsKeys } from '../routing/srs-keys.ts';
@@ -31,7 +32,10 @@ export class ReturnPathSigner {
 
   /** Never throws. */
   async sign(jobs: readonly Job[], settings: ClusterSettings): Promise<readonly Job[]> {
-    if (settings['bounces.signReturnPath']?.value === 'false' || !jobs.some(isTracked)) return jobs;
+    const isOff = settings['bounces.signReturnPath']?.value === 'false';
+    // Without the signature, a report about list mail would be a post to the list.
+    const isWanted = (job: Job): boolean => isTracked(job) && (!isOff || isListMail(job));
+    if (!jobs.some(isWanted)) return jobs;
     if (this.#reading?.settings !== settings) this.#reading = { settings, done: this.#readKeys() };
     await this.#reading.done;
     const {
@@ -43,7 +47,8 @@ export class ReturnPathSigner {
     const signed = jobs.map(async (job) => {
       const sender = job.envelope.reversePath;
       const domain = sender.slice(sender.lastIndexOf('@') + 1).toLowerCase();
-      if (!isTracked(job) || !domains.includes(domain) || (await this.#mayBeRelayed(domain))) return job;
+      if (!isWanted(job) || !domains.includes(domain)) return job;
+      if (!isListMail(job) && (await this.#mayBeRelayed(domain))) return job;
       const ref = { mailId: job.mailId, index: job.recipients[0]!.index! };
       return {
         ...job,
@@ -86,6 +91,8 @@ export class ReturnPathSigner {
     }
   }
 }
+
+const isListMail = ({ envelope }: Job): boolean => listOf(envelope.tracking?.sender) !== null;
 
 /** The recipients of untracked mail have an index only if it has `reportTo`. */
 const isTracked = ({ envelope, recipients }: Job): boolean =>

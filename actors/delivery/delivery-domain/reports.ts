@@ -6,6 +6,7 @@
  */
 import { backoffMs } from '../../../runtime/base/waiting.ts';
 import { wantsReport } from '../../mail/dsn-wishes.ts';
+import { listOf } from '../../mail/tracking.ts';
 import type { DeliveryDomainNotice, DeliveryPolicy, RecipientResult, Report } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { reportDueKey, reportKey, type ReportRow, type ReportTimesRow, reportTimesKey } from './rows.ts';
@@ -50,6 +51,8 @@ function enter(queue: Queue, report: Omit<Report, 'reportId' | 'atMs'>): void {
   const { turn, head } = queue;
   const { kind, mailId, envelope, dsn, body, arrivedAtMs, recipients } = report;
   if (recipients.length === 0 || envelope.reversePath === '') return;
+  // A list learns of its bounces from the event log.
+  if (listOf(envelope.tracking?.sender) !== null) return;
   const reportId = turn.newId();
   const row = { reportId, kind, atMs: turn.latestMs, mailId, envelope, dsn, body, arrivedAtMs, recipients };
   turn.put(reportKey(reportId), row satisfies ReportRow);

@@ -16,7 +16,11 @@ export interface ListContacts {
   /** The URL of the page for joining, if the list has one. */
   readonly page: string | null;
   readonly owner: string | null;
+  /** Whether each member gets an unsubscribe link. */
+  readonly hasLinks: boolean;
 }
+
+export const joinPath = (address: string): string => `/lists/${encodeURIComponent(address).replaceAll('%40', '@')}`;
 
 const hopsMax = 40;
 const nameCharactersMax = 80;
@@ -45,12 +49,13 @@ export function whyStopped({ message, poster }: Post, bytes: Uint8Array, { addre
 }
 
 /** Returns the post with the list's fields, and with its tag, footer and Reply-To if it has any. */
-export function listMessage(post: Uint8Array, group: MailingList, { page, owner }: ListContacts): Uint8Array {
+export function listMessage(post: Uint8Array, group: MailingList, { page, owner, hasLinks }: ListContacts): Uint8Array {
   const { address, name, posting, list } = group;
   const tagged = list.subjectTag === '' ? post : withSubjectTag(post, list.subjectTag);
   const bytes = list.footer.trim() === '' ? tagged : withFooter(tagged, list.footer);
   const id = formatAddresses([{ name: shortName(name), email: listIdOf(address) }]);
   const help = page ?? (owner === null ? null : mailto(owner));
+  const request = encodeURIComponent(`Unsubscribe me from ${address}`);
   const repliesToList = list.replyTo === 'list';
   const added = [
     field('List-Id', id),
@@ -59,6 +64,7 @@ export function listMessage(post: Uint8Array, group: MailingList, { page, owner 
     help === null ? '' : field('List-Help', `<${help}>`),
     page === null ? '' : field('List-Subscribe', `<${page}>`),
     owner === null ? '' : field('List-Owner', `<${mailto(owner)}>`),
+    owner === null || hasLinks ? '' : field('List-Unsubscribe', `<${mailto(owner)}?subject=${request}>`),
     'Precedence: list\r\n',
     repliesToList ? field('Reply-To', formatAddresses([{ name: null, email: address }])) : '',
   ];

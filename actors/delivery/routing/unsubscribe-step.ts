@@ -1,8 +1,8 @@
 /**
  * Gives each recipient of bulk mail a one-click unsubscribe link of its own (RFC 8058).
  *
- * A message that has a List-Unsubscribe field is left alone, because its sender manages the list. An alias or a forward gets no
- * link, because one reader could unsubscribe all the others.
+ * A message that has a List-Unsubscribe field is left alone, because its sender manages the list. An alias, a group or a forward
+ * gets no link, because one reader could unsubscribe all the others.
  */
 import { sharedOrigin } from '../../base/config/http-listener.ts';
 import { headerFields } from '../../mail/header-fields.ts';
@@ -14,17 +14,20 @@ import { sealToken, unsubscribePath, type UnsubscribeClaim } from './unsubscribe
 /** RFC 5322 §2.1.1. Only an address far beyond the 254 bytes of RFC 5321 makes a longer line. */
 const lineBytesMax = 998;
 
+/** Returns the origin of links in mail, or '' if the cluster has no public URL. */
+export const publicOrigin = (setting: StepContext['setting'], ownOrigin: string): string =>
+  setting('unsubscribe.url') ||
+  setting('auth.publicUrl') ||
+  sharedOrigin(ownOrigin, setting('clients.hostname')) ||
+  ownOrigin;
+
 /** Returns a function that makes links, or null if the cluster has no public URL. */
 export type UnsubscribeLinks = () => Promise<((claim: UnsubscribeClaim) => string) | null>;
 
 export function unsubscribeLinks({ core, clock, random, setting, ownOrigin }: StepContext): UnsubscribeLinks {
   const sealingKey = sealingKeySource(core, clock, random);
   return async () => {
-    const origin =
-      setting('unsubscribe.url') ||
-      setting('auth.publicUrl') ||
-      sharedOrigin(ownOrigin, setting('clients.hostname')) ||
-      ownOrigin;
+    const origin = publicOrigin(setting, ownOrigin);
     if (origin === '') return null;
     const key = await sealingKey();
     return (claim) => `${origin}${unsubscribePath}${sealToken(key, claim)}`;
@@ -56,5 +59,8 @@ export function unsubscribeStep(context: StepContext): TrackedStep {
   };
 }
 
-const hasOneReader = ({ mailboxIds, remote, normalised }: TrackedRecipient): boolean =>
-  normalised.includes('@') && mailboxIds.length + remote.length === 1 && remote.every(({ via }) => via === undefined);
+const hasOneReader = ({ mailboxIds, remote, groups, normalised }: TrackedRecipient): boolean =>
+  groups === undefined &&
+  normalised.includes('@') &&
+  mailboxIds.length + remote.length === 1 &&
+  remote.every(({ via }) => via === undefined);

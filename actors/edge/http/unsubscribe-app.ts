@@ -1,5 +1,5 @@
 /**
- * Serves the unsubscribe links of bulk mail (RFC 8058). The token is the only credential.
+ * Serves the unsubscribe links of bulk mail and mailing lists (RFC 8058). The token is the only credential.
  *
  * GET shows a form and changes nothing, because link scanners fetch every URL in a message. POST responds only after the entry is
  * committed, and can be repeated. Its body is not read: mail providers encode it in several ways, and it adds nothing to the token.
@@ -8,6 +8,8 @@ import { type Context, Hono } from 'hono';
 import { html } from 'hono/html';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { groups } from '../../directory/group/protocol.ts';
+import { listOf } from '../../mail/tracking.ts';
 import { eventLogOf } from '../../tracking/event-log/protocol.ts';
 import { addSuppressions } from '../../tracking/client/suppression-list.ts';
 import { readTokenKeys } from '../../delivery/routing/unsubscribe-keys.ts';
@@ -29,6 +31,12 @@ const pages = {
     title: 'You are unsubscribed',
     text: 'This sender will send you no further bulk mail. Messages that are already on their way may still arrive.',
   },
+  confirmList: { status: 200, title: 'Unsubscribe', text: 'Leave this mailing list?' },
+  doneList: {
+    status: 200,
+    title: 'You are unsubscribed',
+    text: 'You have left the mailing list. Messages that are already on their way may still arrive.',
+  },
   invalid: {
     status: 404,
     title: 'This link is not valid',
@@ -45,8 +53,12 @@ export function unsubscribeApp(core: CoreApi, bug: ReportBug): Hono {
   const count = (result: string): void => core.count('ringpost_unsubscribe_requests_total', { result }, 1);
   const claimOf = async (c: Context): Promise<UnsubscribeClaim | null> => {
     const token = c.req.param('token') ?? '';
-    return /^[\w-]{40,1000}$/.test(token) ? openToken(await readTokenKeys(core), token) : null;
+    const claim = /^[\w-]{40,1000}$/.test(token) ? openToken(await readTokenKeys(core), token) : null;
+    // The links that confirm joining a list have the same keys, and name no message.
+    return claim?.mailId === '' ? null : claim;
   };
+  const pageOf = (name: 'confirm' | 'done', claim: UnsubscribeClaim | null): keyof typeof pages =>
+    claim === null ? 'invalid' : listOf(claim.sender) === null ? name : `${name}List`;
   return new Hono()
     .onError((error, c) => {
       if (!(error instanceof OperationError)) bug('failed to serve an unsubscribe link', error);
@@ -54,25 +66,43 @@ export function unsubscribeApp(core: CoreApi, bug: ReportBug): Hono {
       c.header('retry-after', '60');
       return page(c, 'failed');
     })
-    .get(`${unsubscribePath}:token`, async (c) => page(c, (await claimOf(c)) === null ? 'invalid' : 'confirm'))
+    .get(`${unsubscribePath}:token`, async (c) => page(c, pageOf('confirm', await claimOf(c))))
     .post(`${unsubscribePath}:token`, async (c) => {
       const claim = await claimOf(c);
       count(claim === null ? 'invalid' : await unsubscribe(core, claim));
-      return page(c, claim === null ? 'invalid' : 'done');
+      return page(c, pageOf('done', claim));
     });
 }
 
 /** The list comes first, so that an event never reports an unsubscribe that is not in force. A repeated request completes both. */
 async function unsubscribe(core: CoreApi, { sender, address, mailId, index }: UnsubscribeClaim): Promise<string> {
-  const added = await addSuppressions(core, [{ address, accountId: sender, reason: 'unsubscribe', mailId }], options);
+  const groupId = listOf(sender);
+  const isNew =
+    groupId === null
+      ? (await addSuppressions(core, [{ address, accountId: sender, reason: 'unsubscribe', mailId }], options)) > 0
+      : (await core.ask(groups.ref(groupId), { kind: 'unsubscribe', address } as const, options)).changed;
   await core.ask(eventLogOf(mailId), { kind: 'addLate', mailId, index, outcome: { type: 'unsubscribed' } }, options);
-  return added > 0 ? 'unsubscribed' : 'repeated';
+  return isNew ? 'unsubscribed' : 'repeated';
 }
 
 /** The page names neither the recipient nor the sender, because a link can be forwarded. */
 function page(c: Context, name: keyof typeof pages): Response | Promise<Response> {
-  const { status, title, text } = pages[name];
   const form = html`<form method="post"><button name="List-Unsubscribe" value="One-Click">Unsubscribe</button></form>`;
+  return plainPage(c, pages[name], name.startsWith('confirm') ? form : '');
+}
+
+export interface PageText {
+  readonly status: 200 | 400 | 404 | 429 | 503;
+  readonly title: string;
+  readonly text: string;
+}
+
+/** A public page without scripts or styles. */
+export function plainPage(
+  c: Context,
+  { status, title, text }: PageText,
+  form: ReturnType<typeof html> | '' = '',
+): Response | Promise<Response> {
   const document = html`<!doctype html>
 <html lang="en">
 <head>
@@ -82,7 +112,7 @@ function page(c: Context, name: keyof typeof pages): Response | Promise<Response
 <meta name="robots" content="noindex">
 <title>${title}</title>
 </head>
-<body><main><h1>${title}</h1><p>${text}</p>${name === 'confirm' ? form : ''}</main></body>
+<body><main><h1>${title}</h1><p>${text}</p>${form}</main></body>
 </html>
 `;
   return c.html(document, status, headers);

@@ -1,7 +1,9 @@
-/** Stores events, and reports bounces and complaints to the suppression list in the same turn. */
+/** Stores events, and reports bounces and complaints to the suppression list in the same turn. The bounces of list mail go to its group. */
 import type { Turn } from '../../../runtime/actor/actor.ts';
+import { groups } from '../../directory/group/protocol.ts';
 import { isInconclusive, isTemporary } from '../../mail/bounce/verdict.ts';
-import { type NewSuppression, tellSuppressions } from '../suppression/protocol.ts';
+import { listOf } from '../../mail/tracking.ts';
+import { type NewSuppression, suppressedFormOrNull, tellSuppressions } from '../suppression/protocol.ts';
 import { withTimer } from './housekeeping.ts';
 import type { EventLogAnswers, EventLogCommand, LogEntry } from './protocol.ts';
 import {
@@ -10,6 +12,7 @@ import {
   eventCount,
   headKey,
   headOf,
+  listDeliveries,
   messageKey,
   type MessageRow,
   recordOf,
@@ -32,6 +35,11 @@ export function append(turn: Turn, entries: readonly LogEntry[]): void {
     stored += eventCount(row);
     turn.put(entryKey(lastSeq), row);
     turn.put(senderKey(entry.mail.tracking.sender, lastSeq), null);
+    const groupId = listOf(entry.mail.tracking.sender);
+    if (groupId !== null) {
+      noteListMail(turn, groupId, entry, lastSeq);
+      policy = entry.mail.tracking.logPolicy ?? policy;
+    }
     if (accepted === undefined) continue;
     turn.put(messageKey(entry.mail.mailId), { seq: lastSeq } satisfies MessageRow);
     ({ policy } = accepted);
@@ -44,17 +52,28 @@ export function append(turn: Turn, entries: readonly LogEntry[]): void {
   turn.announce();
 }
 
+function noteListMail(turn: Turn, groupId: string, { mail, outcomes }: LogEntry, seq: number): void {
+  for (const { index } of listDeliveries(outcomes))
+    turn.put(messageKey(mail.mailId, index), { seq } satisfies MessageRow);
+  for (const { type, class: kind, reason, recipient } of outcomes) {
+    // A server that blocks the list, or refuses one message, says nothing about the member.
+    const isOfMember = kind === 'hard' || (kind === 'soft' && reason !== 'dropped' && reason !== 'tooLarge');
+    const address = type === 'bounced' && isOfMember ? suppressedFormOrNull(recipient) : null;
+    if (address !== null) turn.tell(groups.ref(groupId), { kind: 'noteBounce', address, isHard: kind === 'hard' });
+  }
+}
+
 export function addLate(turn: Turn, { mailId, index, outcome }: EventLogCommand): EventLogAnswers['addLate'] {
-  const record = recordOf(turn, mailId);
-  const recipient = record?.recipients[index];
+  const record = recordOf(turn, mailId, index);
+  const recipient = record?.member ?? record?.recipients[index];
   if (record === null || recipient === undefined) return { status: 'unknown' };
   const { mail } = record;
-  const message = turn.get<MessageRow>(messageKey(mailId))!;
+  const message = turn.get<MessageRow>(messageKey(mailId, index))!;
   const { late = [] } = message;
   // A soft bounce must not hide a hard one that follows it.
   const mark = `${outcome.class === 'hard' ? 'hard' : outcome.type} ${index}`;
   if (late.includes(mark)) return { status: 'duplicate', mail, recipient };
-  turn.put(messageKey(mailId), { ...message, late: [...late, mark] } satisfies MessageRow);
+  turn.put(messageKey(mailId, index), { ...message, late: [...late, mark] } satisfies MessageRow);
   const text = outcome.text === undefined ? {} : { text: outcome.text.slice(0, lateTextCharactersMax) };
   append(turn, [{ atMs: turn.latestMs, mail, outcomes: [{ ...outcome, ...text, index, recipient, isLate: true }] }]);
   return { status: 'added', mail, recipient };
@@ -62,6 +81,7 @@ export function addLate(turn: Turn, { mailId, index, outcome }: EventLogCommand)
 
 /** The entries go to the sender's own list, so that no sender can suppress an address for others. */
 function suppressionsOf({ mail, outcomes }: LogEntry, nowMs: number, expiryMs: number | undefined): NewSuppression[] {
+  if (listOf(mail.tracking.sender) !== null) return [];
   const countsSuspects = expiryMs !== undefined && mail.tracking.isUnchecked !== true;
   return outcomes.flatMap((outcome) => {
     const isSuspect =

@@ -9,7 +9,7 @@ import { headOf, type HeadRow, leapEvents, recordOf } from './rows.ts';
 
 const queries: CommandTable<View, EventLogQuery, EventLogAnswers> = {
   read,
-  message: (view, { mailId }) => recordOf(view, mailId),
+  message: (view, { mailId, index }) => recordOf(view, mailId, index),
   bounds(view) {
     const { trimmedSeq, lastSeq } = headOf(view);
     return { trimmedSeq, lastSeq };

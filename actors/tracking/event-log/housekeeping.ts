@@ -3,6 +3,7 @@
  * too many. Counting here instead of at each event saves a row and a notice per message.
  */
 import type { Turn } from '../../../runtime/actor/actor.ts';
+import { listOf } from '../../mail/tracking.ts';
 import { addCounts, noCounts, type SenderCounts, senders, type SendersNotice } from '../senders/protocol.ts';
 import { deleteEntries, evict, type NumberedEntry } from './eviction.ts';
 import { type LogPolicy, type Outcome, partitionCount } from './protocol.ts';
@@ -51,6 +52,8 @@ function count(turn: Turn, { countedSeq, lastSeq }: HeadRow, { pause }: LogPolic
     const outcomes = outcomesOf(value);
     for (const { type } of outcomes) byType[type] = (byType[type] ?? 0) + 1;
     const { sender, account = null } = value.mail.tracking;
+    // A list suspends its bouncing members, and is never paused.
+    if (listOf(sender) !== null) continue;
     const before = totals.get(sender)?.counts ?? noCounts;
     totals.set(sender, { sender, account, counts: outcomes.map(countsOf).reduce(addCounts, before) });
   }

@@ -75,7 +75,8 @@ export type EventLogQuery =
       /** Only for a reader that may see subjects. It needs `withRecipients`. */
       readonly withHeader?: boolean;
     }
-  | { readonly kind: 'message'; readonly mailId: string }
+  /** `index` selects a copy of list mail, which is known once it is delivered. */
+  | { readonly kind: 'message'; readonly mailId: string; readonly index?: number }
   | { readonly kind: 'bounds' };
 
 export interface LogBounds {
@@ -88,6 +89,8 @@ export interface LogBounds {
 export interface MessageRecord {
   readonly mail: MailFacts;
   readonly recipients: readonly string[];
+  /** The recipient of a copy of list mail, which has no `recipients`. */
+  readonly member?: string;
 }
 
 export interface EventLogAnswers {

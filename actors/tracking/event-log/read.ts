@@ -1,5 +1,6 @@
 /** Reads the events after a cursor. A page is bounded in events and in size. */
 import type { View } from '../../../runtime/actor/actor.ts';
+import { listOf } from '../../mail/tracking.ts';
 import { type EventLogAnswers, type EventLogQuery, type LogBounds, type MailEvent, readEventsMax } from './protocol.ts';
 import {
   acceptedRowOf,
@@ -40,7 +41,9 @@ function pageOf(view: View, query: Read, { trimmedSeq, lastSeq }: LogBounds): Ev
   let characters = 0;
   for (const [rowSeq, row] of rowsAfter(view, after, limit, query.sender)) {
     const { id, atMs, mail } = row;
-    const accepted = query.withRecipients ? (row.recipients ? row : acceptedRowOf(view, mail.mailId)) : undefined;
+    // List mail shares its id with the author's message, whose recipients are not the list's to see.
+    const isShown = query.withRecipients && listOf(mail.tracking.sender) === null;
+    const accepted = isShown ? (row.recipients ? row : acceptedRowOf(view, mail.mailId)) : undefined;
     const [recipients, header] = [accepted?.recipients, query.withHeader ? accepted?.header : undefined];
     const common = { partition, atMs, mail, ...(recipients && { recipients }), ...(header && { header }) };
     const size = eventCharacters + JSON.stringify(common).length;

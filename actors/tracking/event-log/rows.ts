@@ -6,6 +6,7 @@
  */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../../runtime/store/keys.ts';
+import { firstListIndex } from '../../mail/tracking.ts';
 import type { LogBounds, LogEntry, LogPolicy, MessageRecord, Outcome, EventHeader } from './protocol.ts';
 
 type Key = readonly KeyPart[];
@@ -18,7 +19,9 @@ export const headKey: Key = ['h'];
 /** By the number of the row's last event, so the first row after a cursor has the next event. */
 export const entryKey = (lastSeq: number): Key => ['e', lastSeq];
 export const senderKey = (sender: string, lastSeq: number): Key => ['s', sender, lastSeq];
-export const messageKey = (mailId: string): Key => ['m', mailId];
+/** List mail has no `accepted` events, so each delivered copy has a row of its own. */
+export const messageKey = (mailId: string, index = 0): Key =>
+  index < firstListIndex ? ['m', mailId] : ['m', mailId, index];
 /** The number of the sender's last evicted event. All its earlier events are deleted too. */
 export const evictedKey = (sender: string): Key => ['x', sender];
 
@@ -57,7 +60,7 @@ export interface EntryRow extends Omit<LogEntry, 'accepted'> {
 }
 
 export interface MessageRow {
-  /** The key of the row with the `accepted` events. */
+  /** The key of the row with the `accepted` events, or with the delivery of a copy of list mail. */
   readonly seq: number;
   /** The late outcomes that are stored, as `TYPE INDEX`. */
   readonly late?: readonly string[];
@@ -73,18 +76,24 @@ export function outcomesOf({ recipients = [], outcomes }: EntryRow): Outcome[] {
   return [...recipients.map((recipient, index): Outcome => ({ type: 'accepted', index, recipient })), ...outcomes];
 }
 
-export function acceptedRowOf(view: View, mailId: string): EntryRow | undefined {
-  const message = view.get<MessageRow>(messageKey(mailId));
+export const listDeliveries = (outcomes: readonly Outcome[]): Outcome[] =>
+  outcomes.filter(({ type, index }) => type === 'delivered' && index >= firstListIndex);
+
+export function acceptedRowOf(view: View, mailId: string, index = 0): EntryRow | undefined {
+  const message = view.get<MessageRow>(messageKey(mailId, index));
   return message === undefined ? undefined : view.get<EntryRow>(entryKey(message.seq));
 }
 
-export function recordOf(view: View, mailId: string): MessageRecord | null {
-  const entry = acceptedRowOf(view, mailId);
+export function recordOf(view: View, mailId: string, index = 0): MessageRecord | null {
+  const entry = acceptedRowOf(view, mailId, index);
+  const delivery = listDeliveries(entry?.outcomes ?? []).find((each) => each.index === index);
+  if (delivery !== undefined) return { mail: entry!.mail, recipients: [], member: delivery.recipient };
   return entry?.recipients === undefined ? null : { mail: entry.mail, recipients: entry.recipients };
 }
 
-export function deleteEntry(turn: Turn, seq: number, { mail, recipients }: EntryRow): void {
+export function deleteEntry(turn: Turn, seq: number, { mail, recipients, outcomes }: EntryRow): void {
   turn.delete(entryKey(seq));
   turn.delete(senderKey(mail.tracking.sender, seq));
   if (recipients !== undefined) turn.delete(messageKey(mail.mailId));
+  for (const { index } of listDeliveries(outcomes)) turn.delete(messageKey(mail.mailId, index));
 }

@@ -9,9 +9,12 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { timeOfId } from '../../../runtime/base/ids.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { groups } from '../../directory/group/protocol.ts';
 import { reportedFailure } from '../../mail/bounce/blame.ts';
 import { parseReport } from '../../mail/bounce/parse-report.ts';
 import type { Complaint, DeliveryReport } from '../../mail/bounce/report.ts';
+import { parseSender } from '../../mail/address.ts';
+import { firstListIndex, listOf } from '../../mail/tracking.ts';
 import { eventLogOf, type LateOutcome, type MessageRecord } from '../event-log/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { looksSigned, type RecipientRef, type VerifiedPath, verifyReturnPath } from './address.ts';
@@ -39,13 +42,13 @@ export class BounceIntake {
 
   /**
    * Returns the original reverse-path of a signed address. Returns null if the address is not valid, or if it does not contain the
-   * sender and the message has left the event log.
+   * sender and the message has left the event log. Returns '' for list mail, whose reports are recorded and never delivered.
    * @throws {OperationError} transient
    */
   async senderOf(address: string): Promise<string | null> {
     const path = await this.#verify(address);
     if (path === null) this.#count('invalid');
-    return path === null ? null : await this.#originalOf(path);
+    return path === null ? null : isOfList(path) ? '' : await this.#originalOf(path);
   }
 
   /**
@@ -71,7 +74,10 @@ export class BounceIntake {
       }
     }
     const senders = new Map<string, string | null>();
-    for (const [address, path] of signed) senders.set(address, await this.#originalOf(path));
+    for (const [address, path] of signed) {
+      if (isOfList(path)) handled.add(address);
+      senders.set(address, isOfList(path) ? null : await this.#originalOf(path));
+    }
     return { handled, senders, signed, isForwarded: this.#forwardsReports };
   }
 
@@ -110,7 +116,8 @@ export class BounceIntake {
 
   async #bounceOutcome(path: RecipientRef, report: DeliveryReport): Promise<LateOutcome> {
     const record = await this.#messageOf(path);
-    const entry = reportedFailure(report, record?.recipients[path.index] ?? '', record?.mail.reversePath ?? '');
+    const recipient = record?.member ?? record?.recipients[path.index] ?? '';
+    const entry = reportedFailure(report, recipient, record?.mail.reversePath ?? '');
     const { class: kind, reason, code, enhanced, text } = entry;
     return { type: 'bounced', class: kind, reason, ...(code > 0 && { code }), enhanced, text, isLate: true };
   }
@@ -118,15 +125,25 @@ export class BounceIntake {
   /** Returns false if the message has left the event log. */
   async #record({ mailId, index }: RecipientRef, outcome: LateOutcome): Promise<boolean> {
     const command = { kind: 'addLate', mailId, index, outcome } as const;
-    const { status } = await this.#core.ask(eventLogOf(mailId), command, options);
-    if (status === 'unknown') this.#requireOld(mailId);
+    const answer = await this.#core.ask(eventLogOf(mailId), command, options);
+    const { status } = answer;
+    if (answer.status === 'unknown') this.#requireOld(mailId);
+    // Also for a duplicate, which may be the retry of a report that failed here.
+    else if (outcome.type === 'complained') await this.#leaveList(answer.mail.tracking.sender, answer.recipient);
     const added = outcome.type === 'bounced' ? 'bounce' : 'complaint';
     this.#count(status === 'added' ? added : status === 'duplicate' ? status : 'unknownMessage');
     return status !== 'unknown';
   }
 
-  async #messageOf({ mailId }: RecipientRef): Promise<MessageRecord | null> {
-    const record = await this.#core.query(eventLogOf(mailId), { kind: 'message', mailId } as const, options);
+  async #leaveList(sender: string, recipient: string): Promise<void> {
+    const groupId = listOf(sender);
+    if (groupId === null) return;
+    const address = parseSender(recipient).normalised;
+    await this.#core.ask(groups.ref(groupId), { kind: 'unsubscribe', address } as const, options);
+  }
+
+  async #messageOf({ mailId, index }: RecipientRef): Promise<MessageRecord | null> {
+    const record = await this.#core.query(eventLogOf(mailId), { kind: 'message', mailId, index } as const, options);
     if (record === null) this.#requireOld(mailId);
     return record;
   }
@@ -154,6 +171,8 @@ export interface TakenReport {
   /** Whether the handled recipients get a copy all the same (`bounces.forward`). */
   readonly isForwarded: boolean;
 }
+
+const isOfList = ({ index }: RecipientRef): boolean => index >= firstListIndex;
 
 const complaintOutcome = ({ feedbackType }: Complaint): LateOutcome => ({
   type: 'complained',
