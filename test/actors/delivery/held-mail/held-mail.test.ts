@@ -1,0 +1,154 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { heldMailKind } from '../../../../actors/delivery/held-mail/held-mail.ts';
+import {
+  heldIdOf,
+  type HeldMailProtocol,
+  type HeldPosition,
+  type HoldNotice,
+  tendEveryMs,
+} from '../../../../actors/delivery/held-mail/protocol.ts';
+import { heldMailRestore } from '../../../../actors/delivery/held-mail/restore.ts';
+import { nothingWished } from '../../../../actors/mail/dsn-wishes.ts';
+import type { Post, Poster } from '../../../../actors/mail/post.ts';
+import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
+import { ActorBench } from '../../../support/actor-bench.ts';
+import { sampleMail } from '../../../support/mail-samples.ts';
+
+const all = 'all@a.example';
+const keepMs = 14 * dayMs;
+
+interface Facts extends Partial<Poster>, Partial<Pick<HoldNotice, 'reason'>> {
+  readonly to?: string;
+}
+
+class Store extends ActorBench<HeldMailProtocol> {
+  constructor() {
+    super(heldMailKind);
+  }
+
+  hold(mailId: string, { to = all, reason = 'notAllowed', ...poster }: Facts = {}): string {
+    const post: Post = {
+      message: sampleMail({ mailId }),
+      contentHash: mailId,
+      targets: [{ groupId: 'g', address: to, given: to }],
+      poster: { accountId: null, address: null, isInternal: false, ...poster },
+      localLines: new Uint8Array(0),
+      outgoing: { prefix: new Uint8Array(0), dsn: nothingWished.dsn, smtpUtf8: false },
+      reached: { mailboxIds: [], remote: [] },
+    };
+    this.notify({ kind: 'hold', parcel: { kind: 'post', post }, address: to, reason });
+    return heldIdOf(mailId, to);
+  }
+
+  release = (id: string, force = false) => this.ask({ kind: 'release', id, by: 'ann', force });
+  reject = (id: string, note: string | null = null) => this.ask({ kind: 'reject', id, by: 'ann', note });
+  tend = () => this.ask({ kind: 'tend', keepMs });
+  toldKinds = () => this.takeTold().map(({ notice }) => notice.kind);
+  count = () => this.query({ kind: 'usage' }).all.messages;
+}
+
+void test('a message is released once, whatever is repeated', () => {
+  const store = new Store();
+  const id = store.hold('m');
+  store.hold('m');
+  assert.equal(store.release(id)?.isChanged, true);
+  const [told, ...more] = store.takeTold();
+  assert.deepEqual([(told!.notice['post'] as Post).targets[0]!.isAdmitted, told!.bodies.length, more], [true, 1, []]);
+  const earlier = { id, outcome: 'released', isChanged: false, isSenderNotified: false };
+  assert.deepEqual([store.release(id), store.reject(id), store.toldKinds()], [earlier, earlier, []]);
+  store.hold('m');
+  assert.deepEqual([store.toldKinds(), store.count(), store.holds.size], [['dropped'], 0, 0]);
+  assert.deepEqual(
+    store.events.map(({ kind }) => kind),
+    ['reviewHeld', 'reviewReleased'],
+  );
+});
+
+void test('a released message that reached nobody is held again, for a full period', () => {
+  const store = new Store();
+  store.release(store.hold('m'));
+  store.nowMs += dayMs;
+  store.hold('m', { reason: 'noMembers' });
+  store.nowMs += keepMs - 1;
+  store.tend();
+  assert.equal(store.count(), 1);
+});
+
+void test('a note goes only to the verified address of a sender, and never answers automatic mail', () => {
+  const store = new Store();
+  const address = 'carl@far.example';
+  store.reject(store.hold('forged'), 'No.');
+  store.reject(store.hold('automatic', { address, reason: 'automatic' }), 'No.');
+  store.reject(store.hold('silent', { address }));
+  assert.deepEqual(store.toldKinds(), ['dropped', 'dropped', 'dropped']);
+  assert.equal(store.reject(store.hold('verified', { address }), 'No.')?.isSenderNotified, true);
+  const { key, notice } = store.takeTold()[1]!;
+  assert.deepEqual([key, (notice['message'] as Post['message']).envelope.reversePath], ['far.example', address]);
+});
+
+void test('expiry tells the fan-out and a logged-in sender, and leaves nothing behind', () => {
+  const store = new Store();
+  for (let n = 0; n < 60; n++) store.hold(`m${n}`, n === 0 ? { accountId: 'bob' } : { address: 'x@far.example' });
+  store.nowMs += keepMs - 1;
+  store.tend();
+  assert.equal(store.count(), 60);
+  store.nowMs++;
+  store.tend();
+  assert.deepEqual(store.toldKinds().sort(), [...Array<string>(60).fill('dropped'), 'report']);
+  store.advance(tendEveryMs);
+  assert.deepEqual([store.rows(), store.holds.size, store.timers.size], [[], 0, 0]);
+});
+
+void test('a wrong clock neither shortens nor prolongs the period', () => {
+  const store = new Store();
+  const countAfter = (step: () => unknown): number => (step(), store.tend(), store.count());
+  const setClock = (byMs: number) => () => (store.jump(byMs), store.confirmTime());
+  store.hold('m');
+  const yearMs = 365 * dayMs;
+  const unconfirmed = [() => store.jump(yearMs), () => store.jump(-yearMs)];
+  assert.deepEqual([...unconfirmed, setClock(-yearMs), setClock(yearMs)].map(countAfter), [1, 1, 1, 1]);
+  assert.equal(countAfter(setClock(yearMs)), 0);
+  store.hold('dated in the future');
+  assert.deepEqual([setClock(-yearMs), () => (store.nowMs += keepMs)].map(countAfter), [1, 0]);
+});
+
+void test('a flood gives one notice in four hours, and mail that was decided gives none', () => {
+  const store = new Store();
+  const first = store.hold('first');
+  assert.deepEqual(store.tend(), [{ address: all, firstId: first, messages: 1, sizeBytes: 1_000 }]);
+  store.ask({ kind: 'notified', address: all });
+  for (let n = 0; n < 20; n++) store.hold(`m${n}`);
+  store.reject(store.hold('other', { to: 'team@a.example' }));
+  store.advance(4 * hourMs - 1);
+  assert.deepEqual(store.tend(), []);
+  store.advance(1);
+  assert.equal(store.tend()[0]?.messages, 21);
+  store.ask({ kind: 'notified', address: all });
+  store.advance(dayMs);
+  assert.deepEqual(store.tend(), []);
+});
+
+void test('lists page without a gap, and a domain is discarded alone', () => {
+  const store = new Store();
+  for (let n = 0; n < 60; n++) store.hold(`m${n}`, { to: n % 2 === 0 ? all : 'all@b.example' });
+  const seen = new Set<string>();
+  for (let after: HeldPosition | null | undefined = null; after !== undefined; ) {
+    const page = store.query({ kind: 'list', scopes: ['@a.example', '@b.example'], after, limit: 7 });
+    for (const { id } of page) seen.add(id);
+    after = page.at(-1) as HeldPosition | undefined;
+  }
+  assert.equal(seen.size, 60);
+  assert.deepEqual(store.ask({ kind: 'discard', scope: '@b.example' }), { count: 30 });
+  assert.deepEqual([store.query({ kind: 'usage', address: all }).address.messages, store.count()], [30, 30]);
+});
+
+void test('after a restore, the period starts again and a release needs a confirmation', async () => {
+  const store = new Store();
+  const id = store.hold('m');
+  store.nowMs += 2 * keepMs;
+  await heldMailRestore.actor(store.restoredActor());
+  assert.equal(store.tend()[0]?.messages, 1);
+  assert.throws(() => store.release(id), { code: 'heldMailRestored' });
+  assert.equal(store.release(id, true)?.isChanged, true);
+});
