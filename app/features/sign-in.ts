@@ -20,8 +20,15 @@ export default {
     session: { task: 'access', summary: 'Manage browser sessions' },
     'second-factor': { task: 'access', summary: 'Manage the second factors of operators and accounts' },
   },
-  commands: async () => (await import('../../actors/admin/sign-in/sign-in-cli.ts')).signInCli,
-  endpoints: async () => (await import('../../actors/admin/sign-in/sign-in-admin.ts')).signInAdmin,
+  extendsWords: ['account'],
+  commands: async () => [
+    ...(await import('../../actors/admin/sign-in/sign-in-cli.ts')).signInCli,
+    (await import('../../actors/admin/sign-in/invitation.ts')).inviteCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/sign-in/sign-in-admin.ts')).signInAdmin,
+    (await import('../../actors/admin/sign-in/invitation.ts')).accountInvite,
+  ],
   async routes({ node, throttle, logins, log, bug }) {
     const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
     const { selfServiceRoutes } = await import('../../actors/edge/http/self-service/routes.ts');

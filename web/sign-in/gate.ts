@@ -40,7 +40,7 @@ export function startApp(realm: Realm, app: ComponentType<Session>, { isWebmail 
   else escapeAllText();
   const gate = new Gate(realm, app, isWebmail);
   // A link that is pasted into an open tab changes only the fragment.
-  addEventListener('hashchange', () => location.hash.startsWith('#link=') && void gate.open());
+  addEventListener('hashchange', () => /^#(?:link|invite)=/.test(location.hash) && void gate.open());
   // The Back button can restore a page whose user has signed out since.
   addEventListener('pageshow', ({ persisted }) => persisted && void gate.follow());
   void gate.open();
@@ -72,7 +72,18 @@ class Gate {
   }
 
   async open(): Promise<void> {
+    this.#isLeaving = false;
     const fragment = new URLSearchParams(location.hash.slice(1));
+    const invitation = fragment.get('invite');
+    if (invitation !== null) {
+      // It stays until the user leaves it, whatever other tabs do with the session.
+      this.#isLeaving = true;
+      const { InvitationPage } = await import('./invitation.ts');
+      return render(
+        h(InvitationPage, { token: invitation, key: invitation }),
+        document.getElementById('app') as HTMLElement,
+      );
+    }
     const [token, errorCode] = [fragment.get('link'), fragment.get('error')];
     if (token !== null || errorCode !== null) history.replaceState(null, '', location.pathname + location.search);
     let problem = errorCode === null ? null : providerProblem(errorCode);

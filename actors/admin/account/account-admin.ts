@@ -36,6 +36,8 @@ export const accountAdd = adminRow({
     address: z.string(),
     password,
     mustChange: z.boolean().optional(),
+    /** For a user who chooses the first password through an invitation. */
+    withoutPassword: z.boolean().optional(),
     displayName: displayNameText,
     quotaBytes: z.int().min(0).nullable(),
     keepsOldMail: z.boolean().optional(),
@@ -44,9 +46,15 @@ export const accountAdd = adminRow({
     const address = parseAddress(args.address);
     await requireDomain(context, address.domain);
     const { mustChange = false } = args;
+    if (args.withoutPassword === true && (args.password !== null || mustChange)) {
+      throw refused('badArguments', {
+        problem: 'withoutPassword cannot be combined with password or mustChange.',
+        fix: 'leave one of them out.',
+      });
+    }
     if (mustChange) await requireOwnPasswordChange(context);
-    const { plain, isGenerated } = chosenPassword(context, args.password);
-    const passwordHash = await context.hashPassword(plain);
+    const chosen = args.withoutPassword === true ? null : chosenPassword(context, args.password);
+    const passwordHash = chosen && (await context.hashPassword(chosen.plain));
     const quotaBytes = args.quotaBytes ?? (await defaultQuotaBytes(context));
     const { displayName, keepsOldMail = false } = args;
     const notes = await listInherited(context, address.normalised);
@@ -58,7 +66,7 @@ export const accountAdd = adminRow({
       quotaBytes,
       keepsOldMail,
     });
-    return { ...made, generatedPassword: isGenerated ? plain : null, notes };
+    return { ...made, generatedPassword: chosen?.isGenerated ? chosen.plain : null, notes };
   },
 });
 

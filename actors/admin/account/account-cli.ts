@@ -78,6 +78,7 @@ const add: CliRow = {
   args: [address],
   options: [
     ...passwordOptions,
+    { flags: '--without-password', summary: 'set no password, so that "account invite" lets the user choose one' },
     { flags: '--name <text>', summary: 'display name' },
     { flags: '--quota <size>', summary: 'mailbox size limit, e.g. 2G, or none' },
     { flags: '--keep-mail', summary: 'restore a disabled account that lost its address, with its mail' },
@@ -98,6 +99,7 @@ const add: CliRow = {
       quotaBytes,
       // A node of an earlier version refuses a field that it does not know.
       ...(keepsOldMail ? { keepsOldMail } : {}),
+      ...(input.flag('without-password') ? { withoutPassword: true } : {}),
     });
     if (keepsOldMail)
       cli.note(`A disabled account stays disabled until you run "ringpost account enable ${answer.address}".`);

@@ -102,7 +102,7 @@ const links: Holding = {
   ...wayIn,
   kind: 'signInLinks',
   title: 'One-time links',
-  bound: '10 links.',
+  bound: '10 links, of which one can be an invitation.',
   list: listIfOn(accessControlFeature, async (context, account) => {
     const current = await stampOf(context, account);
     const stamps = await query(context, refOf(account), { kind: 'linkStamps' }).catch(nullIfUnsupported);

@@ -92,6 +92,9 @@ export interface AuthPosts {
   code: { body: { code: string }; answer: SignedIn };
   /** The token of a one-time link, such as `/console#link=TOKEN`. */
   link: { body: { token: string }; answer: SignedIn };
+  /** The token of `/account#invite=TOKEN`. It changes nothing. */
+  invitation: { body: { token: string }; answer: { name: string } };
+  'invitation/accept': { body: { token: string; password: string }; answer: SignedIn };
   /** In the stage `secondFactor` a passkey completes the sign-in. Otherwise it signs in by itself, without a name. */
   'passkey/options': { body: Empty; answer: { options: object } };
   passkey: { body: { credential: object; stays?: boolean }; answer: SignedIn };

@@ -27,7 +27,7 @@ async function operatorSubject(context: AdminContext, name: string, find = opera
   return isBuiltIn ? builtInUser.subject : { realm: 'operator', id: (await find(context, name)).operator.id };
 }
 
-async function linkOrigin(context: AdminContext, { realm }: Subject): Promise<string> {
+export async function linkOrigin(context: AdminContext, { realm }: Subject): Promise<string> {
   const settings = await query(context, clusterSettings, { kind: 'all' });
   // A restricted console may refuse an operator who comes by the public name.
   const isPrivate = realm === 'operator' && context.isConsoleRestricted === true;

@@ -5,7 +5,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Caller } from '../access/caller.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import { clusterOperators, type Operator } from '../../directory/operators/protocol.ts';
-import { type FactorFacts, hasSecondFactor, type Subject } from '../../directory/sign-in/protocol.ts';
+import { type FactorFacts, hasSecondFactor, signInOf, type Subject } from '../../directory/sign-in/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 
 export interface User extends Pick<Caller, 'name' | 'roles' | 'permissions' | 'domains'> {
@@ -75,6 +75,19 @@ export async function accountUser(core: CoreApi, subject: Subject): Promise<User
     hasTemporaryPassword: password?.mustChange === true,
     facts,
   };
+}
+
+/** Returns what shows that an account already has a user, to complete "it …". Only an account without such a sign can be invited. */
+export async function signOfUse(core: CoreApi, subject: Subject): Promise<string | null> {
+  const [credentials, factors, identity] = await Promise.all([
+    core.query(accounts.ref(subject.id), { kind: 'credentialList' }, signInOptions),
+    core.query(signInOf(subject), { kind: 'factors' }, signInOptions),
+    core.query(signInOf(subject), { kind: 'identity' }, signInOptions),
+  ]);
+  if (credentials.some(({ kind }) => kind === 'password')) return 'has a password';
+  if (credentials.some(({ kind }) => kind === 'appPassword')) return 'has an app password';
+  if (hasSecondFactor(factors)) return 'has a second factor';
+  return identity === null ? null : 'is bound to the identity provider';
 }
 
 /** Mail clients cannot ask for a second factor, so an account that has one must use app passwords in them. */

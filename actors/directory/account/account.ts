@@ -64,9 +64,15 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     return { created: true };
   },
 
-  addCredential(turn, { credential, replaceKind, signingSecret }) {
-    accountOf(turn);
+  addCredential(turn, { credential, replaceKind, signingSecret, isFirstPassword }) {
+    const { enabled, appPasswordsOnly } = accountOf(turn);
     const others = credentialsOf(turn);
+    if (isFirstPassword && (!enabled || appPasswordsOnly || others.some(({ kind }) => kind === 'password'))) {
+      throw refused('accountInUse', {
+        problem: 'The account is already set up, or is disabled.',
+        fix: 'sign in, or ask your administrator.',
+      });
+    }
     const replaced = replaceKind ? others.filter(({ kind }) => kind === credential.kind) : [];
     if (others.length - replaced.length >= credentialsMax) {
       throw refused('tooManyCredentials', {

@@ -118,6 +118,8 @@ export type AccountCommand =
       readonly kind: 'addCredential';
       readonly credential: Omit<Credential, 'id' | 'createdMs'>;
       readonly replaceKind: boolean;
+      /** Refuses with `accountInUse` unless the account is enabled and has no password or second factor. Needs the level 0.2.0. */
+      readonly isFirstPassword?: true;
       /** The secret of an SES access key. Needs the feature `sendingAtScale`. Only the query `signingKey` returns it. */
       readonly signingSecret?: string;
     }

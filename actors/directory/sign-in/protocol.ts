@@ -22,6 +22,11 @@ export const recentSignInMs = 10 * 60_000;
 /** SHA-256 is sufficient, because all these secrets are random and have at least 80 bits. */
 export const hashSecret = (secret: string): string => hash('sha256', secret, 'base64url');
 
+/** Differs from the hash of a sign-in link, so that neither token works as the other. */
+export const hashInvitation = (token: string): string => hashSecret(`invitation ${token}`);
+
+export const invitationMsMax = 30 * 24 * 3_600_000;
+
 /** An account that is bound to this user accepts no identity, until `reset`. A real `sub` claim is ASCII (OpenID Connect Core §2). */
 export const blockedUser = '«blocked»';
 
@@ -121,7 +126,14 @@ export type SignInCommand =
   | (InSession & { readonly kind: 'touch' })
   /** Keeps the session in which the password was changed. */
   | (InSession & { readonly kind: 'restamp'; readonly stamp: string })
-  | { readonly kind: 'addLink'; readonly linkHash: string; readonly stamp: string; readonly lifetimeMs: number }
+  | {
+      readonly kind: 'addLink';
+      readonly linkHash: string;
+      readonly stamp: string;
+      readonly lifetimeMs: number;
+      /** Replaces the earlier invitation. Needs the level 0.2.0. */
+      readonly isInvitation?: true;
+    }
   /** A null id ends all sessions but `exceptId`, and all unused links. */
   | { readonly kind: 'revoke'; readonly id: string | null; readonly exceptId?: string }
   /** Binds the subject to a user of an identity provider, unless it is bound to another user of that provider. */
@@ -140,6 +152,8 @@ export type SignInQuery =
   | { readonly kind: 'sessions' }
   | { readonly kind: 'factors' }
   | { readonly kind: 'hasLink'; readonly linkHash: string }
+  /** An older node refuses it. */
+  | { readonly kind: 'invitationStamp'; readonly linkHash: string }
   /** The stamp of each unused link. An older node refuses it. */
   | { readonly kind: 'linkStamps' }
   | { readonly kind: 'identity' }
@@ -184,6 +198,7 @@ export interface SignInAnswers {
   sessions: readonly Session[];
   factors: FactorFacts;
   hasLink: boolean;
+  invitationStamp: string | null;
   linkStamps: readonly string[];
   identity: { readonly issuer: string; readonly user: string } | null;
   key: string | null;

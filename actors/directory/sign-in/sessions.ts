@@ -1,7 +1,7 @@
 /** The rows of sessions and one-time links. Both are limited in number, and a timer deletes them after they expire. */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { notSignedIn } from './codes.ts';
-import type { NewSession, Session, SignInMethod, Stage } from './protocol.ts';
+import { invitationMsMax, type NewSession, type Session, type SignInMethod, type Stage } from './protocol.ts';
 import { skewMsMax } from '../../../runtime/base/time-range.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 
@@ -14,6 +14,7 @@ export interface LinkRow {
   readonly linkHash: string;
   readonly stamp: string;
   readonly expiresMs: number;
+  readonly isInvitation?: true;
 }
 
 export const sessionPrefix = 's';
@@ -92,6 +93,8 @@ export function completeSession(turn: Turn, row: Session, nextSecretHash: string
 }
 
 export function addLink(turn: Turn, link: LinkRow): void {
+  for (const { linkHash, isInvitation } of linkRows(turn))
+    if (isInvitation && link.isInvitation) turn.delete(linkKey(linkHash));
   const others = linkRows(turn).sort((a, b) => b.expiresMs - a.expiresMs);
   for (const { linkHash } of others.slice(linksMax - 1)) turn.delete(linkKey(linkHash));
   turn.put(linkKey(link.linkHash), link);
@@ -110,11 +113,12 @@ export function endSessionsAndLinks(turn: Turn, exceptId?: string): number {
   return endSessions(turn, ({ id }) => id !== exceptId);
 }
 
-/** Ends the sessions and links that a clock which was ahead has given too much time. A link lasts at most a day. */
+/** Ends the sessions and links that a clock which was ahead has given too much time. A sign-in link lasts at most a day. */
 export function endFutureSessions(turn: Turn): void {
   const limitMs = turn.latestMs + skewMsMax;
   endSessions(turn, ({ createdMs, lastSeenMs }) => Math.max(createdMs, lastSeenMs) > limitMs);
-  for (const { linkHash, expiresMs } of linkRows(turn)) if (expiresMs > limitMs + dayMs) turn.delete(linkKey(linkHash));
+  for (const { linkHash, expiresMs, isInvitation } of linkRows(turn))
+    if (expiresMs > limitMs + (isInvitation ? invitationMsMax : dayMs)) turn.delete(linkKey(linkHash));
 }
 
 /** Deletes what has expired, and sets the timer for the next expiry. */

@@ -170,9 +170,9 @@ const commands: CommandTable<Turn, SignInCommand, SignInAnswers> = {
     return {};
   },
 
-  addLink(turn, { linkHash, stamp, lifetimeMs }) {
+  addLink(turn, { linkHash, stamp, lifetimeMs, isInvitation }) {
     const expiresMs = turn.nowMs + lifetimeMs;
-    addLink(turn, { linkHash, stamp, expiresMs });
+    addLink(turn, { linkHash, stamp, expiresMs, ...(isInvitation && { isInvitation }) });
     return { expiresMs };
   },
 
@@ -231,6 +231,7 @@ const queries: CommandTable<View, SignInQuery, SignInAnswers> = {
   factors: factorsOf,
   linkStamps: (view) => linkRows(view).map(({ stamp }) => stamp),
   hasLink: (view, { linkHash }) => findLink(view, linkHash) !== null,
+  invitationStamp: (view, { linkHash }) => findLink(view, linkHash)?.stamp ?? null,
   identity: (view) => view.get<Identity>(identityKey) ?? null,
   key: (view) => view.get<string>(challengeKey) ?? null,
 };

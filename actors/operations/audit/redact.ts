@@ -13,7 +13,7 @@ export const redacted = '[redacted]';
 const harmlessFields: ReadonlySet<string> = new Set(
   [
     'account address addresses newAddress displayName domain domains from to target targets forward forwardTo',
-    'catchAll postmaster keep relayTo relayVerify newAccounts detailSeparator aliasOf aliases sendAs handTo undo fullUndo',
+    'catchAll postmaster keep relayTo relayVerify newAccounts detailSeparator aliasOf aliases sendAs sendTo handTo undo fullUndo',
     'grant revoke add remove owner user identifier rights folder into name label key selector itemId id ids',
     'kind type action method methods factor scope scopes role roles permissions alert node by route relay reason cutId section',
   ].flatMap((line) => line.split(' ')),

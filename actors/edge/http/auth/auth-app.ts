@@ -14,6 +14,7 @@ import { accountSignInOff, badCsrfToken } from './codes.ts';
 import type { AuthContext, AuthRequest, GetRoutes, PostRoutes } from './context.ts';
 import { readCookie } from './cookies.ts';
 import { factorGets, factorPosts } from './factor-routes.ts';
+import { invitationRoutes } from './invitation-routes.ts';
 import { authErrorResponse } from './responses.ts';
 import { requireTls, requireUpgrade } from './session.ts';
 import { sessionGets, sessionPosts } from './session-routes.ts';
@@ -23,6 +24,7 @@ import { signInRoutes } from './sign-in-routes.ts';
 const gets: GetRoutes = { ...sessionGets, ...factorGets };
 const posts: PostRoutes = {
   ...signInRoutes,
+  ...invitationRoutes,
   ...sessionPosts,
   ...factorPosts,
   oidc: async (request, body) => await (await import('./oidc-routes.ts')).beginOidc(request, body.returnTo),

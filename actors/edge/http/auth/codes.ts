@@ -42,3 +42,9 @@ export const passkeyNeedsHostName = (): OperationError =>
     problem: 'Passkeys do not work on an IP address.',
     fix: 'open this page by its host name, or as localhost.',
   });
+
+export const invitationExpired = (): OperationError =>
+  refused('invitationExpired', {
+    problem: 'The invitation is invalid, has expired or was already used.',
+    fix: 'sign in if you have chosen a password, or ask your administrator for a new link.',
+  });

@@ -1,0 +1,124 @@
+/**
+ * Invitations: one-time links with which new users choose their first password.
+ *
+ * An invitation is stored like a sign-in link, so it ends with a new password, with disabling, and with `account secure`.
+ */
+import { z } from 'zod';
+import { dayMs } from '../../../runtime/base/durations.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { durationQuantity } from '../../../runtime/base/quantities.ts';
+import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import { readQuantity } from '../../../runtime/cli/typed-words.ts';
+import { formatTime } from '../../../runtime/cli/units.ts';
+import { hashInvitation, invitationMsMax, signInOf } from '../../directory/sign-in/protocol.ts';
+import { parseSender } from '../../mail/address.ts';
+import { isShared } from '../access/rules/accounts.ts';
+import { byAccount, domainOfAddress } from '../access/scope.ts';
+import { requireOwnPasswordChange } from '../account/account-admin.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { accountOf, ask } from '../directory.ts';
+import { linkOrigin } from './sign-in-admin.ts';
+import { newToken, signOfUse, userOf } from './users.ts';
+
+export const accountInvite = adminRow({
+  name: 'account-invite',
+  permission: 'password.write',
+  summary: 'Create a link with which a new user chooses a password',
+  args: z.strictObject({
+    address: z.string(),
+    sendTo: z.string().nullable().default(null),
+    expiresInMs: z
+      .int()
+      .min(60_000)
+      .max(invitationMsMax)
+      .default(7 * dayMs),
+  }),
+  // As for `account-passwd` on an account without a password: no failing password would tell its owner.
+  access: { ...byAccount, also: [{ permission: 'mail.read' }] },
+  async run(context, args) {
+    const subject = { realm: 'account', id: (await accountOf(context, args.address)).accountId } as const;
+    await requireOwnPasswordChange(context);
+    const user = await userOf(context, subject);
+    if (user === null) {
+      throw refused('userDisabled', { problem: `${args.address} is disabled.`, fix: 'enable it first.' });
+    }
+    const address = user.name;
+    const sign = (await isShared(context, address)) ? 'is a shared mailbox' : await signOfUse(context.core, subject);
+    if (sign !== null) {
+      throw refused('accountInUse', {
+        problem: `Cannot invite ${address}: it ${sign}.`,
+        fix: `to give it a new password, run "ringpost account passwd ${address}".`,
+      });
+    }
+    const origin = await linkOrigin(context, subject);
+    const sentTo = args.sendTo === null ? null : checkedRecipient(args.sendTo, address, origin);
+    const token = newToken(subject, context.random);
+    const link = { linkHash: hashInvitation(token), stamp: user.stamp, lifetimeMs: args.expiresInMs };
+    const { expiresMs } = await ask(context, signInOf(subject), { kind: 'addLink', ...link, isInvitation: true });
+    const path = `/account#invite=${token}`;
+    const invitation = { address, path, url: origin + path, expiresAtMs: expiresMs };
+    if (sentTo !== null) await send(context, sentTo, invitation);
+    return { ...invitation, sentTo };
+  },
+});
+
+function checkedRecipient(text: string, address: string, origin: string): string {
+  const recipient = parseSender(text).normalised;
+  if (recipient === address) {
+    throw refused('badArguments', {
+      problem: `The user cannot read mail for ${address} yet.`,
+      fix: 'send the invitation to another address.',
+    });
+  }
+  if (origin.startsWith('https:')) return recipient;
+  throw refused('noPublicUrl', {
+    problem: 'Cannot send the invitation: this server has no https address for the link.',
+    fix: 'run "ringpost set auth.publicUrl https://mail.example.org" with your host name.',
+  });
+}
+
+async function send(
+  context: AdminContext,
+  to: string,
+  { address, url, expiresAtMs }: { readonly address: string; readonly url: string; readonly expiresAtMs: number },
+): Promise<void> {
+  const { sendMail } = await import('../send/send-message.ts');
+  const lines = [
+    `The mail account ${address} has been created for you.`,
+    'Open this link to choose your password and to set up your mail client:',
+    '',
+    url,
+    '',
+    `The link works once, until ${formatTime(expiresAtMs)}. Do not pass it on.`,
+  ];
+  const mail = { from: `postmaster@${domainOfAddress(address)}`, to: [to], subject: `Your mail account ${address}` };
+  await sendMail(context, mail, Buffer.from(`${lines.join('\n')}\n`));
+}
+
+export const inviteCli: CliRow = {
+  name: 'account invite',
+  permission: accountInvite.permission,
+  summary: accountInvite.summary,
+  details:
+    'The account must not have a password or a second factor yet. The link works once, and replaces any earlier ' +
+    'invitation of the account.',
+  args: [{ name: '<address>', summary: 'address of the account' }],
+  options: [
+    { flags: '--send-to <address>', summary: 'also mail the link to this address' },
+    { flags: '--expires <duration>', summary: 'lifetime, at most 30d (default: 7d)' },
+  ],
+  examples: ['ringpost account invite ann@example.org --send-to ann@example.com'],
+  needs: 'node',
+  async run(cli, input) {
+    const text = input.option('expires') ?? '7d';
+    const expiresInMs = readQuantity(durationQuantity, { name: '--expires', text, examples: '12h or 7d' }, cli.note);
+    if (expiresInMs < 60_000 || expiresInMs > invitationMsMax)
+      throw wrongUsage(`--expires must be from 1m to 30d, not "${text}".`);
+    const args = { address: input.argument('address'), sendTo: input.option('send-to'), expiresInMs };
+    await cli.print(await cli.node.call(accountInvite, args), ({ url, address, expiresAtMs, sentTo }) => {
+      const sent = sentTo === null ? '' : `\nSent it to ${sentTo}.`;
+      return `${url}\nSets the first password of ${address}. Expires: ${formatTime(expiresAtMs)}${sent}`;
+    });
+  },
+};
