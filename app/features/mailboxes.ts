@@ -40,6 +40,11 @@ export default {
     const { setupApp } = await import('../../actors/edge/http/client-setup/setup-app.ts');
     return setupApp({ core, hostname, services: clientServices, bug });
   },
+  async service({ clock, random, log, map }) {
+    const { QuotaWarnings } = await import('../../actors/admin/mailbox/quota-warning.ts');
+    const { isOn } = await import('../../cluster/membership/metadata/features.ts');
+    return new QuotaWarnings({ clock, random, log, isSupported: () => isOn(map(), '0.2.0') });
+  },
   lifeCycle: async () => [
     (await import('../../actors/admin/mailbox/mail-holding.ts')).mailHolding,
     (await import('../../actors/admin/mailbox/mail-holding.ts')).metadataHolding,

@@ -4,12 +4,15 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { confirmed } from '../common/dialog.ts';
 import { useLocation } from '../common/router.ts';
 import { Brand } from '../common/shell.ts';
+import { useLoad } from '../common/use-load.ts';
 import { useSession } from '../sign-in/session.ts';
 import { attempt, Avatar, IconButton, Menu, type MenuItems } from './controls.ts';
-import { useStore } from './data/store.ts';
+import { jmap } from './data/jmap.ts';
+import { store, useStore } from './data/store.ts';
 import { flushDrafts } from './drafts/start.ts';
 import { onOpenDrawer } from './folders/drawer.ts';
 import { FolderTree } from './folders/tree.ts';
+import { formatSize } from './format.ts';
 import { MailIcon } from './icons.ts';
 import { notificationState, toggleNotifications } from './install/notifications.ts';
 import { go } from './routes.ts';
@@ -59,8 +62,34 @@ function Contents({ close }: { readonly close?: () => void }): ComponentChildren
       words.app.compose,
     ),
     h(FolderTree, null),
+    h(QuotaLine, null),
     h(UserMenu, null),
   ];
+}
+
+function QuotaLine(): VNode<any> | null {
+  const [changes, setChanges] = useState(0);
+  const { ownId, isOnline } = useStore();
+  useEffect(() => {
+    let timer: number | undefined;
+    // Every message changes the use, so a burst of them causes one request.
+    const stop = store.onChange((_, types) => {
+      if (!types.includes('Quota')) return;
+      timer ??= window.setTimeout(() => {
+        timer = undefined;
+        setChanges((count) => count + 1);
+      }, 2_000);
+    });
+    return () => {
+      stop();
+      clearTimeout(timer);
+    };
+  }, []);
+  const read = async () => (ownId === '' ? null : (await jmap([['Quota/get', { accountId: ownId }]]))[0].list[0]);
+  const quota = useLoad(read, [ownId, isOnline, changes]).value;
+  if (!quota || quota.used < quota.hardLimit * 0.9) return null;
+  const text = quota.used < quota.hardLimit ? words.app.nearlyFull : words.app.full;
+  return h('a', { class: 'quota-line', href: '/account' }, text(formatSize(quota.used), formatSize(quota.hardLimit)));
 }
 
 function UserMenu(): VNode<any> {

@@ -67,6 +67,7 @@ import {
   recentMail,
   summary,
 } from './queries.ts';
+import { warnOfQuota } from './quota-warning.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
 import { clearIdentity, clearRemoteSenders, recordChanges, records, setRecords } from './records.ts';
 import { replace } from './replace.ts';
@@ -113,6 +114,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   subscribe,
   unsubscribe: subscribe,
   setQuota,
+  warnOfQuota,
   addAddress,
   removeAddress,
   purge,

@@ -134,6 +134,10 @@ export interface MailboxSummary {
   readonly addresses?: readonly string[];
 }
 
+/** False for a quota of up to 1 MiB, where the warning itself would use much of the remaining space. */
+export const isNearlyFull = ({ usedBytes, quotaBytes }: Pick<MailboxSummary, 'usedBytes' | 'quotaBytes'>): boolean =>
+  quotaBytes > 2 ** 20 && usedBytes >= quotaBytes * 0.9;
+
 /** An entry of the change feed: the last change of a message, or its removal. */
 export interface Change {
   readonly modSeq: ModSeq;
@@ -324,6 +328,8 @@ export type MailboxCommand =
     }
   /** By name, whether there is such a folder or not (RFC 9051 §6.3.7). */
   | { readonly kind: 'subscribe' | 'unsubscribe'; readonly name: string }
+  /** Stores the message in INBOX if the mailbox is nearly full and has no warning yet. Needs the level 0.2.0. */
+  | { readonly kind: 'warnOfQuota'; readonly message: IncomingMessage }
   | { readonly kind: 'setQuota'; readonly quotaBytes: number }
   /** An address that leads here, so that it can be told of a full mailbox. */
   | { readonly kind: 'addAddress' | 'removeAddress'; readonly address: string }
@@ -484,6 +490,7 @@ export interface MailboxAnswers
   identities: readonly MessageIdentity[];
   subscribe: Record<string, never>;
   unsubscribe: Record<string, never>;
+  warnOfQuota: { readonly isStored: boolean };
   setQuota: Record<string, never>;
   addAddress: Record<string, never>;
   removeAddress: Record<string, never>;

@@ -9,7 +9,7 @@ import { newFolder, sweepTimer } from './folders.ts';
 import { indexRowsPerTurnMax, rowsRemovedPerTurnMax } from './bulk.ts';
 import { OpenMailbox, openMailbox } from './open-mailbox.ts';
 import { type FolderId, type MailboxCommand, defaultFolders } from './protocol.ts';
-import { addressesMax, checkQuota, tellAddress } from './quota.ts';
+import { addressesMax, announceIfNearlyFull, checkQuota, tellAddress } from './quota.ts';
 import { mailboxExists, mailboxPurging, tooManyAddresses } from './refusals.ts';
 import { dropKept, retentionTimer } from './retention.ts';
 import {
@@ -69,6 +69,7 @@ export function setQuota(turn: Turn, { quotaBytes }: Command<'setQuota'>): Recor
   const box = openMailbox(turn);
   box.head.quotaBytes = quotaBytes;
   box.save();
+  announceIfNearlyFull(turn, box.head);
   return {};
 }
 

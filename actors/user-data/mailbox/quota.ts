@@ -6,6 +6,7 @@
  */
 import type { Turn } from '../../../runtime/actor/actor.ts';
 import { addresses } from '../../directory/address/protocol.ts';
+import { isNearlyFull } from './protocol.ts';
 import { badQuota, overQuota, tooManyMessages } from './refusals.ts';
 import type { HeadRow, Mutable } from './rows.ts';
 
@@ -15,6 +16,8 @@ export const addressesMax = 500;
 /** A message costs rows however small it is, so the quota also limits their number. Real messages are larger than this. */
 export const messageBytesMin = 256;
 const messagesAlwaysAllowed = 1_000;
+/** Use must fall below this share of the quota before the user is warned again. */
+const warnAgainShare = 0.8;
 
 /** @throws {OperationError} `badQuota` */
 export function checkQuota(quotaBytes: number): void {
@@ -37,8 +40,17 @@ export function hasRoom({ quotaBytes, usedBytes }: HeadRow, moreBytes: number): 
   return quotaBytes === 0 || usedBytes + moreBytes <= quotaBytes;
 }
 
-/** Tells the addresses if `head` has crossed the quota since they were told last. */
+export const needsWarning = (head: HeadRow): boolean => head.isWarnedOfQuota !== true && isNearlyFull(head);
+
+/** Asks for the warning. An import does not, because the warning would take a UID that the import wants to keep. */
+export function announceIfNearlyFull(turn: Turn, head: HeadRow): void {
+  if (needsWarning(head)) turn.announce();
+}
+
+/** Tells the addresses if `head` has crossed the quota since they were told last, and allows a new warning once there is space. */
 export function tellIfCrossed(turn: Turn, head: Mutable<HeadRow>): void {
+  if (head.isWarnedOfQuota === true && (head.quotaBytes === 0 || head.usedBytes < head.quotaBytes * warnAgainShare))
+    head.isWarnedOfQuota = false;
   const isFull = head.quotaBytes > 0 && head.usedBytes >= head.quotaBytes;
   if (isFull === head.isFull) return;
   head.isFull = isFull;

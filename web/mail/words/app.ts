@@ -16,6 +16,8 @@ export const app = {
   notificationsOff: 'Turn off notifications',
   notificationsBlocked: 'The browser blocks notifications from this site. Allow them in its site settings.',
   signOut: 'Sign out',
+  nearlyFull: (used: string, quota: string) => `Mailbox almost full: ${used} of ${quota}`,
+  full: (used: string, quota: string) => `Mailbox full: ${used} of ${quota}. New mail cannot arrive.`,
   skipToList: 'Skip to the messages',
   conversation: 'Conversation',
   nothingOpen: 'Choose a message to read',

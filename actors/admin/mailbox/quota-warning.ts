@@ -1,0 +1,109 @@
+/**
+ * Stores a warning in the inbox of a mailbox that is nearly full.
+ *
+ * A turn cannot create a body, so the mailbox announces the need and this service writes the message. The mailbox takes it only once.
+ * After a failure or a failover, the next delivery announces it again.
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import type { Core } from '../../../runtime/node/core.ts';
+import type { Service } from '../../../runtime/node/service.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { isNearlyFull, mailboxes } from '../../user-data/mailbox/protocol.ts';
+
+interface Options {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Pick<Logger, 'warn'>;
+  /** True once all nodes know the command. */
+  readonly isSupported: () => boolean;
+}
+
+const options = { principal: { kind: 'node', id: 'quota-warning' }, timeoutMs: 10_000 } as const;
+const waitingMax = 10_000;
+
+export class QuotaWarnings implements Service {
+  readonly #o: Options;
+  /** The first one is being warned. */
+  readonly #waiting = new Set<string>();
+  #engine: Pick<Core['engine'], 'watchAnnounced'> | undefined;
+  #unwatch: (() => void) | undefined;
+
+  constructor(given: Options) {
+    this.#o = given;
+  }
+
+  attach({ engine }: Core): void {
+    this.#engine = engine;
+  }
+
+  start(core: CoreApi): void {
+    const announced = (mailboxId: string): void => {
+      if (!this.#o.isSupported() || this.#waiting.size >= waitingMax) return;
+      const isIdle = this.#waiting.size === 0;
+      this.#waiting.add(mailboxId);
+      if (isIdle) void this.#warnAll(core);
+    };
+    this.#unwatch = this.#engine?.watchAnnounced(mailboxes.kind, announced, 0);
+  }
+
+  async stop(): Promise<void> {
+    this.#unwatch?.();
+    this.#waiting.clear();
+  }
+
+  async #warnAll(core: CoreApi): Promise<void> {
+    for (const mailboxId of this.#waiting) {
+      await warnOfQuota(core, this.#o, mailboxId).catch((err: unknown) =>
+        this.#o.log.warn({ err, mailboxId }, 'could not store a quota warning'),
+      );
+      this.#waiting.delete(mailboxId);
+    }
+  }
+}
+
+export async function warnOfQuota(
+  core: CoreApi,
+  context: Pick<Options, 'clock' | 'random'>,
+  mailboxId: string,
+): Promise<void> {
+  const mailbox = mailboxes.ref(mailboxId);
+  const usage = await core.query(mailbox, { kind: 'summary' }, options);
+  if (usage.accountId === null || !isNearlyFull(usage)) return;
+  const { exists, address } = await core.query(accounts.ref(usage.accountId), { kind: 'facts' }, options);
+  if (!exists) return;
+  const { compose } = await import('../../mail/compose.ts');
+  const { importedMessage } = await import('./mailbox-transfer.ts');
+  const { usedBytes, quotaBytes } = usage;
+  const atMs = context.clock.nowMs();
+  const id = timeOrderedId(atMs, context.random);
+  const domain = address.slice(address.lastIndexOf('@') + 1);
+  const lines = [
+    `Your mailbox ${address} uses ${formatSize(usedBytes)} of ${formatSize(quotaBytes)}.`,
+    'A full mailbox does not accept new mail.',
+    '',
+    'To free space, delete large messages and then empty the Trash and Junk folders.',
+    'Or ask the administrator of your mail server for a larger quota.',
+  ];
+  const parts = {
+    from: { name: 'Ringpost', address: `postmaster@${domain}` },
+    to: [{ name: '', address }],
+    cc: [],
+    replyTo: [],
+    subject: `Your mailbox is ${Math.min(100, Math.floor((100 * usedBytes) / quotaBytes))}% full`,
+    text: `${lines.join('\n')}\n`,
+    headers: { 'Auto-Submitted': 'auto-generated' },
+    attachments: [],
+  };
+  const bytes = await compose(parts, `${id}@${domain}`, { id, atMs });
+  const message = importedMessage(context, bytes);
+  await core.ask(
+    mailbox,
+    { kind: 'warnOfQuota', message },
+    { ...options, bodies: [{ hash: message.body.hash, bytes }] },
+  );
+}
