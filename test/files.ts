@@ -92,6 +92,8 @@ const slowFiles = find([
   'peers/{acme,audit,discovery,durability,first-start,greylisting,haproxy,lmtp,logs}.network.test.ts',
   'peers/{migration,monitoring,packages,reports,sign-in,spam-learning,token-migration,tracing,zookeeper}.network.test.ts',
   'peers/{authentication-differences,client-failover}.network.test.ts',
+  'peers/browser/mail-pages.network.test.ts',
+  'peers/browser/office.network.test.ts',
   'peers/browser/webmail-*.network.test.ts',
   'peers/s3/{garage,library,objects,schedule}.network.test.ts',
   'process/{backup-create,bin/package,jmap,jmap-push,library/kills}.test.ts',

@@ -16,6 +16,7 @@ export default {
   endpoints: async () => [
     ...(await import('../../actors/admin/sieve/account-vacation.ts')).accountVacationAdmin,
     ...(await import('../../actors/admin/sieve/sieve-admin.ts')).sieveAdmin,
+    (await import('../../actors/admin/sieve/forward-list.ts')).forwardList,
   ],
   lifeCycle: async () => [...(await import('../../actors/admin/sieve/holdings.ts')).sieveHoldings],
 } satisfies Feature;

@@ -143,7 +143,7 @@ export async function addTenant(world: AccessWorld, name: string) {
   const user = `${name}-user@${domain}`;
   await world.call(admin, 'domain-add', { domain, policy: {} });
   const account = await world.call(admin, 'account-add', { ...newAccount(user), displayName: `${name} person` });
-  await world.call(admin, 'address-add', newAlias(`${name}-alias@${domain}`, user));
+  await world.call(admin, 'address-add', newAlias(`${name}-alias@${domain}`, user, `${name}-away@outside.test`));
   const token = await world.call(admin, 'token-create', {
     address: user,
     scope: 'all',

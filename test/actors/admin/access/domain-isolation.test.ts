@@ -58,6 +58,7 @@ function namedRequests(domain: string, address: string): Request[] {
       (name): Request => [name, { address, id: 'none' }],
     ),
     ['account-unlock', { address }],
+    ['account-invite', { address }],
     ['account-passwd', { address, password: null }],
     ['account-show', { address, withHoldings: true }],
     ['account-end', { address, kind: 'tokens', id: 'none' }],
@@ -155,6 +156,7 @@ void describe('a domain admin', () => {
       ['logs', { limit: 1_000, after: { n1: { segment: 0, offset: 0 } } }, /alpha-friend@shared/],
       ['audit', { limit: 1_000 }, /token-create/],
       ['shared-list', {}, /info@alpha/],
+      ['forward-list', {}, /alpha-away@outside/],
       ['sender-list', {}, /alpha\.example/],
       ['whoami', {}, /alpha\.example/],
     ];

@@ -1,0 +1,152 @@
+/** The shared mailboxes, and who may use each. */
+import { h, type VNode } from 'preact';
+import { Button } from '../../../common/button.ts';
+import { formatCount, formatNumber } from '../../../common/format.ts';
+import { Card, Page } from '../../../common/layout.ts';
+import { Link, navigate } from '../../../common/router.ts';
+import type { PageProps } from '../../../common/shell.ts';
+import { Empty, loaded } from '../../../common/states.ts';
+import { type Column, table } from '../../../common/table.ts';
+import { useLoad } from '../../../common/use-load.ts';
+import { storageText } from '../accounts/account-cells.ts';
+import { type Answer, call, useMay } from '../endpoints.ts';
+import { askForm, itemLink, muted, pathOf, rowButton, twoLines } from '../parts.ts';
+
+type User = Answer<'shared-show'>['users'][number];
+
+const addressInput = { required: true, autocapitalize: 'off', autocomplete: 'off', inputmode: 'email' };
+const levels = [
+  { value: 'read', label: 'Read', hint: 'Sees the messages, and changes nothing.' },
+  { value: 'write', label: 'Read and write', hint: 'Also marks, moves and deletes messages, and creates folders.' },
+  { value: 'admin', label: 'Manage', hint: 'Also deletes folders, and gives rights to others.' },
+];
+const levelName = (level: string): string => levels.find(({ value }) => value === level)?.label ?? level;
+
+export const SharedPage = ({ rest: [address] }: PageProps): VNode<any> =>
+  address === undefined ? h(SharedList, null) : h(SharedRights, { key: address, address });
+
+async function create(): Promise<void> {
+  const created = await askForm({
+    title: 'Add a shared mailbox',
+    submitLabel: 'Create mailbox',
+    fields: {
+      address: { label: 'Address', input: { ...addressInput, placeholder: 'support@example.org' } },
+      displayName: { label: 'Name' },
+    },
+    submit: ({ address, displayName }) => call('shared-create', { address: address.trim(), displayName }),
+  });
+  if (created !== null) navigate(pathOf('shared', created.address));
+}
+
+function SharedList(): VNode<any> {
+  const load = useLoad(() => call('shared-list', {}), []);
+  return h(
+    Page,
+    {
+      title: 'Shared mailboxes',
+      description: 'A shared mailbox has no password. Its users see it beside their own folders.',
+      actions: useMay()('shared-create') && h(Button, { kind: 'primary', onClick: create }, 'Add shared mailbox'),
+    },
+    h(
+      Card,
+      null,
+      loaded(load, (rows) =>
+        table({
+          label: 'Shared mailboxes',
+          columns: [
+            {
+              title: 'Address',
+              cell: ({ address, displayName }) => twoLines(itemLink('shared', address), displayName),
+            },
+            { title: 'Users', kind: 'number', cell: ({ users }) => formatNumber(users) },
+            { title: 'Messages', kind: 'number', cell: ({ messages }) => formatNumber(messages) },
+            { title: 'Storage', kind: 'number', cell: storageText },
+          ],
+          rows,
+          keyOf: ({ address }) => address,
+          empty: h(Empty, { title: 'No shared mailboxes yet' }, 'Use one for an address such as support@.'),
+        }),
+      ),
+    ),
+  );
+}
+
+/** A grant cannot take the right to send away, so the form offers it only to a user who lacks it. */
+const grant = (address: string, known?: User) =>
+  askForm({
+    title: `Access to ${address}`,
+    submitLabel: 'Save',
+    fields: {
+      user: { label: 'User', value: known?.user ?? '', input: { ...addressInput, readOnly: known !== undefined } },
+      rights: {
+        label: 'Rights',
+        value: levels.some(({ value }) => value === known?.level) ? known!.level : 'write',
+        options: levels,
+      },
+      sendAs: {
+        label: `May send as ${address}`,
+        value: known?.canSendAs ? 'on' : '',
+        hint: known?.canSendAs && 'To end this, remove the user and add them again.',
+        input: { type: 'checkbox', disabled: known?.canSendAs === true },
+      },
+    },
+    submit: ({ user, rights, sendAs }) =>
+      call('shared-grant', { address, user: user.trim(), rights, sendAs: sendAs !== '' && !known?.canSendAs }),
+  });
+
+const revoke = (address: string, user: string) =>
+  askForm({
+    title: `Remove ${user}?`,
+    text: `The user can no longer open ${address} or send as it.`,
+    submitLabel: 'Remove user',
+    isDanger: true,
+    fields: {},
+    submit: () => call('shared-revoke', { address, user }),
+  });
+
+function SharedRights({ address }: { readonly address: string }): VNode<any> {
+  const may = useMay();
+  const load = useLoad(() => call('shared-show', { address }), []);
+  const actions = (row: User) =>
+    row.user !== null && [
+      may('shared-grant') && rowButton('Edit', row.user, () => grant(address, row).then(load.reload)),
+      may('shared-revoke') &&
+        rowButton('Remove', row.user, () => revoke(address, row.user!).then(load.reload), 'danger'),
+    ];
+  const columns: readonly Column<User>[] = [
+    { title: 'User', cell: ({ user }) => (user === null ? muted('In another domain') : itemLink('accounts', user)) },
+    {
+      title: 'Rights',
+      cell: ({ level, folders }) =>
+        twoLines(levelName(level), folders.length > 0 && `Other rights on ${formatCount(folders.length, 'folder')}`),
+    },
+    { title: 'May send as it', cell: ({ canSendAs }) => (canSendAs ? 'Yes' : 'No') },
+    { title: 'Actions', kind: 'actions', cell: actions },
+  ];
+  const add = () => grant(address).then(load.reload);
+  return h(
+    Page,
+    {
+      title: address,
+      description: [
+        h(Link, { href: pathOf('shared') }, 'All shared mailboxes'),
+        ' · ',
+        itemLink('accounts', address, 'Quota, aliases and removal'),
+      ],
+      actions: may('shared-grant') && h(Button, { kind: 'primary', onClick: add }, 'Add user'),
+    },
+    h(
+      Card,
+      { title: 'Users' },
+      loaded(load, ({ users }) =>
+        table({
+          label: 'Users',
+          columns,
+          rows: users,
+          keyOf: (row) => row.user ?? users.indexOf(row),
+          empty: h(Empty, { title: 'No user can open this mailbox yet', icon: 'users' }),
+        }),
+      ),
+    ),
+  );
+}

@@ -1,0 +1,144 @@
+/** The defences against spam with their state, the allow lists, and what the classifier has learned. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { Button } from '../../../common/button.ts';
+import { formatNumber } from '../../../common/format.ts';
+import { Badge, Card, Facts, Page } from '../../../common/layout.ts';
+import { loaded, Notice } from '../../../common/states.ts';
+import { table } from '../../../common/table.ts';
+import { useLoad } from '../../../common/use-load.ts';
+import { type Answer, call, useMay } from '../endpoints.ts';
+import { askForm, muted, rowButton, twoLines } from '../parts.ts';
+import { editSetting, type Setting } from '../settings/setting-table.ts';
+
+type Named = readonly [key: string, name: string, summary: string];
+
+const defences: readonly Named[] = [
+  [
+    'inbound.enforce',
+    'Enforcement',
+    'Refuses spam or files it in Junk. Without it, the checks only add header fields.',
+  ],
+  ['inbound.authentication', 'Sender authentication', 'Checks SPF, DKIM and DMARC.'],
+  ['spam.junkScore', 'Score for Junk', 'From this score a message goes to Junk.'],
+  ['spam.rejectScore', 'Score for refusal', 'From this score a message is refused.'],
+  ['spam.dnsbl', 'DNS block lists', 'Adds points for listed clients.'],
+  ['greylist.enabled', 'Greylisting', 'Defers the first message of an unknown sender.'],
+  ['spam.bayes', 'Classifier', 'Learns from the messages that users move to and from Junk.'],
+  ['rspamd.url', 'rspamd', 'An external spam filter.'],
+  ['clamav.address', 'ClamAV', 'An external virus scanner.'],
+  ['milter.addresses', 'Milters', 'Other external filters.'],
+];
+const allowLists: readonly Named[] = [
+  ['inbound.allowSenders', 'Senders', 'Addresses and domains that skip the spam score if they are authenticated.'],
+  ['inbound.allowClients', 'Servers', 'Networks that skip the spam score, greylisting, rate limits and DMARC.'],
+];
+
+function stateCell({ key, text }: Setting, probes: Answer<'doctor-filters'>): ComponentChildren {
+  if (/^(?:|false|off|none)$/.test(text)) return h(Badge, null, 'Off');
+  const failure = probes.find((probe) => probe.setting === key && probe.failure !== null)?.failure;
+  const badge = h(Badge, { tone: failure ? 'bad' : 'good' }, failure ? 'Unreachable' : 'On');
+  return twoLines([badge, ' ', text !== 'true' && h('code', null, text)], failure);
+}
+
+const entriesCell = ({ text }: Setting): ComponentChildren =>
+  /^(?:none)?$/.test(text) ? muted('None') : text.split(' ').map((entry) => h('div', null, entry));
+
+export function SpamPage(): VNode<any> {
+  const may = useMay();
+  const load = useLoad(
+    async () => (may('settings-describe') ? (await call('settings-describe', {})).settings : []),
+    [],
+  );
+  const probes = useLoad(async () => (may('doctor-filters') ? await call('doctor-filters', {}) : []), [load.value]);
+  const card = (title: string, names: readonly Named[], heading: string, cell: (row: Setting) => ComponentChildren) =>
+    h(
+      Card,
+      { title },
+      loaded(load, (settings) =>
+        h(
+          'div',
+          { class: 'settings' },
+          table({
+            label: title,
+            columns: [
+              { title: 'Name', cell: ({ name, summary }) => twoLines(h('strong', null, name), summary) },
+              { title: heading, cell },
+              {
+                title: 'Actions',
+                kind: 'actions',
+                cell: (row) =>
+                  may('settings-set') && rowButton('Edit', row.name, () => editSetting(row).then(load.reload)),
+              },
+            ],
+            rows: names.flatMap(([key, name, summary]) =>
+              settings.filter((setting) => setting.key === key).map((setting) => ({ ...setting, name, summary })),
+            ),
+            keyOf: ({ key }) => key,
+            empty: null,
+          }),
+        ),
+      ),
+    );
+  const isLenient = load.value?.some(({ key, text }) => key === 'inbound.enforce' && text === 'false');
+  return h(
+    Page,
+    { title: 'Spam', description: 'The checks of mail from other servers. A change applies to all domains at once.' },
+    isLenient && h(Notice, { tone: 'warning' }, 'Enforcement is off, so spam and forged mail reach the inbox.'),
+    may('settings-describe') && [
+      card('Defences', defences, 'State', (row) => stateCell(row, probes.value ?? [])),
+      card('Allow lists', allowLists, 'Entries', entriesCell),
+    ],
+    h(Classifier, { settings: load.value }),
+  );
+}
+
+const forget = (address: string | null) =>
+  askForm({
+    title: address === null ? 'Reset the classifier?' : `Forget what ${address} has taught?`,
+    text: 'This cannot be undone. No message is changed.',
+    submitLabel: 'Forget',
+    isDanger: true,
+    fields: {},
+    submit: () => call('spam-reset', { address }),
+  });
+
+function Classifier({ settings }: { readonly settings: unknown }): VNode<any> {
+  const mayReset = useMay()('spam-reset');
+  const load = useLoad(() => call('spam-status', {}), [settings]);
+  const reset = (address: string | null) => () => forget(address).then(load.reload);
+  return h(
+    Card,
+    { title: 'Classifier', actions: mayReset && h(Button, { isSmall: true, onClick: reset(null) }, 'Reset') },
+    loaded(load, ({ isOn, isTrained, samplesMin, spam, ham, lessons, topAccounts }) => {
+      const learning = `Learning. It needs ${formatNumber(samplesMin)} samples of each kind.`;
+      const samples = ({ stored, shared }: typeof spam): string =>
+        `${formatNumber(stored)}, of which ${formatNumber(shared)} count for all users`;
+      return [
+        h(Facts, {
+          facts: [
+            ['State', !isOn ? 'Off' : isTrained ? h(Badge, { tone: 'good' }, 'Trained') : learning],
+            ['Spam samples', samples(spam)],
+            ['Wanted samples', samples(ham)],
+            ['Waiting', lessons.waiting === 0 ? null : formatNumber(lessons.waiting)],
+          ],
+        }),
+        table({
+          label: 'Accounts that teach most',
+          columns: [
+            { title: 'Taught by', cell: ({ address }) => address ?? muted('A removed account') },
+            { title: 'Spam', kind: 'number', cell: (row) => formatNumber(row.spam) },
+            { title: 'Wanted', kind: 'number', cell: (row) => formatNumber(row.ham) },
+            {
+              title: 'Actions',
+              kind: 'actions',
+              cell: ({ address }) => mayReset && address !== null && rowButton('Forget', address, reset(address)),
+            },
+          ],
+          rows: topAccounts,
+          keyOf: (row) => topAccounts.indexOf(row),
+          empty: null,
+        }),
+      ];
+    }),
+  );
+}
