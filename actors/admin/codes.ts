@@ -88,10 +88,10 @@ export const noSuchMessage = (uid: number, folder: string): OperationError =>
     fix: 'run "ringpost mailbox list ADDRESS" to see the UIDs.',
   });
 
-export const noTrace = (subject: string): OperationError =>
+export const noTrace = (subject: string, searched: string | null = null): OperationError =>
   refused('noTrace', {
-    problem: `No trace was found for "${subject}".`,
-    fix: 'give the id from the SMTP reply, a Message-ID in angle brackets, or a local address. Search other mail with --from or --to.',
+    problem: `No trace was found for "${subject}". Searched for it as an id or Message-ID in the last 30 days${searched === null ? '' : `, and for ${searched}`}.`,
+    fix: 'give the id from the SMTP reply, a Message-ID, an address or a domain. List recent mail with "ringpost trace --since 1d".',
   });
 
 export const noAuthor = (): OperationError =>

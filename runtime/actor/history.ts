@@ -57,6 +57,58 @@ export function eventsOf(
   return lines.sort((a, b) => a.atMs - b.atMs);
 }
 
+/** Selects among the events of which a subject can have very many. */
+export interface BulkFilter {
+  /** An event with one of these details is such an event. */
+  readonly fields: readonly string[];
+  /** It is returned only if a detail contains one of these texts, in any letter case. Empty: all are returned. */
+  readonly texts: readonly string[];
+}
+
+/** Keeps an answer within a frame of the mesh. */
+const bulkCharactersMax = 7 * 1024 * 1024;
+const lineCharacters = 150;
+
+/**
+ * Works like `eventsOf`, but reads all rows, in slices. If the selected bulk events are too many for one answer, an event of the kind
+ * `truncated` stands for the rest. All other events are returned.
+ */
+export async function manyEventsOf(
+  store: ReadableStore,
+  shardCount: number,
+  { subject, bulk, shards }: { subject: string; bulk: BulkFilter; shards?: ReadonlySet<number> },
+  pause: () => Promise<void>,
+): Promise<HistoryLine[]> {
+  const texts = bulk.texts.map((text) => text.toLowerCase());
+  const lines: HistoryLine[] = [];
+  let [characters, read] = [0, 0];
+  const add = (line: HistoryLine): void => {
+    if (!bulk.fields.some((field) => field in line.detail)) return void lines.push(line);
+    if (characters > bulkCharactersMax) return;
+    const values = Object.values(line.detail).join('\n').toLowerCase();
+    if (texts.length > 0 && !texts.some((text) => values.includes(text))) return;
+    characters += lineCharacters + values.length;
+    lines.push(characters > bulkCharactersMax ? { ...line, kind: 'truncated', actor: '', key: '', detail: {} } : line);
+  };
+  for (let shard = 0; shard < shardCount; shard++) {
+    if (shards?.has(shard) === false) continue;
+    const all = below(rowKey([keyspace.event, shard, subject]));
+    for (let start: RowKey | null = all.start; start !== null; ) {
+      const rows = store.range({ start, end: all.end, limit: searchSliceRows });
+      for (const row of rows) {
+        const stored = decodeIfIntact<StoredEvents>(row.value, () => undefined);
+        for (const line of linesOf(subject, shard, stored ?? { ...damaged, atMs: lines.at(-1)?.atMs ?? 0 })) add(line);
+      }
+      start = rows.length < searchSliceRows ? null : after(rows.at(-1)!.key);
+      read += rows.length;
+      if (read < searchSliceRows) continue;
+      read = 0;
+      await pause();
+    }
+  }
+  return lines.sort((a, b) => a.atMs - b.atMs);
+}
+
 export interface SubjectSearch {
   readonly field: string;
   readonly value: string;

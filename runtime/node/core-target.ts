@@ -4,7 +4,7 @@
  */
 import { actorKeys } from '../actor/actor-keys.ts';
 import { searchActors } from '../actor/actor-search.ts';
-import { findSubjects, eventsOf } from '../actor/history.ts';
+import { findSubjects, eventsOf, manyEventsOf } from '../actor/history.ts';
 import { describeDeadLetters } from '../actor/dead-letters.ts';
 import type { Settle } from '../actor/request.ts';
 import { OperationError, refused } from '../base/errors.ts';
@@ -155,10 +155,22 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
       (argument) => {
         const limit = Math.max(1, Math.min(inspectedMax, numberIn(argument, 'limit')));
         const place = { kind: keyTextIn(argument, 'kind'), row: keyTextIn(argument, 'row'), ...shardsIn(argument) };
-        return searchActors(store, shardCount, { ...place, texts: textListsIn(argument, 'texts'), limit }, pause);
+        const wanted = {
+          texts: textListsIn(argument, 'texts'),
+          ignoresCase: fieldOf(argument, 'ignoresCase') === true,
+        };
+        return searchActors(store, shardCount, { ...place, ...wanted, limit }, pause);
       },
     ],
-    ['events', (argument) => eventsOf(store, shardCount, keyTextIn(argument, 'subject'), shardsIn(argument).shards)],
+    [
+      'events',
+      (argument) => {
+        const [subject, place] = [keyTextIn(argument, 'subject'), shardsIn(argument)];
+        if (fieldOf(argument, 'bulk') === undefined) return eventsOf(store, shardCount, subject, place.shards);
+        const [fields = [], texts = []] = textListsIn(argument, 'bulk');
+        return manyEventsOf(store, shardCount, { subject, bulk: { fields, texts }, ...place }, pause);
+      },
+    ],
     [
       'findEvents',
       (argument) => {

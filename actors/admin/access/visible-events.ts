@@ -87,6 +87,8 @@ export class EventView {
     if (!this.domains.isLimited) return true;
     if (kind === 'accepted' || kind === 'checked') return null;
     if (actor === deliveryDomains.kind) return this.#ownedOrigins({ key, detail }, sender).includes(true);
+    if (typeof detail['via'] === 'string')
+      return this.domains.ownsDelivery(detail['via'], domainOfAddress(String(detail['address'])));
     if ('address' in detail) return this.domains.ownsAddress(detail['address']);
     return this.#ownsLine({ ...detail, event: kind });
   }
@@ -120,7 +122,9 @@ export class EventView {
   #reduced(fields: Fields, sender: unknown): Fields {
     const { domains } = this;
     const isSenderHidden = typeof sender === 'string' && domains.masked(sender) !== sender;
+    const { headerFrom } = fields;
     const hidden = [
+      ...(isSenderHidden || domains.masked(headerFrom) !== headerFrom ? ['fromName'] : []),
       // A script can name a folder after the subject.
       ...(this.#readsMail || standardFolders.has(fields['folder']) ? [] : ['folder']),
       ...(domains.isLimited ? mailboxFields : []),

@@ -20,6 +20,8 @@ export interface FoundLines {
   readonly hasMore: boolean;
   readonly missingNodes: readonly MissingNode[];
   readonly next: Readonly<Record<string, LogPosition>>;
+  /** The time of the oldest line in the stores that answered. Null if it is unknown. */
+  readonly oldestAtMs: number | null;
 }
 
 const searchMsMax = 10_000;
@@ -59,8 +61,10 @@ export async function findLines(
       fix: 'check "ringpost cluster status" and log.storeBytesMax, or read the standard error of the nodes.',
     });
   }
+  const starts = pages.flatMap(({ page }) => page.oldestAtMs ?? []);
   return {
     lines,
+    oldestAtMs: starts.length === 0 ? null : Math.min(...starts),
     hasMore: lines.length < all.length || pages.some(({ page }) => page.stoppedBy !== null),
     missingNodes,
     next: Object.fromEntries(pages.map(({ node, page }) => [node, page.next])),

@@ -8,10 +8,14 @@ import { findLines } from './cluster-search.ts';
 
 const linesMax = 2_000;
 
-/** @param subject a message id or a Message-ID */
-export async function loggedTraces(core: CoreApi, subject: string, isWhole: boolean): Promise<MessageTrace[]> {
+/** @param subjects message ids or Message-IDs */
+export async function loggedTraces(
+  core: CoreApi,
+  subjects: readonly string[],
+  isWhole: boolean,
+): Promise<MessageTrace[]> {
   const fields = [
-    { names: ['mailId', 'messageId'], values: [subject.replace(/^<(.+)>$/, '$1')] },
+    { names: ['mailId', 'messageId'], values: subjects.map((subject) => subject.replace(/^<(.+)>$/, '$1')) },
     { names: ['event'], values: mailEventNames },
   ];
   const found = await findLines(core, { filter: { fields }, limit: linesMax }).catch((error: unknown) => {

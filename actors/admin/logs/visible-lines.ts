@@ -9,10 +9,14 @@ import { type FoundLines, findLines } from './cluster-search.ts';
 /** Lines that are read beyond the limit, to replace those that turn out to be hidden. */
 const spareLines = 2_000;
 
-/** Works like `findLines`. A line is matched again once it is reduced, so a search cannot probe its hidden fields. */
+/**
+ * Works like `findLines`. A line is matched again once it is reduced, so a search cannot probe its hidden fields.
+ * @param ownMailboxId the mailbox of an account that the caller may see. It matches although the id is hidden.
+ */
 export async function findVisibleLines(
   context: AdminContext,
   search: Parameters<typeof findLines>[1],
+  ownMailboxId?: string,
 ): Promise<FoundLines> {
   const view = await EventView.of(context);
   if (view.seesAll) return await findLines(context.core, search);
@@ -29,7 +33,8 @@ export async function findVisibleLines(
   const matcher = new LineMatcher(search.filter);
   const visible = found.lines.flatMap((record) => {
     const line = view.line(record);
-    return line !== null && matcher.match(JSON.stringify(line)) !== null ? [line] : [];
+    const known = ownMailboxId !== undefined && record['mailboxId'] === ownMailboxId && { mailboxId: ownMailboxId };
+    return line !== null && matcher.match(JSON.stringify({ ...line, ...known })) !== null ? [line] : [];
   });
   const lines = isFollowing ? visible : visible.slice(-search.limit);
   return { ...found, lines, hasMore: found.hasMore || lines.length < visible.length };

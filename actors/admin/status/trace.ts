@@ -6,17 +6,22 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { accountDomains, seesDomain } from '../access/scope.ts';
 import { EventView } from '../access/visible-events.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
+import { postEventKinds } from '../../mail/post-events.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { loggedTraces } from '../logs/logged-traces.ts';
-import { isMailSearch, mailSearchOptions, searchMail } from '../logs/mail-search.ts';
+import { findMail, isMailSearch, mailSearchOptions, searchMail } from '../logs/mail-search.ts';
+import { searchedAccount } from '../logs/searched-account.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { noTrace } from '../codes.ts';
 import { domainPolicy, mainAddressOf, query, targetOf } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { type MemberChoice, memberFields, type MemberPage, pageOfMembers } from './trace-members.ts';
+import { describe } from './trace-words.ts';
 
 /** An element of what `core.inspect('events', { subject })` answers, oldest first. */
 export interface InspectedEvent {
@@ -30,40 +35,30 @@ export interface InspectedEvent {
   readonly detail: Readonly<Record<string, string | number | boolean | null>>;
 }
 
+export interface TraceEvent extends Omit<InspectedEvent, 'atMs' | 'subject'> {
+  readonly at: string;
+  /** The current address of the account whose mailbox recorded it. */
+  readonly account?: string;
+  /** What happened and why, in words. */
+  readonly description?: string;
+  /** These two outlast the reduction of `detail` for a caller, and are removed before the answer. */
+  readonly mailboxId?: string;
+  readonly isByScript?: true;
+}
+
 export interface MessageTrace {
   readonly mailId: string;
   /** False: some shards did not answer, and what they know is missing. */
   readonly isWhole: boolean;
   /** The current relay host of each relay domain that the message was queued for. Absent if there is none. */
   readonly relayHosts?: Readonly<Record<string, string>>;
-  readonly events: readonly (Omit<InspectedEvent, 'atMs' | 'subject'> & { readonly at: string })[];
-}
-
-/** Descriptions of outbound events. */
-const outboundWords: Readonly<Record<string, (domain: string) => string>> = {
-  queued: (domain) => `queued for ${domain}`,
-  attempted: (domain) => `delivery attempt to ${domain} started`,
-  deferred: (domain) => `delivery to ${domain} deferred, will retry`,
-  delivered: (domain) => `accepted by ${domain}`,
-  failed: (domain) => `delivery to ${domain} failed permanently`,
-  expired: (domain) => `expired in the queue for ${domain}`,
-  inDoubt: (domain) => `unknown whether ${domain} accepted it`,
-  dropped: (domain) => `dropped from the queue for ${domain}`,
-  undropped: (domain) => `restored to the queue for ${domain}`,
-  held: (domain) => `held in the queue for ${domain}`,
-  released: (domain) => `released for delivery to ${domain}`,
-  retried: (domain) => `immediate retry to ${domain} requested`,
-  rerouted: (domain) => `route to ${domain} changed`,
-};
-
-function verdictWords({ verdict, enforced }: InspectedEvent['detail']): string {
-  return enforced === true || verdict === 'accept'
-    ? `verdict ${verdict}`
-    : `would ${verdict}, but inbound.enforce is false`;
+  /** Present for a post to a group. `events` then has those of one page of members. */
+  readonly members?: MemberPage;
+  readonly events: readonly TraceEvent[];
 }
 
 /** The descriptions include these details, so they are not printed again. */
-const detailsInWords: ReadonlySet<string> = new Set(['domain', 'verdict', 'enforced']);
+const detailsInWords: ReadonlySet<string> = new Set(['domain', 'verdict', 'enforced', 'isJunk', 'via', 'script']);
 
 const tracesAtOnceMax = 8;
 /** Mails that a Message-ID may name: a resend after a day, a mail to several spools. */
@@ -75,19 +70,42 @@ const trace = adminRow({
   name: 'trace',
   permission: 'trace.read',
   summary: 'Trace a message, or search mail by sender, recipient, time and outcome',
-  args: z.strictObject({ subject: z.string().min(1).max(1_000), limit: z.int().min(1).max(100) }),
-  async run(context, { subject, limit }): Promise<readonly MessageTrace[]> {
+  args: z.strictObject({
+    subject: z.string().min(1).max(1_000),
+    limit: z.int().min(1).max(100),
+    /** For a post to a group: a part of the address of the members to show, and the first of them. */
+    member: z.string().trim().min(1).max(320).nullable().default(null),
+    offset: z.int().min(0).default(0),
+  }),
+  async run(context, { subject, limit, member, offset }): Promise<readonly MessageTrace[]> {
     const view = await EventView.of(context);
-    const visible = (traces: readonly MessageTrace[]): readonly MessageTrace[] =>
-      traces.map((one) => view.trace(one)).filter(({ events }) => events.length > 0);
-    const stored = await storedTraces(context, subject, limit).then(visible, async (error: unknown) => {
-      const logged = isOutage(error) ? visible(await loggedTraces(context.core, subject, false)) : [];
-      if (logged.length === 0) throw error;
-      return logged;
-    });
-    const traces = stored.length > 0 ? stored : visible(await loggedTraces(context.core, subject, true));
-    if (traces.length === 0) throw noTrace(subject);
-    return traces;
+    const mailboxId = (await searchedAccount(context, member ?? ''))?.mailboxId ?? null;
+    const choice = { text: member?.toLowerCase() ?? null, mailboxId, offset };
+    // Each trace is reduced as soon as it is read, because that of a post can be large.
+    const reduce = (all: MessageTrace): MessageTrace => {
+      const events = all.events.filter(({ kind }) => kind !== 'truncated');
+      return pageOfMembers(view.trace({ ...all, events }), choice, events.length < all.events.length);
+    };
+    const hasEvents = ({ events }: MessageTrace): boolean => events.length > 0;
+    const logged = async (ids: readonly string[], isWhole: boolean): Promise<MessageTrace[]> =>
+      ids.length === 0 ? [] : (await loggedTraces(context.core, ids, isWhole)).map(reduce).filter(hasEvents);
+    const { mailIds, searched } = await searchFor(context, subject, limit);
+    const isFromLogs = searched !== null && mailIds.length > 0;
+    let traces: readonly MessageTrace[];
+    try {
+      const ids = mailIds.length > 0 ? mailIds : await idsNamedBy(context, subject);
+      const read = (id: string, isWhole: boolean) => traceOf(context, id, isWhole, choice).then(reduce);
+      const stored = (await storedTraces(ids, read)).filter(hasEvents);
+      // Most refusals are only in the logs.
+      const missing = ids.filter((id) => !stored.some(({ mailId }) => mailId === id));
+      if (!isFromLogs) traces = stored.length > 0 ? stored : await logged([subject], true);
+      else traces = [...stored, ...(await logged(missing, true))].sort((a, b) => (a.mailId < b.mailId ? 1 : -1));
+    } catch (error) {
+      traces = isOutage(error) ? await logged(isFromLogs ? mailIds : [subject], false) : [];
+      if (traces.length === 0) throw error;
+    }
+    if (traces.length === 0) throw noTrace(subject, searched);
+    return await mapBounded(traces, 1, (one) => explained(context, view, one));
   },
 });
 
@@ -95,23 +113,45 @@ export const traceAdmin = [trace];
 
 const isOutage = (error: unknown): boolean => error instanceof OperationError && error.code === 'listIncomplete';
 
-async function storedTraces(context: AdminContext, subject: string, limit: number): Promise<readonly MessageTrace[]> {
-  const mailIds = await mailIdsOf(context, subject, limit);
-  const read = (isWhole: boolean): Promise<readonly MessageTrace[]> =>
-    mapBounded(mailIds, tracesAtOnceMax, (mailId) => traceOf(context, mailId, isWhole));
-  const traces = await read(true).catch((error: unknown) => {
+async function storedTraces(
+  mailIds: readonly string[],
+  read: (mailId: string, isWhole: boolean) => Promise<MessageTrace>,
+): Promise<readonly MessageTrace[]> {
+  const readAll = (isWhole: boolean): Promise<readonly MessageTrace[]> =>
+    mapBounded(mailIds, tracesAtOnceMax, (mailId) => read(mailId, isWhole));
+  return await readAll(true).catch((error: unknown) => {
     // During an outage a partial trace is useful, as long as it is marked as partial.
-    if (isOutage(error)) return read(false);
+    if (isOutage(error)) return readAll(false);
     throw error;
   });
-  return traces.filter((one) => one.events.length > 0);
 }
 
-async function mailIdsOf(context: AdminContext, subject: string, limit: number): Promise<readonly string[]> {
-  const isBracketed = /^<.*>$/.test(subject);
-  if (!isBracketed && !subject.includes('@')) return [subject];
-  const recent = isBracketed ? null : await recentMail(context, subject, limit);
-  if (recent !== null) return recent;
+const isBracketed = (subject: string): boolean => /^<.*>$/.test(subject);
+
+/** Returns the newest messages of a mailbox, or else those that have the text in their sender or recipient. */
+async function searchFor(
+  context: AdminContext,
+  subject: string,
+  limit: number,
+): Promise<{ readonly mailIds: readonly string[]; readonly searched: string | null }> {
+  if (isBracketed(subject) || /^[0-9a-z]{26,}$/.test(subject)) return { mailIds: [], searched: null };
+  const recent = (await recentMail(context, subject, limit)) ?? [];
+  if (recent.length > 0) return { mailIds: recent, searched: null };
+  try {
+    const { hits, searched } = await findMail(context, { query: subject, limit });
+    return { mailIds: [...new Set(hits.map((hit) => hit['mailId'] as string))].reverse(), searched };
+  } catch (error) {
+    // An id or a Message-ID needs no log store.
+    if (error instanceof OperationError) return { mailIds: [], searched: null };
+    throw error;
+  }
+}
+
+/** @param subject a message id or a Message-ID */
+async function idsNamedBy(context: AdminContext, subject: string): Promise<readonly string[]> {
+  if (!isBracketed(subject) && !subject.includes('@')) return [subject];
+  // Reading all events takes long, and a hosted address is no Message-ID.
+  if (!isBracketed(subject) && (await recentMail(context, subject, 1)) !== null) return [];
   // `core.inspect('findEvents', …)` answers the subjects of the events whose detail names that Message-ID.
   const messageId = subject.replace(/^<|>$/g, '');
   const search = { messageId, limit: foundMax, withinMs: searchMsMax };
@@ -162,8 +202,18 @@ function addressOrNull(text: string): Address | null {
   }
 }
 
-async function traceOf(context: AdminContext, mailId: string, isWhole: boolean): Promise<MessageTrace> {
-  const events = (await context.core.inspect('events', { subject: mailId, isWhole })) as readonly InspectedEvent[];
+async function traceOf(
+  context: AdminContext,
+  mailId: string,
+  isWhole: boolean,
+  { text, mailboxId }: MemberChoice,
+): Promise<MessageTrace> {
+  const bulk = [memberFields, [text, mailboxId].filter((each) => each !== null)];
+  const events = (await context.core.inspect('events', {
+    subject: mailId,
+    isWhole,
+    bulk,
+  })) as readonly InspectedEvent[];
   const inOrder = [...events].sort((a, b) => a.atMs - b.atMs);
   // A partial trace must not fail because the shard of a domain is unavailable.
   const relayHosts = isWhole ? await relayHostsOf(context, events) : [];
@@ -172,9 +222,38 @@ async function traceOf(context: AdminContext, mailId: string, isWhole: boolean):
     isWhole,
     ...(relayHosts.length === 0 ? {} : { relayHosts: Object.fromEntries(relayHosts) }),
     events: inOrder.map(({ kind, atMs, shard, actor, key, detail }) => {
-      return { kind, at: formatTime(atMs), shard, actor, key, detail };
+      const ofMailbox = actor === mailboxes.kind && kind !== 'accepted' && kind !== 'checked' && { mailboxId: key };
+      const byScript = kind === 'delivered' && 'script' in detail && { isByScript: true as const };
+      return { kind, at: formatTime(atMs), shard, actor, key, detail, ...ofMailbox, ...byScript };
     }),
   };
+}
+
+/** Adds the accounts and the descriptions. They are derived when a trace is read, so a delivery does not pay for them. */
+async function explained(context: AdminContext, view: EventView, one: MessageTrace): Promise<MessageTrace> {
+  // A partial trace must not wait for the shard of an account.
+  const ids = one.isWhole ? [...new Set(one.events.flatMap(({ mailboxId }) => mailboxId ?? []))] : [];
+  const owners = new Map(
+    await mapBounded(ids, tracesAtOnceMax, async (id) => [id, await ownerOf(context, id)] as const),
+  );
+  const checks = one.events.find(({ kind }) => kind === 'checked')?.detail;
+  const events = one.events.map(({ mailboxId = '', isByScript, ...event }) => {
+    const account = owners.get(mailboxId);
+    const isSeen = account !== undefined && view.domains.ofMessage(one.mailId).ownsAddress(account);
+    const named = isSeen ? { ...event, account } : event;
+    const description = describe(
+      isByScript && (isSeen || !view.domains.isLimited) ? { ...named, isByScript } : named,
+      checks,
+    );
+    return description === undefined ? named : { ...named, description };
+  });
+  return { ...one, events };
+}
+
+async function ownerOf(context: AdminContext, mailboxId: string): Promise<string | undefined> {
+  const { accountId } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+  const facts = accountId === null ? null : await query(context, accounts.ref(accountId), { kind: 'facts' });
+  return facts?.exists ? facts.address : undefined;
 }
 
 async function relayHostsOf(context: AdminContext, events: readonly InspectedEvent[]): Promise<[string, string][]> {
@@ -188,12 +267,23 @@ async function relayHostsOf(context: AdminContext, events: readonly InspectedEve
 
 const inPart = '  This trace may be incomplete: some shards are unavailable. See "ringpost cluster status".';
 
-function formatTrace({ mailId, isWhole, events, relayHosts = {} }: MessageTrace): string {
+function formatMembers({ total, outcomes, offset, next, isTruncated }: MemberPage): string[] {
+  const counts = Object.entries(outcomes).map(([kind, count]) => `${count} ${kind}`);
+  const lines = [`  Members: ${total === 0 ? 'none found' : counts.join(', ')}.`];
+  if (isTruncated) lines.push('  The post has too many events, so these counts cover only some members.');
+  if (offset < total && (offset > 0 || next !== null)) {
+    const more = next === null ? '' : ` See more with --offset ${next}, or one with --member ADDRESS.`;
+    lines.push(`  Showing ${offset + 1} to ${next ?? total} of ${total}, those without a copy first.${more}`);
+  }
+  return lines;
+}
+
+function formatTrace({ mailId, isWhole, events, members, relayHosts = {} }: MessageTrace): string {
   const width = Math.max(...events.map(({ kind }) => kind.length));
-  const lines = events.map(({ at, kind, actor, key, detail }) => {
-    const outbound = actor === deliveryDomains.kind ? outboundWords[kind]?.(key) : undefined;
-    const words = kind === 'checked' ? verdictWords(detail) : outbound;
-    const facts = Object.entries(detail).filter(([name, value]) => {
+  const lines = events.map(({ at, kind, detail, account, description: words }) => {
+    const shown = postEventKinds.has(kind) && words !== undefined ? {} : detail;
+    const owner = words === undefined && account !== undefined && { account };
+    const facts = Object.entries({ ...shown, ...owner }).filter(([name, value]) => {
       return name !== 'traceId' && value !== null && value !== '' && !(words !== undefined && detailsInWords.has(name));
     });
     const named = facts.map(([name, value]) => `${name} ${safeText(String(value))}`);
@@ -205,7 +295,9 @@ function formatTrace({ mailId, isWhole, events, relayHosts = {} }: MessageTrace)
   );
   const traceId = events.find(({ detail }) => 'traceId' in detail)?.detail['traceId'];
   const title = traceId === undefined ? mailId : `${mailId}  traceId ${safeText(String(traceId))}`;
-  return [title, ...lines, ...relays, ...(isWhole ? [] : [inPart])].join('\n');
+  return [title, ...lines, ...relays, ...(members ? formatMembers(members) : []), ...(isWhole ? [] : [inPart])].join(
+    '\n',
+  );
 }
 
 export const traceCli: readonly CliRow[] = [
@@ -214,26 +306,38 @@ export const traceCli: readonly CliRow[] = [
     permission: trace.permission,
     summary: trace.summary,
     details:
-      'Identify a message by the id in the SMTP reply ("250 … id=…") or by its Message-ID in angle brackets. A message that the ' +
-      'inbound checks refused or deferred also has an id in its reply. An address shows the latest messages in its mailbox; ' +
-      'use --to for mail that was discarded or sent on. Without an argument, the options search the log stores ' +
+      'Identify a message by the id in the SMTP reply ("250 … id=…") or by its Message-ID. A message that the ' +
+      'inbound checks refused or deferred also has an id in its reply. A local address shows the latest messages in its mailbox; ' +
+      'use --to for mail that was refused, held, discarded or sent on. Any other address, domain or name shows the latest ' +
+      'messages from or to it. Without an argument, the options search the log stores ' +
       'of all nodes, refused mail included, and list the id and the latest matching event for each recipient.',
-    args: [{ name: '[id-or-address]', summary: 'message id, "<Message-ID>", or a local address' }],
+    args: [{ name: '[id-or-address]', summary: 'message id, Message-ID, address, domain, or name of the sender' }],
     options: [
       { flags: '--last <count>', summary: 'number of recent messages (default: 10 for an address, 50 for a search)' },
+      { flags: '--member <address>', summary: 'for a post to a group, show only the members that match this text' },
+      { flags: '--offset <count>', summary: 'for a post to a group, skip this many members (a page has 50)' },
       ...mailSearchOptions,
     ],
     examples: [
       'ringpost trace 01k9zq2v7h3m5n8p4r6s1t0w2x',
       "ringpost trace '<a1b2@example.net>'",
       'ringpost trace ann@example.org --last 3',
+      'ringpost trace billing@example.net',
+      'ringpost trace 01k9zq2v7h3m5n8p4r6s1t0w2x --member ann@example.org',
       'ringpost trace --from example.net --to ann@example.org --since 2h',
       'ringpost trace --outcome refused --since 1d',
     ],
     needs: 'node',
     async run(cli, input) {
       const subject = input.argumentOr('id-or-address', null);
+      const [member, offset] = [input.option('member'), input.wholeNumber('offset', 0)];
       if (subject === null) {
+        if (member !== null || offset !== null) {
+          throw wrongUsage({
+            problem: '--member and --offset apply to the trace of one message.',
+            fix: 'give its id, or search for the mail of a member with --to.',
+          });
+        }
         if (isMailSearch(input)) return await searchMail(cli, input);
         throw wrongUsage({
           problem: 'There is nothing to trace.',
@@ -247,7 +351,12 @@ export const traceCli: readonly CliRow[] = [
         });
       }
       const limit = Math.min(100, input.wholeNumber('last', 1) ?? 10);
-      const traces = await cli.node.call(trace, { subject, limit });
+      const traces = await cli.node.call(trace, {
+        subject,
+        limit,
+        ...(member && { member }),
+        ...(offset && { offset }),
+      });
       await cli.print(traces, (all) => all.map(formatTrace).join('\n\n'));
     },
   },

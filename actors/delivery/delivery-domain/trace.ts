@@ -28,7 +28,7 @@ export function recordRecipients({ turn, domain }: Queue, event: QueueEvent): vo
   const {
     kind,
     itemId,
-    message: { mailId, envelope },
+    message: { mailId, envelope, header },
     recipients,
     results,
   } = event;
@@ -56,6 +56,7 @@ export function recordRecipients({ turn, domain }: Queue, event: QueueEvent): vo
     };
     const logLines = group.map((each) => ({
       from: envelope.reversePath,
+      author: header.from,
       to: each.to,
       ...(each.via !== undefined && { via: each.via }),
       ...reply,

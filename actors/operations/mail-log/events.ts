@@ -9,6 +9,7 @@ import { formatTime } from '../../../runtime/cli/units.ts';
 import { entryOf } from '../../../runtime/observe/logs/entries.ts';
 import type { LogEntry, LogRecord } from '../../../runtime/observe/logs/record.ts';
 import { refusalLogs } from '../../inbound/refusal-log/protocol.ts';
+import { authorFields } from '../../mail/sender-line.ts';
 import {
   type EdgeMailEvent,
   type MailEventFields,
@@ -39,6 +40,7 @@ const filtered = (action: string): Translation => ({
   fields: ({ address, to }) => ({ action, to: address, target: to, reason: null }),
 });
 const managed = (action: string): Translation => ({ event: 'managed', fields: () => ({ action }) });
+const reviewed = (action: string): Translation => ({ event: 'reviewed', fields: () => ({ action }) });
 
 /** By recorded kind. Other kinds have no line. */
 const translations: ReadonlyMap<string, Translation> = new Map<string, Translation>([
@@ -56,6 +58,13 @@ const translations: ReadonlyMap<string, Translation> = new Map<string, Translati
     (kind) => [kind, filtered(kind)] as const,
   ),
   ...['held', 'released', 'retried', 'rerouted', 'undropped'].map((kind) => [kind, managed(kind)] as const),
+  ['posted', { event: 'posted' }],
+  ['skipped', { event: 'skipped' }],
+  ['stopped', { event: 'skipped' }],
+  ['reviewHeld', { event: 'held' }],
+  ['reviewReleased', reviewed('released')],
+  ['reviewRejected', reviewed('rejected')],
+  ['reviewExpired', reviewed('expired')],
 ]);
 
 /** The edge has logged these refusals already. */
@@ -93,6 +102,7 @@ export class MailEventLines {
         record['mailId'] = subject;
         copyFields(record, detail);
         copyFields(record, line);
+        if (typeof line['author'] === 'string') copyFields(record, authorFields(line['author'], line['from']));
         if (translation.fields !== undefined) copyFields(record, translation.fields(detail));
         if (inspection !== undefined) copyFields(record, inspection.detail);
         entries.push(entryOf(atMs, record as LogRecord));

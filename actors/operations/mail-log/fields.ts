@@ -12,6 +12,10 @@ export const mailEventTexts = {
   filtered: 'a filter acted on a message',
   dropped: 'dropped a message',
   managed: 'an operator changed a queued message',
+  posted: 'passed a message to the members of a group',
+  skipped: 'did not pass a post on',
+  held: 'held a message for review',
+  reviewed: 'the review of a held message ended',
 } as const;
 
 export type MailEventName = keyof typeof mailEventTexts;
@@ -24,7 +28,7 @@ export const mailEventFields = [
   ...['protocol', 'phase', 'client', 'helo', 'account', 'trace', 'traceId', 'isTemporary', 'status'],
   ...['verdict', 'enforced', 'score', 'reasons', 'by', 'action', 'reason', 'script', 'target'],
   ...['mailboxId', 'folder', 'uid', 'domain', 'attempt', 'mx', 'ip', 'source', 'tls', 'tookMs'],
-  ...['code', 'enhanced', 'reply'],
+  ...['code', 'enhanced', 'reply', 'headerFrom', 'fromName', 'given'],
 ] as const;
 
 export type MailEventField = (typeof mailEventFields)[number];

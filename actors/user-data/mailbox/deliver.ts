@@ -28,7 +28,7 @@ import {
   type Uid,
   defaultFolders,
 } from './protocol.ts';
-import { checkRoom, hasRoom } from './quota.ts';
+import { announceIfNearlyFull, checkRoom, hasRoom } from './quota.ts';
 import { noSuchFolder } from './refusals.ts';
 import { inboxId, messageKey, type MessageRow, type FingerprintRow, type Place } from './rows.ts';
 import { isOwnCopy, tellSender } from './tell-sender.ts';
@@ -119,6 +119,7 @@ export function receive(
   const unfiltered = fresh.find((recipient) => recipient.filter === undefined && !isOwnCopy(recipient));
   if (unfiltered !== undefined) noteIfUnfiltered(turn, message, unfiltered);
   box.save();
+  announceIfNearlyFull(turn, box.head);
   const [folderId, uid] = place ?? notStored;
   return { folderId, uid, mailId: message.mailId, resend: false };
 }
@@ -156,6 +157,7 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
   const { prefix, address } = recipient;
   // RFC 8474 §5.1: the copies that a script files have one email id.
   let content: MessageRow | undefined;
+  let defaultId: FolderId | undefined;
   const places: Place[] = [];
   const store = (folder: OpenFolder, flags: readonly string[], edited: Edited = {}): void => {
     let copy = copies.get(folder.id);
@@ -174,10 +176,21 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
     const { uid } = copy;
     places.push([folder.id, uid]);
     if (isCanaryMailbox(turn.key)) return;
-    const detail = { address, mailboxId: turn.key, folder: pathOf(box, folder), uid };
-    record(turn, message, 'delivered', recipient.isRedirected ? { ...addressDetail(recipient), ...detail } : detail);
+    record(turn, message, 'delivered', {
+      ...addressDetail(recipient),
+      mailboxId: turn.key,
+      folder: pathOf(box, folder),
+      uid,
+      // Only unusual deliveries store a reason. The name of the folder does not show its use.
+      ...(folder.row.specialUse === '\\Junk' && { isJunk: true }),
+      ...(plan?.script != null && folder.id !== defaultId && { script: plan.script }),
+    });
   };
-  const defaultFolder = (): OpenFolder => targetFolder(box, recipient);
+  const defaultFolder = (): OpenFolder => {
+    const folder = targetFolder(box, recipient);
+    defaultId = folder.id;
+    return folder;
+  };
   let isRejected = false;
   let redirects: readonly string[] = [];
   if (plan === undefined) store(defaultFolder(), normaliseFlags(recipient.flags ?? []));

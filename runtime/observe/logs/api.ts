@@ -18,6 +18,8 @@ export interface FieldCondition {
   readonly names: readonly string[];
   readonly values: readonly string[];
   readonly isSuffix?: boolean;
+  /** A field only has to contain a value. Older nodes ignore this. */
+  readonly isPart?: boolean;
 }
 
 /** The start of a line in a node's store. */
@@ -31,6 +33,8 @@ export interface LogSearch {
   readonly limit: number;
   /** Returns only the newest line for each combination of these fields. Not used with `after`. */
   readonly distinctBy?: readonly string[];
+  /** Of the lines that have all these fields and agree in them, returns only the newest. Older nodes ignore this. */
+  readonly sample?: { readonly names: readonly string[]; readonly linesMax: number };
   /** Returns the first matching lines from here on, instead of the newest. */
   readonly after?: LogPosition;
   readonly withinMs: number;
@@ -45,6 +49,8 @@ export interface LogPage {
   readonly stoppedBy: 'limit' | 'size' | 'time' | null;
   /** The time of the last line that was read, if the search ended early. */
   readonly stoppedAtMs: number | null;
+  /** The time of the first line of the store. Absent if it is empty, and from older nodes. */
+  readonly oldestAtMs?: number;
 }
 
 export interface ClusterLogSearch extends Omit<LogSearch, 'after'> {

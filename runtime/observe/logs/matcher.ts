@@ -26,7 +26,7 @@ export class LineMatcher {
     this.#filter = filter;
     this.#levels = recordLevels.slice(recordLevels.indexOf(level));
     this.#fields = fields.map((field) => ({ ...field, values: field.values.map((value) => value.toLowerCase()) }));
-    this.#needles = fields.map(({ values }) => values.map((value) => `${asStored(value)}"`));
+    this.#needles = fields.map(({ values, isPart }) => values.map((value) => asStored(value) + (isPart ? '' : '"')));
     // The second form lets a user search for JSON, such as "code":550.
     if (text !== undefined) this.#needles.push([...new Set([asStored(text), text.toLowerCase()])]);
     if (!this.#levels.includes('info')) this.#needles.push(this.#levels.map((each) => `"level":"${each}"`));
@@ -51,11 +51,12 @@ export class LineMatcher {
   }
 }
 
-function satisfies(record: LogRecord, { names, values, isSuffix = false }: FieldCondition): boolean {
+function satisfies(record: LogRecord, { names, values, isSuffix = false, isPart }: FieldCondition): boolean {
   return names.some((name) => {
     const value = record[name];
     if (typeof value !== 'string') return false;
     const lower = value.toLowerCase();
+    if (isPart) return values.some((wanted) => lower.includes(wanted));
     return values.some((wanted) => (isSuffix ? lower.endsWith(wanted) : lower === wanted));
   });
 }

@@ -26,7 +26,7 @@ interface Chunk {
 }
 
 export async function searchLogs(segments: Segments, clock: Clock, search: LogSearch): Promise<LogPage> {
-  const { filter, after, distinctBy } = search;
+  const { filter, after, distinctBy, sample } = search;
   const limit = Math.min(search.limit, logLinesMax);
   const deadlineMs = clock.monotonicMs() + Math.min(search.withinMs, searchMsMax);
   const all = segments.list();
@@ -36,6 +36,8 @@ export async function searchLogs(segments: Segments, clock: Clock, search: LogSe
   const from = after !== undefined && after.segment > end.segment ? { segment: 0, offset: 0 } : after;
   const matcher = new LineMatcher(filter);
   const seen = new Set<string>();
+  const sampled = new Map<string, number>();
+  const oldestAtMs = all[0] === undefined ? 0 : timeOfLine(segments.read(all[0].number, 0, 64).toString());
   const lines: string[] = [];
   let pageBytes = 0;
   const page = (stoppedBy: LogPage['stoppedBy'], lastLine: string, next: LogPosition): LogPage => ({
@@ -43,6 +45,7 @@ export async function searchLogs(segments: Segments, clock: Clock, search: LogSe
     next: from === undefined ? end : next,
     stoppedBy,
     stoppedAtMs: timeOfLine(lastLine.trimStart()) || null,
+    ...(oldestAtMs > 0 && { oldestAtMs }),
   });
   for (const chunk of from === undefined ? backwards(segments, inRange) : forwards(segments, inRange, from)) {
     const text = chunk.bytes.toString();
@@ -53,6 +56,12 @@ export async function searchLogs(segments: Segments, clock: Clock, search: LogSe
       if (record === null) continue;
       const key = distinctBy === undefined ? null : JSON.stringify(distinctBy.map((name) => record[name]));
       if (key !== null && seen.has(key)) continue;
+      if (sample?.names.every((name) => name in record)) {
+        const group = JSON.stringify(sample.names.map((name) => record[name]));
+        const count = sampled.get(group) ?? 0;
+        if (count >= sample.linesMax) continue;
+        sampled.set(group, count + 1);
+      }
       const bytes = Buffer.from(line);
       if (lines.length >= limit || pageBytes + bytes.length > pageBytesMax) {
         return page(lines.length >= limit ? 'limit' : 'size', line, positionOfLine(chunk, index));

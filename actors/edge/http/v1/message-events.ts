@@ -1,13 +1,14 @@
 /**
  * GET /v1/messages/{id}: the history of a message, as in `ringpost trace` but filtered for the caller.
  *
- * The sender sees each outcome, but not the folders, filters or forwarding targets of other users. A recipient sees only their
+ * The sender sees each outcome, but not the folders, filters or forwarding targets of other users, nor the members of a group. A recipient sees only their
  * own copy, so Bcc recipients stay hidden. Other accounts get 404.
  */
 import { z } from '@hono/zod-openapi';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import type { InspectedEvent } from '../../../admin/status/trace.ts';
 import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
+import { postEventKinds } from '../../../mail/post-events.ts';
 import type { ApiContext, Caller } from './api-context.ts';
 import { noSuchMessage } from './codes.ts';
 import { hasScope } from './guard.ts';
@@ -75,10 +76,20 @@ function linesForSender(events: readonly InspectedEvent[], ownMailboxId: string 
   // Earlier releases do not mark the events of a redirect's target, so there the address decides.
   const isOfTarget = (event: InspectedEvent): boolean =>
     marked.has(copyOf(event)) ? 'isRedirected' in event.detail : targets.has(event.detail['address']);
+  const hasPost = events.some(({ kind }) => kind === 'posted');
   const shown = new Set<string>();
   return events.flatMap((event) => {
     const allBut = (names: ReadonlySet<string>): string[] =>
       Object.keys(event.detail).filter((name) => !names.has(name));
+    const { via, given } = event.detail;
+    if (postEventKinds.has(event.kind)) {
+      // A group counts as one recipient, under the address that the sender gave.
+      if (event.kind !== 'posted' || via !== undefined || given === undefined || targets.has(given)) return [];
+      return lineOf({ ...event, kind: 'delivered', detail: { address: given } }, []);
+    }
+    if (via !== undefined && event.key !== ownMailboxId) return [];
+    // Even without addresses, the events of the queues would show the number of members.
+    if (hasPost && ('viaDomains' in event.detail || event.kind === 'reportDropped')) return [];
     if (event.actor === deliveryDomains.kind) return lineOf(event, allBut(ofQueue));
     if (event.actor !== mailboxes.kind && event.kind === 'discarded')
       return lineOf({ ...event, kind: 'delivered' }, ['reason']);

@@ -2,7 +2,7 @@
  * `Delivery/get`: the state of each recipient of a message that the account has sent.
  *
  * A JMAP submission has a record. Other mail is looked up in the trace, which counts only if it names the caller as the submitter,
- * because anyone can copy a Message-ID. Neither source yields the members of an alias or the target of a forward.
+ * because anyone can copy a Message-ID. Neither source yields the members of an alias or a group, or the target of a forward.
  */
 import { domainToASCII } from 'node:url';
 import { errorData } from '../../../../runtime/base/errors.ts';
@@ -185,7 +185,11 @@ async function fromTrace(call: Call, account: Account, message: Message): Promis
       const state = detail['viaDomains'] === undefined ? queuedState(event) : null;
       const addresses = String(detail['to'] ?? detail['addresses'] ?? '').split(', ');
       if (state !== null) for (const address of addresses) remote.set(keyOf(address), state);
-    } else if (localStates.has(kind) && detail['isRedirected'] !== true) {
+    } else if (kind === 'posted' && !('via' in detail)) {
+      const given = String(detail['given'] ?? '');
+      const isRedirected = events.some((each) => each.kind === 'redirected' && each.detail['to'] === given);
+      if (!isRedirected) local.set(keyOf(given), { state: 'delivered' });
+    } else if (localStates.has(kind) && detail['isRedirected'] !== true && !('via' in detail)) {
       const key = keyOf(String(detail['address'] ?? ''));
       // One member that has the message is enough for an alias.
       if (local.get(key)?.state !== 'delivered') local.set(key, localStates.get(kind)!);

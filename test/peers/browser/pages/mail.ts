@@ -108,7 +108,7 @@ export async function useTrace({ page, tab }: World): Promise<void> {
   await counts(rowsOf(page, 'Queued messages'), 2);
 
   await open(page, 'Where is my mail?');
-  await page.getByLabel('Or an id').fill('unknown');
+  await page.getByLabel('Search for').fill('0'.repeat(26));
   await button(page, 'Search').click();
   await shows(page, 'No message has this id');
   // Chromium logs the status of the refusal, and the page would repeat the request.

@@ -42,6 +42,13 @@ const wordings: Readonly<Record<string, Wording>> = {
   notifySkipped: { tone: 'neutral', outcome: 'Notification not sent' },
   filterFailed: { tone: 'warning', outcome: 'Filter failed' },
   filterSkipped: { tone: 'warning', outcome: 'Filter skipped' },
+  posted: { tone: 'good', outcome: 'Posted to the group' },
+  skipped: { tone: 'warning', outcome: 'Skipped' },
+  stopped: { tone: 'bad', outcome: 'Not posted' },
+  reviewHeld: { tone: 'warning', outcome: 'Held for review' },
+  reviewReleased: { tone: 'info', outcome: 'Released' },
+  reviewRejected: { tone: 'bad', outcome: 'Rejected in review' },
+  reviewExpired: { tone: 'bad', outcome: 'Expired without review' },
 };
 
 export function textOf(detail: Detail, ...names: readonly string[]): string {
@@ -54,7 +61,9 @@ export function describeEvent(
   detail: Detail,
 ): { readonly tone: Tone; readonly outcome: string; readonly title: string } {
   // The logs group these events, and name the exact one in `action`.
-  const exact = kind === 'managed' || kind === 'filtered' ? textOf(detail, 'action') : kind;
+  const action = textOf(detail, 'action');
+  const exact =
+    kind === 'managed' || kind === 'filtered' ? action : kind === 'reviewed' ? `review${capitalized(action)}` : kind;
   const { tone, outcome, remote } = wordings[exact] ?? { tone: 'neutral', outcome: capitalized(exact || kind) };
   const domain = textOf(detail, 'domain');
   return { tone, outcome, title: remote === undefined || domain === '' ? outcome : remote.replace('{}', () => domain) };
@@ -76,6 +85,8 @@ const labels: Readonly<Record<string, string>> = {
   tls: 'TLS',
   tlsRequest: 'TLS',
   helo: 'HELO',
+  headerFrom: 'From field',
+  fromName: 'name',
   sizeBytes: 'size',
   tookMs: 'took',
 };
@@ -88,6 +99,8 @@ const hidden = new Set([
   'enhanced',
   'item',
   'isRedirected',
+  'isJunk',
+  'viaDomains',
   'mailboxId',
   'uid',
   'submitter',

@@ -1,36 +1,77 @@
 /** The events of the messages that an id or a Message-ID names, in order of time. */
-import { h, type VNode } from 'preact';
+import { Fragment, h, type VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
 import { ApiError } from '../../../common/api.ts';
-import { formatCount, formatTime } from '../../../common/format.ts';
+import { Button } from '../../../common/button.ts';
+import { TextField } from '../../../common/form.ts';
+import { capitalized, formatCount, formatTime } from '../../../common/format.ts';
 import { Badge, Card, Facts } from '../../../common/layout.ts';
 import { Link } from '../../../common/router.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
-import { pathOf } from '../parts.ts';
+import { orNull, pathOf } from '../parts.ts';
 import { describeEvent, factsOf, replyOf, textOf, type Detail } from './event-words.ts';
 
 type Trace = Answer<'trace'>[number];
 
 const refreshMs = 5_000;
+const polledMembersMax = 500;
 
-async function tracesOf(subject: string): Promise<readonly Trace[]> {
-  try {
-    return await call('trace', { subject, limit: 10 });
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 'noTrace') return [];
-    throw error;
-  }
+interface Choice {
+  readonly member: string;
+  readonly offset: number;
 }
 
-export function Timelines({ subject }: { readonly subject: string }): VNode<any> {
+/** Returns a loader. It does not repeat the request for a large post, whose events are costly to read. */
+function loaderOf(subject: string, { member, offset }: Choice): () => Promise<readonly Trace[]> {
+  let last: readonly Trace[] = [];
+  return async () => {
+    if (last.some(({ members }) => (members?.total ?? 0) > polledMembersMax)) return last;
+    try {
+      return (last = await call('trace', { subject, limit: 10, member: orNull(member), offset }));
+    } catch (error) {
+      if (error instanceof ApiError && error.code === 'noTrace') return [];
+      throw error;
+    }
+  };
+}
+
+/** @param empty replaces the notice that nothing was found */
+export function Timelines({ subject, empty }: { readonly subject: string; readonly empty?: VNode<any> }): VNode<any> {
+  const [choice, setChoice] = useState<Choice>({ member: '', offset: 0 });
+  const loader = useMemo(() => loaderOf(subject, choice), [subject, choice]);
   // The search for a Message-ID reads all events, so only an id is polled.
-  const load = useLoad(() => tracesOf(subject), [subject], { everyMs: /[@<]/.test(subject) ? undefined : refreshMs });
-  const hint = 'Traces are kept for 30 days. Check the id, or search by sender or recipient.';
-  return loaded(load, (traces) =>
-    traces.length === 0
-      ? h(Card, null, h(Empty, { title: 'No message has this id', icon: 'search' }, hint))
-      : traces.map((trace) => h(Timeline, { key: trace.mailId, trace })),
+  const isPolled = !/[@<]/.test(subject) && choice.member === '';
+  const load = useLoad(loader, [loader], { everyMs: isPolled ? refreshMs : undefined });
+  const hint = `Searched the traces of the last 30 days for "${subject}". Check the id, or search by sender or recipient.`;
+  const title = choice.member === '' ? 'No message has this id' : 'No member matches';
+  const onOffset = (offset: number): void => setChoice({ ...choice, offset });
+  const hasMembers = choice.member !== '' || load.value?.some(({ members }) => members !== undefined) === true;
+  return h(
+    Fragment,
+    null,
+    hasMembers && h(Card, null, h(MemberFilter, { onFilter: (member) => setChoice({ member, offset: 0 }) })),
+    loaded(load, (traces) =>
+      traces.length === 0
+        ? (empty ?? h(Card, null, h(Empty, { title, icon: 'search' }, hint)))
+        : traces.map((trace) => h(Timeline, { key: trace.mailId, trace, onOffset })),
+    ),
+  );
+}
+
+function MemberFilter({ onFilter }: { readonly onFilter: (member: string) => void }): VNode<any> {
+  const [value, onChange] = useState('');
+  const onSubmit = (event: Event): void => {
+    event.preventDefault();
+    onFilter(value.trim());
+  };
+  const input = { placeholder: 'Address, or a part of it', autocapitalize: 'off' };
+  return h(
+    'form',
+    { class: 'filters', onSubmit },
+    h(TextField, { label: 'Member', value, onChange, input }),
+    h('button', { type: 'submit', class: 'button' }, 'Filter'),
   );
 }
 
@@ -48,7 +89,9 @@ const asides = new Set([
 
 /** Returns the latest state of each recipient, or of a queue entry if one of its events names no recipients. */
 function latestOutcomes(events: Trace['events']) {
-  const placed = events.filter(({ kind }) => !asides.has(kind));
+  const placed = events.filter(
+    ({ kind, detail }) => !asides.has(kind) && !(kind === 'skipped' && detail['reason'] === 'duplicate'),
+  );
   const unnamed = new Set(
     placed.filter(({ detail }) => namesOf(detail).length === 0).map(({ detail }) => textOf(detail, 'item')),
   );
@@ -83,7 +126,36 @@ function namesOf(detail: Detail): string[] {
   return one === '' ? (textOf(detail, 'addresses').match(/(?:"(?:\\.|[^"\\])*"|[^", ])+/g) ?? []) : [one];
 }
 
-function Timeline({ trace: { mailId, isWhole, events, relayHosts = {} } }: { readonly trace: Trace }): VNode<any> {
+interface TimelineProps {
+  readonly trace: Trace;
+  readonly onOffset: (offset: number) => void;
+}
+
+function Members({ trace: { members }, onOffset }: TimelineProps): VNode<any> | null {
+  if (members === undefined) return null;
+  const { total, outcomes, offset, next, isTruncated } = members;
+  const counts = Object.entries(outcomes).map(([kind, count]) => {
+    const { tone, outcome } = describeEvent(kind, {});
+    return h(Badge, { tone }, `${outcome}: ${count.toLocaleString()}`);
+  });
+  return h(
+    'div',
+    { class: 'stack' },
+    h('div', { class: 'row' }, formatCount(total, 'member'), counts),
+    isTruncated && h(Notice, { tone: 'warning' }, 'The counts cover only some members. The filter finds each of them.'),
+    (offset > 0 || next !== null) &&
+      h(
+        'div',
+        { class: 'row' },
+        h('span', { class: 'muted' }, `Showing ${offset + 1} to ${next ?? total}, those without a copy first.`),
+        offset > 0 && h(Button, { isSmall: true, onClick: () => onOffset(0) }, 'First members'),
+        next !== null && h(Button, { isSmall: true, onClick: () => onOffset(next) }, 'Next members'),
+      ),
+  );
+}
+
+function Timeline({ trace, onOffset }: TimelineProps): VNode<any> {
+  const { mailId, isWhole, events, relayHosts = {} } = trace;
   const first = (name: string): string | null =>
     events.map(({ detail }) => textOf(detail, name)).find((text) => text !== '') ?? null;
   const queueLink = h(
@@ -102,7 +174,8 @@ function Timeline({ trace: { mailId, isWhole, events, relayHosts = {} } }: { rea
     !isWhole && h(Notice, { tone: 'warning' }, 'Some shards did not answer, so events may be missing.'),
     h(Facts, {
       facts: [
-        ['From', first('from')],
+        ['Envelope sender', first('from')],
+        ['Members', trace.members && h(Members, { trace, onOffset })],
         ['To', outcomes.length === 0 ? null : outcomes],
         ['Message-ID', first('messageId')],
         ['Relay host', relays.join(', ') || null],
@@ -112,9 +185,19 @@ function Timeline({ trace: { mailId, isWhole, events, relayHosts = {} } }: { rea
   );
 }
 
-function eventView({ kind, at, detail }: Trace['events'][number]): VNode<any> {
+/** The server's description of these events has all their facts. */
+const described = /^(?:posted|skipped|stopped|review)/;
+
+function eventView({ kind, at, detail, account, description }: Trace['events'][number]): VNode<any> {
   const { tone, title } = describeEvent(kind, detail);
-  const reply = replyOf(detail);
+  const isLocal = kind === 'delivered' && !('domain' in detail);
+  const words = isLocal || described.test(kind) ? description : undefined;
+  const reply = words === undefined ? replyOf(detail) : '';
+  const given = detail[isLocal ? 'address' : 'given'];
+  const isOther = given !== (isLocal ? account : detail['address']);
+  const facts = factsOf(
+    words === undefined ? { ...detail, account: detail['account'] ?? account } : { address: isOther ? given : null },
+  );
   return h(
     'li',
     { class: tone },
@@ -124,7 +207,8 @@ function eventView({ kind, at, detail }: Trace['events'][number]): VNode<any> {
       h('strong', null, title),
       h('time', { class: 'muted', dateTime: at }, formatTime(at)),
     ),
-    h('small', { class: 'muted' }, factsOf(detail).join(' · ')),
+    words !== undefined && h('div', { class: 'wraps' }, `${capitalized(words)}.`),
+    h('small', { class: 'muted' }, facts.join(' · ')),
     reply !== '' && h('pre', null, reply),
   );
 }

@@ -1,4 +1,4 @@
-/** "Where is my mail?": finds a message by its id, sender or recipient, and shows its timeline. */
+/** "Where is my mail?": finds a message by an address, a name, a domain or an id, and shows its timeline. */
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { SelectField, TextField } from '../../../common/form.ts';
@@ -10,38 +10,45 @@ import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call } from '../endpoints.ts';
-import { itemLink, muted, orNull, pathOf, periods, sinceMsOf } from '../parts.ts';
+import { itemLink, muted, orNull, pathOf, periods, sinceMsOf, twoLines } from '../parts.ts';
 import { describeEvent, replyOf, textOf } from './event-words.ts';
 import { Timelines } from './timeline.ts';
 
 type Hit = Answer<'trace-search'>['hits'][number];
 
 interface Search {
-  readonly id: string;
+  /** Anything that a person knows of a message. */
+  readonly q: string;
   readonly from: string;
   readonly to: string;
   readonly hours: string;
 }
 
 const hitsMax = 100;
+/** The id of a message, or a Message-ID in brackets. */
+const idForm = /^(?:[0-9a-z]{26}|<.+>)$/;
 
 export function TracePage({ rest: [id = ''] }: PageProps): VNode<any> {
   const { href, searchParams } = useLocation();
-  const [from = '', to = '', hours = ''] = ['from', 'to', 'hours'].map((name) => searchParams.get(name) ?? '');
-  const search = { id, from, to, hours };
+  const [q = '', from = '', to = '', hours = ''] = ['q', 'from', 'to', 'hours'].map(
+    (name) => searchParams.get(name) ?? '',
+  );
+  const search = { q: id || q, from, to, hours };
   // Submitting the same search again must load it again.
   const [submits, setSubmits] = useState(0);
   const key = `${submits} ${href}`;
-  const onSearch = ({ id: typedId, ...filters }: Search): void => {
-    const query = new URLSearchParams(Object.entries(filters).filter(([, value]) => value !== ''));
-    navigate(typedId.trim() === '' ? `${pathOf('trace')}?${query.toString()}` : pathOf('trace', typedId.trim()));
+  const onSearch = (values: Search): void => {
+    const filters = Object.entries(values).map(([name, value]: [string, string]) => [name, value.trim()]);
+    const query = new URLSearchParams(filters.filter(([, value]) => value !== ''));
+    const typed = values.q.trim();
+    navigate(idForm.test(typed) ? pathOf('trace', typed) : `${pathOf('trace')}?${query.toString()}`);
     setSubmits(submits + 1);
   };
   return h(
     Page,
     {
       title: 'Where is my mail?',
-      description: 'Find a message by its id, sender or recipient, and see what happened to it.',
+      description: 'Find a message by what you know of it, and see what happened to it.',
     },
     h(Card, null, h(SearchForm, { search, onSearch })),
     id === '' ? h(Results, { key, search }) : h(Timelines, { key, subject: id }),
@@ -59,26 +66,39 @@ function SearchForm({
   const [draft, setDraft] = useState({ shown, values: search });
   const values = draft.shown === shown ? draft.values : search;
   // An id and the other fields exclude each other.
-  const field = (name: keyof Search, label: string) => ({
+  const kept = idForm.test(values.q) ? { ...values, q: '' } : values;
+  const field = (name: keyof Search, label: string, placeholder = '') => ({
     label,
     value: values[name],
-    onChange: (value: string) =>
-      setDraft({ shown, values: { ...values, id: '', ...(name === 'id' && { from: '', to: '' }), [name]: value } }),
+    onChange: (value: string) => setDraft({ shown, values: { ...kept, [name]: value } }),
+    ...(placeholder !== '' && { input: { placeholder, autocapitalize: 'off' } }),
   });
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     onSearch(values);
   };
-  const input = { placeholder: 'Address or domain', autocapitalize: 'off' };
   return h(
     'form',
-    { class: 'filters', role: 'search', onSubmit },
-    h(TextField, { ...field('from', 'Sender'), input }),
-    h(TextField, { ...field('to', 'Recipient'), input }),
-    h(SelectField, { ...field('hours', 'Period'), options: periods }),
-    h(TextField, { ...field('id', 'Or an id'), input: { ...input, placeholder: 'Id or <Message-ID>' } }),
-    h('button', { type: 'submit', class: 'button primary' }, 'Search'),
+    { class: 'stack', role: 'search', onSubmit },
+    h(TextField, field('q', 'Search for', 'Address, name, domain, Message-ID or id')),
+    h(
+      'div',
+      { class: 'filters' },
+      h(TextField, field('from', 'Sender', 'Optional')),
+      h(TextField, field('to', 'Recipient', 'Optional')),
+      h(SelectField, { ...field('hours', 'Period'), options: periods }),
+      h('button', { type: 'submit', class: 'button primary' }, 'Search'),
+    ),
   );
+}
+
+function fromCell(hit: Hit): VNode<any> | string {
+  const [address, name] = [textOf(hit, 'headerFrom', 'from'), textOf(hit, 'fromName')];
+  if (address === '') return muted(hit['from'] === '' ? 'No sender' : '–');
+  // Anyone can write any From field, so the envelope sender stays in view.
+  const envelope = 'headerFrom' in hit && `sent by ${textOf(hit, 'from') || '<>'}`;
+  const more = [name, envelope].filter(Boolean).join(' · ');
+  return more === '' ? address : h('span', { class: 'wraps' }, twoLines(address, more));
 }
 
 function outcomeCell(hit: Hit): VNode<any> {
@@ -86,15 +106,22 @@ function outcomeCell(hit: Hit): VNode<any> {
   return h(Badge, { tone }, outcome);
 }
 
+function detailOf(hit: Hit): string {
+  const reply = replyOf({ ...hit, text: null });
+  // The timeline has the reasons of these events in words.
+  const isCoded = hit.event === 'held' || hit.event === 'skipped';
+  return isCoded ? reply.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`) : reply || textOf(hit, 'folder');
+}
+
 const columns: readonly Column<Hit>[] = [
   { title: 'Time', cell: ({ time }) => h(Time, { at: time }) },
   { title: 'Outcome', cell: outcomeCell },
-  { title: 'From', cell: (hit) => textOf(hit, 'from') || muted(hit['from'] === '' ? 'No sender' : '–') },
+  { title: 'From', cell: fromCell },
   { title: 'To', cell: (hit) => textOf(hit, 'to') || muted('–') },
   // The `text` of a log line only repeats the event.
   {
     title: 'Detail',
-    cell: (hit) => h('small', { class: 'reply' }, replyOf({ ...hit, text: null }) || textOf(hit, 'folder') || '–'),
+    cell: (hit) => h('small', { class: 'reply' }, detailOf(hit) || '–'),
   },
   {
     title: 'Actions',
@@ -103,22 +130,18 @@ const columns: readonly Column<Hit>[] = [
   },
 ];
 
-function Results({ search: { from, to, hours } }: { readonly search: Search }): VNode<any> {
-  const sinceMs = sinceMsOf(hours);
-  const load = useLoad(() => call('trace-search', { from: orNull(from), to: orNull(to), sinceMs, limit: hitsMax }), []);
-  const isFiltered = from + to + hours !== '';
+function Results({ search: { q, from, to, hours } }: { readonly search: Search }): VNode<any> {
+  const args = { query: orNull(q), from: orNull(from), to: orNull(to), sinceMs: sinceMsOf(hours), limit: hitsMax };
+  const load = useLoad(() => call('trace-search', args), []);
+  const isFiltered = q + from + to + hours !== '';
   const empty = isFiltered
-    ? h(
-        Empty,
-        { title: 'No mail matches', icon: 'search' },
-        'Give a complete address or domain, or choose a longer period.',
-      )
+    ? h(Empty, { title: 'No mail matches', icon: 'search' }, `Searched for ${load.value?.searched}.`)
     : h(
         Empty,
         { title: 'No mail yet', icon: 'mail' },
         'Messages appear here as soon as a node accepts or refuses them.',
       );
-  return h(
+  const results = h(
     Card,
     { title: isFiltered ? 'Results' : 'Recent mail' },
     loaded(load, ({ hits, hasMore, missingNodes }) => [
@@ -133,4 +156,7 @@ function Results({ search: { from, to, hours } }: { readonly search: Search }): 
       hasMore && muted('These are the newest results. Narrow the search to find older mail.'),
     ]),
   );
+  // A Message-ID without brackets looks like an address.
+  const mayBeMessageId = load.value?.hits.length === 0 && from + to === '' && /^[^\s<>]+@[^\s<>]+$/.test(q);
+  return mayBeMessageId ? h(Timelines, { subject: `<${q}>`, empty: results }) : results;
 }

@@ -1,0 +1,40 @@
+/** Finds the account that a search for mail names, so that the search covers all its addresses. */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
+import { parseAddress } from '../../mail/address.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { accountDomains, seesAddress, seesDomain } from '../access/scope.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { mainAddressOf, query, targetOf } from '../directory.ts';
+
+export interface SearchedAccount {
+  readonly mailboxId: string;
+  readonly addresses: readonly string[];
+}
+
+const addressesMax = 50;
+/** A search of the logs must work without a quorum. It then takes the address literally. */
+const lookupMsMax = 2_000;
+
+/** Returns null unless the text is the address of an account that the caller may see. */
+export async function searchedAccount(context: AdminContext, text: string): Promise<SearchedAccount | null> {
+  if (text.indexOf('@') < 1) return null;
+  const found = lookUp(context, text).catch((error: unknown) => {
+    if (error instanceof OperationError) return null;
+    throw error;
+  });
+  return await waitAtMost(context.clock, lookupMsMax, found);
+}
+
+async function lookUp(context: AdminContext, text: string): Promise<SearchedAccount | null> {
+  if (!seesAddress(context.caller, text)) return null;
+  const address = await mainAddressOf(context, parseAddress(text));
+  const target = await targetOf(context, address);
+  // A search for an alias wants the mail to that alias.
+  if (target?.type !== 'mailbox' || !target.primary) return null;
+  const domains = await accountDomains(context, address.normalised);
+  if (!domains.every((domain) => seesDomain(context.caller, domain))) return null;
+  const { mailboxId } = target;
+  const { addresses = [] } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true });
+  return { mailboxId, addresses: [address.normalised, ...addresses.slice(0, addressesMax)] };
+}
