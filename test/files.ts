@@ -83,7 +83,7 @@ export const allTestFiles: readonly string[] = find(['**/*.test.ts', 'docs/examp
 /** Files that only the long part runs. Most of them form a cluster of their own. */
 const slowFiles = find([
   'process/{alerts,bin/program-name,idle-connections,mailbox-recovery,metrics,sni}.test.ts',
-  'peers/{browser/account,content-filters,fail2ban,managesieve,oauth-mail,relay,ses}.network.test.ts',
+  'peers/{browser/account{,-groups},content-filters,fail2ban,managesieve,oauth-mail,relay,ses}.network.test.ts',
   'tools/{bench,drill}/**/*.test.ts',
   'process/cluster-{growth,members,namespaces,roles,try,upkeep}.test.ts',
   'process/{broken-gate,node-problems,promote,promote-several,reverted-disk,waiting-start,witness}.test.ts',

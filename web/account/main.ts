@@ -42,6 +42,13 @@ const allPages: readonly PageRow[] = [
     load: async () => (await import('./pages/filters.ts')).FiltersPage,
   },
   {
+    path: 'groups',
+    title: 'Groups',
+    icon: 'users',
+    group: 'Mail',
+    load: async () => (await import('./pages/groups.ts')).GroupsPage,
+  },
+  {
     path: 'clients',
     title: 'Mail clients',
     icon: 'device',

@@ -155,8 +155,9 @@ function hold(turn: Turn, { parcel, address, reason, isRestored }: HoldNotice): 
   if (turn.get(heldKey(id)) !== undefined) return;
   const decided = turn.get<DecidedRow>(decidedKey(id));
   if (decided !== undefined) {
-    const isUndelivered = decided.outcome === 'released' && (reason === 'noMembers' || reason === 'failed');
-    if (!isUndelivered) return turn.tell(fanOutOf(mailId), { kind: 'dropped', mailId, groupId });
+    const isNewCause = reason !== decided.reason || reason === 'noMembers' || reason === 'failed';
+    if (decided.outcome !== 'released' || !isNewCause)
+      return turn.tell(fanOutOf(mailId), { kind: 'dropped', mailId, groupId });
     turn.delete(decidedKey(id));
   }
   const message: HeldMessage = {
@@ -193,7 +194,7 @@ function earlierDecision(view: View, id: string): Decision | null {
 }
 
 function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, by: string, note: string | null): Decision {
-  const { id, mailId, address, groupId } = row.message;
+  const { id, mailId, address, groupId, reason } = row.message;
   const { post } = row.parcel;
   if (outcome === 'released') {
     const targets = post.targets.map((target) => ({ ...target, isAdmitted: true as const }));
@@ -202,7 +203,7 @@ function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, by: string, note
   const isSenderNotified = note !== null && notifySender(turn, row, note);
   leave(turn, row);
   for (const { body, tag } of bodiesOf(row)) turn.releaseBody(body.hash, tag);
-  turn.put(decidedKey(id), { id, mailId, address, groupId, outcome } satisfies DecidedRow);
+  turn.put(decidedKey(id), { id, mailId, address, groupId, reason, outcome } satisfies DecidedRow);
   const events: Record<HeldOutcome, PostEvent> = {
     released: { kind: 'reviewReleased', address, by },
     rejected: { kind: 'reviewRejected', address, by },

@@ -11,7 +11,7 @@ export interface HeldRow {
 }
 
 /** Replaces the `HeldRow` for the rest of its period, so that a repeated notice or decision changes nothing. */
-export interface DecidedRow extends Pick<HeldMessage, 'id' | 'mailId' | 'address' | 'groupId'> {
+export interface DecidedRow extends Pick<HeldMessage, 'id' | 'mailId' | 'address' | 'groupId' | 'reason'> {
   readonly outcome: HeldOutcome;
 }
 

@@ -8,8 +8,11 @@ import type { OwnContext, OwnEndpoint } from './endpoint.ts';
 const fixesForUsers: ReadonlyMap<string, string> = new Map([
   ['aliasLoop', 'choose another address.'],
   ['badVacationDates', 'choose a later last day.'],
+  ['heldMailRestored', 'reload the page.'],
   ['noSuchAddress', 'check the spelling.'],
   ['noSuchAppPassword', 'reload the page.'],
+  ['noSuchHeldMessage', 'reload the page.'],
+  ['noSuchMember', 'reload the page.'],
   ['noSuchScript', 'reload the page.'],
   ['tooManyScripts', 'remove a Sieve script in your mail client.'],
   ['tooManyCredentials', 'revoke an app password that you no longer use.'],

@@ -4,6 +4,17 @@ import { blockApply, blockList, blockSet } from './blocks.ts';
 import type { OwnEndpoint } from './endpoint.ts';
 import { filterList, filterSave, scriptActivate } from './filters.ts';
 import { forwardSet, forwardShow } from './forwarding.ts';
+import {
+  ownGroupLeave,
+  ownGroupList,
+  ownHeldList,
+  ownHeldReject,
+  ownHeldRelease,
+  ownHeldShow,
+  ownMemberAdd,
+  ownMemberList,
+  ownMemberRemove,
+} from './groups.ts';
 import { clientSetup, overview } from './overview.ts';
 import { passwordChange } from './password.ts';
 import type { OwnCalls } from './shapes.ts';
@@ -28,4 +39,13 @@ export const ownEndpoints: {
   'block-list': blockList,
   'block-set': blockSet,
   'block-apply': blockApply,
+  'group-list': ownGroupList,
+  'group-leave': ownGroupLeave,
+  'member-list': ownMemberList,
+  'member-add': ownMemberAdd,
+  'member-remove': ownMemberRemove,
+  'held-list': ownHeldList,
+  'held-show': ownHeldShow,
+  'held-release': ownHeldRelease,
+  'held-reject': ownHeldReject,
 };

@@ -110,6 +110,51 @@ export interface AppPassword {
   readonly createdAtMs: number;
 }
 
+export interface OwnGroup {
+  readonly address: string;
+  readonly name: string;
+  readonly description: string;
+  readonly isList: boolean;
+  readonly isMember: boolean;
+  /** Null unless the user is an owner. */
+  readonly owned: { readonly memberCount: number; readonly heldCount: number } | null;
+}
+
+export interface GroupMember {
+  readonly address: string;
+  readonly name: string;
+  readonly type: 'account' | 'domain' | 'local' | 'outside';
+  readonly status: 'active' | 'bouncing' | 'unsubscribed';
+  /** The number of recent days with a bounce. */
+  readonly bounces: number;
+}
+
+export interface HeldCursor {
+  readonly heldMs: number;
+  readonly id: string;
+}
+
+export interface HeldPost extends HeldCursor {
+  readonly reason: string;
+  readonly sender: string;
+  readonly from: string;
+  readonly verifiedSender: string | null;
+  readonly subject: string | null;
+  readonly expiresMs: number;
+  readonly isRestored: boolean;
+}
+
+export interface HeldText {
+  readonly text: string;
+  readonly isCut: boolean;
+  readonly hasHtml: boolean;
+  readonly attachments: readonly { readonly name: string; readonly type: string }[];
+}
+
+export interface HeldDecisions {
+  readonly decisions: readonly { readonly id: string; readonly outcome: string; readonly isChanged: boolean }[];
+}
+
 type Empty = Record<string, never>;
 
 export interface OwnCalls {
@@ -132,4 +177,19 @@ export interface OwnCalls {
   'block-list': { args: Empty; answer: Blocks };
   'block-set': { args: { sender: string; isBlocked: boolean }; answer: Blocks };
   'block-apply': { args: { ownScript: string | null }; answer: Blocks };
+  'group-list': { args: Empty; answer: { groups: readonly OwnGroup[] } };
+  'group-leave': { args: { group: string }; answer: object };
+  'member-list': {
+    args: { group: string; search: string; after: string | null };
+    answer: { members: readonly GroupMember[]; next: string | null };
+  };
+  'member-add': { args: { group: string; add: string[] }; answer: { added: number } };
+  'member-remove': { args: { group: string; member: string }; answer: object };
+  'held-list': {
+    args: { group: string; after: HeldCursor | null };
+    answer: { rows: readonly HeldPost[]; next: HeldCursor | null };
+  };
+  'held-show': { args: { group: string; id: string }; answer: HeldText };
+  'held-release': { args: { group: string; ids: string[]; force: boolean }; answer: HeldDecisions };
+  'held-reject': { args: { group: string; ids: string[]; note: string | null }; answer: HeldDecisions };
 }

@@ -70,6 +70,7 @@ after(() => world.admin.stop());
 
 void test('none accepts an address, or acts on an address that leads to another account', async () => {
   const [user, other] = [await signedIn(), await signedIn()];
+  const [group, heldId] = ['all@far.example', '0'.repeat(20)];
   const valid: { [Name in keyof OwnCalls]?: OwnCalls[Name]['args'] } = {
     'password-change': { current: 'current', password: 'a long new password' },
     'app-password-create': { label: 'Phone' },
@@ -80,6 +81,14 @@ void test('none accepts an address, or acts on an address that leads to another 
     'script-activate': { name: 'x' },
     'block-set': { sender: 'a@far.example', isBlocked: true },
     'block-apply': { ownScript: null },
+    'group-leave': { group },
+    'member-list': { group, search: '', after: null },
+    'member-add': { group, add: [group] },
+    'member-remove': { group, member: group },
+    'held-list': { group, after: null },
+    'held-show': { group, id: heldId },
+    'held-release': { group, ids: [heldId], force: false },
+    'held-reject': { group, ids: [heldId], note: null },
   };
   const moved = { ...user.context, account: { ...user.context.account, address: other.address } };
   for (const [name, endpoint] of Object.entries(ownEndpoints)) {

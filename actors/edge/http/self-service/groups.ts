@@ -1,0 +1,188 @@
+/** The groups of the user, and for their owners the members and the held posts. A group that the user does not own seems not to exist. */
+import { z } from 'zod';
+import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
+import { countChange, dailyChangesMax } from '../../../admin/access/own-changes.ts';
+import { domainOfAddress } from '../../../admin/access/scope.ts';
+import { ask, namedTarget, query, targetOf } from '../../../admin/directory.ts';
+import { groupsOfAccount, isSubscribed, type Membership } from '../../../admin/group/lookup.ts';
+import { changeMembers, listMembers, MemberResolver } from '../../../admin/group/members.ts';
+import {
+  findHeld,
+  heldId,
+  heldIds,
+  heldList,
+  heldPosition,
+  heldReject,
+  heldRelease,
+  heldShow,
+  noSuchHeldMessage,
+  rejectionNote,
+} from '../../../admin/held/held-admin.ts';
+import { heldMailOf } from '../../../delivery/held-mail/protocol.ts';
+import { type Group, groups } from '../../../directory/group/protocol.ts';
+import { parseAddress, parseSender } from '../../../mail/address.ts';
+import { type OwnContext, ownEndpoint } from './endpoint.ts';
+import type { OwnGroup } from './shapes.ts';
+
+const pageRows = 50;
+/** An audit record lists this many. */
+const addedAtOnce = 20;
+const noUpload = new Uint8Array(0);
+
+const addressText = z.string().trim().max(320);
+
+const notYourGroup = (address: string): OperationError =>
+  refused('noSuchGroup', { problem: `${address} is not one of your groups.`, fix: 'reload the page.' });
+
+const ownGroups = (context: OwnContext): Promise<Membership[]> =>
+  groupsOfAccount(context, { accountId: context.account.accountId, addresses: [context.account.address] });
+
+async function ownedGroup(context: OwnContext, text: string): Promise<Group> {
+  const address = parseAddress(text);
+  const target = await targetOf(context, address);
+  const group = target?.type === 'group' ? await query(context, groups.ref(target.groupId), { kind: 'facts' }) : null;
+  if (group?.owners.includes(context.account.accountId) !== true) throw notYourGroup(address.normalised);
+  return group;
+}
+
+async function requireOwnedPosts(context: OwnContext, text: string, ids: readonly string[]): Promise<void> {
+  const group = await ownedGroup(context, text);
+  for (const id of ids) if ((await findHeld(context, id)).groupId !== group.id) throw noSuchHeldMessage(id);
+}
+
+export const ownGroupList = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({}),
+  async run(context) {
+    const each = (await ownGroups(context)).map(async ({ group, members, isOwner }): Promise<OwnGroup> => {
+      const { address, name, description, memberCount } = group;
+      const isMember = members.some(isSubscribed);
+      const usage = isOwner ? await query(context, heldMailOf(address), { kind: 'usage', address }) : null;
+      const owned = usage && { memberCount, heldCount: usage.address.messages };
+      return { address, name, description, isList: group.list !== null, isMember, owned };
+    });
+    return { groups: (await Promise.all(each)).filter(({ isMember, owned }) => isMember || owned !== null) };
+  },
+});
+
+export const ownGroupLeave = ownEndpoint({
+  effect: 'change',
+  args: z.strictObject({ group: addressText }),
+  audited: ({ group }) => ({ target: group }),
+  async run(context, args) {
+    const { normalised } = parseAddress(args.group);
+    const own = (await ownGroups(context)).find(({ group }) => group.address === normalised);
+    if (own === undefined || own.members.length === 0) throw notYourGroup(normalised);
+    if (own.group.list === null) {
+      throw refused('notAList', {
+        problem: `${normalised} is not a mailing list, so its members cannot leave it themselves.`,
+        fix: 'ask an owner of the group, or your administrator.',
+      });
+    }
+    for (const { address } of own.members)
+      await ask(context, groups.ref(own.group.id), { kind: 'unsubscribe', address });
+    return {};
+  },
+});
+
+export const ownMemberList = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({ group: addressText, search: addressText, after: addressText.nullable() }),
+  run: async (context, { group, search, after }) =>
+    listMembers(context, await ownedGroup(context, group), { after, search, limit: pageRows }),
+});
+
+function refuseDomain(member: string): void {
+  if (!member.startsWith('@')) return;
+  throw refused('notAllowed', {
+    problem: `Only an administrator can add or remove a whole domain (${member}).`,
+    fix: 'name single addresses, or ask your administrator.',
+  });
+}
+
+/** An outside member is a way for mail to leave, so adding members needs a recent sign-in, as a forward does. */
+export const ownMemberAdd = ownEndpoint({
+  effect: 'sensitive',
+  args: z.strictObject({
+    group: addressText,
+    add: z.array(addressText).min(1).max(addedAtOnce, `at most ${addedAtOnce} addresses can be added at once`),
+  }),
+  audited: ({ group, add }) => ({ target: group, add }),
+  async run(context, args) {
+    const group = await ownedGroup(context, args.group);
+    args.add.forEach(refuseDomain);
+    const named = await Promise.all(args.add.map((text) => namedTarget(context, text)));
+    // Another hosted domain can belong to another organisation.
+    for (const { address } of named) {
+      if (address.domain === domainOfAddress(group.address) || (await countChange(context, 'outsideMember'))) continue;
+      throw refused('tooManyChanges', {
+        problem: `An owner can add at most ${dailyChangesMax.outsideMember} addresses of other domains in a day.`,
+        fix: 'try again after midnight UTC, or ask your administrator.',
+      });
+    }
+    const { added } = await changeMembers(context, group, { add: args.add });
+    return { added };
+  },
+});
+
+export const ownMemberRemove = ownEndpoint({
+  effect: 'change',
+  args: z.strictObject({ group: addressText, member: addressText }),
+  audited: ({ group, member }) => ({ target: group, remove: member }),
+  async run(context, args) {
+    const group = await ownedGroup(context, args.group);
+    refuseDomain(args.member);
+    const { address, account } = await (await MemberResolver.of(context, group)).stored(args.member);
+    const addresses = [parseSender(args.member).normalised, address];
+    const question = { kind: 'find', addresses, ...(account && { accountId: account.accountId }) } as const;
+    const row = (await query(context, groups.ref(group.id), question)).find((each) => !isSubscribed(each));
+    if (row !== undefined) {
+      throw refused('notAllowed', {
+        problem: `${row.address} has unsubscribed. The entry stays, so that the address is not added again.`,
+        fix: 'ask your administrator if the person wants to join again.',
+      });
+    }
+    await changeMembers(context, group, { remove: [args.member] });
+    return {};
+  },
+});
+
+export const ownHeldList = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({ group: addressText, after: heldPosition.nullable() }),
+  async run(context, { group, after }) {
+    const { id, address } = await ownedGroup(context, group);
+    const args = { address, after, withSubjects: true, limit: pageRows };
+    const { rows, next } = await heldList.handle(context, args, noUpload);
+    return { rows: rows.filter(({ groupId }) => groupId === id), next };
+  },
+});
+
+export const ownHeldShow = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({ group: addressText, id: heldId }),
+  async run(context, { group, id }) {
+    await requireOwnedPosts(context, group, [id]);
+    return await heldShow.handle(context, { id }, noUpload);
+  },
+});
+
+export const ownHeldRelease = ownEndpoint({
+  effect: 'change',
+  args: z.strictObject({ group: addressText, ids: heldIds, force: z.boolean() }),
+  audited: ({ group, ...rest }) => ({ target: group, ...rest }),
+  async run(context, { group, ...args }) {
+    await requireOwnedPosts(context, group, args.ids);
+    return await heldRelease.handle(context, args, noUpload);
+  },
+});
+
+export const ownHeldReject = ownEndpoint({
+  effect: 'change',
+  args: z.strictObject({ group: addressText, ids: heldIds, note: rejectionNote.nullable() }),
+  audited: ({ group, ids }) => ({ target: group, ids }),
+  async run(context, { group, ...args }) {
+    await requireOwnedPosts(context, group, args.ids);
+    return await heldReject.handle(context, args, noUpload);
+  },
+});
