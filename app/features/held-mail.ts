@@ -10,7 +10,7 @@ export default {
       parameters: 'address id scope',
     },
   },
-  settings: async () => [(await import('../../actors/delivery/held-mail/bounds.ts')).heldMailSettings],
+  settings: async () => [(await import('../../actors/delivery/routing/held-bounds.ts')).heldMailSettings],
   metrics: async () => [(await import('../../actors/admin/held/service.ts')).heldMailMetrics],
   permissions: {
     'held.read': { summary: 'See the senders and recipients of held messages', roles: 'all' },

@@ -6,7 +6,7 @@
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
 import { formatDuration, formatPlural } from '../../../runtime/cli/units.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
-import { heldMailSettings } from '../../delivery/held-mail/bounds.ts';
+import { heldMailSettings } from '../../delivery/routing/held-bounds.ts';
 import type { DueNotice, HeldMailProtocol } from '../../delivery/held-mail/protocol.ts';
 import { AddressLookup } from '../../delivery/routing/lookup.ts';
 import { accounts } from '../../directory/account/protocol.ts';

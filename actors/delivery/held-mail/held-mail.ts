@@ -1,7 +1,7 @@
 /**
  * One partition of the held mail. A message leaves it and enters the notice to its fan-out in the same commit, so it is released once.
  *
- * It stores every message, because each has been accepted. The edges apply the bounds (`bounds.ts`). The service supplies the
+ * It stores every message, because each has been accepted. The edges apply the bounds (`routing/held-bounds.ts`). The service supplies the
  * setting for the expiry and notifies the reviewers (`actors/admin/held/service.ts`).
  */
 import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';

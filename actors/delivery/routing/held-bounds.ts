@@ -3,7 +3,7 @@ import type { Actors, AskOptions } from '../../../runtime/actor/actor.ts';
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
 import { count, duration, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
-import { heldMailOf, heldPartitions } from './protocol.ts';
+import { heldMailOf, heldPartitions } from '../held-mail/protocol.ts';
 
 const gibibyte = 1024 ** 3;
 /** One address may use this part of `heldMail.bytesMax`. */
