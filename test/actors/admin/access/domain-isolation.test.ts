@@ -78,7 +78,14 @@ function namedRequests(domain: string, address: string): Request[] {
     ['shared-revoke', { address, user: extra }],
     ['shared-remove', { address: extra }],
     ['address-add', newAlias(extra, address)],
+    ['address-set', { address: extra, add: ['pal@outside.test'] }],
     ['address-remove', { address: extra }],
+    ['group-create', { address: extra, members: [address] }],
+    ['group-set', { address: extra, addOwners: [address] }],
+    ['group-change-members', { address: extra, add: [`@${domain}`] }],
+    ['group-import-csv', { address: extra, text: address }],
+    ['group-list', { domain, member: address }],
+    ...['show', 'members', 'export', 'import', 'remove'].map((verb): Request => [`group-${verb}`, { address: extra }]),
     ['account-add', newAccount(extra)],
     ['account-import', { accounts: [{ address: extra }] }],
     ['account-rename', { address: extra, newAddress: `new@${domain}` }],
@@ -306,6 +313,14 @@ void describe('a domain admin', () => {
         assert.equal((await clean(`webhook-${verb}`, args)).error?.code, 'noSuchWebhook', verb);
       }
     }
+  });
+
+  // held.test.ts has mail that is held in both domains.
+  void test('held mail is closed to it beyond its own domain', async () => {
+    assert.deepEqual((await clean('held-list', {})).answer.rows, []);
+    assert.equal((await clean('held-list', { address: other.user })).error?.code, 'notAllowed');
+    for (const name of ['held-release', 'held-reject'])
+      assert.equal((await clean(name, { ids: ['0'.repeat(20)] })).error?.code, 'notAllowed', name);
   });
 
   void test('the requests above cover every endpoint of the role', () => {
