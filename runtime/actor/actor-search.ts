@@ -14,6 +14,7 @@ export interface ActorSearch {
   readonly row: string;
   /** The row must contain at least one text of each list, in a string or as the name of a field. */
   readonly texts: readonly (readonly string[])[];
+  readonly ignoresCase?: boolean;
   readonly limit: number;
   /** Default: all. */
   readonly shards?: ReadonlySet<number>;
@@ -27,10 +28,10 @@ const seekRows = 8;
 export async function searchActors(
   store: Pick<ReadableStore, 'range'>,
   shardCount: number,
-  { kind, row, texts, limit, shards }: ActorSearch,
+  { kind, row, texts, ignoresCase = false, limit, shards }: ActorSearch,
   pause: () => Promise<void>,
 ): Promise<string[]> {
-  const patterns = texts.map(patternOf);
+  const patterns = texts.map((list) => patternOf(list, ignoresCase));
   const suffix = `\0${rowKey([row])}`;
   const found = new Set<string>();
   let work = 0;
@@ -61,8 +62,11 @@ function nextStart(last: RowKey, suffix: string): RowKey {
 }
 
 /** Matches the UTF-8 bytes of any of the texts, in a string with one character for each byte. */
-function patternOf(texts: readonly string[]): RegExp {
-  const escaped = texts.map((text) => Buffer.from(text).toString('hex').replace(/../g, '\\x$&'));
+function patternOf(texts: readonly string[], ignoresCase: boolean): RegExp {
+  const bytesOf = (text: string): string => Buffer.from(text).toString('hex').replace(/../g, '\\x$&');
+  const inAnyCase = (letter: string): string =>
+    `(?:${[...new Set([letter, letter.toLowerCase(), letter.toUpperCase()])].map(bytesOf).join('|')})`;
+  const escaped = texts.map((text) => (ignoresCase ? Array.from(text, inAnyCase).join('') : bytesOf(text)));
   return new RegExp(escaped.length === 0 ? '(?!)' : escaped.join('|'));
 }
 

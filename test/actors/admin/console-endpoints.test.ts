@@ -28,13 +28,17 @@ void describe('the endpoints behind the console pages', () => {
   });
   after(() => world.stop());
 
-  async function pagesOf(prefix: string, limit = 50, caller = localCaller): Promise<string[][]> {
+  async function pagesOf(
+    search: string | { readonly text: string },
+    limit = 50,
+    caller = localCaller,
+  ): Promise<string[][]> {
     const pages: string[][] = [];
     let cursor: unknown = null;
     do {
       const page = await accountSearch.handle(
         { ...world.context, caller },
-        { prefix, limit, after: cursor },
+        { ...(typeof search === 'string' ? { prefix: search } : search), limit, after: cursor },
         new Uint8Array(),
       );
       pages.push(page.addresses.map(({ address }) => address));
@@ -53,10 +57,10 @@ void describe('the endpoints behind the console pages', () => {
   });
 
   void test('pages of any size list each match once, and none is empty', async () => {
-    for (const prefix of ['', 'an']) {
-      const all = (await pagesOf(prefix)).flat();
+    for (const search of ['', 'an', { text: 'n' }]) {
+      const all = (await pagesOf(search)).flat();
       for (const limit of [1, 2, 3, 4]) {
-        const pages = await pagesOf(prefix, limit);
+        const pages = await pagesOf(search, limit);
         assert.deepEqual([pages.flat(), pages.length], [all, Math.ceil(all.length / limit)]);
       }
     }
@@ -66,6 +70,42 @@ void describe('the endpoints behind the console pages', () => {
     assert.deepEqual(await pagesOf('an', 50, limited), [['and@a.example', 'ann@a.example', 'anna@a.example']]);
     const withoutAliases: Caller = { ...limited, permissions: ['account.read'] };
     assert.deepEqual(await pagesOf('an', 50, withoutAliases), [['ann@a.example', 'anna@a.example']]);
+  });
+
+  void test('a text search finds each word in the local part or the name, in the domains of the caller', async () => {
+    await world.json(['account', 'set', 'ann@b.example', '--name', 'Ann McÖsmith']);
+    for (const [text, expected] of Object.entries({
+      NNA: ['anna@a.example'],
+      nf: ['info@b.example'],
+      ' mcös  ann ': ['ann@b.example'],
+      'smith @a.ex': [],
+      'e@bü': ['zoe@xn--bcher-kva.example'],
+      example: [],
+    })) {
+      assert.deepEqual(await pagesOf({ text }), [expected], text);
+    }
+    assert.deepEqual(await pagesOf({ text: 'smith' }, 50, limited), [[]]);
+  });
+
+  void test('a text search in a long list reads few names, or continues at a cursor', async (t) => {
+    const large = await adminWorld();
+    t.after(() => large.stop());
+    await large.json(['domain', 'add', 'a.example']);
+    const none = new Uint8Array();
+    for (const letter of 'abcde') {
+      const batch = Array.from({ length: 100 }, (_, index) => ({ address: `${letter}${index}@a.example` }));
+      await accountImport.handle(large.context, { accounts: batch }, none);
+    }
+    const last = [{ address: 'j.smith@a.example' }, { address: 'z@a.example', displayName: 'Zoe ÖSMITH' }];
+    await accountImport.handle(large.context, { accounts: last }, none);
+    const search = (text: string, after: unknown = null) => accountSearch.handle(large.context, { text, after }, none);
+    for (const [text, expected] of Object.entries({ smith: last, ösmi: last.slice(1) })) {
+      assert.partialDeepStrictEqual(await search(text), { addresses: expected, next: null });
+    }
+    t.mock.method(large.context.core, 'inspect', () => Promise.reject(new Error('A shard is down.')));
+    const first = await search('zoe');
+    assert.deepEqual(first.addresses, []);
+    assert.partialDeepStrictEqual(await search('zoe', first.next), { addresses: last.slice(1), next: null });
   });
 
   void test('an account is shown with the aliases that the caller may see', async () => {
