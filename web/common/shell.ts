@@ -87,7 +87,9 @@ export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode
   );
 }
 
-/** One section is open at a time, so that the navigation fits the screen of a laptop. */
+/** More links than these do not fit the screen of a laptop, so only one section is open at a time. */
+const unfoldedPagesMax = 14;
+
 function Navigation(props: Pick<ShellProps, 'base' | 'pages'> & { readonly current: PageRow | undefined }): VNode<any> {
   const { base, pages, current } = props;
   const [opened, setOpened] = useState(current?.group ?? pages.find(({ group }) => group !== undefined)?.group);
@@ -96,6 +98,7 @@ function Navigation(props: Pick<ShellProps, 'base' | 'pages'> & { readonly curre
     h(Link, { href: `${base}/${row.path}`, isCurrent: row === current }, h(Icon, { name: row.icon }), row.title);
   const sections = [...Map.groupBy(pages, ({ group }) => group)].map(([group, rows]) => {
     if (group === undefined) return rows.map(link);
+    if (pages.length <= unfoldedPagesMax) return [h('span', { class: 'nav-group' }, group), rows.map(link)];
     const onClick = (event: Event): void => {
       event.preventDefault();
       setOpened(group === opened ? undefined : group);

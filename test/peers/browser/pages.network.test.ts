@@ -17,6 +17,8 @@ const emptyPages = [
   { name: 'trace', title: 'Where is my mail?', text: 'No mail yet' },
   { name: 'queue', title: 'Queue', text: 'The queue is empty' },
   { name: 'accounts', title: 'Accounts', text: 'No accounts yet' },
+  { name: 'groups', title: 'Groups', text: 'No groups yet' },
+  { name: 'held', title: 'Held mail', text: 'No mail is held' },
   { name: 'domains', title: 'Domains', text: 'No domains yet' },
   { name: 'backups', title: 'Backups', text: 'No runs yet' },
   { name: 'operators', title: 'Operators', text: 'No operators yet' },

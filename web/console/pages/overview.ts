@@ -111,6 +111,7 @@ export function OverviewPage(): VNode<any> {
     },
     h('div', { class: 'stats' }, may('cluster-status') && h(ClusterStat, null), figures(overall)),
     may('alerts-list') && h(Alerts, null),
+    may('held-list') && h(HeldMail, null),
     may('doctor-cluster') && h(Advice, null),
     loaded(load, (report) => h(Charts, { report })),
   );
@@ -124,6 +125,12 @@ function Advice(): VNode<any> | null {
     h('p', { key: code }, h('strong', null, `${capitalized(what)}. `), `${capitalized(fix)}.`),
   );
   return h(Notice, null, lines);
+}
+
+function HeldMail(): VNode<any> | null {
+  const held = useLoad(() => call('held-list', { limit: 1 }), [], { everyMs: minuteMs }).value?.rows ?? [];
+  if (held.length === 0) return null;
+  return h(Notice, null, 'Mail to a group waits for a decision. ', h(Link, { href: '/console/held' }, 'Review it'));
 }
 
 function ClusterStat(): VNode<any> {

@@ -40,7 +40,9 @@ export const sinceMsOf = (hours: string): number =>
 export const rowButton = (text: string, row: string, onClick: () => unknown, kind: 'normal' | 'danger' = 'normal') =>
   h(Button, { isSmall: true, kind, label: `${text} ${row}`, onClick }, text);
 
-interface Field {
+export const addressInput = { required: true, autocomplete: 'off', autocapitalize: 'off', inputMode: 'email' };
+
+export interface Field {
   readonly label: string;
   readonly value?: string;
   readonly hint?: ComponentChildren;
@@ -49,6 +51,8 @@ interface Field {
   /** Makes the field a choice. With `isMultiple`, its value is the chosen options separated by spaces. */
   readonly options?: readonly { readonly value: string; readonly label: string; readonly hint?: string }[];
   readonly isMultiple?: boolean;
+  /** Decides by the values of all fields. A hidden field keeps its value. */
+  readonly isShown?: (values: Readonly<Record<string, string>>) => boolean;
 }
 
 interface FormSpec<Name extends string, Result> {
@@ -102,7 +106,9 @@ export function askForm<Name extends string, Result>(spec: FormSpec<Name, Result
       text ? h('p', null, text) : null,
       details,
       entries.map(([name, field]) =>
-        fieldView(field, values[name], (value) => setValues((last) => ({ ...last, [name]: value }))),
+        field.isShown?.(values) === false
+          ? null
+          : fieldView(field, values[name], (value) => setValues((last) => ({ ...last, [name]: value }))),
       ),
     );
   }
@@ -110,13 +116,13 @@ export function askForm<Name extends string, Result>(spec: FormSpec<Name, Result
 }
 
 /** Shows a password or token that the server will not return again. */
-export function showSecret(title: string, label: string, secret: string): Promise<void> {
+export function showSecret(title: string, label: string, secret: string, more = ''): Promise<void> {
   return showDialog((close) => {
     const onClose = (): void => close();
     return h(
       Dialog,
       { title, onClose },
-      h('p', null, `Copy the ${label} now. It is not shown again.`),
+      h('p', null, `Copy the ${label} now. It is not shown again. ${more}`),
       h(Copyable, { text: secret, label }),
       h('div', { class: 'row' }, h(Button, { kind: 'primary', onClick: onClose }, 'Done')),
     );

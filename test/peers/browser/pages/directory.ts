@@ -36,6 +36,7 @@ export async function useAccounts(world: World): Promise<void> {
   const { page, tab, node } = world;
   await open(page, 'Accounts');
   await button(page, 'Add account').click();
+  await page.getByLabel('First sign-in').selectOption('password');
   await submit(page, 'Create account', { Address: 'ann@unknown.example', Name: markup });
   await expectRefusal(world, /unknown\.example/);
   await checkPage(tab, 'account-dialog');

@@ -75,11 +75,12 @@ export async function seriousFindings(page: Page): Promise<string[]> {
 async function saveScreenshots(page: Page, path: string): Promise<void> {
   // Hiding the caret would inject a style, which the content security policy refuses.
   const save = (suffix: string) => page.screenshot({ path: `${path}${suffix}.png`, fullPage: true, caret: 'initial' });
+  const before = page.viewportSize() ?? desktop;
   await save('');
   await page.emulateMedia({ colorScheme: 'dark' });
   await save('-dark');
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize(phone);
   await save('-phone');
-  await page.setViewportSize(desktop);
+  await page.setViewportSize(before);
 }

@@ -8,6 +8,7 @@ const states = {
   disabled: { tone: 'warning', text: 'Disabled' },
   unfinished: { tone: 'bad', text: 'Unfinished' },
   alias: { tone: 'neutral', text: 'Alias' },
+  group: { tone: 'info', text: 'Group' },
   forward: { tone: 'neutral', text: 'Forward' },
   discard: { tone: 'warning', text: 'Discards mail' },
 } as const;

@@ -1,12 +1,17 @@
 /** The dialogs that create, change and remove accounts and aliases. Each resolves to null if the operator cancels. */
-import { formatCount } from '../../../common/format.ts';
-import { toast } from '../../../common/toast.ts';
+import { formatCount, formatTime } from '../../../common/format.ts';
+import { toast, toastError } from '../../../common/toast.ts';
 import { type Answer, call } from '../endpoints.ts';
-import { askForm, showSecret, toastNotes, wordsOf } from '../parts.ts';
+import { addressInput, askForm, type Field, orNull, showSecret, toastNotes, wordsOf } from '../parts.ts';
+import { groupsField, joinGroups } from './account-groups.ts';
 
 type Account = Answer<'account-show'>;
 
-const addressInput = { required: true, autocomplete: 'off', autocapitalize: 'off', inputMode: 'email' };
+const sendToField = {
+  label: 'Send the link to',
+  hint: 'Optional. An address at which they already get mail.',
+  input: { ...addressInput, required: false, type: 'email' },
+};
 const passwordField = {
   label: 'Password',
   hint: 'Leave it empty to generate one.',
@@ -22,32 +27,87 @@ const quotaInput = { type: 'number', min: 0, max: 1_000_000, step: 'any' };
 // Rounding up keeps a tiny quota from becoming 0, which means no limit.
 const quotaBytesOf = (gigabytes: string): number => Math.ceil(Number(gigabytes) * gigabyte);
 
-export async function addAccount(): Promise<string | null> {
-  const made = await askForm({
+const firstSignIns = [
+  {
+    value: 'link',
+    label: 'Give them a link',
+    hint: 'With the link they choose a password and set up their mail clients.',
+  },
+  { value: 'password', label: 'Set a password now' },
+];
+
+export async function addAccount(may: {
+  readonly invite: boolean;
+  readonly addToGroups: boolean;
+}): Promise<string | null> {
+  const groups = may.addToGroups ? await call('group-list', {}) : [];
+  const ifSignIn = (way: string): Pick<Field, 'isShown'> => ({ isShown: ({ signIn }) => signIn === way });
+  const result = await askForm({
     title: 'Add account',
     submitLabel: 'Create account',
     fields: {
       address: { label: 'Address', input: { ...addressInput, placeholder: 'ann@example.org' } },
       displayName: { label: 'Name' },
-      password: passwordField,
-      mustChange: mustChangeField,
+      signIn: {
+        label: 'First sign-in',
+        value: may.invite ? 'link' : 'password',
+        options: firstSignIns,
+        isShown: () => may.invite,
+      },
+      sendTo: { ...sendToField, ...ifSignIn('link') },
+      password: { ...passwordField, ...ifSignIn('password') },
+      mustChange: { ...mustChangeField, ...ifSignIn('password') },
+      groups: groupsField(groups),
       quota: { label: 'Quota in GB', hint: 'Leave it empty for the default. 0 means no limit.', input: quotaInput },
     },
-    submit: ({ address, displayName, password, mustChange, quota }) =>
-      call('account-add', {
+    async submit(values) {
+      const { address, displayName, signIn, password, mustChange, quota } = values;
+      const made = await call('account-add', {
         address: address.trim(),
         displayName: displayName.trim(),
-        password: password || null,
-        ...(mustChange !== '' && { mustChange: true }),
+        ...(signIn === 'link'
+          ? { password: null, withoutPassword: true }
+          : { password: password || null, ...(mustChange !== '' && { mustChange: true }) }),
         quotaBytes: quota === '' ? null : quotaBytesOf(quota),
-      }),
+      });
+      await joinGroups(made.address, values.groups);
+      return { made, values };
+    },
   });
-  if (made === null) return null;
+  if (result === null) return null;
+  const { made, values } = result;
+  toastNotes(made);
   if (made.generatedPassword !== null)
     await showSecret(`Password of ${made.address}`, 'password', made.generatedPassword);
+  // The account exists by now, so a failure must not look like a failure to add it.
+  if (values.signIn === 'link') {
+    await call('account-invite', { address: made.address, sendTo: orNull(values.sendTo) }).then(
+      showInvitation,
+      (error: unknown) => {
+        toastError(error);
+        toast(`${made.address} has no password yet. Use Invite or Reset password on its page.`, { tone: 'bad' });
+      },
+    );
+  }
   toast(`Added ${made.address}.`);
-  toastNotes(made);
   return made.address;
+}
+
+export async function inviteAccount(address: string): Promise<void> {
+  const invitation = await askForm({
+    title: `Invite ${address}`,
+    text: 'This creates a link with which a new user chooses their first password.',
+    submitLabel: 'Create link',
+    fields: { sendTo: sendToField },
+    submit: ({ sendTo }) => call('account-invite', { address, sendTo: orNull(sendTo) }),
+  });
+  if (invitation !== null) await showInvitation(invitation);
+}
+
+function showInvitation({ address, url, expiresAtMs, sentTo }: Answer<'account-invite'>): Promise<void> {
+  const sent = sentTo === null ? 'Give it only to this person.' : `It was sent to ${sentTo}.`;
+  const more = `It works once, until ${formatTime(expiresAtMs)}. ${sent}`;
+  return showSecret(`Link for ${address}`, 'link', new URL(url, location.origin).href, more);
 }
 
 export async function resetPassword(address: string): Promise<void> {
@@ -117,6 +177,29 @@ export const addAlias = (account = '') =>
       });
       toast(added.created ? `Added ${added.address}.` : `${added.address} already exists.`);
       return added.address;
+    },
+  });
+
+export const editAlias = ({ address, targets }: { readonly address: string; readonly targets: readonly string[] }) =>
+  askForm({
+    title: `Recipients of ${address}`,
+    text: 'The change is one step, so mail keeps arriving.',
+    submitLabel: 'Save',
+    fields: {
+      typed: {
+        label: 'Delivers to',
+        value: targets.join('\n'),
+        hint: 'One address in each line.',
+        input: { rows: 6, required: true, autocapitalize: 'off', spellcheck: false },
+      },
+    },
+    async submit({ typed }) {
+      const wanted = wordsOf(typed);
+      const add = wanted.filter((each) => !targets.includes(each));
+      const remove = targets.filter((each) => !wanted.includes(each));
+      if (add.length + remove.length === 0) return;
+      await call('address-set', { address, add, remove });
+      toast(`Changed ${address}.`);
     },
   });
 

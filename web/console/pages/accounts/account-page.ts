@@ -11,7 +11,8 @@ import { useWhoami } from '../../whoami.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { muted, pathOf } from '../parts.ts';
 import { stateBadge, storageText } from './account-cells.ts';
-import { changeName, changeQuota, removeAccount, resetPassword } from './account-dialogs.ts';
+import { changeName, changeQuota, inviteAccount, removeAccount, resetPassword } from './account-dialogs.ts';
+import { AccountGroups } from './account-groups.ts';
 import { Holdings } from './holdings.ts';
 import { offboardAccount, secureAccount } from './life-cycle-dialogs.ts';
 import { RecentMessages } from './recent-messages.ts';
@@ -37,6 +38,7 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
           'Adding, renaming or removing this account was interrupted. Repeat that step to finish it.',
         ),
       h('div', { class: 'columns' }, h(Details, { account, reload }), h(Storage, { account, reload })),
+      may('group-list') && h(AccountGroups, { account, reload }),
       h(Holdings, { account, reload }),
       may('mailbox-list') && h(RecentMessages, { address: account.address }),
     ]),
@@ -56,6 +58,11 @@ function Actions({ account, reload }: Props): ComponentChildren {
     if ((await removeAccount(account)) !== null) navigate(pathOf('accounts'));
   };
   return [
+    may('account-invite') &&
+      holds('mail.read') &&
+      !account.hasPassword &&
+      state === 'active' &&
+      h(Button, { onClick: () => inviteAccount(address).then(reload) }, 'Invite'),
     may('account-passwd') && h(Button, { onClick: () => resetPassword(address).then(reload) }, 'Reset password'),
     may('account-secure') && h(Button, { onClick: () => secureAccount(address).then(reload) }, 'Secure account'),
     may('account-offboard') &&

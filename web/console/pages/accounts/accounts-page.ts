@@ -4,15 +4,17 @@ import { Button } from '../../../common/button.ts';
 import { SearchField } from '../../../common/form.ts';
 import { formatNumber } from '../../../common/format.ts';
 import { Card, Page } from '../../../common/layout.ts';
-import { useQuery } from '../../../common/router.ts';
+import { navigate, useQuery } from '../../../common/router.ts';
 import type { PageProps } from '../../../common/shell.ts';
 import { Empty, loaded } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
-import { type Answer, call, useMay } from '../endpoints.ts';
-import { itemLink, rowButton, twoLines } from '../parts.ts';
+import { useWhoami } from '../../whoami.ts';
+import { type Answer, call, type useMay } from '../endpoints.ts';
+import { addGroup } from '../groups/group-dialogs.ts';
+import { itemLink, pathOf, rowButton, twoLines } from '../parts.ts';
 import { stateBadge, storageText } from './account-cells.ts';
-import { addAccount, addAlias, removeAlias } from './account-dialogs.ts';
+import { addAccount, addAlias, editAlias, removeAlias } from './account-dialogs.ts';
 import { AccountPage } from './account-page.ts';
 
 type Found = Answer<'account-search'>;
@@ -24,6 +26,7 @@ export function AccountsPage({ rest: [address] }: PageProps): ComponentChildren 
 
 function addressCell(row: Row): VNode<any> {
   if (row.type === 'account') return twoLines(itemLink('accounts', row.address), row.displayName);
+  if (row.type === 'group') return itemLink('groups', row.address);
   return twoLines(row.address, row.targets.length > 0 && `to ${row.targets.join(', ')}`);
 }
 
@@ -34,41 +37,75 @@ const columns: readonly Column<Row>[] = [
   { title: 'Storage', kind: 'number', cell: (row) => (row.type === 'account' ? storageText(row) : '–') },
 ];
 
+/** The server bounds each call, so a search through a very long list can take several. */
+const callsPerSearchMax = 10;
+
+async function search(text: string, from: Found['next']): Promise<Found> {
+  let found: Found = { addresses: [], next: from };
+  for (let calls = 0; calls < callsPerSearchMax; calls++) {
+    found = await call('account-search', { text, after: found.next });
+    if (found.addresses.length > 0 || found.next === null) break;
+  }
+  return found;
+}
+
+function aliasButtons(row: Row, may: ReturnType<typeof useMay>, reload: () => void): ComponentChildren {
+  if (row.type === 'account' || row.type === 'group') return null;
+  const { address } = row;
+  const convert = async (): Promise<void> => {
+    if ((await addGroup(row)) !== null) navigate(pathOf('groups', address));
+  };
+  const hasTargets = row.type === 'alias' || row.type === 'forward';
+  return [
+    hasTargets && may('address-set') && rowButton('Edit', address, () => editAlias(row).then(reload)),
+    hasTargets && may('group-create') && rowButton('Turn into group', address, convert),
+    may('address-remove') && rowButton('Remove', address, () => removeAlias(address).then(reload), 'danger'),
+  ];
+}
+
 function AccountList(): VNode<any> {
-  const may = useMay();
-  const [prefix, setPrefix] = useQuery('q');
-  const paging = usePaging<NonNullable<Found['next']>>(prefix);
-  const load = useLoad(() => call('account-search', { prefix, after: paging.cursor ?? null }), [prefix, paging.cursor]);
+  const { may, holds } = useWhoami();
+  const [text, setText] = useQuery('q');
+  const paging = usePaging<NonNullable<Found['next']>>(text);
+  const load = useLoad(() => search(text, paging.cursor ?? null), [text, paging.cursor]);
   const showAdded = (address: string | null): void => {
     if (address === null) return;
     // On a longer list the new address could be on any page.
-    if (prefix !== '' || paging.pageNumber > 1 || load.value?.next != null) setPrefix(address);
+    if (text !== '' || paging.pageNumber > 1 || load.value?.next != null) setText(address);
     load.reload();
+  };
+  const allowed = {
+    invite: may('account-invite') && holds('mail.read'),
+    addToGroups: may('group-list') && may('group-change-members'),
   };
   const actions = [
     may('address-add') && h(Button, { onClick: () => addAlias().then(showAdded) }, 'Add alias'),
-    may('account-add') && h(Button, { kind: 'primary', onClick: () => addAccount().then(showAdded) }, 'Add account'),
+    may('account-add') &&
+      h(Button, { kind: 'primary', onClick: () => addAccount(allowed).then(showAdded) }, 'Add account'),
   ];
-  const removal: Column<Row> = {
+  const buttons: Column<Row> = {
     title: 'Actions',
     kind: 'actions',
-    cell: ({ type, address }) =>
-      type !== 'account' && rowButton('Remove', address, () => removeAlias(address).then(load.reload), 'danger'),
+    cell: (row) => aliasButtons(row, may, load.reload),
   };
+  const hint =
+    load.value?.next == null
+      ? 'Type a part of a name or an address, or @ and a domain.'
+      : 'Next searches more of the list.';
   const empty =
-    prefix === ''
+    text === ''
       ? h(Empty, { title: 'No accounts yet', icon: 'users' }, 'An account is a mailbox in one of your domains.')
-      : h(Empty, { title: 'No address matches', icon: 'search' }, 'Type the start of an address, or @ and a domain.');
+      : h(Empty, { title: 'No name or address matches', icon: 'search' }, hint);
   return h(
     Page,
-    { title: 'Accounts', description: 'Mailboxes, aliases and forwards of your domains.', actions },
+    { title: 'Accounts', description: 'The people in your domains, and all other addresses.', actions },
     h(
       Card,
       null,
-      h(SearchField, { label: 'Search accounts', value: prefix, onChange: setPrefix }),
+      h(SearchField, { label: 'Search by name or address', value: text, onChange: setText }),
       loaded(load, ({ addresses: rows, next }) => {
-        const hasRemoval = may('address-remove') && rows.some(({ type }) => type !== 'account');
-        const shown = hasRemoval ? [...columns, removal] : columns;
+        const hasButtons = may('address-remove') && rows.some(({ type }) => type !== 'account' && type !== 'group');
+        const shown = hasButtons ? [...columns, buttons] : columns;
         return [
           table({ label: 'Accounts', columns: shown, rows, keyOf: (row) => row.address, empty }),
           pager(paging, next),

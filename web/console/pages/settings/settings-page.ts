@@ -1,4 +1,4 @@
-/** The cluster-wide settings, grouped by the first word of their keys. */
+/** The cluster-wide settings, by topic and then by the first word of their keys. */
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { SearchField } from '../../../common/form.ts';
@@ -9,6 +9,72 @@ import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { askForm } from '../parts.ts';
 import { type Setting, settingTable } from './setting-table.ts';
+
+/** The titles of the cards of each topic, by the first word of a key. Any other word is listed under `other`. */
+const topics: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'People and groups': {
+    mailbox: 'Mailboxes',
+    groups: 'Groups',
+    lists: 'Mailing lists',
+    heldMail: 'Held mail',
+    forward: 'Forwarding',
+    sieve: 'Filters',
+    selfService: 'Account pages',
+    webmail: 'Webmail',
+    clients: 'Mail clients',
+    jmap: 'JMAP',
+    search: 'Search in mailboxes',
+  },
+  'Incoming mail and spam': {
+    spam: 'Spam',
+    inbound: 'Checks and limits for incoming mail',
+    greylist: 'Greylisting',
+    smtp: 'SMTP',
+    rspamd: 'Rspamd',
+    clamav: 'Virus scanning',
+    milter: 'Milters',
+    mtaSts: 'MTA-STS',
+    reports: 'DMARC and TLS reports',
+  },
+  'Outgoing mail': {
+    sending: 'Sending limits',
+    queue: 'Queue and retries',
+    relay: 'Relay host',
+    routes: 'Routes',
+    domains: 'Single destinations',
+    sendmail: 'The sendmail command',
+  },
+  'Bulk sending': {
+    bounces: 'Bounces',
+    suppression: 'Suppressions',
+    unsubscribe: 'Unsubscribe links',
+    events: 'Delivery events',
+    providers: 'Providers',
+    pools: 'IP pools',
+    ses: 'SES API',
+  },
+  'Sign-in and security': { auth: 'Sign-in', oidc: 'Identity provider', acme: 'Certificates', audit: 'Audit log' },
+  'Storage and monitoring': { backup: 'Backups', objects: 'Object storage', copies: 'Replicas', alerts: 'Alerts' },
+};
+const other = 'Other';
+
+interface Section {
+  readonly word: string;
+  readonly topic: string;
+  readonly title: string;
+  readonly rows: readonly Setting[];
+}
+
+function sectionsOf(settings: readonly Setting[]): Section[] {
+  const byWord = Map.groupBy(settings, ({ key }) => key.split('.')[0] ?? key);
+  const known = Object.entries(topics).flatMap(([topic, titles]) =>
+    Object.entries(titles).map(([word, title]) => ({ word, topic, title })),
+  );
+  const unknown = [...byWord.keys()].filter((word) => !known.some((each) => each.word === word));
+  return [...known, ...unknown.map((word) => ({ word, topic: other, title: word }))]
+    .map((section) => ({ ...section, rows: byWord.get(section.word) ?? [] }))
+    .filter(({ rows }) => rows.length > 0);
+}
 
 const views = [
   { value: 'all', label: 'All' },
@@ -37,26 +103,44 @@ export function SettingsPage(): VNode<any> {
   const mayChange = useMay()('settings-set');
   const [text, setText] = useQuery('q');
   const [view, setView] = useQuery('view', 'all');
+  const [chosen, choose] = useQuery('topic');
   const load = useLoad(() => call('settings-describe', {}), []);
   const words = text.toLowerCase().split(/\s+/);
-  const isWanted = ({ key, does, isDefault }: Setting): boolean =>
-    (view !== 'changed' || !isDefault) && words.every((word) => `${key} ${does}`.toLowerCase().includes(word));
+  const isWanted = ({ key, does, isDefault }: Setting, title: string): boolean =>
+    (view !== 'changed' || !isDefault) && words.every((word) => `${title} ${key} ${does}`.toLowerCase().includes(word));
+  const sections = sectionsOf(load.value?.settings ?? []);
+  const names = [...new Set(sections.map(({ topic }) => topic))];
+  // A search and the list of changes cover all topics.
+  const isNarrowed = text.trim() !== '' || view === 'changed';
+  const topic = isNarrowed ? '' : names.includes(chosen) ? chosen : (names[0] ?? '');
+  const showTopic = (name: string): void => {
+    setText('');
+    setView('all');
+    choose(name);
+  };
   const add = async (): Promise<void> => {
     const saved = await addForDomain(load.value?.patterns ?? []);
     if (saved === null) return;
     setText(saved.key);
     load.reload();
   };
-  const cards = (settings: readonly Setting[]): ComponentChildren => {
-    if (settings.length === 0) {
+  const cards = (): ComponentChildren => {
+    const shown = sections
+      .map((section) => ({ ...section, rows: section.rows.filter((row) => isWanted(row, section.title)) }))
+      .filter((section) => section.rows.length > 0 && (isNarrowed || section.topic === topic));
+    if (shown.length === 0) {
       return h(
         Card,
         null,
         h(Empty, { title: text === '' ? 'All settings have their defaults' : 'No setting matches', icon: 'settings' }),
       );
     }
-    return [...Map.groupBy(settings, ({ key }) => key.split('.')[0] ?? key)].map(([title, rows]) =>
-      h(Card, { key: title, title }, settingTable(`${title} settings`, rows, mayChange ? load.reload : null)),
+    return shown.map(({ word, title, rows, ...section }) =>
+      h(
+        Card,
+        { key: word, title, description: isNarrowed && section.topic },
+        settingTable(`${word} settings`, rows, mayChange ? load.reload : null),
+      ),
     );
   };
   return h(
@@ -72,6 +156,13 @@ export function SettingsPage(): VNode<any> {
       h(SearchField, { label: 'Search settings', value: text, onChange: setText }),
       h(Tabs, { label: 'Show', value: view, options: views, onChange: setView }),
     ),
-    loaded(load, ({ settings }) => cards(settings.filter(isWanted))),
+    names.length > 0 &&
+      h(Tabs, {
+        label: 'Topic',
+        value: topic,
+        options: names.map((value) => ({ value, label: value })),
+        onChange: showTopic,
+      }),
+    loaded(load, cards),
   );
 }

@@ -1,0 +1,275 @@
+/** An admin's week in the console, without the command line: hire a person, use groups, find a message, and offboard. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { SmtpClient } from '../../../drill/harness/smtp-client.ts';
+import { requiresTool } from '../../../drill/harness/tools.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import { enterOwnNetwork } from '../own-network.ts';
+import {
+  button,
+  counts,
+  expectRefusal,
+  markup,
+  open,
+  rowsOf,
+  shows,
+  startWorld,
+  submit,
+  takeSecret,
+  type World,
+} from './pages/world.ts';
+import { checkPage, openTab } from './support/browser.ts';
+
+enterOwnNetwork();
+
+const [boss, jo, team, info] = ['boss@example.org', 'j.smith@example.org', 'team@example.org', 'info@example.org'];
+const customer = 'carla@customer.example';
+const password = 'a password that Jo chose';
+const laptop = { width: 1280, height: 800 };
+
+async function receive({ node }: World, to: string, subject: string): Promise<void> {
+  const client = new SmtpClient({ port: node.smtpPort });
+  await client.hello();
+  // The envelope sender is not the From address that a person knows.
+  for (const line of ['MAIL FROM:<bounce-17@mailer.example>', `RCPT TO:<${to}>`, 'DATA']) await client.ask(line);
+  const { text } = await client.ask(
+    `From: Carla <${customer}>\r\nTo: <${to}>\r\nSubject: ${subject}\r\n\r\nPlease call me. ${markup}\r\n.`,
+  );
+  match(text, /^250/);
+  await client.quit();
+}
+
+async function openItem({ page }: World, list: 'Accounts' | 'Groups', address: string): Promise<void> {
+  await open(page, list);
+  await rowsOf(page, list).getByRole('link', { name: address }).click();
+  await page.getByRole('heading', { level: 1, name: address }).waitFor();
+}
+
+/** Repeats a click until the page shows the text. */
+async function clickUntil({ page }: World, name: string | RegExp, text: string): Promise<void> {
+  const isShown = async (): Promise<boolean> => {
+    await button(page, name).click();
+    return await page.getByRole('main').getByText(text).first().isVisible();
+  };
+  await until(`the page shows ${text}`, isShown, 60_000, 250);
+}
+
+async function checkNavigation({ page }: World): Promise<void> {
+  const navigation = page.getByRole('navigation', { name: 'Pages' });
+  const first = (await navigation.getByRole('link').allInnerTexts()).slice(0, 5);
+  deepEqual(first, ['Overview', 'Accounts', 'Groups', 'Held mail', 'Where is my mail?']);
+  for (const section of (await navigation.locator('summary').all()).toReversed()) {
+    await section.click();
+    await navigation
+      .locator('[open]')
+      .filter({ hasText: await section.innerText() })
+      .waitFor();
+    ok(
+      await page.evaluate(
+        '(({ scrollHeight, clientHeight }) => scrollHeight <= clientHeight)(document.querySelector("nav"))',
+      ),
+    );
+  }
+  for (const height of [400, laptop.height]) {
+    await page.setViewportSize({ ...laptop, height });
+    const box = await button(page, 'Sign out').boundingBox();
+    ok(box !== null && box.y + box.height <= height);
+  }
+}
+
+async function setUpOffice(world: World): Promise<void> {
+  const { page, tab } = world;
+  await open(page, 'Domains');
+  await button(page, 'Add domain').click();
+  await submit(page, 'Create domain', { Domain: 'example.org' });
+  await page.getByRole('heading', { level: 1, name: 'example.org' }).waitFor();
+  await open(page, 'Accounts');
+  await button(page, 'Add account').click();
+  await submit(page, 'Create account', { Address: boss, Name: 'Bea Goldsmith' });
+  await takeSecret(page);
+
+  await open(page, 'Groups');
+  await button(page, 'Add group').click();
+  await page.getByLabel('Who may post').selectOption({ label: 'Members' });
+  await submit(page, 'Create group', { Address: 'team@unknown.example', Name: 'The team' });
+  await expectRefusal(world, /unknown\.example/);
+  await checkPage(tab, 'group-dialog');
+  await submit(page, 'Create group', { Address: team });
+  await shows(page, 'no owner to notify');
+  await button(page, 'Add owner').click();
+  await submit(page, 'Add owners', { Accounts: boss });
+  await shows(rowsOf(page, 'Owners'), boss);
+  await button(page, 'Add members').click();
+  await submit(page, 'Add members', { Addresses: `"Goldsmith, Bea" <${boss}>` });
+  await shows(rowsOf(page, 'Members'), boss);
+}
+
+async function hire({ page, tab, browser }: World): Promise<void> {
+  await open(page, 'Accounts');
+  await button(page, 'Add account').click();
+  await page.getByRole('checkbox', { name: team }).check();
+  await checkPage(tab, 'hire');
+  await submit(page, 'Create account', { Address: jo, Name: 'Jo' });
+  await shows(page.getByRole('dialog'), 'It works once');
+  await checkPage(tab, 'hire-link');
+  const own = await openTab(browser);
+  await own.page.goto(await takeSecret(page));
+  const fields = own.page.locator('input[autocomplete=new-password]');
+  await fields.first().waitFor();
+  for (const field of await fields.all()) await field.fill(password);
+  await fields.last().press('Enter');
+  await counts(fields, 0);
+  deepEqual(own.errors, []);
+  await own.page.context().close();
+}
+
+async function convertAlias(world: World): Promise<void> {
+  const { page, tab } = world;
+  await open(page, 'Accounts');
+  await button(page, 'Add alias').click();
+  await submit(page, 'Create alias', { 'Alias address': info, 'Delivers to': `${boss}, old@far.example` });
+  await button(page, `Edit ${info}`).click();
+  await submit(page, 'Save', { 'Delivers to': `${boss}\nnew@far.example` });
+  await shows(rowsOf(page, 'Accounts'), `to ${boss}, new@far.example`);
+  await checkPage(tab, 'accounts');
+  await button(page, `Turn into group ${info}`).click();
+  await submit(page, 'Create group');
+  await counts(rowsOf(page, 'Members'), 2);
+
+  await open(page, 'Accounts');
+  await counts(rowsOf(page, 'Accounts'), 4);
+  await page.getByRole('searchbox').fill('smith');
+  await counts(rowsOf(page, 'Accounts'), 2);
+  await page.getByRole('link', { name: jo }).click();
+  await button(page, 'Add to group').click();
+  await page.getByRole('checkbox', { name: info }).check();
+  await submit(page, 'Add to groups');
+  await counts(rowsOf(page, 'Groups'), 2);
+  await checkPage(tab, 'account-groups');
+  await button(page, `Remove from ${info}`).click();
+  await counts(rowsOf(page, 'Groups'), 1);
+}
+
+async function importMembers(world: World): Promise<void> {
+  const { page, tab } = world;
+  await openItem(world, 'Groups', info);
+  await button(page, 'Edit').click();
+  await page.getByRole('checkbox', { name: 'Mailing list' }).check();
+  await page.getByLabel('Subject tag').fill('news');
+  await checkPage(tab, 'group-settings');
+  await submit(page, 'Save');
+  await shows(page, '[news]');
+
+  const rows = Array.from({ length: 60 }, (_, index) => `Zoë ${index};reader${index}@far.example\r\n`);
+  const buffer = Buffer.from(`Name;E-mail\r\n${rows.join('')}`, 'latin1');
+  await button(page, 'Import CSV').click();
+  await page.getByLabel('CSV file').setInputFiles({ name: 'members.csv', mimeType: 'text/csv', buffer });
+  await shows(page.getByRole('dialog').locator('dd'), /^60$/);
+  await checkPage(tab, 'group-import');
+  await submit(page, 'Import members');
+  await counts(rowsOf(page, 'Members'), 50);
+  await button(page, 'Next').click();
+  await counts(rowsOf(page, 'Members'), 12);
+  await page.getByRole('searchbox').fill('reader59');
+  await counts(rowsOf(page, 'Members'), 1);
+  await button(page, 'Remove reader59@far.example').click();
+  await shows(page, 'No member matches');
+  await button(page, 'Undo').click();
+  await counts(rowsOf(page, 'Members'), 1);
+  const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Export CSV').click()]);
+  const csv = await readFile(await download.path(), 'utf8');
+  equal(csv.match(/@/g)?.length, 62);
+  match(csv, /Zoë 7/);
+  await checkPage(tab, 'group');
+  await open(page, 'Groups');
+  await checkPage(tab, 'groups');
+}
+
+async function moderate(world: World): Promise<void> {
+  const { page, tab } = world;
+  await open(page, 'Held mail');
+  for (const subject of ['Cheap watches', 'Our order']) {
+    await receive(world, team, subject);
+    await clickUntil(world, 'Refresh', subject);
+  }
+  await checkPage(tab, 'held');
+  const held = rowsOf(page, 'Held mail');
+  await button(held.filter({ hasText: 'Cheap watches' }), /^Reject/).click();
+  await submit(page, 'Reject message');
+  await counts(held, 1);
+  await button(held, /^Preview/).click();
+  await shows(page.getByRole('dialog'), markup);
+  await checkPage(tab, 'held-preview');
+  await submit(page, 'Release');
+  await shows(page, 'No mail is held');
+  await openItem(world, 'Accounts', jo);
+  await clickUntil(world, /^(Show recent messages|Refresh)$/, 'Our order');
+  await counts(rowsOf(page, 'Recent messages'), 1);
+}
+
+async function findMessage(world: World): Promise<void> {
+  const { page, tab } = world;
+  await open(page, 'Where is my mail?');
+  await page.getByLabel('Sender', { exact: true }).fill(customer);
+  await page.getByLabel('Recipient', { exact: true }).fill(jo);
+  // The mail log is written in batches.
+  await clickUntil(world, 'Search', 'Timeline');
+  await page.getByRole('link', { name: 'Timeline' }).first().click();
+  for (const text of [team, jo, /released/i, /inbox/i]) await shows(page.getByRole('main'), text);
+  await checkPage(tab, 'group-timeline');
+}
+
+async function offboard(world: World): Promise<void> {
+  const { page } = world;
+  await openItem(world, 'Accounts', jo);
+  await button(page, 'Offboard').click();
+  await submit(page, 'Preview', { 'Hand the mail to': boss });
+  await shows(rowsOf(page, 'Planned changes'), team);
+  await submit(page, 'Offboard account');
+  await shows(page.getByRole('dialog'), `${jo} is offboarded`);
+  await submit(page, 'Done');
+  await shows(page, 'Not in any group.');
+  await openItem(world, 'Groups', team);
+  await counts(rowsOf(page, 'Members'), 1);
+  await button(page, 'Remove').click();
+  await submit(page, 'Remove group');
+  await counts(rowsOf(page, 'Groups'), 1);
+}
+
+async function findSetting({ page, tab }: World): Promise<void> {
+  await open(page, 'Settings');
+  await button(page, 'Sign-in and security').click();
+  await shows(page, 'Identity provider');
+  await counts(button(page, 'Other'), 0);
+  await page.getByRole('searchbox').fill('virus timeout');
+  await counts(page.locator('tbody tr'), 1);
+  await checkPage(tab, 'settings-search');
+}
+
+/** Each step builds on the data of those before it. */
+const steps: Readonly<Record<string, (world: World) => Promise<void>>> = {
+  'the navigation fits a laptop, and Sign out is always visible': checkNavigation,
+  'settings are found by topic and by words': findSetting,
+  'a group gets an owner and a member': setUpOffice,
+  'a new person joins a group and chooses a password': hire,
+  'an alias is edited and becomes a group': convertAlias,
+  'members are imported, paged, searched and exported': importMembers,
+  'one post is rejected, and another is read and released': moderate,
+  'the post is found by the From address and a member': findMessage,
+  'offboarding takes the person out of the group': offboard,
+};
+
+void test('the week of an admin', requiresTool('chromium'), async (t) => {
+  const world = await startWorld(t);
+  await world.page.setViewportSize(laptop);
+  for (const [title, step] of Object.entries(steps)) {
+    let hasPassed = false;
+    await t.test(title, async () => {
+      await step(world);
+      hasPassed = true;
+    });
+    if (!hasPassed) return;
+  }
+  deepEqual(world.tab.errors, []);
+});

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { pastedAddresses, textOfFile } from '../../../web/console/pages/groups/member-text.ts';
+
+void test('pasted addresses are found in any mix of forms and separators', () => {
+  const forms = [
+    '{}',
+    '<{}>',
+    'Ann Lee <{}>',
+    '"Lee, Ann" <{}>',
+    '"boss@other.example" <{}>',
+    'Ann\t{}',
+    '"{}"',
+    'mailto:{}',
+  ];
+  const entry = fc.tuple(fc.stringMatching(/^[a-z][a-z.'+]{0,8}@example\.org$/), fc.constantFrom(...forms));
+  const entries = fc.uniqueArray(entry, { selector: ([address]) => address });
+  const property = fc.property(entries, fc.constantFrom(', ', ';', '\r\n', '\n\n'), (list, separator) => {
+    const text = list.map(([address, form]) => form.replace('{}', address)).join(separator);
+    assert.deepEqual(
+      pastedAddresses(text),
+      list.map(([address]) => address),
+    );
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+void test('a mistyped address is reported, and not skipped', () => {
+  assert.throws(() => pastedAddresses('ann@example.org\nbob.example.org'), /"bob\.example\.org" has no address/);
+  assert.throws(() => pastedAddresses('ann@example.org, bob.example.org'), /"bob\.example\.org" has no address/);
+});
+
+void test('a file is read in each encoding that a spreadsheet saves', () => {
+  const wide = Buffer.from('\ufeffZoë', 'utf16le');
+  for (const bytes of [
+    Buffer.from('Zoë'),
+    Buffer.from('\ufeffZoë'),
+    Buffer.from('Zoë', 'latin1'),
+    wide,
+    Buffer.from(wide).swap16(),
+  ])
+    assert.equal(textOfFile(bytes), 'Zoë');
+});

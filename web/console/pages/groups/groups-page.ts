@@ -1,0 +1,171 @@
+/** The list of groups, and the page of one group. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { Button } from '../../../common/button.ts';
+import { SearchField } from '../../../common/form.ts';
+import { formatNumber } from '../../../common/format.ts';
+import { Badge, Card, Facts, Page } from '../../../common/layout.ts';
+import { Link, navigate, useQuery } from '../../../common/router.ts';
+import type { PageProps } from '../../../common/shell.ts';
+import { Empty, loaded, Notice } from '../../../common/states.ts';
+import { type Column, pager, table, usePaging } from '../../../common/table.ts';
+import { useLoad } from '../../../common/use-load.ts';
+import { useWhoami } from '../../whoami.ts';
+import { call, useMay } from '../endpoints.ts';
+import { itemLink, muted, pathOf, rowButton, toastNotes, twoLines } from '../parts.ts';
+import {
+  addGroup,
+  addOwners,
+  editGroup,
+  type Group,
+  joiningWords,
+  othersWords,
+  postingWords,
+  removeGroup,
+  replyWords,
+} from './group-dialogs.ts';
+import { Members } from './members.ts';
+
+interface Props {
+  readonly group: Group;
+  readonly reload: () => void;
+}
+
+const pageGroups = 50;
+
+export function GroupsPage({ rest: [address] }: PageProps): ComponentChildren {
+  return address === undefined ? h(GroupList, null) : h(GroupPage, { address });
+}
+
+const kindBadge = ({ list }: Group): VNode<any> =>
+  h(Badge, { tone: list === null ? 'neutral' : 'info' }, list === null ? 'Group' : 'Mailing list');
+
+const isModerated = ({ posting, others }: Group): boolean => posting !== 'anyone' && others === 'moderate';
+
+const columns: readonly Column<Group>[] = [
+  { title: 'Address', cell: ({ address, name }) => twoLines(itemLink('groups', address), name) },
+  { title: 'Kind', cell: kindBadge },
+  {
+    title: 'Who may post',
+    cell: (group) => twoLines(postingWords[group.posting], isModerated(group) && 'Other mail is held for review'),
+  },
+  { title: 'Members', kind: 'number', cell: ({ memberCount }) => formatNumber(memberCount) },
+];
+
+function GroupList(): VNode<any> {
+  const [text, setText] = useQuery('q');
+  const paging = usePaging<number>(text);
+  const load = useLoad(() => call('group-list', {}), []);
+  const add = async (): Promise<void> => {
+    const address = await addGroup();
+    if (address !== null) navigate(pathOf('groups', address));
+  };
+  const words = text.toLowerCase().split(/\s+/);
+  const isWanted = ({ address, name, description }: Group): boolean =>
+    words.every((word) => `${address} ${name} ${description}`.toLowerCase().includes(word));
+  const empty =
+    text === ''
+      ? h(Empty, { title: 'No groups yet', icon: 'users' }, 'Add one, or turn an alias into one on the Accounts page.')
+      : h(Empty, { title: 'No group matches', icon: 'search' });
+  return h(
+    Page,
+    {
+      title: 'Groups',
+      description: 'Addresses that reach several people, and mailing lists.',
+      actions: useMay()('group-create') && h(Button, { kind: 'primary', onClick: add }, 'Add group'),
+    },
+    h(
+      Card,
+      null,
+      h(SearchField, { label: 'Search groups', value: text, onChange: setText }),
+      loaded(load, (groups) => {
+        const [found, start] = [groups.filter(isWanted), paging.cursor ?? 0];
+        const rows = found.slice(start, start + pageGroups);
+        return [
+          table({ label: 'Groups', columns, rows, keyOf: ({ address }) => address, empty }),
+          pager(paging, start + pageGroups < found.length ? start + pageGroups : null),
+        ];
+      }),
+    ),
+  );
+}
+
+function GroupPage({ address }: { readonly address: string }): VNode<any> {
+  const may = useMay();
+  const load = useLoad(() => call('group-show', { address }), [address]);
+  const { value: shown, reload } = load;
+  const remove = async (group: Group): Promise<void> => {
+    if ((await removeGroup(group)) !== null) navigate(pathOf('groups'));
+  };
+  return h(
+    Page,
+    {
+      title: shown?.address ?? address,
+      description: h(Link, { href: pathOf('groups') }, 'All groups'),
+      actions: shown && may('group-remove') && h(Button, { kind: 'danger', onClick: () => remove(shown) }, 'Remove'),
+    },
+    loaded(load, (group) => [
+      h('div', { class: 'columns' }, h(Settings, { group, reload }), h(Owners, { group, reload })),
+      h(Members, { group, reload }),
+    ]),
+  );
+}
+
+function Settings({ group, reload }: Props): VNode<any> {
+  const { may, holds } = useWhoami();
+  const { list, sharedMailbox } = group;
+  const edit = (): Promise<void> => editGroup(group, holds('mail.read')).then(reload);
+  const encoded = encodeURIComponent(group.address);
+  const links = [
+    may('trace-search') && h(Link, { href: `${pathOf('trace')}?to=${encoded}` }, 'Received'),
+    may('held-list') && h(Link, { href: `${pathOf('held')}?address=${encoded}` }, 'Held'),
+  ].filter(Boolean);
+  return h(
+    Card,
+    { title: 'Settings', actions: may('group-set') && h(Button, { isSmall: true, onClick: edit }, 'Edit') },
+    h(Facts, {
+      facts: [
+        ['Kind', kindBadge(group)],
+        ['Name', group.name || null],
+        ['Description', group.description || null],
+        ['Who may post', postingWords[group.posting]],
+        ['Mail from anyone else', group.posting === 'anyone' ? null : othersWords[group.others]],
+        ['Shared mailbox', sharedMailbox && itemLink('accounts', sharedMailbox)],
+        ['Who may join', list && joiningWords[list.joining]],
+        ['Replies go to', list && replyWords[list.replyTo]],
+        ['Subject tag', list?.subjectTag ? `[${list.subjectTag}]` : null],
+        ['Footer', list?.footer || null],
+        ['Archive', list?.archive && itemLink('accounts', list.archive)],
+        ['Recent mail', links.length === 0 ? null : h('span', { class: 'row' }, links)],
+      ],
+    }),
+  );
+}
+
+function Owners({ group, reload }: Props): VNode<any> {
+  const { address, owners } = group;
+  const mayChange = useMay()('group-set');
+  const remove = (owner: string): Promise<void> =>
+    call('group-set', { address, removeOwners: [owner] })
+      .then(toastNotes)
+      .then(reload);
+  const ownerColumns: readonly Column<string>[] = [
+    { title: 'Account', cell: (owner) => itemLink('accounts', owner) },
+    {
+      title: 'Actions',
+      kind: 'actions',
+      cell: (owner) => mayChange && rowButton('Remove', `owner ${owner}`, () => remove(owner)),
+    },
+  ];
+  const empty = isModerated(group)
+    ? h(Notice, { tone: 'warning' }, 'This group has no owner to notify of held mail.')
+    : muted('No owners.');
+  return h(
+    Card,
+    {
+      title: 'Owners',
+      description: 'They manage members and held mail at /account.',
+      actions: mayChange && h(Button, { isSmall: true, onClick: () => addOwners(address).then(reload) }, 'Add owner'),
+    },
+    table({ label: 'Owners', columns: ownerColumns, rows: owners, keyOf: (owner) => owner, empty }),
+  );
+}

@@ -1,0 +1,173 @@
+/** The mail that waits for a decision: its list, a preview as plain text, and release or rejection. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { Button } from '../../../common/button.ts';
+import { confirmed, Dialog, showDialog } from '../../../common/dialog.ts';
+import { formatBytes, Time } from '../../../common/format.ts';
+import { Badge, Card, Facts, Page } from '../../../common/layout.ts';
+import { useQuery } from '../../../common/router.ts';
+import { Empty, loaded, Notice } from '../../../common/states.ts';
+import { type Column, pager, table, usePaging } from '../../../common/table.ts';
+import { toast } from '../../../common/toast.ts';
+import { useLoad } from '../../../common/use-load.ts';
+import { type Answer, call, useMay } from '../endpoints.ts';
+import { askForm, itemLink, muted, orNull, rowButton, twoLines } from '../parts.ts';
+
+type Listed = Answer<'held-list'>;
+type Row = Listed['rows'][number];
+
+const pageMessages = 50;
+
+const reasons: Readonly<Record<Row['reason'], string>> = {
+  notAllowed: 'The sender may not post',
+  unverified: 'The sender is not verified',
+  spam: 'It looks like spam',
+  automatic: 'It is an automatic message',
+  noMembers: 'The group had no members',
+  failed: 'It could not be sent to the members',
+};
+
+const senderOf = ({ from, sender }: Row): string => from || sender || 'No sender';
+
+const senderCell = (row: Row): ComponentChildren => [
+  h('bdi', { class: 'wraps' }, senderOf(row)),
+  ' ',
+  row.verifiedSender === null && h(Badge, { tone: 'warning' }, 'Not verified'),
+];
+
+/** An owner or another operator may have decided first. */
+function report({ decisions }: Answer<'held-release'>): void {
+  for (const { outcome, isChanged, isSenderNotified } of decisions) {
+    if (isChanged) toast(`The message is ${outcome}.${isSenderNotified ? ' The sender gets your note.' : ''}`);
+    else toast(`Nothing changed: the message was already ${outcome}.`, { tone: 'bad' });
+  }
+}
+
+async function release({ id, isRestored }: Row): Promise<void> {
+  const question = {
+    title: 'Release a restored message?',
+    text: 'It comes from a backup. If it was released after that backup, the members get it twice.',
+    submitLabel: 'Release message',
+  };
+  if (!isRestored || (await confirmed(question))) report(await call('held-release', { ids: [id], force: isRestored }));
+}
+
+async function reject(row: Row): Promise<void> {
+  const { id, address, verifiedSender } = row;
+  const unverified = verifiedSender === null ? ' The sender is not notified, because the address may be forged.' : '';
+  await askForm({
+    title: `Reject the message from ${senderOf(row)}?`,
+    text: `It is deleted, and no member of ${address} gets it.${unverified}`,
+    submitLabel: 'Reject message',
+    isDanger: true,
+    fields: {
+      note: {
+        label: 'Note to the sender',
+        hint: `Optional. Without a note, ${verifiedSender ?? ''} is not notified.`,
+        input: { maxLength: 250 },
+        isShown: () => verifiedSender !== null,
+      },
+    },
+    submit: ({ note }) => call('held-reject', { ids: [id], note: orNull(note) }).then(report),
+  });
+}
+
+async function preview(id: string, mayDecide: boolean): Promise<void> {
+  const message = await call('held-show', { id });
+  const { subject, address, reason, attachments, text, hasHtml, isCut } = message;
+  const facts = [
+    ['From', senderCell(message)],
+    ['To', address],
+    ['Held because', reasons[reason]],
+    ['Size', formatBytes(message.sizeBytes)],
+    [
+      'Attachments',
+      attachments.length === 0
+        ? null
+        : attachments.map(({ name, type }) => h('p', null, h('bdi', null, name), ` (${type})`)),
+    ],
+  ] as const;
+  const decide = await showDialog<typeof release | null>((close) =>
+    h(
+      Dialog,
+      { title: subject || 'No subject', isWide: true, onClose: () => close(null) },
+      h(Facts, { facts }),
+      // It takes the first focus, so that Enter does not release an unread message.
+      h('pre', { tabIndex: 0 }, text || muted('This message has no text.')),
+      hasHtml && h(Notice, null, 'Members may see an HTML version, which can differ from this text.'),
+      isCut && h(Notice, null, 'The message is longer than this preview.'),
+      mayDecide &&
+        h(
+          'div',
+          { class: 'row' },
+          h(Button, { kind: 'primary', onClick: () => close(release) }, 'Release'),
+          h(Button, { kind: 'danger', onClick: () => close(reject) }, 'Reject'),
+        ),
+    ),
+  );
+  await decide?.(message);
+}
+
+export function HeldPage(): VNode<any> {
+  const may = useMay();
+  const [mayRead, mayDecide] = [may('held-show'), may('held-release')];
+  const [address, setAddress] = useQuery('address');
+  const paging = usePaging<NonNullable<Listed['next']>>(address);
+  const load = useLoad(
+    () =>
+      call('held-list', {
+        address: orNull(address),
+        withSubjects: mayRead,
+        after: paging.cursor ?? null,
+        limit: pageMessages,
+      }),
+    [address, paging.cursor],
+  );
+  const buttons = (row: Row): ComponentChildren => {
+    const name = `message from ${senderOf(row)}`;
+    return [
+      mayRead && rowButton('Preview', name, () => preview(row.id, mayDecide).finally(load.reload)),
+      mayDecide && rowButton('Release', name, () => release(row).finally(load.reload)),
+      mayDecide && rowButton('Reject', name, () => reject(row).finally(load.reload), 'danger'),
+    ];
+  };
+  const columns: readonly Column<Row>[] = [
+    {
+      title: 'Message',
+      cell: (row) => twoLines(senderCell(row), row.subject && h('bdi', { class: 'wraps' }, row.subject)),
+    },
+    {
+      title: 'To',
+      cell: (row) => twoLines(may('group-show') ? itemLink('groups', row.address) : row.address, reasons[row.reason]),
+    },
+    {
+      title: 'Held',
+      cell: (row) => twoLines(h(Time, { at: row.heldMs }), ['Expires ', h(Time, { at: row.expiresMs })]),
+    },
+    { title: 'Actions', kind: 'actions', cell: buttons },
+  ];
+  const empty = h(
+    Empty,
+    { title: 'No mail is held', icon: 'pause' },
+    'A group can hold mail from senders who may not post.',
+  );
+  return h(
+    Page,
+    {
+      title: 'Held mail',
+      description:
+        address === '' ? 'Mail to groups that waits for a decision.' : `Mail to ${address} that waits for a decision.`,
+      actions: [
+        address !== '' && h(Button, { onClick: () => setAddress('') }, 'Show all groups'),
+        h(Button, { onClick: load.reload }, 'Refresh'),
+      ],
+    },
+    h(
+      Card,
+      null,
+      loaded(load, ({ rows, next }) => [
+        table({ label: 'Held mail', columns, rows, keyOf: ({ id }) => id, empty }),
+        pager(paging, next),
+      ]),
+    ),
+  );
+}

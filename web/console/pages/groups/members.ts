@@ -1,0 +1,193 @@
+/** The members of a group: search, paging, pasted addresses, and CSV files. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { Button } from '../../../common/button.ts';
+import { FormDialog, showDialog } from '../../../common/dialog.ts';
+import { CheckField, SearchField } from '../../../common/form.ts';
+import { formatCount, formatNumber, Time } from '../../../common/format.ts';
+import { Badge, Card, Facts } from '../../../common/layout.ts';
+import { useQuery } from '../../../common/router.ts';
+import { Empty, loaded, Notice } from '../../../common/states.ts';
+import { type Column, pager, table, usePaging } from '../../../common/table.ts';
+import { toast } from '../../../common/toast.ts';
+import { useLoad } from '../../../common/use-load.ts';
+import { type Answer, call, useMay } from '../endpoints.ts';
+import { askForm, itemLink, rowButton, toastNotes, twoLines } from '../parts.ts';
+import type { Group } from './group-dialogs.ts';
+import { pastedAddresses, textOfFile } from './member-text.ts';
+
+type Member = Answer<'group-members'>['members'][number];
+
+const pageMembers = 50;
+/** The server's limit for one change. */
+const membersAtOnce = 500;
+const problemsShownMax = 10;
+
+const kinds: Readonly<Record<Member['type'], string>> = {
+  account: 'Account',
+  domain: 'Everyone in the domain',
+  local: 'Alias or group',
+  outside: 'Outside address',
+};
+
+const states = {
+  active: { tone: 'good', text: 'Gets mail' },
+  bouncing: { tone: 'bad', text: 'Suspended after bounces' },
+  unsubscribed: { tone: 'warning', text: 'Unsubscribed' },
+} as const;
+
+const columns: readonly Column<Member>[] = [
+  {
+    title: 'Address',
+    cell: ({ address, name, type }) => twoLines(type === 'account' ? itemLink('accounts', address) : address, name),
+  },
+  { title: 'Kind', cell: ({ type }) => kinds[type] },
+  { title: 'Status', cell: ({ status }) => h(Badge, { tone: states[status].tone }, states[status].text) },
+  { title: 'Added', cell: ({ addedMs }) => h(Time, { at: addedMs }) },
+];
+
+export function Members({ group, reload }: { readonly group: Group; readonly reload: () => void }): VNode<any> {
+  const may = useMay();
+  const { address } = group;
+  const [search, setSearch] = useQuery('q');
+  const paging = usePaging(search);
+  const load = useLoad(
+    () => call('group-members', { address, search: search.trim(), after: paging.cursor ?? null, limit: pageMembers }),
+    [group, search, paging.cursor],
+  );
+  const change = (args: { readonly add: string[] } | { readonly remove: string[] }): Promise<void> =>
+    call('group-change-members', { address, ...args })
+      .then(toastNotes)
+      .then(reload);
+  const remove = async (member: Member): Promise<void> => {
+    await change({ remove: [member.address] });
+    const undo = { label: 'Undo', run: () => change({ add: [member.address] }) };
+    toast(`Removed ${member.address} from ${address}.`, member.status === 'active' ? { action: undo } : {});
+  };
+  const buttons: Column<Member> = {
+    title: 'Actions',
+    kind: 'actions',
+    cell: (member) => [
+      member.status === 'bouncing' && rowButton('Resume', member.address, () => change({ add: [member.address] })),
+      // The row of an unsubscribed member keeps an import or a nested group from subscribing them again.
+      member.status !== 'unsubscribed' && rowButton('Remove', member.address, () => remove(member)),
+    ],
+  };
+  const mayChange = may('group-change-members');
+  const actions = [
+    may('group-export') && h(Button, { isSmall: true, onClick: () => exportMembers(group) }, 'Export CSV'),
+    may('group-import-csv') &&
+      h(Button, { isSmall: true, onClick: () => importMembers(address).then(reload) }, 'Import CSV'),
+    mayChange &&
+      h(Button, { isSmall: true, kind: 'primary', onClick: () => addMembers(address).then(reload) }, 'Add members'),
+  ];
+  return h(
+    Card,
+    { title: 'Members', description: formatCount(group.memberCount, 'member'), actions },
+    h(SearchField, { label: 'Search members', value: search, onChange: setSearch }),
+    loaded(load, ({ members: rows, next }) => {
+      const nothing = search === '' ? 'No members yet' : 'No member matches';
+      const empty = h(Empty, { title: nothing, icon: 'users' }, next !== null && 'Next searches more of the group.');
+      const shown = mayChange ? [...columns, buttons] : columns;
+      return [
+        table({ label: 'Members', columns: shown, rows, keyOf: (row) => row.address, empty }),
+        pager(paging, next),
+      ];
+    }),
+  );
+}
+
+const addMembers = (address: string) =>
+  askForm({
+    title: `Add members to ${address}`,
+    submitLabel: 'Add members',
+    fields: {
+      pasted: {
+        label: 'Addresses',
+        hint: 'Paste accounts, groups or outside addresses, in lines or with commas. @example.org adds everyone in that domain.',
+        input: { rows: 6, required: true, autocapitalize: 'off', spellcheck: false },
+      },
+    },
+    async submit({ pasted }) {
+      const addresses = pastedAddresses(pasted);
+      if (addresses.length > membersAtOnce)
+        throw new Error(`Add at most ${membersAtOnce} at a time, or use Import CSV.`);
+      const changed = await call('group-change-members', { address, add: addresses });
+      toast(`Added ${formatCount(changed.added, 'member')} to ${address}.`);
+      toastNotes(changed);
+    },
+  });
+
+async function exportMembers({ address, memberCount }: Group): Promise<void> {
+  const parts: string[] = [];
+  let after: string | null = null;
+  do {
+    const page: Answer<'group-export'> = await call('group-export', { address, after });
+    parts.push(page.csv);
+    after = page.next;
+  } while (after !== null);
+  // Without a byte order mark, Excel does not read the file as UTF-8.
+  if (parts[0]?.startsWith('\ufeff') !== true) parts.unshift('\ufeff');
+  const href = URL.createObjectURL(new Blob(parts, { type: 'text/csv' }));
+  Object.assign(document.createElement('a'), { href, download: `${address}.csv` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+  toast(`Exported ${formatCount(memberCount, 'member')}.`);
+}
+
+const importMembers = (address: string): Promise<void> =>
+  showDialog((close) => h(ImportDialog, { address, onClose: () => close() }));
+
+/** Shows what the file would change as soon as it is chosen. */
+function ImportDialog({ address, onClose }: { readonly address: string; readonly onClose: () => void }): VNode<any> {
+  const [file, setFile] = useState<File | undefined>(undefined);
+  const [replace, setReplace] = useState(false);
+  const send = async (chosen: File, dryRun: boolean): Promise<Answer<'group-import-csv'>> =>
+    call('group-import-csv', {
+      address,
+      text: textOfFile(new Uint8Array(await chosen.arrayBuffer())),
+      replace,
+      dryRun,
+    });
+  const preview = useLoad(async () => (file === undefined ? null : await send(file, true)), [file, replace]);
+  const onSubmit = async (): Promise<void> => {
+    if (file === undefined || preview.isLoading) throw new Error('Choose a file, and wait for its preview.');
+    const { added, removed, problems, isDryRun } = await send(file, false);
+    if (isDryRun) throw new Error('Nothing was imported. Correct the file, and choose it again.');
+    const skipped = problems.length > 0 ? ` Skipped ${formatCount(problems.length, 'line')}.` : '';
+    toast(`Added ${formatCount(added, 'member')}, and removed ${formatNumber(removed)}.${skipped}`);
+  };
+  const onChange = (event: Event): void => setFile((event.currentTarget as HTMLInputElement).files?.[0]);
+  return h(
+    FormDialog,
+    { title: `Import members of ${address}`, submitLabel: 'Import members', isDanger: replace, onSubmit, onClose },
+    h(
+      'div',
+      { class: 'field' },
+      h('label', { for: 'member-file' }, 'CSV file'),
+      h('input', { id: 'member-file', type: 'file', accept: '.csv,.tsv,.txt', required: true, onChange }),
+      h('small', { class: 'muted' }, 'One member in each row, with an address and an optional name.'),
+    ),
+    h(CheckField, { label: 'Remove members that are not in the file', value: replace, onChange: setReplace }),
+    file && loaded({ ...preview, value: preview.isLoading || preview.error ? undefined : preview.value }, previewOf),
+  );
+}
+
+function previewOf(plan: Answer<'group-import-csv'> | null): ComponentChildren {
+  if (plan === null) return null;
+  const { added, unchanged, removed, problems } = plan;
+  const facts = [
+    ['To add', formatNumber(added)],
+    ['Already members', formatNumber(unchanged)],
+    ['To remove', formatNumber(removed)],
+  ] as const;
+  return [
+    h(Facts, { facts }),
+    problems.length > 0 &&
+      h(
+        Notice,
+        { tone: 'warning' },
+        h('strong', null, `${formatCount(problems.length, 'line')} cannot be imported.`),
+        problems.slice(0, problemsShownMax).map(({ line, problem }) => h('p', null, `Line ${line}: ${problem}`)),
+      ),
+  ];
+}
