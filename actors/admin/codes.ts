@@ -43,6 +43,10 @@ export const addressOfAccount = (address: string): OperationError =>
     fix: 'choose another address.',
   });
 
+/** @param command in quotes */
+export const addressOfGroup = (address: string, command: string): OperationError =>
+  refused('isGroupAddress', { problem: `${address} is the address of a group.`, fix: `run ${command}.` });
+
 export const unknownPolicyTarget = (option: string, address: string): OperationError =>
   refused('noSuchAddress', {
     problem: `${option} ${address} does not exist, so mail for it would be refused.`,

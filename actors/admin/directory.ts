@@ -1,7 +1,7 @@
 /** Lookups shared by the subcommands: local domains, the target of an address, and the owner of a mailbox. */
 import { z } from 'zod';
 import type { ActorRef, AnswerTo, Protocol } from '../../runtime/actor/actor.ts';
-import { errorData } from '../../runtime/base/errors.ts';
+import { errorData, refused } from '../../runtime/base/errors.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
 import { accounts } from '../directory/account/protocol.ts';
 import { type AddressTarget, addresses } from '../directory/address/protocol.ts';
@@ -154,6 +154,12 @@ export async function mailboxOf(context: AdminContext, text: string): Promise<Ho
   const address = parseAddress(text);
   const target = await targetOf(context, address);
   if (target === null) throw noSuchAddress(address.normalised);
+  if (target.type === 'group') {
+    throw refused('notAMailbox', {
+      problem: `${address.normalised} is a group and has no mailbox.`,
+      fix: 'use the address of a member, or of the shared mailbox of the group.',
+    });
+  }
   if (target.type !== 'mailbox') throw notAMailbox(address.normalised, target.targets);
   return { address, mailboxId: target.mailboxId, accountId: target.accountId, isPrimary: target.primary };
 }

@@ -37,8 +37,12 @@ export default {
       roles: ['support', 'domain-admin'],
     },
     'limit.write': { summary: 'Change the sending limits of an account' },
-    'address.read': { summary: 'See aliases and forwards', roles: 'all' },
-    'address.write': { summary: 'Add and remove aliases and forwards', exposes: 'accounts', roles: ['domain-admin'] },
+    'address.read': { summary: 'See aliases, forwards and groups', roles: 'all' },
+    'address.write': {
+      summary: 'Add, change and remove aliases, forwards and groups',
+      exposes: 'accounts',
+      roles: ['domain-admin'],
+    },
   },
   words: {
     account: { task: 'everyday', summary: 'Manage accounts' },

@@ -4,5 +4,11 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/directory/group/group.ts')).groupKind],
   rowKeys: { group: { text: 'the addresses of members', parameters: 'accountId address' } },
-  lifeCycle: 'Groups belong to their domain.',
+  words: { group: { task: 'everyday', summary: 'Manage groups and mailing lists' } },
+  commands: async () => (await import('../../actors/admin/group/group-cli.ts')).groupCli,
+  endpoints: async () => [
+    ...(await import('../../actors/admin/group/group-admin.ts')).groupAdmin,
+    ...(await import('../../actors/admin/group/members-admin.ts')).membersAdmin,
+  ],
+  lifeCycle: async () => (await import('../../actors/admin/group/holdings.ts')).groupHoldings,
 } satisfies Feature;

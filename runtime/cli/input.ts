@@ -45,6 +45,12 @@ export class Input {
     return this.#options[camelCase(name)] === true;
   }
 
+  /** A flag that also has the form `--no-…`; undefined when neither was given. */
+  switch(name: string): boolean | undefined {
+    const word = this.#options[camelCase(name)];
+    return typeof word === 'boolean' ? word : undefined;
+  }
+
   /** All values of a repeatable option. */
   options(name: string): readonly string[] {
     const words = this.#options[camelCase(name)];

@@ -18,6 +18,7 @@ import { type Credential, accounts, renameUnfinished, hasOwnCost } from '../../d
 import { type AccountForward, addresses, onwardTargets } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
+import { refused } from '../../../runtime/base/errors.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { mailboxes, nullIfUnsupported } from '../../user-data/mailbox/protocol.ts';
 import { forgetAddress } from '../address/address-admin.ts';
@@ -83,6 +84,12 @@ export const passwordCredential = (hash: string, mustChange = false): Omit<Crede
 export async function addAccount(context: AdminContext, account: NewAccount): Promise<MadeAccount> {
   const { normalised: address, domain } = account.address;
   const there = await targetOf(context, account.address);
+  if (there?.type === 'group') {
+    throw refused('addressExists', {
+      problem: `${address} is the address of a group.`,
+      fix: `choose another address, or run "ringpost group remove ${address}" first.`,
+    });
+  }
   if (there !== null && (there.type !== 'mailbox' || !there.primary)) throw addressTaken(address);
   const ids = there === null ? account.ids : { accountId: there.accountId, mailboxId: there.mailboxId };
   const reserve = { kind: 'reserve', address, type: 'account', ...(ids && { ids }) } as const;
@@ -197,7 +204,11 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   for (const stray of strays) if (!releasedAddresses.includes(stray)) await forgetStray(context, stray);
   for (const { address: one, target } of found.keeping) {
     if (target.type === 'forward')
-      await ask(context, addresses.ref(one), { kind: 'retarget', target: { ...target, keepIn: null } });
+      await ask(context, addresses.ref(one), {
+        kind: 'retarget',
+        target: { ...target, keepIn: null },
+        expected: target,
+      });
   }
   await ask(context, addresses.ref(address.normalised), { kind: 'release' });
   const purge = summary.exists ? await ask(context, mailbox, { kind: 'purge' }, purgeMsMax) : { removed: 0 };

@@ -56,7 +56,7 @@ async function allEntries(context: AdminContext): Promise<readonly DomainAddress
 }
 
 /** Returns null if the nodes cannot search, or if there are too many candidates. */
-async function candidates(
+export async function candidates(
   { core, clock }: AdminContext,
   search: Pick<ActorSearch, 'kind' | 'row' | 'texts'>,
 ): Promise<readonly string[] | null> {

@@ -4,13 +4,14 @@
  * The primary address of an account is managed by `../account/account-lifecycle.ts`.
  */
 import { z } from 'zod';
+import { refused } from '../../../runtime/base/errors.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, mailboxBehind } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
-import { type Address, parseAddress } from '../../mail/address.ts';
+import { type Address, parseAddress, parseSender } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
-import { addressOfAccount, aliasLoop, primaryAddressNotRemovable, noSuchAddress } from '../codes.ts';
+import { addressOfAccount, addressOfGroup, aliasLoop, primaryAddressNotRemovable, noSuchAddress } from '../codes.ts';
 import {
   accountOf,
   ask,
@@ -26,10 +27,13 @@ import {
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { revokeGrantsOf } from '../account/account-send-as.ts';
 import { type RelayMark, relayMarkOf } from '../domain/relayed-accounts.ts';
+import { accountDomains, targetDomains } from '../access/scope.ts';
+import { leaveGroups } from '../group/holdings.ts';
+import { commandLine } from '../life-cycle/holding.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
 
-/** A list that is longer is a mailing list, which is another thing. */
+/** A longer list needs a group. */
 export const targetsMax = 100;
 const lookupsAtOnceMax = 32;
 
@@ -59,6 +63,8 @@ export const addressAdd = adminRow({
   async run(context, args) {
     const address = parseAddress(args.address);
     await requireDomain(context, address.domain);
+    if ((await targetOf(context, address))?.type === 'group')
+      throw addressOfGroup(address.normalised, `"ringpost group add-member ${address.normalised} MEMBER"`);
     const { target, elsewhere } = await checkedTarget(context, address, args);
     const created = await createAddress(context, address, args.type === 'forward' ? 'forward' : 'alias', target);
     return { address: address.normalised, created, targets: args.targets, elsewhere };
@@ -107,7 +113,18 @@ async function checkedTarget(
     return { target: { type, targets: [] }, elsewhere: [] };
   }
   const keepIn = keep === null ? null : (await accountOf(context, keep)).mailboxId;
-  const found = await mapBounded(texts, lookupsAtOnceMax, async (text) => {
+  const found = await existingTargets(context, address, texts);
+  const targets = [...new Set(found.map(({ text }) => text))];
+  const elsewhere = targets.filter((text) => found.some((each) => each.text === text && !each.isHere));
+  if (type === 'forward') return { target: { type, targets, keepIn }, elsewhere };
+  const only = targets.length === 1 ? (found[0]?.leadsTo ?? null) : null;
+  if (only?.type === 'mailbox') return { target: { ...only, primary: false }, elsewhere };
+  return { target: { type, targets }, elsewhere };
+}
+
+/** @throws {OperationError} `noSuchAddress`, `aliasLoop` */
+async function existingTargets(context: AdminContext, address: Address, texts: readonly string[]) {
+  return await mapBounded(texts, lookupsAtOnceMax, async (text) => {
     const named = await namedTarget(context, text);
     if (named.address.normalised === address.normalised) throw aliasLoop(address.normalised);
     const leadsTo = named.isHere ? await targetOf(context, named.address) : null;
@@ -118,12 +135,76 @@ async function checkedTarget(
     }
     return { ...named, leadsTo };
   });
-  const targets = [...new Set(found.map(({ text }) => text))];
-  const elsewhere = targets.filter((text) => found.some((each) => each.text === text && !each.isHere));
-  if (type === 'forward') return { target: { type, targets, keepIn }, elsewhere };
-  const only = targets.length === 1 ? (found[0]?.leadsTo ?? null) : null;
-  if (only?.type === 'mailbox') return { target: { ...only, primary: false }, elsewhere };
-  return { target: { type, targets }, elsewhere };
+}
+
+const targetTexts = z.array(z.string()).max(targetsMax).default([]);
+
+export const addressSet = adminRow({
+  name: 'address-set',
+  permission: 'address.write',
+  summary: 'Add and remove targets of an alias or a forward',
+  args: z.strictObject({ address: z.string(), add: targetTexts, remove: targetTexts }),
+  access: {
+    scope: 'named',
+    domains: async ({ address, add }, context) => [
+      ...(await accountDomains(context, address)),
+      ...(await targetDomains(context, add)),
+    ],
+    notices: ({ address, add, remove }) => [
+      ...add.map((target) => ({ address, act: `send the mail of ${address}, which you receive, to ${target} too` })),
+      ...remove.map((target) => ({ address, act: `stop sending the mail of ${address} to ${target}` })),
+    ],
+  },
+  async run(context, args) {
+    const address = parseAddress(args.address);
+    await requireFeature(context, '0.2.0');
+    const target = await targetOf(context, address);
+    if (target === null) throw noSuchAddress(address.normalised);
+    const listed = await listedAddress(context, address.normalised);
+    const found = await existingTargets(context, address, args.add);
+    const add = found.map(({ text }) => text);
+    requireEditable(listed, add, args.remove);
+    const owner = target.type === 'mailbox' && { mailboxId: target.mailboxId, address: listed.targets[0] ?? '' };
+    const command = { kind: 'changeTargets', add, remove: args.remove, ...(owner && { owner }) } as const;
+    const changed = await ask(context, addresses.ref(address.normalised), command);
+    const elsewhere = found.filter(({ isHere }) => !isHere).map(({ text }) => text);
+    const notes = await afterRetarget(context, address, target);
+    return { address: address.normalised, ...changed, elsewhere, notes };
+  },
+});
+
+function requireEditable({ address, type, targets }: ListedAddress, add: readonly string[], remove: readonly string[]) {
+  const refusal = (problem: string, fix: string) => refused('badTarget', { problem, fix });
+  if (type === 'group')
+    throw addressOfGroup(address, `"ringpost group add-member ${address} MEMBER" or "remove-member"`);
+  if (type === 'account')
+    throw refusal(`${address} is an account.`, `run "ringpost account set ${address} --forward ADDRESS".`);
+  if (type === 'discard')
+    throw refusal(`${address} discards its mail.`, 'remove the address, and add it with targets.');
+  const spellings = (texts: readonly string[]): Set<string> => new Set(texts.map((one) => parseSender(one).normalised));
+  // Succeeding would hide a mistyped address, while the intended target keeps getting mail.
+  const [unknown] = spellings(remove).difference(spellings(targets));
+  if (unknown !== undefined)
+    throw refusal(`${unknown} is not a target of ${address}.`, `choose among ${targets.join(', ')}.`);
+  const count = spellings(targets).difference(spellings(remove)).union(spellings(add)).size;
+  if (count === 0)
+    throw refusal(`${address} needs at least one target.`, `add one, or run "ringpost address remove ${address}".`);
+  if (count > targetsMax && count > targets.length)
+    throw refusal(
+      `${address} can have ${targetsMax} targets.`,
+      `run "ringpost group create ${address}" to allow more.`,
+    );
+}
+
+/** Tells the mailbox of the former target if the address has left it. Returns notes for the operator. */
+export async function afterRetarget(context: AdminContext, address: Address, former: AddressTarget): Promise<string[]> {
+  const target = await targetOf(context, address);
+  if (target === null || mailboxBehind(target) === mailboxBehind(former)) return [];
+  await tellMailbox(context, former, 'removeAddress', address);
+  if (former.type !== 'mailbox') return [];
+  const owner = await addressOf(context, former.accountId);
+  const grant = commandLine('account send-as', [owner], { grant: address.normalised });
+  return [`${owner} can no longer log in or send as ${address.normalised}. To allow sending: ${grant}`];
 }
 
 /** The mailbox that gets mail of it at once, if there is one, says from then on when it is full. */
@@ -139,7 +220,7 @@ async function tellMailbox(
 
 export interface ListedAddress {
   readonly address: string;
-  readonly type: 'account' | 'alias' | 'forward' | 'discard' | 'unfinished';
+  readonly type: 'account' | 'alias' | 'forward' | 'discard' | 'group' | 'unfinished';
   /** For an account: the targets of its forward, if it has one. */
   readonly targets: readonly string[];
   /** Of a forward: the account that keeps a copy. */
@@ -164,7 +245,7 @@ export async function listedAddress(context: AdminContext, text: string): Promis
   const target = await targetOf(context, parseAddress(text));
   const row = { address: text, targets: [], keptBy: null };
   if (target === null) return { ...row, type: 'unfinished' };
-  if (target.type === 'discard') return { ...row, type: 'discard' };
+  if (target.type === 'discard' || target.type === 'group') return { ...row, type: target.type };
   if (target.type === 'alias') return { ...row, type: 'alias', targets: target.targets };
   if (target.type === 'forward') {
     const keptBy = target.keepIn === null ? null : await holderOf(context, target.keepIn);
@@ -198,15 +279,26 @@ export const addressRemove = adminRow({
     if (entry === null && target === null) throw noSuchAddress(address.normalised);
     const isPrimary = target?.type === 'mailbox' && target.primary;
     if (entry?.type === 'account' || isPrimary) throw primaryAddressNotRemovable(address.normalised);
-    // A permission must not pass to the next owner of the address.
-    const revoked = await revokeGrantsOf(context, [address.normalised]);
-    await ask(context, addresses.ref(address.normalised), { kind: 'release' });
-    await tellMailbox(context, target, 'removeAddress', address);
-    // Last, so that an interrupted removal still finds it.
-    const notes = [...revoked, ...(await forgetAddress(context, address))];
-    return { address: address.normalised, removed: true, notes };
+    if (target?.type === 'group')
+      throw addressOfGroup(address.normalised, `"ringpost group remove ${address.normalised}"`);
+    return { address: address.normalised, removed: true, notes: await removeAddress(context, address, target) };
   },
 });
+
+/** Returns notes for the operator. */
+export async function removeAddress(
+  context: AdminContext,
+  address: Address,
+  target: AddressTarget | null,
+): Promise<string[]> {
+  // A permission or a membership must not pass to the next owner of the address.
+  const revoked = await revokeGrantsOf(context, [address.normalised]);
+  const left = await leaveGroups(context, { addresses: [address.normalised] });
+  await ask(context, addresses.ref(address.normalised), { kind: 'release' });
+  await tellMailbox(context, target, 'removeAddress', address);
+  // Last, so that an interrupted removal still finds it.
+  return [...revoked, ...left, ...(await forgetAddress(context, address))];
+}
 
 /** Takes an address off the list of its domain. If it was the postmaster, returns a note that names the successor. */
 export async function forgetAddress(
@@ -227,4 +319,4 @@ export async function forgetAddress(
   return [`${now} To change that: ringpost domain set ${domain} --postmaster ADDRESS`];
 }
 
-export const addressAdmin = [addressAdd, addressList, addressRemove];
+export const addressAdmin = [addressAdd, addressSet, addressList, addressRemove];

@@ -2,7 +2,7 @@
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { addressAdd, addressList, addressRemove, type ListedAddress } from './address-admin.ts';
+import { addressAdd, addressList, addressRemove, addressSet, type ListedAddress } from './address-admin.ts';
 import { addressImportCli } from './address-import.ts';
 import { allAddresses } from './address-pages.ts';
 import { withNotes } from '../life-cycle/walk.ts';
@@ -41,6 +41,28 @@ export const addressCli: readonly CliRow[] = [
         if (!created) return `${address} already has these targets; nothing changed.`;
         const others = elsewhere.length === 0 ? '' : `\nRemote targets: ${elsewhere.join(', ')}`;
         return `Mail to ${address} now goes to ${targets.join(', ')}.${others}`;
+      });
+    },
+  },
+  {
+    name: 'address set',
+    permission: addressSet.permission,
+    summary: addressSet.summary,
+    details: 'All changes apply in one step, so no message is rejected meanwhile.',
+    args: [{ name: '<address>', summary: 'an alias or a forward' }],
+    options: [
+      { flags: '--add <targets...>', summary: 'also deliver to these addresses', isRepeatable: true },
+      { flags: '--remove <targets...>', summary: 'no longer deliver to these addresses', isRepeatable: true },
+    ],
+    examples: ['ringpost address set team@example.org --add carol@example.com --remove bob@example.com'],
+    needs: 'node',
+    async run(cli, input) {
+      const [add, remove] = [[...input.options('add')], [...input.options('remove')]];
+      if (add.length + remove.length === 0) throw wrongUsage('Specify --add ADDRESS, --remove ADDRESS, or both.');
+      await cli.print(await cli.node.call(addressSet, { address: input.argument('address'), add, remove }), (done) => {
+        if (done.added + done.removed === 0) return `${done.address} already has these targets; nothing changed.`;
+        const others = done.elsewhere.length === 0 ? '' : `\nNew remote targets: ${done.elsewhere.join(', ')}`;
+        return withNotes(`Mail to ${done.address} now goes to ${done.targets.join(', ')}.${others}`, done);
       });
     },
   },
@@ -100,6 +122,7 @@ function whereItGoes(input: Input) {
 
 function leadsTo({ type, targets, keptBy }: ListedAddress): string {
   if (type === 'discard') return '-';
+  if (type === 'group') return 'its members';
   if (type === 'account' && targets.length === 0) return 'its mailbox';
   return targets.join(', ') + (keptBy === null ? '' : `, and a copy to ${keptBy}`);
 }

@@ -89,7 +89,9 @@ class Planner {
     if (entry.kind === 'domain') return 'unchanged';
     const targets = all.filter((target) => target !== name);
     if (targets.length > targetsMax)
-      return { problem: `${name} has more than ${targetsMax} targets; split it into several aliases` };
+      return {
+        problem: `${name} has more than ${targetsMax} targets; put them into a group with "ringpost group import"`,
+      };
     for (const target of targets) {
       const problem = this.#problemOfTarget(target);
       if (problem !== null) return { problem };
@@ -136,6 +138,7 @@ class Planner {
         problem: `${name} already forwards to ${there.targets.join(', ')}; change it with "ringpost account set"`,
       };
     }
+    if (there?.type === 'group') return { problem: `${name} is a group; change it with "ringpost group add-member"` };
     if (keepsCopy) {
       // The mailbox of a plain self-reference may still be at the relay host.
       if (targets.length === 0 && policy.relay != null) return 'unchanged';
@@ -194,7 +197,7 @@ function discardDecision(step: Omit<AliasStep, 'action'>, there: ListedAddress |
   const fix =
     there.type === 'account'
       ? 'give it the Sieve script "discard;"'
-      : `first run "ringpost address remove ${step.name}"`;
+      : `first run "ringpost ${there.type === 'group' ? 'group' : 'address'} remove ${step.name}"`;
   return { problem: `${step.name} already receives mail; to discard it, ${fix}` };
 }
 

@@ -147,8 +147,13 @@ async function membership(
   if ((await otherMembers(context, target, names)).length === 0)
     return { ...item, keptBecause: 'It has no other target.' };
   const { keptBy } = await listedAddress(context, id);
-  const options = target.type === 'alias' ? { to: target.targets } : { forward: target.targets, keep: keptBy ?? false };
-  const undo = `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`;
+  const options = { forward: target.targets, keep: keptBy ?? false };
+  const add = await targetsAmong(context, target.targets, names);
+  // "address set" cannot bring back the copy that a forward keeps.
+  const undo =
+    keptBy !== null && names.includes(keptBy)
+      ? `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`
+      : commandLine('address set', [id], { add });
   return { ...item, ending: { effect: 'Take the account off it.', undo } };
 }
 
@@ -167,11 +172,11 @@ const memberships: Holding = {
   },
   async end(context, account, id) {
     const target = await targetOf(context, parseAddress(id));
-    if (target === null || target.type === 'mailbox' || target.type === 'discard') return;
+    if (target?.type !== 'alias' && target?.type !== 'forward') return;
     const keepsCopy = target.type === 'forward' && target.keepIn === account.mailboxId;
     const targets = await otherMembers(context, target, await withAliasDomains(context, account.addresses));
     const changed = { ...target, targets, ...(keepsCopy && { keepIn: null }) };
-    await ask(context, addresses.ref(id), { kind: 'retarget', target: changed });
+    await ask(context, addresses.ref(id), { kind: 'retarget', target: changed, expected: target });
     if (keepsCopy) await ask(context, mailboxes.ref(account.mailboxId), { kind: 'removeAddress', address: id });
   },
   endPermission: 'address.write',

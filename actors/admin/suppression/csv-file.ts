@@ -13,8 +13,8 @@ import {
   type SuppressionReason,
   suppressionReasons,
 } from '../../tracking/suppression/protocol.ts';
+import { bareAddress, unprotected } from '../csv-cells.ts';
 import { type CsvRow, csvRows } from '../csv-rows.ts';
-import { unprotected } from './csv-cells.ts';
 import { parseCsvTime } from './csv-time.ts';
 
 export type ImportedEntry = Omit<NewSuppression, 'accountId'>;
@@ -135,13 +135,6 @@ function rowOf(
     if (!(error instanceof OperationError)) throw error;
     return { lineNumber, problem: `"${written}": ${error.message}` };
   }
-}
-
-/** Removes what comes along when an address is pasted: a display name, `mailto:`, quotes and invisible characters. */
-export function bareAddress(text: string): string {
-  const visible = text.replace(/[\u200b\u200e\u200f\u2060\ufeff\u00ad]/g, '').trim();
-  const inner = /^[^<>@]*<([^<>]*)>$/.exec(visible)?.[1] ?? /^['‘“](.*)['’”]$/.exec(visible)?.[1] ?? visible;
-  return inner.trim().replace(/^mailto:/i, '');
 }
 
 function layoutOf(lines: readonly string[], options: ReadOptions): Layout {

@@ -6,7 +6,7 @@ import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { type SuppressionReason, suppressionReasons } from '../../tracking/suppression/protocol.ts';
 import { parseTimeOption } from '../time-option.ts';
-import { csvLine } from './csv-cells.ts';
+import { csvLine } from '../csv-cells.ts';
 import {
   globalSender,
   type ListedSuppression,

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
-import { refused } from '../../../runtime/base/errors.ts';
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { hasRoute, parseSender } from '../../mail/address.ts';
 import { addressRoute } from '../../mail/refusals.ts';
@@ -53,14 +53,27 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
     return { created: there === undefined };
   },
 
-  retarget(turn, { target }) {
-    checkTarget(turn.key, target);
-    const there = turn.get<TargetRow>(rowKey);
-    if (there === undefined) throw refused('noSuchAddress', `The address ${turn.key} does not exist.`);
-    // Another mailbox speaks up itself, when it is told of this address (`addAddress`).
-    const moved = mailboxBehind(there.target) === mailboxBehind(target) ? {} : { full: false, sinceMs: turn.nowMs };
-    turn.put(rowKey, { ...there, target, ...moved } satisfies TargetRow);
+  retarget(turn, { target, expected }) {
+    const there = requireRow(turn);
+    if (expected !== undefined && !isDeepStrictEqual(there.target, expected)) throw addressChanged(turn.key);
+    putTarget(turn, there, target);
     return {};
+  },
+
+  changeTargets(turn, { add, remove, owner }) {
+    const there = requireRow(turn);
+    const isOwned =
+      there.target.type === 'mailbox' && !there.target.primary && there.target.mailboxId === owner?.mailboxId;
+    const old: AddressTarget = isOwned ? { type: 'alias', targets: [owner.address] } : there.target;
+    if (old.type !== 'alias' && old.type !== 'forward') throw addressChanged(turn.key);
+    const spelling = (text: string): string => parseSender(text).normalised;
+    const unwanted = new Set(remove.map(spelling));
+    const kept = old.targets.filter((text) => !unwanted.has(spelling(text)));
+    const known = new Set(kept.map(spelling));
+    const added = [...new Map(add.map((text) => [spelling(text), text]))].filter(([key]) => !known.has(key));
+    const targets = [...kept, ...added.map(([, text]) => text)];
+    if (!isDeepStrictEqual(targets, old.targets)) putTarget(turn, there, { ...old, targets });
+    return { targets, added: added.length, removed: old.targets.length - kept.length };
   },
 
   setRelayAs(turn, { mailboxId, relayAs }) {
@@ -144,6 +157,22 @@ export const address: ActorKind<AddressProtocol> = {
     turn.put(rowKey, { ...row, full } satisfies TargetRow);
   },
 };
+
+function requireRow(turn: Turn): TargetRow {
+  const row = turn.get<TargetRow>(rowKey);
+  if (row === undefined) throw refused('noSuchAddress', `The address ${turn.key} does not exist.`);
+  return row;
+}
+
+function putTarget(turn: Turn, row: TargetRow, target: AddressTarget): void {
+  checkTarget(turn.key, target);
+  // Another mailbox speaks up itself, when it is told of this address (`addAddress`).
+  const moved = mailboxBehind(row.target) === mailboxBehind(target) ? {} : { full: false, sinceMs: turn.nowMs };
+  turn.put(rowKey, { ...row, target, ...moved } satisfies TargetRow);
+}
+
+const addressChanged = (address: string): OperationError =>
+  refused('addressChanged', { problem: `Another command has just changed ${address}.`, fix: 'repeat this command.' });
 
 function setFiltered(turn: Turn, mailboxId: string, filtered: boolean): void {
   const row = turn.get<TargetRow>(rowKey);

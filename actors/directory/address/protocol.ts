@@ -53,8 +53,18 @@ export type Resolution =
 export type AddressCommand =
   /** Creates the address, or repeats an equal creation. Refused with `addressExists` when it goes elsewhere. */
   | { readonly kind: 'claim'; readonly target: AddressTarget; readonly relayAs?: string; readonly isFiltered?: boolean }
-  /** Changes where an existing address goes. Refused with `noSuchAddress`. */
-  | { readonly kind: 'retarget'; readonly target: AddressTarget }
+  /** Changes where an existing address goes. Refused with `noSuchAddress`, or `addressChanged` unless it has the `expected` target. */
+  | { readonly kind: 'retarget'; readonly target: AddressTarget; readonly expected?: AddressTarget }
+  /**
+   * Edits the targets of an alias or a forward. An additional address of the account `owner` first becomes an alias for that account.
+   * Refused with `addressChanged` for any other target. Needs the level 0.2.0.
+   */
+  | {
+      readonly kind: 'changeTargets';
+      readonly add: readonly string[];
+      readonly remove: readonly string[];
+      readonly owner?: { readonly mailboxId: string; readonly address: string };
+    }
   /** Sets or clears `relayAs` for one mailbox. It survives `retarget`. Needs the feature `relayDomains`. */
   | { readonly kind: 'setRelayAs'; readonly mailboxId: string; readonly relayAs: string | null }
   /** Changes the given fields if the target is this mailbox, and else nothing. Needs the feature `accountChanges`. */
@@ -80,6 +90,7 @@ export type AddressNotice =
 export interface AddressAnswers {
   claim: { readonly created: boolean };
   retarget: Record<string, never>;
+  changeTargets: { readonly targets: readonly string[]; readonly added: number; readonly removed: number };
   setRelayAs: { readonly changed: boolean };
   amendMailbox: Record<string, never>;
   replaceTarget: Record<string, never>;

@@ -193,7 +193,8 @@ const commands: CommandTable<Turn, GroupCommand, GroupAnswers> = {
     const changes = new MemberChanges(turn);
     const { given: _given, ...kept } = member;
     changes.delete(from);
-    if (memberOf(turn, to) === undefined) changes.put({ ...kept, address: to });
+    // A fan-out that has passed the new address finds the row by its time.
+    if (memberOf(turn, to) === undefined) changes.put({ ...kept, address: to, addedMs: turn.nowMs });
     changes.save();
     return {};
   },

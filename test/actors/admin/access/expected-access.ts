@@ -27,6 +27,11 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ['admin support observer domain-admin', 'suppression-list'],
   ['admin support domain-admin', 'suppression-add suppression-remove'],
   ['admin support observer', 'suppression-count'],
+  ['admin support observer domain-admin', 'group-list group-show group-members group-export'],
+  [
+    'admin domain-admin',
+    'address-set group-create group-set group-remove group-change-members group-import group-import-csv',
+  ],
   ['admin observer domain-admin', 'audit'],
   [
     'admin domain-admin',

@@ -92,6 +92,7 @@ void test('rename, secure, offboard, removal and restore do to each holding what
     password: null,
   });
   await call(context, 'address-remove', { address: 'team@a.example' });
+  await call(context, 'group-remove', { address: 'all@a.example' });
   for (const address of [ann, bob, info]) await call(context, 'account-remove', { address });
   await call(context, 'domain-remove', { domain: 'a.example' });
   assert.deepEqual((await call(context, 'operator-list', {}))[0].domains, []);

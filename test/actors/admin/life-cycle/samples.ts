@@ -155,6 +155,8 @@ export const samples: Readonly<Record<string, Sample>> = {
   },
   aliases: { endsAt: 'remove', isRestored: true, give: by('address-add', newAlias('a.smith@a.example', ann)) },
   memberships: { endsAt: 'offboard', give: by('address-add', newAlias('team@a.example', ann, bob)) },
+  groups: { endsAt: 'offboard', give: by('group-create', { address: 'all@a.example', members: [ann] }) },
+  ownedGroups: { endsAt: 'offboard', give: by('group-set', { address: 'all@a.example', addOwners: [ann] }) },
   domainRoles: { endsAt: 'remove', give: by('domain-set', { domain: 'a.example', policy: { postmaster: ann } }) },
   forward: {
     endsAt: 'secure',

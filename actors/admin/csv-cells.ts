@@ -4,7 +4,7 @@
  * Addresses and the replies of remote servers are written by outsiders. A spreadsheet that separates at semicolons starts a new
  * cell after each one, whatever the quotes say, so those places are protected too.
  */
-import { safeText } from '../../../runtime/base/safe-text.ts';
+import { safeText } from '../../runtime/base/safe-text.ts';
 
 const formula = String.raw`[\s"]*[=+@\-＝＋＠－]`;
 const number = String.raw`\d[\d.,:/ e+%-]*$`;
@@ -22,3 +22,10 @@ export function csvLine(cells: readonly string[]): string {
 }
 
 export const unprotected = (cell: string): string => (cell.includes("'") ? cell.replace(protection, '') : cell);
+
+/** Removes what comes along when an address is pasted: a display name, `mailto:`, quotes and invisible characters. */
+export function bareAddress(text: string): string {
+  const visible = text.replace(/[\u200b\u200e\u200f\u2060\ufeff\u00ad]/g, '').trim();
+  const inner = /^[^<>@]*<([^<>]*)>$/.exec(visible)?.[1] ?? /^['‘“](.*)['’”]$/.exec(visible)?.[1] ?? visible;
+  return inner.trim().replace(/^mailto:/i, '');
+}

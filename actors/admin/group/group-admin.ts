@@ -1,0 +1,226 @@
+/**
+ * The admin endpoints that create, change and remove groups.
+ *
+ *      create:  group with its settings and members > CLAIM the address, or retarget the alias
+ *      remove:  RELEASE the address > delete the group
+ *
+ * Mail reaches a group only while it is complete. An interrupted command leaves a group without an address, which the next
+ * creation or removal of that address deletes.
+ */
+import { z } from 'zod';
+import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
+import { defaultGroupSettings, type Group, groups, membersAtOnce } from '../../directory/group/protocol.ts';
+import { type Address, parseAddress, parseDomain } from '../../mail/address.ts';
+import type { Access } from '../access/access.ts';
+import { accountDomains, byAccount, domainOfAddress, seesAddress } from '../access/scope.ts';
+import { addressesAtOnceMax } from '../account/address-scan.ts';
+import { afterRetarget, createAddress, listedAddress, removeAddress } from '../address/address-admin.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { addressOfAccount, addressTaken } from '../codes.ts';
+import { ask, findEntry, requireDomain, targetOf } from '../directory.ts';
+import { discardHeldMail } from '../held/holdings.ts';
+import { resolveAccount } from '../life-cycle/walk.ts';
+import { mapBounded } from '../map-bounded.ts';
+import { requireFeature } from '../require-feature.ts';
+import {
+  addressOfMailbox,
+  finishedOnly,
+  groupsOfAccount,
+  isSubscribed,
+  noSuchGroup,
+  requireGroup,
+  searchGroups,
+  shownGroup,
+} from './lookup.ts';
+import { hasMailbox, MemberResolver, naming } from './members.ts';
+import { applySettings, detachedNote, mailboxAddress, type SettingArgs, settingArgs } from './settings.ts';
+import type { ListedGroup } from './shapes.ts';
+
+const namedMailboxes = (args: SettingArgs): string[] =>
+  [mailboxAddress(args, 'sharedMailbox'), mailboxAddress(args, 'archive')].filter((one) => one !== null);
+
+const settingAccess = {
+  scope: 'named',
+  async domains(args, context) {
+    const named = [args.address, ...args.addOwners, ...args.removeOwners, ...namedMailboxes(args)];
+    return (await Promise.all(named.map((text) => accountDomains(context, text)))).flat();
+  },
+  // As for "shared create" and "shared grant".
+  also: (['account.write', 'mail.read'] as const).map((permission) => ({
+    permission,
+    when: ({ sharedMailbox, archive }: SettingArgs) => Boolean(sharedMailbox || archive),
+  })),
+  notices: (args) =>
+    namedMailboxes(args)
+      .filter((address) => [args.sharedMailbox, args.archive].includes(address))
+      .map((address) => ({ address, act: `let the members of ${args.address} read ${address}` })),
+} as const satisfies Access<SettingArgs>;
+
+export const groupCreate = adminRow({
+  name: 'group-create',
+  permission: 'address.write',
+  summary: 'Create a group or a mailing list, or make an alias one',
+  args: settingArgs.extend({ members: z.array(z.string()).max(membersAtOnce).default([]) }),
+  access: {
+    ...settingAccess,
+    notices: (args) => [
+      { address: args.address, act: `make ${args.address}, whose mail you receive, a group` },
+      ...settingAccess.notices(args),
+    ],
+  },
+  async run(context, args) {
+    const address = parseAddress(args.address);
+    await requireFeature(context, '0.2.0');
+    await requireDomain(context, address.domain);
+    const alias = await convertibleTarget(context, address);
+    const groupId = timeOrderedId(context.clock.nowMs(), context.random);
+    const ref = groups.ref(groupId);
+    // Anyone must be able to reach these two (RFC 2142 §4, RFC 5321 §4.5.1).
+    const isOpen = alias !== null || ['postmaster', 'abuse'].includes(address.local);
+    const settings = { ...defaultGroupSettings, ...(isOpen && { posting: 'anyone' as const }) };
+    const draft = { ...settings, id: groupId, address: address.normalised, memberCount: 0, createdMs: 0 };
+    const resolver = await MemberResolver.of(context, draft);
+    const { targets = [], keptBy = null } = alias === null ? {} : await listedAddress(context, draft.address);
+    const inherited = [...targets, ...(keptBy === null ? [] : [keptBy])];
+    const members = [
+      ...(await mapBounded(inherited, addressesAtOnceMax, (text) => resolver.stored(text))),
+      ...(await mapBounded(args.members, addressesAtOnceMax, (text) => naming(text, resolver.checked(text)))),
+    ];
+    await ask(context, ref, { kind: 'create', address: draft.address, settings });
+    const notes: string[] = [];
+    try {
+      while (members.length > 0)
+        await ask(context, ref, { kind: 'changeMembers', add: members.splice(0, membersAtOnce), remove: [] });
+      notes.push(...(await applySettings(context, draft, args)));
+      const target = { type: 'group', groupId, targets: [] } as const;
+      if (alias === null) await createAddress(context, address, 'alias', target);
+      else {
+        await ask(context, addresses.ref(draft.address), { kind: 'retarget', target, expected: alias });
+        notes.push(...(await afterRetarget(context, address, alias)));
+      }
+    } catch (error) {
+      // After a transient error, the address may still come to lead to the group.
+      const isRefused = error instanceof OperationError && !error.transient;
+      if (isRefused && (await finishedOnly(context, [draft])).length === 0) await ask(context, ref, { kind: 'remove' });
+      throw error;
+    }
+    for (const { id } of await groupsAt(context, address))
+      if (id !== groupId) await ask(context, groups.ref(id), { kind: 'remove' });
+    const group = await shownGroup(context, await requireGroup(context, draft.address));
+    return { ...group, converted: alias !== null, notes: [...notes, ...ownerNotes(group)] };
+  },
+});
+
+/** Returns null for a free address. @throws {OperationError} `addressExists` */
+async function convertibleTarget(context: AdminContext, address: Address): Promise<AddressTarget | null> {
+  const target = await targetOf(context, address);
+  if ((await findEntry(context, address))?.type === 'account' || (target?.type === 'mailbox' && target.primary))
+    throw addressOfAccount(address.normalised);
+  if (target?.type === 'discard') throw addressTaken(address.normalised);
+  if (target?.type !== 'group') return target;
+  throw refused('addressExists', {
+    problem: `The group ${address.normalised} already exists.`,
+    fix: `to change it, run "ringpost group set ${address.normalised}".`,
+  });
+}
+
+const groupsAt = async (context: AdminContext, { normalised }: Address): Promise<Group[]> =>
+  (await searchGroups(context, normalised)).filter(({ address }) => address === normalised);
+
+function ownerNotes({ address, owners, posting, others }: ListedGroup): string[] {
+  if (owners.length > 0 || (posting !== 'owners' && others !== 'moderate')) return [];
+  const effect = posting === 'owners' ? 'no sender may post' : 'no account is notified of held posts';
+  return [`The group has no owner, so ${effect}. To add one: ringpost group set ${address} --owner ACCOUNT`];
+}
+
+export const groupSet = adminRow({
+  name: 'group-set',
+  permission: 'address.write',
+  summary: 'Change the settings and owners of a group',
+  args: settingArgs,
+  access: {
+    ...settingAccess,
+    // Either lets an account make itself a member, which can then read the group's mailbox.
+    alsoFor: async ({ address, addOwners, joining }, context) =>
+      (addOwners.length > 0 || joining === 'confirm') && hasMailbox(await requireGroup(context, address))
+        ? ['mail.read']
+        : [],
+  },
+  async run(context, args) {
+    const notes = await applySettings(context, await requireGroup(context, args.address), args);
+    const group = await shownGroup(context, await requireGroup(context, args.address));
+    return { ...group, notes: [...notes, ...ownerNotes(group)] };
+  },
+});
+
+export const groupShow = adminRow({
+  name: 'group-show',
+  permission: 'address.read',
+  summary: 'Show the settings of a group',
+  args: z.strictObject({ address: z.string() }),
+  access: byAccount,
+  run: async (context, { address }) => await shownGroup(context, await requireGroup(context, address)),
+});
+
+export const groupList = adminRow({
+  name: 'group-list',
+  permission: 'address.read',
+  summary: 'List groups and mailing lists',
+  args: z.strictObject({ domain: z.string().nullish(), member: z.string().nullish() }),
+  access: {
+    scope: 'filtered',
+    domains: async ({ domain, member }, context) => [
+      ...(domain == null ? [] : [parseDomain(domain)]),
+      ...(member == null ? [] : await accountDomains(context, member)),
+    ],
+  },
+  async run(context, args): Promise<ListedGroup[]> {
+    const domain = args.domain == null ? null : parseDomain(args.domain);
+    if (domain !== null) await requireDomain(context, domain);
+    const found =
+      args.member == null
+        ? (await finishedOnly(context, await searchGroups(context))).map((group) => ({ group }))
+        : (await groupsOfAccount(context, await resolveAccount(context, args.member)))
+            .map(({ group, members, isOwner }) => ({ group, isOwner, isMember: members.some(isSubscribed) }))
+            .filter(({ isMember, isOwner }) => isMember || isOwner);
+    const visible = found.filter(
+      ({ group: { address } }) =>
+        seesAddress(context.caller, address) && (domain === null || domainOfAddress(address) === domain),
+    );
+    return await mapBounded(visible, addressesAtOnceMax, async ({ group, ...relation }) => ({
+      ...(await shownGroup(context, group)),
+      ...relation,
+    }));
+  },
+});
+
+export const groupRemove = adminRow({
+  name: 'group-remove',
+  permission: 'address.write',
+  summary: 'Remove a group with its address and its list of members',
+  args: z.strictObject({ address: z.string() }),
+  access: byAccount,
+  async run(context, args) {
+    const address = parseAddress(args.address);
+    const target = await targetOf(context, address);
+    const found = await groupsAt(context, address);
+    if (target === null ? found.length === 0 : target.type !== 'group') throw noSuchGroup(address.normalised, target);
+    const isListed = target !== null || (await findEntry(context, address)) !== null;
+    const notes = isListed ? await removeAddress(context, address, target) : [];
+    const discarded = await discardHeldMail(context, address.normalised);
+    if (discarded > 0) notes.push(`Discarded ${formatPlural(discarded, 'held post')}.`);
+    for (const { id, sharedMailboxId, list } of found) {
+      for (const mailboxId of [sharedMailboxId, list?.archiveMailboxId]) {
+        const kept = await addressOfMailbox(context, mailboxId);
+        if (kept !== null) notes.push(detachedNote(kept));
+      }
+      await ask(context, groups.ref(id), { kind: 'remove' });
+    }
+    return { address: address.normalised, removed: true, notes };
+  },
+});
+
+export const groupAdmin = [groupCreate, groupSet, groupShow, groupList, groupRemove];

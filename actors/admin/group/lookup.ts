@@ -1,0 +1,138 @@
+/** Finds groups by their address, their members or their owners. There is no index: each node searches the groups of its shards. */
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import type { AddressTarget } from '../../directory/address/protocol.ts';
+import { type Group, groups, type Member } from '../../directory/group/protocol.ts';
+import { parseAddress } from '../../mail/address.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { seesAddress } from '../access/scope.ts';
+import { addressesAtOnceMax, candidates, searchAddresses, withAliasDomains } from '../account/address-scan.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { query, targetOf } from '../directory.ts';
+import { type Account, runIfOn } from '../life-cycle/holding.ts';
+import { mapBounded } from '../map-bounded.ts';
+import type { ShownGroup } from './shapes.ts';
+
+export function noSuchGroup(address: string, target: AddressTarget | null): OperationError {
+  const isAlias = target?.type === 'alias' || target?.type === 'forward';
+  return refused('noSuchGroup', {
+    problem: `${address} is not a group.`,
+    fix: isAlias
+      ? `to make this ${target.type} a group, run "ringpost group create ${address}".`
+      : 'check the spelling with "ringpost group list".',
+  });
+}
+
+/** @throws {OperationError} `noSuchGroup` */
+export async function requireGroup(context: AdminContext, text: string): Promise<Group> {
+  const address = parseAddress(text);
+  const target = await targetOf(context, address);
+  const group = target?.type === 'group' ? await query(context, groups.ref(target.groupId), { kind: 'facts' }) : null;
+  if (group === null) throw noSuchGroup(address.normalised, target);
+  return group;
+}
+
+/**
+ * Returns groups of all domains, by address. They include those whose creation or removal is unfinished.
+ * @param text if given, groups whose settings do not contain it may be left out
+ */
+export async function searchGroups(context: AdminContext, text?: string): Promise<Group[]> {
+  const ids = await runIfOn('0.2.0', groupIds)(context, text === undefined ? [] : [[text]]);
+  const found = await mapBounded(ids, addressesAtOnceMax, (id) => query(context, groups.ref(id), { kind: 'facts' }));
+  return found.filter((group) => group !== null).sort((a, b) => (a.address < b.address ? -1 : 1));
+}
+
+async function groupIds(context: AdminContext, texts: readonly (readonly string[])[]): Promise<readonly string[]> {
+  return (
+    (await candidates(context, { kind: groups.kind, row: 'f', texts })) ??
+    (await searchAddresses(context, ['groupId'])).flatMap(({ target }) =>
+      target.type === 'group' ? [target.groupId] : [],
+    )
+  );
+}
+
+/** Leaves out the groups to which their address does not lead. */
+export async function finishedOnly(context: AdminContext, all: readonly Group[]): Promise<Group[]> {
+  const found = await mapBounded(all, addressesAtOnceMax, async (group) => {
+    const target = await targetOf(context, parseAddress(group.address));
+    return target?.type === 'group' && target.groupId === group.id ? [group] : [];
+  });
+  return found.flat();
+}
+
+export interface Membership {
+  readonly group: Group;
+  /** The rows that name the account or address, including those that have unsubscribed. */
+  readonly members: readonly Member[];
+  readonly isOwner: boolean;
+}
+
+export const isSubscribed = ({ suspended }: Member): boolean => suspended !== 'unsubscribed';
+
+/** Returns the groups that name one of the addresses or the account. It does not follow nested groups or `@domain`. */
+export async function groupsNaming(
+  context: AdminContext,
+  known: readonly string[],
+  accountId?: string,
+): Promise<Membership[]> {
+  const all = await searchGroups(context);
+  const addresses = all.length === 0 ? [] : await withAliasDomains(context, known);
+  const question = { kind: 'find', addresses, ...(accountId !== undefined && { accountId }) } as const;
+  const found = await mapBounded(all, addressesAtOnceMax, async (group) => ({
+    group,
+    members: await query(context, groups.ref(group.id), question),
+    isOwner: group.owners.some((id) => id === accountId),
+  }));
+  return found.filter(({ members, isOwner }) => members.length > 0 || isOwner);
+}
+
+export async function groupsOfAccount(
+  context: AdminContext,
+  { addresses, accountId }: Pick<Account, 'addresses' | 'accountId'>,
+): Promise<Membership[]> {
+  const found = await groupsNaming(context, addresses, accountId);
+  const finished = await finishedOnly(
+    context,
+    found.map(({ group }) => group),
+  );
+  return found.filter(({ group }) => finished.includes(group));
+}
+
+export async function groupsOwnedBy(context: AdminContext, accountId: string): Promise<Group[]> {
+  const owned = (await searchGroups(context, accountId)).filter(({ owners }) => owners.includes(accountId));
+  return await finishedOnly(context, owned);
+}
+
+async function addressOfAccount(context: AdminContext, accountId: string | null): Promise<string | null> {
+  const facts = accountId === null ? null : await query(context, accounts.ref(accountId), { kind: 'facts' });
+  return facts?.exists === true ? facts.address : null;
+}
+
+export async function addressOfMailbox(context: AdminContext, mailboxId?: string | null): Promise<string | null> {
+  if (mailboxId == null) return null;
+  const { accountId } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+  return await addressOfAccount(context, accountId);
+}
+
+export async function shownGroup(context: AdminContext, group: Group): Promise<ShownGroup> {
+  const { address, name, description, posting, others, memberCount, createdMs, list } = group;
+  const owners = await Promise.all(group.owners.map((id) => addressOfAccount(context, id)));
+  return {
+    address,
+    name,
+    description,
+    posting,
+    others,
+    owners: owners.filter((one): one is string => one !== null && seesAddress(context.caller, one)).sort(),
+    memberCount,
+    createdMs,
+    sharedMailbox: await addressOfMailbox(context, group.sharedMailboxId),
+    list: list && {
+      subjectTag: list.subjectTag,
+      footer: list.footer,
+      replyTo: list.replyTo,
+      joining: list.joining,
+      archive: await addressOfMailbox(context, list.archiveMailboxId),
+    },
+  };
+}

@@ -1,0 +1,201 @@
+/**
+ * The admin endpoints for the members of a group.
+ *
+ * An import adds before it removes, so a member that stays gets every post meanwhile. It never subscribes a person who has
+ * unsubscribed, and it can be repeated.
+ */
+import { z } from 'zod';
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
+import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { groups, membersAtOnce, membersMax, type NewMember } from '../../directory/group/protocol.ts';
+import { parseSender } from '../../mail/address.ts';
+import { byAccount } from '../access/scope.ts';
+import { displayNameText } from '../account/account-set.ts';
+import { addressesAtOnceMax } from '../account/address-scan.ts';
+import { adminRow } from '../admin-context.ts';
+import { ask, query } from '../directory.ts';
+import { mapBounded } from '../map-bounded.ts';
+import { groupShow } from './group-admin.ts';
+import { requireGroup } from './lookup.ts';
+import { exportHeader, exportLine, type MemberFile, readMemberFile } from './member-file.ts';
+import { changeMembers, listMembers, MemberResolver, naming } from './members.ts';
+import { type ImportedMembers, type MemberPage, memberStatuses, type ShownMember } from './shapes.ts';
+
+const address = z.string();
+const after = z.string().nullable().default(null);
+const texts = z.array(z.string()).max(membersAtOnce).default([]);
+const flag = z.boolean().default(false);
+
+export const groupMembers = adminRow({
+  name: 'group-members',
+  permission: 'address.read',
+  summary: 'List the members of a group',
+  args: z.strictObject({
+    address,
+    after,
+    limit: z.int().min(1).max(membersAtOnce).default(membersAtOnce),
+    search: z.string().max(320).nullable().default(null),
+  }),
+  access: byAccount,
+  run: async (context, args) => await listMembers(context, await requireGroup(context, args.address), args),
+});
+
+export const groupChangeMembers = adminRow({
+  name: 'group-change-members',
+  permission: 'address.write',
+  summary: 'Add and remove members of a group',
+  args: z.strictObject({ address, add: texts, remove: texts }),
+  access: byAccount,
+  run: async (context, args) => await changeMembers(context, await requireGroup(context, args.address), args),
+});
+
+export const groupExport = adminRow({
+  name: 'group-export',
+  permission: 'address.read',
+  summary: 'Write the members of a group as CSV',
+  args: z.strictObject({ address, after }),
+  access: byAccount,
+  async run(context, args) {
+    const { members, next } = await listMembers(context, await requireGroup(context, args.address), args);
+    const csv = (args.after === null ? exportHeader : '') + members.map(exportLine).join('');
+    return { csv, count: members.length, next };
+  },
+});
+
+type ImportResult =
+  | { readonly address: string; readonly isNew: boolean; readonly staysSuspended: boolean }
+  | { readonly problem: string };
+
+export const groupImport = adminRow({
+  name: 'group-import',
+  permission: 'address.write',
+  summary: 'Import the members of a group from CSV',
+  args: z.strictObject({
+    address,
+    add: z
+      .array(z.strictObject({ address, name: displayNameText, status: z.enum(memberStatuses) }))
+      .max(membersAtOnce)
+      .default([]),
+    /** Normalised addresses. */
+    remove: texts,
+    dryRun: flag,
+  }),
+  access: byAccount,
+  async run(context, args): Promise<{ results: ImportResult[] }> {
+    const group = await requireGroup(context, args.address);
+    const resolver = await MemberResolver.of(context, group);
+    const checked = await mapBounded(args.add, addressesAtOnceMax, async (entry): Promise<NewMember | string> => {
+      const { name, status } = entry;
+      try {
+        const member = await naming(entry.address, resolver.checked(entry.address));
+        const suspended = status === 'bouncing' ? 'bounces' : status;
+        return { ...member, ...(name !== '' && { name }), ...(suspended !== 'active' && { suspended }) };
+      } catch (error) {
+        if (error instanceof OperationError && !error.transient) return error.message;
+        throw error;
+      }
+    });
+    const add = checked.filter((one) => typeof one !== 'string');
+    const ref = groups.ref(group.id);
+    const rows = await query(context, ref, { kind: 'find', addresses: add.map((one) => one.address) });
+    const before = new Map(rows.map((row) => [row.address, row]));
+    if (!args.dryRun) await ask(context, ref, { kind: 'changeMembers', add, remove: args.remove });
+    const results = checked.map((one): ImportResult => {
+      if (typeof one === 'string') return { problem: one };
+      const there = before.get(one.address);
+      const staysSuspended = there?.suspended !== undefined && one.suspended === undefined;
+      return { address: one.address, isNew: there === undefined, staysSuspended };
+    });
+    return { results };
+  },
+});
+
+/** Runs an endpoint, in this node or through its API. */
+export type Call = <Args, Answer>(row: AdminRow<Args, Answer>, args: Args) => Promise<Answer>;
+
+export async function* allMembers(
+  call: Call,
+  group: string,
+  search: string | null = null,
+): AsyncGenerator<ShownMember> {
+  let next: string | null = null;
+  do {
+    const page: MemberPage = await call(groupMembers, { address: group, after: next, search });
+    yield* page.members;
+    next = page.next;
+  } while (next !== null);
+}
+
+export interface ImportOptions {
+  readonly address: string;
+  readonly replace: boolean;
+  readonly dryRun: boolean;
+  onProgress?(rowsDone: number): void;
+}
+
+/** @throws {OperationError} `nothingImported`, `tooManyMembers` */
+export async function importMembers(call: Call, file: MemberFile, options: ImportOptions): Promise<ImportedMembers> {
+  const { address: group, dryRun } = options;
+  const { sharedMailbox } = await call(groupShow, { address: group });
+  requireSize(file);
+  const [problems, notes, seen] = [[...file.problems], [...file.notes], new Set<string>()];
+  let [added, suspended] = [0, 0];
+  for (let start = 0; start < file.entries.length; start += membersAtOnce) {
+    const batch = file.entries.slice(start, start + membersAtOnce);
+    const add = batch.map(({ line: _line, ...entry }) => entry);
+    for (const [at, result] of (await call(groupImport, { address: group, add, dryRun })).results.entries()) {
+      if ('problem' in result) problems.push({ line: batch[at]!.line, problem: result.problem });
+      else if (!seen.has(result.address)) {
+        seen.add(result.address);
+        if (result.isNew) added++;
+        if (result.staysSuspended) suspended++;
+      }
+    }
+    options.onProgress?.(start + batch.length);
+  }
+  if (suspended > 0) notes.push(`Still unsubscribed or bouncing: ${formatPlural(suspended, 'member')}.`);
+  const stale: string[] = [];
+  // A row that was refused may be a misspelling of a member.
+  if (options.replace && problems.length > 0) notes.push('No member is removed while the file has errors.');
+  else if (options.replace) {
+    for await (const { address: given, type, status } of allMembers(call, group)) {
+      const one = type === 'outside' ? parseSender(given).normalised : given;
+      if (!seen.has(one) && status !== 'unsubscribed' && one !== sharedMailbox) stale.push(one);
+    }
+  }
+  for (let start = 0; !dryRun && start < stale.length; start += membersAtOnce) {
+    await call(groupImport, { address: group, remove: stale.slice(start, start + membersAtOnce) });
+    options.onProgress?.(file.entries.length);
+  }
+  problems.sort((a, b) => a.line - b.line);
+  return { isDryRun: dryRun, added, unchanged: seen.size - added, removed: stale.length, problems, notes };
+}
+
+function requireSize({ entries, problems }: MemberFile): void {
+  if (entries.length + problems.length === 0) {
+    throw refused('nothingImported', {
+      problem: 'The file contains no members, so nothing was changed.',
+      fix: 'write one address per line, or CSV with a header such as address,name.',
+    });
+  }
+  if (entries.length <= membersMax) return;
+  throw refused('tooManyMembers', {
+    problem: `The file has ${entries.length} members, and a group can have ${membersMax}. Nothing was imported.`,
+    fix: 'split it into several groups, and make those the members of one.',
+  });
+}
+
+export const groupImportCsv = adminRow({
+  name: 'group-import-csv',
+  permission: 'address.write',
+  summary: 'Import the members of a group from the text of a CSV file',
+  args: z.strictObject({ address, text: z.string().max(16 * 1024 * 1024), replace: flag, dryRun: flag }),
+  access: byAccount,
+  async run(context, { text, ...options }) {
+    const file = readMemberFile(text.replace(/^\ufeff/, '').split(/\r{0,2}\n|\r/));
+    return await importMembers((row, args) => row.handle(context, args, new Uint8Array(0)), file, options);
+  },
+});
+
+export const membersAdmin = [groupMembers, groupChangeMembers, groupExport, groupImport, groupImportCsv];
