@@ -7,6 +7,7 @@
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { IncomingMessage, Recipient } from './message.ts';
 import type { Outgoing, RemoteRecipient } from './outgoing.ts';
+import type { PlannedPost } from './post.ts';
 
 export interface FilterPlan {
   /** Null if only the vacation notice of the account applied. */
@@ -105,6 +106,8 @@ export interface Onward extends Pick<Edited, 'content'> {
   readonly local: readonly Recipient[];
   readonly remote: readonly { readonly domain: string; readonly recipients: readonly RemoteRecipient[] }[];
   readonly outgoing: Outgoing;
+  /** Present if the address leads to groups. It has no poster, because the author did not choose them. Needs the level 0.2.0. */
+  readonly post?: Omit<PlannedPost, 'poster' | 'outgoing'>;
 }
 
 export interface PlannedReply extends Onward {

@@ -7,6 +7,8 @@ export interface GroupTarget {
   readonly groupId: string;
   /** The group's own address. */
   readonly address: string;
+  /** Set if the forward of an account leads to it. The author did not choose the group, so the author's rights do not apply. */
+  readonly isForwarded?: true;
 }
 
 /** Who has provably written a message. Each group's rule on posting is checked against it. */
@@ -15,9 +17,11 @@ export interface Poster {
   readonly accountId: string | null;
   /** The normalised From address, if the sender was logged in with the right to it, or is authenticated for its domain. */
   readonly address: string | null;
-  /** It comes from an account, a trusted network or this server. */
+  /** It was written by an account, in a trusted network or on this server. Mail that is only passed on is not. */
   readonly isInternal: boolean;
 }
+
+export const unknownPoster: Poster = { accountId: null, address: null, isInternal: false };
 
 export interface PostTarget extends GroupTarget {
   /** The recipient as the client gave it. */
@@ -38,6 +42,9 @@ export interface Post {
   readonly outgoing: Outgoing;
   /** The cause, if the inspection has found it to be spam. */
   readonly junk?: string;
-  /** The mailboxes and outside addresses that get it as recipients of the same message. They get no second copy. */
+  /** The mailboxes and normalised outside addresses that get it as recipients of the same message. They get no second copy. */
   readonly reached: { readonly mailboxIds: readonly string[]; readonly remote: readonly string[] };
 }
+
+/** The part of a post that travels beside its message, until an actor tells the fan-out. */
+export type PlannedPost = Omit<Post, 'message' | 'reached'>;

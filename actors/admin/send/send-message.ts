@@ -35,6 +35,7 @@ export async function sendMail(
   return await submit(context, {
     reversePath: sender,
     submitter: null,
+    isInternal: true,
     recipients: to.map((address) => ({ address, notify: null, orcpt: null })),
     bytes,
     dsn: { ret: null, envelopeId: null },

@@ -44,14 +44,14 @@ export function startRun(
 export async function filterCopies(
   run: FilterRun,
   mail: FilteredMail,
-  { local: copies, remote }: Pick<Parcel, 'local' | 'remote'>,
+  { local: copies, remote, post }: Pick<Parcel, 'local' | 'remote' | 'post'>,
 ): Promise<Pick<Parcel, 'message' | 'local'> & { readonly bodies: readonly BodyAttachment[] }> {
   const local = await withPlans(run, copies, { mail, through: [], depth: 0 });
   // The sender's own copy has no address.
   const rejections = local.filter(({ address }) => address !== '').map(({ filter }) => filter?.rejection ?? null);
   // SMTP has one reply for all recipients (RFC 5429 §2.1.2).
   const isReported = rejections.some((each) => each?.needsReport) && rejections.every((each) => each?.notifies);
-  if (remote.length === 0 && !rejections.includes(null) && !isReported) {
+  if (remote.length === 0 && post === undefined && !rejections.includes(null) && !isReported) {
     const reason = rejections[0]?.reason ?? '';
     throw refused('rejectedByFilter', (mail.isSmtp === true ? inAscii(reason) : reason) || defaultReason);
   }

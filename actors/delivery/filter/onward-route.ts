@@ -1,9 +1,11 @@
 /** Resolves the address of a redirect or a vacation reply into copies that a mailbox can send by notice. */
-import { refused } from '../../../runtime/base/errors.ts';
+import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { hasRoute, parseSender } from '../../mail/address.ts';
 import type { Onward } from '../../mail/filter-plan.ts';
-import { type CopiedMail, localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
-import { remoteAddress, type RouteRefusal } from '../routing/recipient-router.ts';
+import { unknownPoster } from '../../mail/post.ts';
+import { type CopiedMail, headerLines, localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
+import { screenPost } from '../routing/posting.ts';
+import { destinationCount, remoteAddress, type RouteRefusal } from '../routing/recipient-router.ts';
 import type { FilterRun } from './filtered-mail.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
@@ -33,10 +35,22 @@ export async function routeOnward(
   if (route.kind === 'refused') throw actionFailed(refusals[route.why]);
   if (route.kind === 'taken' && route.isDiscarded) throw actionFailed('the address discards its mail');
   const destinations = route.kind === 'taken' ? route : { mailboxIds: [], remote: [remoteAddress(given, address)] };
-  const count = destinations.mailboxIds.length + destinations.remote.length;
+  const count = destinationCount(destinations);
   if (count > Math.min(destinationsMax, run.destinationsLeft)) throw actionFailed(refusals.aliasTooWide);
   run.destinationsLeft -= count;
-  return { ...destinations, ...wishes, given, normalised: address.normalised };
+  const routed: RoutedRecipient = { ...destinations, ...wishes, given, normalised: address.normalised };
+  if (routed.groups !== undefined) await requireRoomToHold(run, routed);
+  return routed;
+}
+
+/** The action fails, and the mailbox keeps the message. A deferral would block all its mail until a moderator acts. */
+async function requireRoomToHold(run: FilterRun, routed: RoutedRecipient): Promise<void> {
+  try {
+    await screenPost(run, [routed], { poster: unknownPoster, refuses: 'never' });
+  } catch (error) {
+    if (!(error instanceof OperationError && error.code === 'heldMailFull')) throw error;
+    throw actionFailed('the held mail of its group is full');
+  }
 }
 
 /** Marks the outside targets with the account of the mailbox, except those that the forward of another account chose. */
@@ -61,12 +75,14 @@ export function onwardCopies(
   routed: RoutedRecipient,
   lines: string,
   path: readonly string[] | null,
-): Pick<Onward, 'local' | 'remote'> {
+): Pick<Onward, 'local' | 'remote' | 'post'> {
   const onPath = <Copy extends { readonly fingerprint: string | null }>(copy: Copy): Copy => ({
     ...copy,
     fingerprint: path === null || copy.fingerprint === null ? null : digest([...path, copy.fingerprint]),
   });
+  const targets = routed.groups?.map((group) => ({ ...group, given: routed.given }));
   return {
+    ...(targets && { post: { targets, contentHash: mail.contentHash, localLines: headerLines(lines) } }),
     local: localCopies(mail, [routed], () => lines, 'INBOX').map((copy) => ({
       ...onPath(copy),
       ...(path && { isRedirected: true }),

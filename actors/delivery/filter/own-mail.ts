@@ -15,6 +15,7 @@ import { tlsRequestOfReply } from '../../mail/tls-request.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { headerLines, type RoutedRecipient } from '../routing/copies.ts';
 import { foreignAddress } from '../routing/own-address.ts';
+import { destinationCount } from '../routing/recipient-router.ts';
 import type { Arrival, FilteredMail, FilterRun } from './filtered-mail.ts';
 import { actionFailed, onwardCopies } from './onward-route.ts';
 import type { Origin } from './vacation-message.ts';
@@ -76,7 +77,7 @@ export async function prepareOwnMail(run: FilterRun, arrival: Arrival, draft: Dr
     signature,
     sendLimiter: arrival.mail.sendLimiter,
   };
-  const prefix = headerLines(routed.remote.length === 0 ? '' : await signature());
+  const prefix = headerLines(routed.remote.length === 0 && routed.groups === undefined ? '' : await signature());
   const totalBytes = run.bodies.reduce((sum, each) => sum + each.bytes.length, bytes.length);
   if (run.bodies.length >= repliesMax || totalBytes > replyBytesMax) {
     throw actionFailed('the message already causes too many replies');
@@ -114,7 +115,7 @@ export async function ownerAddressOf(run: FilterRun, { recipient }: Arrival): Pr
 export async function isPersonal({ router }: FilterRun, mailboxId: string, address: string): Promise<boolean> {
   try {
     const route = await router.route(parseSender(address), true);
-    return route.kind === 'taken' && route.remote.length === 0 && route.mailboxIds.join() === mailboxId;
+    return route.kind === 'taken' && destinationCount(route) === 1 && route.mailboxIds.join() === mailboxId;
   } catch (error) {
     if (error instanceof OperationError && !error.transient) return false;
     throw error;

@@ -158,7 +158,7 @@ async function planOfActions(
       const through = [...arrival.through, arrival.recipient.mailboxId];
       const planned = await withLocalPlans(run, redirect, { ...edited, through });
       // A redirect that is known to bounce fails, so this mailbox keeps the message.
-      if (planned.remote.length === 0 && planned.local.every(({ filter }) => filter?.rejection?.notifies === true)) {
+      if (!mayLeave(planned) && planned.local.every(({ filter }) => filter?.rejection?.notifies === true)) {
         throw actionFailed('its filter rejects the message');
       }
       redirects.push(planned);
@@ -176,6 +176,8 @@ async function planOfActions(
   const marks = duplicateMarks.map(({ periodSeconds, ...mark }) => ({ ...mark, periodMs: periodSeconds * 1_000 }));
   return { ...keeping, ...copies, ...notified, redirects, rejection, marks, problems };
 }
+
+const mayLeave = ({ remote, post }: Onward): boolean => remote.length > 0 || post !== undefined;
 
 function requireDepth({ depth }: Arrival): void {
   if (depth >= depthMax) throw actionFailed(`the message was already sent on ${depthMax} times here`);
@@ -273,9 +275,7 @@ async function withSends(
   } catch (error) {
     noReply = reasonOf(error);
   }
-  if (
-    ![...plan.redirects, ...(plan.notifications ?? []), reply].some((each) => each !== null && each.remote.length > 0)
-  ) {
+  if (![...plan.redirects, ...(plan.notifications ?? []), reply].some((each) => each !== null && mayLeave(each))) {
     return { ...plan, reply, noReply };
   }
   const { value } = await run.core.query(clusterSettings, { kind: 'one', key: sendsPerDayKey }, run.options);

@@ -12,6 +12,8 @@ import { digest } from '../../mail/fingerprint.ts';
 import { withoutFields } from '../../mail/sealed-fields.ts';
 import { headerLines, originalOf, type RoutedRecipient, withoutSuccess } from '../routing/copies.ts';
 import { forwardedForm } from '../routing/forwarded-form.ts';
+import { destinationCount } from '../routing/recipient-router.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { attach, contentOf, redirectedByName, tooManyEdits } from './edited-mail.ts';
 import { type Arrival, type FilterRun, isSpam, takePlanBytes } from './filtered-mail.ts';
@@ -52,7 +54,7 @@ export async function prepareRedirect(
     throw actionFailed('it leads back to a mailbox that has redirected the message');
   }
   // Each destination gets the added fields again, also after a further redirect.
-  const copiedBytes = edited.recipient.prefix.length * (found.mailboxIds.length + found.remote.length);
+  const copiedBytes = edited.recipient.prefix.length * destinationCount(found);
   if (edited.mail.isEdited === true && !takePlanBytes(run, copiedBytes)) throw tooManyEdits();
   const routed = await charge(run, arrival, await withForwarder(run, recipient.mailboxId, found));
   if (routed.mailboxIds.some(isOnPath)) throw actionFailed('the account has reached a sending limit');
@@ -76,7 +78,7 @@ async function outgoingOf(
 ): Promise<Onward['outgoing']> {
   const { dsn } = mail;
   const smtpUtf8 = mail.smtpUtf8 || routed.remote.some((each) => hasNonAsciiLocalPart(each.address));
-  if (routed.remote.length === 0) return { prefix: headerLines(''), dsn, smtpUtf8 };
+  if (routed.remote.length === 0 && routed.groups === undefined) return { prefix: headerLines(''), dsn, smtpUtf8 };
   // The signature covers the author's bytes. But the courier signs again when it downgrades a header, and would sign the edits.
   const signature = smtpUtf8 && mail.isEdited === true ? '' : ((await mail.signature?.()) ?? '');
   // Postfix bounces a message whose Delivered-To names its recipient, as it can at the old server of a migration.
@@ -86,15 +88,25 @@ async function outgoingOf(
   return { prefix, dsn, smtpUtf8, ...(unrenamed && { body: attach(run, unrenamed) }) };
 }
 
-/** Replaces the outside targets of each account that is at a sending limit with its mailbox. */
+/** Replaces the outside targets of each account that is at a sending limit with its mailbox. A post fails at the limit. */
 export async function charge(
-  { charges }: FilterRun,
+  { core, options, charges }: FilterRun,
   { mail, recipient }: Arrival,
   routed: RoutedRecipient,
 ): Promise<RoutedRecipient> {
-  if (mail.sendLimiter === undefined) return routed;
+  const { sendLimiter } = mail;
+  if (sendLimiter === undefined) return routed;
+  const chargeOnce = async (): Promise<RoutedRecipient> => {
+    const { groups } = routed;
+    if (groups !== undefined) {
+      const { accountId } = await core.query(mailboxes.ref(recipient.mailboxId), { kind: 'summary' }, options);
+      if (accountId !== null && !(await sendLimiter.chargeRedirectedPost(accountId, { mail, groups })))
+        throw actionFailed('the account has reached a sending limit');
+    }
+    return (await sendLimiter.chargeForwards(mail, [routed]))[0]!;
+  };
   const key = `${recipient.mailboxId} ${routed.given} ${mail.contentHash}`;
-  const charged = charges.get(key) ?? mail.sendLimiter.chargeForwards(mail, [routed]).then(([left]) => left!);
+  const charged = charges.get(key) ?? chargeOnce();
   charges.set(key, charged);
   return { ...(await charged), notify: routed.notify, orcpt: routed.orcpt };
 }

@@ -52,6 +52,8 @@ export async function prepareReply(run: FilterRun, arrival: Arrival, action: Vac
   }
   const routed = await withForwarder(run, mailboxId, await routeOnward(run, to, { notify: ['never'], orcpt: null }));
   if (routed.mailboxIds.includes(mailboxId)) throw actionFailed('the sender is the recipient');
+  // RFC 5230 §4.6: no replies to lists.
+  if (routed.isGroup) throw actionFailed('the sender is a group');
   return prepareOwnMail(run, arrival, {
     from: action.from,
     named: [to],

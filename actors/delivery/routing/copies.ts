@@ -191,7 +191,7 @@ export function originalOf(given: string): string {
   return `${type};${start}...${given.slice(at)}`;
 }
 
-/** A hosted address without a copy of its own, such as a forward, counts as delivered when it is accepted. */
+/** A hosted address without a copy of its own, such as a forward or a group, counts as delivered when it is accepted. */
 export function deliveredAtOnce(
   kept: readonly RoutedRecipient[],
   local: readonly Recipient[],

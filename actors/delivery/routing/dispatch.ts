@@ -6,7 +6,7 @@
  *     one remote domain only    delivery domain  enqueue
  *     a time of sending         scheduled mail   hold, which passes it to the spool at that time
  *     a call with a receipt     spool            accept, in the actor that keeps the receipt
- *     anything else             spool            accept, which sends a notice to each destination
+ *     anything else             spool            accept, which sends a notice to each destination, and one for all groups
  *
  * Sieve scripts run here, before the commit, so that every path to a mailbox is filtered and their actions are part of it.
  */
@@ -25,6 +25,7 @@ import { spoolFingerprintOf } from '../../mail/fingerprint.ts';
 import { type IncomingMessage, type Recipient, groupedByMailbox } from '../../mail/message.ts';
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import type { Outgoing, OutgoingMessage } from '../../mail/outgoing.ts';
+import type { PlannedPost } from '../../mail/post.ts';
 import { scheduleOf } from '../scheduled-mail/protocol.ts';
 import { type RemoteShare, type SpoolProtocol, spools, type CallPart } from '../spool/protocol.ts';
 import type { CopiedMail } from './copies.ts';
@@ -36,6 +37,8 @@ export interface Parcel extends CopiedMail {
   readonly remote: readonly RemoteShare[];
   /** As in `SpoolCommand`. */
   readonly discarded?: readonly string[];
+  /** Present if a recipient leads to a group. */
+  readonly post?: PlannedPost | undefined;
   /** Required if `remote` is not empty. */
   readonly outgoing: Outgoing | null;
   /** Of tracked mail. */
@@ -61,7 +64,8 @@ export const loadFiltering = (): Promise<typeof Filtering> => (filtering ??= imp
 /** @throws {OperationError} `rejectedByFilter`, or if the commit was refused or its outcome is unknown */
 export async function dispatch(core: CoreApi, given: Parcel, facts: FilterFacts, options: AskOptions): Promise<Taken> {
   const hasScripts = given.local.some(({ isFiltered }) => isFiltered);
-  const mayWait = hasScripts || given.remote.length > 0 || given.message.envelope.tracking?.notBeforeMs !== undefined;
+  const mayLeave = given.remote.length > 0 || given.post !== undefined;
+  const mayWait = hasScripts || mayLeave || given.message.envelope.tracking?.notBeforeMs !== undefined;
   const isCounted = mayWait && (await facts.sendLimiter?.countsBacklog()) === true;
   const parcel = isCounted
     ? { ...given, message: { ...given.message, checkedAtMs: given.message.receivedAtMs } }
@@ -93,7 +97,7 @@ async function commit(core: CoreApi, parcel: Parcel, options: AskOptions): Promi
 }
 
 async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Omit<Taken, 'copies'>> {
-  const { remote, outgoing, home, call, discarded = [] } = parcel;
+  const { remote, outgoing, home, call, post, discarded = [] } = parcel;
   const local = groupedByMailbox(parcel.local);
   const message = withStructure(parcel, options);
   const sendAtMs = message.envelope.tracking?.notBeforeMs;
@@ -104,6 +108,7 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
     remote,
     ...(outgoing && { outgoing }),
     ...(discarded.length > 0 && { discarded }),
+    ...(post && { post }),
   } as const;
   // Also for a time that has passed, so that a late resend is compared with the original.
   if (sendAtMs !== undefined) {
@@ -117,7 +122,8 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
   if (call) return core.ask(spools.ref(call.key), { ...accept, callMask: call.mask }, options);
   const [mailbox] = local;
   const [share] = remote;
-  if (home?.kind === 'spool' || discarded.length > 0) return core.ask(spoolFor(parcel), accept, options);
+  if (home?.kind === 'spool' || discarded.length > 0 || post !== undefined)
+    return core.ask(spoolFor(parcel), accept, options);
   if (home?.kind === 'queue' && share === undefined) {
     // All recipients are left out. The queue only recognises a resend, or records the events.
     const unsent: OutgoingMessage = { ...message, prefix: new Uint8Array(0), dsn: parcel.dsn, smtpUtf8: false };
@@ -147,19 +153,22 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
 }
 
 /** Adds the MIME structure for IMAP. It is computed in the edge thread to spare the core, and only for local delivery. */
-function withStructure({ message, local }: Parcel, { bodies }: AskOptions): IncomingMessage {
-  const body = local.length === 0 ? undefined : bodies?.find((each) => each.hash === message.body.hash);
+function withStructure({ message, local, post }: Parcel, { bodies }: AskOptions): IncomingMessage {
+  const body =
+    local.length === 0 && post === undefined ? undefined : bodies?.find((each) => each.hash === message.body.hash);
   return body === undefined ? message : { ...message, structure: packedStructureOf(body.bytes) };
 }
 
 /** Keys the spool actor by the message's fingerprint, so that a resend reaches the actor that recorded the original. */
-function spoolFor({ message, contentHash, local, remote, discarded = [] }: Parcel): ActorRef<SpoolProtocol> {
+function spoolFor({ message, contentHash, local, remote, post, discarded = [] }: Parcel): ActorRef<SpoolProtocol> {
   if (message.acceptance !== undefined) return spools.ref(message.acceptance.fingerprint ?? message.mailId);
   const fingerprint = spoolFingerprintOf({
     reversePath: message.envelope.reversePath,
     messageId: message.header.messageId,
     contentHash,
-    recipients: local.map((each) => `${each.mailboxId} ${each.fingerprint}`).concat(discarded),
+    recipients: local
+      .map((each) => `${each.mailboxId} ${each.fingerprint}`)
+      .concat(discarded, post?.targets.map(({ groupId }) => `group ${groupId}`) ?? []),
     remote: remote.flatMap(({ recipients }) => recipients.map((each) => `${each.fingerprint}`)),
   });
   return spools.ref(fingerprint ?? message.mailId);

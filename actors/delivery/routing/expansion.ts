@@ -142,7 +142,10 @@ export function members(
   const { seen, namedBy, isOwnership } = gathered;
   if (target.type === 'discard') gathered.discarding.add(key);
   if (target.type === 'group') {
-    gathered.groups.set(target.groupId, { groupId: target.groupId, address: ownAddress ?? key });
+    const { groupId } = target;
+    const mark = reachedBy.forwarder !== undefined && { isForwarded: true as const };
+    if (!mark || !gathered.groups.has(groupId))
+      gathered.groups.set(groupId, { groupId, address: ownAddress ?? key, ...mark });
     gathered.delivering.add(key);
   }
   if (isFallback) gathered.fallbacks.add(key);

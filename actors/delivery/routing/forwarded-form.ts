@@ -25,7 +25,8 @@ export async function forwardedForm(
   routed: readonly RoutedRecipient[],
 ): Promise<ForwardedForm> {
   const targets = routed.flatMap(({ remote }) => remote);
-  if (targets.length === 0 || targets.some(({ isRelayed }) => isRelayed === true)) return { added };
+  const leaves = targets.length > 0 || routed.some(({ groups }) => groups !== undefined);
+  if (!leaves || targets.some(({ isRelayed }) => isRelayed === true)) return { added };
   const unsealed = sealedFields === undefined ? added : withoutFields(added, (name) => sealedFields.includes(name));
   if (unsealed === added && unrenamed === undefined) return { added };
   const settings = await core.query(clusterSettings, { kind: 'all' }, options);

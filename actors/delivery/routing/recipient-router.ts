@@ -37,6 +37,8 @@ export interface Destinations {
   readonly remote: readonly RemoteAddress[];
   /** The groups that get a post. Absent if there is none. */
   readonly groups?: readonly GroupTarget[];
+  /** Set if the address is that of the one group itself, and not an alias or a forward to it. */
+  readonly isGroup?: true;
   /** The mailboxes of accounts that forward without a copy. They get what must not be forwarded. */
   readonly bypassedMailboxIds?: readonly string[];
   /** The mailboxes that have a Sieve script or a vacation notice. Absent if there is none. */
@@ -297,7 +299,10 @@ export class RecipientRouter {
     const bypassedMailboxIds = [...gathered.bypassed.values()].map(({ mailboxId }) => mailboxId);
     const bypassed = bypassedMailboxIds.length === 0 ? {} : { bypassedMailboxIds };
     const filtered = gathered.filtered.size === 0 ? {} : { filteredMailboxIds: [...gathered.filtered] };
-    const posted = groups.size === 0 ? {} : { groups: [...groups.values()] };
+    const posted = groups.size > 0 && {
+      groups: [...groups.values()],
+      ...(start.target.type === 'group' && { isGroup: true as const }),
+    };
     return {
       kind: 'taken',
       mailboxIds: [...mailboxIds],

@@ -22,12 +22,18 @@ const markedMax = 50;
 /** 132 bits. */
 const markCharacters = 22;
 
-type Leading = Pick<RoutedRecipient, 'normalised' | 'mailboxIds' | 'remote'>;
+type Leading = Pick<RoutedRecipient, 'normalised' | 'mailboxIds' | 'remote' | 'groups'>;
+
+/** A group counts like a mailbox: its id is random too, and it has the message once the post is committed. */
+const keepersOf = ({ mailboxIds, groups = [] }: Leading): string[] => [
+  ...mailboxIds,
+  ...groups.map(({ groupId }) => groupId),
+];
 
 /** A header line with its CRLF for what leaves; '' where no address here sends the mail on. */
 export function seenByLine(messageId: string | null, routed: readonly RoutedRecipient[]): string {
   if (messageId === null) return '';
-  const marked = routed.filter((each) => sendsOn(each) && (each.mailboxIds.length > 0 || routed.length === 1));
+  const marked = routed.filter((each) => sendsOn(each) && (keepersOf(each).length > 0 || routed.length === 1));
   if (marked.length === 0) return '';
   const marks = marked.slice(0, markedMax).flatMap((each) => ngramFilterOf(messageId, each));
   return `${seenByName}: ${marks.join('\r\n ')}\r\n`;
@@ -43,23 +49,24 @@ export function withoutDeliveredRecipients<Each extends RoutedRecipient>(
 ): Each[] | 'loops' {
   if (seenBy === null || messageId === null) return routed;
   const back = new Set(routed.filter((each) => seenBy.has(markOf(messageId, each))));
-  const left = routed.filter((each) => each.mailboxIds.length === 0 || !back.has(each));
+  const left = routed.filter((each) => keepersOf(each).length === 0 || !back.has(each));
   return back.size === routed.length && left.length === routed.length ? 'loops' : left;
 }
 
-/** True for an address of a hosted domain whose mail leaves the cluster: a forward, or one that goes to a relay host. */
-function sendsOn({ normalised, remote }: Leading): boolean {
-  return remote.some((each) => each.normalised !== normalised || each.isRelayed === true);
+/** True for an address of a hosted domain whose mail may leave the cluster: a forward, a group, or one that goes to a relay host. */
+function sendsOn({ normalised, remote, groups }: Leading): boolean {
+  return groups !== undefined || remote.some((each) => each.normalised !== normalised || each.isRelayed === true);
 }
 
 /** The second one is of other addresses that lead to the same mailboxes, and no further. */
 function ngramFilterOf(messageId: string, each: Leading): string[] {
   const own = markOf(messageId, each);
-  return each.mailboxIds.length === 0 ? [own] : [own, markOf(messageId, { ...each, remote: [] })];
+  return each.mailboxIds.length === 0 ? [own] : [own, markOf(messageId, { ...each, remote: [], groups: [] })];
 }
 
 /** By all that it leads to, not by its name: `ann+shop@` is `ann@`, and a mailbox that was added since lacks the mail. */
-function markOf(messageId: string, { normalised, mailboxIds, remote }: Leading): string {
-  const leadsTo = mailboxIds.length === 0 ? [normalised] : [...mailboxIds, ...remote.map(({ address }) => address)];
+function markOf(messageId: string, each: Leading): string {
+  const keepers = keepersOf(each);
+  const leadsTo = keepers.length === 0 ? [each.normalised] : [...keepers, ...each.remote.map(({ address }) => address)];
   return digest(['seen', messageId, ...leadsTo]).slice(0, markCharacters);
 }

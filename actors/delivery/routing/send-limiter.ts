@@ -5,6 +5,7 @@
  * but its retry is free.
  *
  * Each outside recipient counts for the account that chose it. A forward above a limit is replaced by a copy in the mailbox.
+ * A group counts as its outside members, but as no more than a tenth of the limit, so that a list can be larger than the limit.
  */
 import { readRecent } from '../../../runtime/actor/read-recent.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -14,7 +15,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { LiveSettings } from '../../base/live-settings.ts';
-import { digest } from '../../mail/fingerprint.ts';
+import { digest, fingerprintOf } from '../../mail/fingerprint.ts';
 import {
   type BacklogPlace,
   inboundLimitOf,
@@ -25,8 +26,10 @@ import {
 } from '../../directory/send-limit/protocol.ts';
 import { submittingAccountOf } from '../../mail/message.ts';
 import type { RemoteRecipient } from '../../mail/outgoing.ts';
+import type { GroupTarget } from '../../mail/post.ts';
 import { BacklogBounds } from './backlog-bounds.ts';
 import { type CopiedMail, remoteShares, type RoutedRecipient } from './copies.ts';
+import { MemberWalk } from './member-walk.ts';
 
 interface Log {
   warn(fields: Readonly<Record<string, unknown>>, text: string): void;
@@ -35,6 +38,13 @@ interface Log {
 const options = { principal: { kind: 'node', id: 'send-limiter' }, timeoutMs: 2_000 } as const;
 /** Forwards stop at this share of the bound of queued mail, so that other senders cannot use up all of it. */
 const forwardShare = 0.5;
+/** A stolen password can post to a large list this many times within the smaller limit. */
+const largePostsMax = 10;
+
+interface Posted {
+  readonly mail: CopiedMail;
+  readonly groups: readonly GroupTarget[];
+}
 
 export const hasForwards = (routed: readonly RoutedRecipient[]): boolean =>
   routed.some(({ remote }) => remote.some(({ forwarder }) => forwarder !== undefined));
@@ -72,7 +82,9 @@ export class SendLimiter {
   ): Promise<readonly RoutedRecipient[]> {
     const { envelope, receivedAtMs } = mail.message;
     const isScheduled = (envelope.tracking?.notBeforeMs ?? 0) > receivedAtMs;
+    const groups = routed.flatMap((each) => each.groups ?? []);
     const isOutbound =
+      groups.length > 0 ||
       routed.some(({ remote }) => remote.some(({ forwarder }) => forwarder === undefined)) ||
       (hasForwards(routed) && byForwarder(mail, routed).has(undefined));
     if (account !== undefined && (isScheduled || isOutbound) && (await this.#feature.isOn())) {
@@ -80,7 +92,7 @@ export class SendLimiter {
       const refusal =
         (isScheduled ? await this.#checkBacklog(account, 'scheduled') : null) ??
         (isOutbound ? await this.#checkBacklog(account, 'queued') : null) ??
-        (await this.#charge(account, () => byForwarder(mail, routed).get(undefined) ?? []));
+        (await this.#charge(account, () => byForwarder(mail, routed).get(undefined) ?? [], false, { mail, groups }));
       if (refusal !== null) throw refusal;
     }
     return this.chargeForwards(mail, routed);
@@ -109,11 +121,18 @@ export class SendLimiter {
     return limited.length === 0 ? routed : routed.map((each) => withoutForwardsOf(limited, each));
   }
 
+  /** Charges the account whose script sends the message to groups. Returns false if it has reached a limit. */
+  async chargeRedirectedPost(accountId: string, posted: Posted): Promise<boolean> {
+    const isInbound = submittingAccountOf(posted.mail.message.envelope) === null;
+    return (await this.#chargeForwarder(accountId, [], isInbound, posted)).length === 0;
+  }
+
   /** Returns the account if it has reached a limit. */
   async #chargeForwarder(
     accountId: string,
     recipients: readonly RemoteRecipient[],
     isInbound: boolean,
+    posted?: Posted,
   ): Promise<AccountFacts[]> {
     if (!(await this.#feature.isOn())) return [];
     await this.#settings.load();
@@ -124,7 +143,7 @@ export class SendLimiter {
     if (!account.exists) return [];
     const refusal =
       (await this.#checkBacklog(account, 'queued', forwardShare)) ??
-      (await this.#charge(account, () => recipients, isInbound));
+      (await this.#charge(account, () => recipients, isInbound, posted));
     return refusal === null ? [] : [account];
   }
 
@@ -142,13 +161,24 @@ export class SendLimiter {
   async #charge(
     account: AccountFacts,
     charged: () => readonly RemoteRecipient[],
-    isInbound = false,
+    isInbound: boolean,
+    posted: Posted | undefined,
   ): Promise<OperationError | null> {
     const limits = limitsOf(account.sendLimits, this.#settings.read);
     if (limits.hour === 0 && limits.day === 0) return null;
     const fingerprints = charged().map(({ fingerprint }) => fingerprint);
-    if (fingerprints.length === 0) return null;
-    const recipients = fingerprints.length;
+    let recipients = fingerprints.length;
+    if (posted !== undefined && posted.groups.length > 0) {
+      const { contentHash, message } = posted.mail;
+      const origin = { reversePath: message.envelope.reversePath, messageId: message.header.messageId, contentHash };
+      const countMax = Math.ceil(Math.min(limits.hour || Infinity, limits.day || Infinity) / largePostsMax);
+      const walk = new MemberWalk(this.#core, options);
+      for (const groupId of new Set(posted.groups.map((group) => group.groupId))) {
+        recipients += await walk.outsideCount(groupId, countMax);
+        fingerprints.push(fingerprintOf({ ...origin, recipient: `group ${groupId}` }));
+      }
+    }
+    if (recipients === 0) return null;
     const tooSmall = periods.find((period) => limits[period] !== 0 && recipients > limits[period]);
     if (tooSmall !== undefined) return aboveSendLimit(recipients, limits[tooSmall], tooSmall);
     const fingerprint = fingerprints.every((each) => each !== null) ? digest(fingerprints.sort()) : null;

@@ -5,6 +5,7 @@
 import { type Assessment, isJunkFor, withVerdict } from '../../inbound/inspect/assessment.ts';
 import type { Verdict } from '../../inbound/inspect/inspector.ts';
 import type { RoutedRecipient } from './copies.ts';
+import { destinationCount } from './recipient-router.ts';
 
 const refusal: Verdict = {
   kind: 'refuse',
@@ -32,6 +33,6 @@ export function withoutSpamForwards<Recipient extends RoutedRecipient>(
     return isSpam ? { ...recipient, mailboxIds, remote } : recipient;
   });
   if (kept.every((recipient, i) => recipient === recipients[i])) return { assessment, recipients };
-  const isLost = kept.some(({ mailboxIds, remote }) => mailboxIds.length + remote.length === 0);
+  const isLost = kept.some((recipient) => destinationCount(recipient) === 0);
   return { assessment: withVerdict(assessment, 'forward', isLost ? refusal : withheld, true), recipients: kept };
 }

@@ -23,6 +23,7 @@ import { headerFacts } from '../../mail/header-facts.ts';
 import { withShortLines } from '../../mail/long-lines.ts';
 import { type Envelope, type HeaderFacts, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
 import type { DsnRequest, NotifyOn } from '../../mail/dsn-wishes.ts';
+import { type PlannedPost, unknownPoster } from '../../mail/post.ts';
 import { tlsRequestOfMessage, type WithTlsRequest } from '../../mail/tls-request.ts';
 import type { TrackingRequest } from '../../mail/tracking.ts';
 import type { RemoteShare, CallPart } from '../spool/protocol.ts';
@@ -39,6 +40,7 @@ import {
 import type { CorrespondentRecorder } from './correspondent-recorder.ts';
 import { dispatch, type Taken } from './dispatch.ts';
 import { withOwnFields } from './own-fields.ts';
+import { hasGroups, posterOfAccount, screenPost } from './posting.ts';
 import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from './recipient-router.ts';
 import { seenByLine } from './seen-by.ts';
 import type { SendLimiter } from './send-limiter.ts';
@@ -73,6 +75,8 @@ export interface Submission extends WithTlsRequest {
   readonly submitter: string | null;
   /** The account whose sending limits apply. */
   readonly account?: AccountFacts;
+  /** Set if an operator or a program here wrote it, and not for mail that an outsider can cause. It counts for `Poster.isInternal`. */
+  readonly isInternal?: boolean;
   readonly recipients: readonly {
     readonly address: string;
     readonly notify: readonly NotifyOn[] | null;
@@ -131,7 +135,7 @@ const resolveMsMax = 20_000;
 /**
  * One commit for all recipients or none. Local ones, aliases, forwards and remote ones are resolved here.
  * @throws {OperationError} `unknownRecipient`, `recipientOverQuota` (transient), `aliasLoops`, `aliasTooWide`,
- * `badAddress`, `addressTooLong`, `addressLiteral`, each naming the recipient; and what refuses the commit
+ * `badAddress`, `addressTooLong`, `addressLiteral`, each naming the recipient; and what `screenPost` or the commit refuses
  */
 export async function submit(context: SubmitContext, submission: Submission): Promise<Submitted> {
   if (submission.span === undefined) {
@@ -158,7 +162,9 @@ export async function submitResolved(
   const nowMs = clock.nowMs();
   const givenKey = bodyHash ?? hash('sha256', given, 'base64url');
   // Before signing: a server that broke the lines later would break the signature too.
-  const bytes = named.some(({ remote }) => remote.length > 0) ? withSendableLines(given) : given;
+  const bytes = named.some(({ remote, groups }) => remote.length > 0 || groups !== undefined)
+    ? withSendableLines(given)
+    : given;
   const bodyKey = bytes === given ? givenKey : hash('sha256', bytes, 'base64url');
   const message: IncomingMessage = {
     mailId: submission.mailId ?? timeOrderedId(nowMs, random),
@@ -184,6 +190,7 @@ export async function submitResolved(
     tracking === null ? undefined : await tracker?.screen({ message, tracking, bytes, suppressionReasons }, named);
   const wanted = tracked?.kept ?? named;
   const mail: CopiedMail = { message, contentHash: submission.contentHash ?? givenKey, dsn };
+  const screened = hasGroups(wanted) ? await screen(core, submission, wanted, authors ?? authorsOf(given)) : undefined;
   const routed = (await sendLimiter?.chargeSubmission(submission.account, mail, wanted)) ?? wanted;
   const received = (recipient: string | null): string => receivedOf(submission.received, message.mailId, recipient);
   const fields = tracked?.ownFields;
@@ -211,14 +218,21 @@ export async function submitResolved(
     // A queue could not store the local copy that replaces a forward.
     home: routed !== wanted ? ({ kind: 'spool' } as const) : homeOf(message.envelope, named, sentCopy !== null),
   };
-  const isPrefixShared = remote.some(({ recipients }) => recipients.some((each) => each.prefix === undefined));
+  const isPrefixShared =
+    screened !== undefined || remote.some(({ recipients }) => recipients.some((each) => each.prefix === undefined));
   const prefix = headerLines((isPrefixShared ? await (shared === '' ? signature() : signShared(bytes)) : '') + trace);
   const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };
+  const post = screened && {
+    ...screened,
+    contentHash: mail.contentHash,
+    localLines: headerLines(received(null)),
+    outgoing: { prefix, dsn, smtpUtf8 },
+  };
   // SMTP reports a suppressed message as rejected. With a receipt, the next attempt would take it as accepted.
   const call = isSuppressed ? undefined : submission.call;
   const taken = await dispatch(
     core,
-    { ...mail, ...trackedParts, local, remote, discarded: discardedAmong(routed), outgoing, call },
+    { ...mail, ...trackedParts, local, remote, discarded: discardedAmong(routed), outgoing, post, call },
     { random, clock, isSmtp, bytes, smtpUtf8, signature, isSenderKnown: true, sendLimiter },
     {
       principal: submission.principal,
@@ -234,6 +248,19 @@ export async function submitResolved(
   const unreported = submission.reportTo &&
     tracked === undefined && { unreported: deliveredAtOnce(routed, local, remote) };
   return { ...taken, leftOut: tracked?.leftOut ?? [], ...unreported };
+}
+
+async function screen(
+  core: CoreApi,
+  { account, submitter, principal, isInternal = false }: Submission,
+  routed: readonly RoutedRecipient[],
+  authors: Authors,
+): Promise<Pick<PlannedPost, 'poster' | 'targets'>> {
+  const asker = { core, options: { principal, timeoutMs: resolveMsMax } };
+  const poster =
+    account === undefined ? { ...unknownPoster, isInternal } : await posterOfAccount(asker, account, authors);
+  const refuses = account === undefined ? (submitter === null ? 'never' : 'all') : 'any';
+  return { poster, targets: await screenPost(asker, routed, { poster, refuses }) };
 }
 
 /** A forced line break inside an address would change the author after the check of who may send as whom. */

@@ -12,7 +12,8 @@ export type Home = { readonly kind: 'queue'; readonly domain: string } | { reado
 export function homeOf(envelope: Envelope, named: readonly RoutedRecipient[], hasSentCopy: boolean): Home {
   const remote = named.flatMap((recipient) => recipient.remote);
   const [first] = remote;
-  if (hasSentCopy || named.some(({ isDiscarded }) => isDiscarded)) return { kind: 'spool' };
+  if (hasSentCopy || named.some(({ isDiscarded, groups }) => isDiscarded ?? groups !== undefined))
+    return { kind: 'spool' };
   // A local recipient never bounces hard, and one mailbox can accept its message in a single commit.
   if (first === undefined) return { kind: named.length === 1 ? 'any' : 'spool' };
   const isOneQueue =

@@ -1,4 +1,4 @@
-/** Leaves out the recipients of a scheduled message that were suppressed while it waited. Pure. */
+/** Applies to a scheduled message what has changed while it waited: suppressed recipients, and the right to post. Pure. */
 import type { Outcome } from '../../mail/outcome.ts';
 import type { SpoolCommand } from '../spool/protocol.ts';
 import {
@@ -58,4 +58,11 @@ export function withoutSuppressed(accept: SpoolCommand, entries: readonly Suppre
       .map((share) => ({ ...share, recipients: share.recipients.filter(({ index }) => !indexes.has(index)) }))
       .filter((share) => share.recipients.length > 0),
   };
+}
+
+/** The sender may have left a group meanwhile, so the fan-out checks its rule again. */
+export function withoutAdmissions(accept: SpoolCommand): SpoolCommand {
+  const { post } = accept;
+  if (post === undefined) return accept;
+  return { ...accept, post: { ...post, targets: post.targets.map(({ isAdmitted: _then, ...target }) => target) } };
 }

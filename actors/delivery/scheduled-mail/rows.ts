@@ -53,9 +53,12 @@ export const chargedAccountOf = ({ accept: { message } }: HeldRow): string | nul
 export function summaryOf({
   sendAtMs,
   isStopped,
-  accept: { message, recipients, remote = [] },
+  accept: { message, recipients, remote = [], post },
 }: HeldRow): ScheduledMessage {
-  const copies = remote.reduce((sum, share) => sum + share.recipients.length, recipients.length);
+  const copies = remote.reduce(
+    (sum, share) => sum + share.recipients.length,
+    recipients.length + (post?.targets.length ?? 0),
+  );
   const accountId = submittingAccountOf(message.envelope);
   return {
     mailId: message.mailId,

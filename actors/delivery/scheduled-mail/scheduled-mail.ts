@@ -21,7 +21,7 @@ import {
   type ScheduledMessage,
   scheduledMail,
 } from './protocol.ts';
-import { addressesToCheck, withoutSuppressed } from './recheck.ts';
+import { addressesToCheck, withoutAdmissions, withoutSuppressed } from './recheck.ts';
 import {
   bodiesOf,
   chargedAccountOf,
@@ -233,7 +233,7 @@ function checked(turn: Turn, { mailId, partition, entries: found }: ScheduledMai
 
 function release(turn: Turn, row: HeldRow, entries: readonly Suppression[]): void {
   const isHeld = row.isRestored === true && row.sendAtMs <= turn.latestMs - turn.uptimeMs;
-  const accept = { ...withoutSuppressed(row.accept, entries), ...(isHeld && { isHeld }) };
+  const accept = { ...withoutAdmissions(withoutSuppressed(row.accept, entries)), ...(isHeld && { isHeld }) };
   const bodies = bodiesOf(accept).map(({ body }) => body);
   // A mailbox shows this time as the arrival.
   turn.tell(spools.ref(row.spoolKey), { ...accept, message: { ...accept.message, receivedAtMs: turn.nowMs } }, bodies);
@@ -266,12 +266,12 @@ function leaveIndexes(turn: Turn, row: HeldRow): void {
   }
 }
 
-/** The spool cannot refuse a message whose sender has been acknowledged. It also notifies the event log and a submission record. */
-function checkFitsSpool({ message, recipients, remote = [] }: SpoolCommand): void {
+/** The spool cannot refuse a message whose sender has been acknowledged. It also notifies the event log, a submission record and the fan-out. */
+function checkFitsSpool({ message, recipients, remote = [], post }: SpoolCommand): void {
   const parts = remote.reduce(
     (sum, share) =>
       sum + Math.ceil(share.recipients.length / enqueueRecipientsMaxOf(message.envelope, share.recipients)),
-    Number(message.envelope.reportTo !== undefined),
+    Number(message.envelope.reportTo !== undefined) + (post === undefined ? 0 : 2),
   );
   if (recipients.length + parts < limits.turnNoticesMax) return;
   throw refused('tooManyRecipients', {

@@ -6,6 +6,7 @@
 import { defineActor } from '../../../runtime/actor/actor.ts';
 import type { IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { Outgoing, RemoteRecipient } from '../../mail/outgoing.ts';
+import type { PlannedPost } from '../../mail/post.ts';
 
 /** The recipients of one remote domain. */
 export interface RemoteShare {
@@ -27,10 +28,12 @@ export type SpoolCommand = {
   readonly message: IncomingMessage;
   /** At most one per folder of a mailbox. A sender who is also a recipient appears twice, once for Sent. */
   readonly recipients: readonly Recipient[];
-  /** At most one per domain. `recipients`, `remote` and `discarded` must not all be empty. */
+  /** At most one per domain. `recipients`, `remote`, `discarded` and `post` must not all be empty. */
   readonly remote?: readonly RemoteShare[];
   /** The recipients that get only a trace event, because their addresses discard mail. Needs the level 0.2.0. */
   readonly discarded?: readonly string[];
+  /** For the recipients that lead to groups. Needs the level 0.2.0. */
+  readonly post?: PlannedPost;
   /** Required with `remote`. */
   readonly outgoing?: Outgoing;
   /** The message was restored from a backup, so it enters the queues as held. */

@@ -3,7 +3,7 @@
  *
  * Either all recipients get the message or none does. For 24 hours, a resend gets the original answer. Mailboxes and
  * delivery domains are notified again: they skip recipients that are delivered or queued, and retry those that were rejected or
- * have failed since. The notices hold the body until they are delivered.
+ * have failed since. The fan-out skips the groups that have the post. The notices hold the body until they are delivered.
  */
 import type { ActorKind, Turn } from '../../../runtime/actor/actor.ts';
 import { limits } from '../../../runtime/base/limits.ts';
@@ -11,15 +11,18 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
+import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
+import { parseSender } from '../../mail/address.ts';
 import { recordInspection } from '../../mail/inspection-record.ts';
 import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
 import { type IncomingMessage, type Recipient, recipientsOf } from '../../mail/message.ts';
 import type { OutgoingMessage } from '../../mail/outgoing.ts';
+import { type Post, unknownPoster } from '../../mail/post.ts';
 import { tlsRequestOf } from '../../mail/tls-request.ts';
 import { senderLine } from '../../mail/sender-line.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { tellAccepted } from '../../tracking/client/tell-events.ts';
-import type { RemoteShare, SpoolAnswers, SpoolProtocol } from './protocol.ts';
+import type { RemoteShare, SpoolAnswers, SpoolCommand, SpoolProtocol } from './protocol.ts';
 import { addToReceipt, claimRecipients, expireReceipt } from './receipt.ts';
 import { nextCheckMs, isFuture } from '../../../runtime/base/time-range.ts';
 
@@ -39,31 +42,29 @@ const structureCharactersMax = 1024 * 1024;
 const commands: CommandTable<Turn, SpoolProtocol['command'], SpoolAnswers> = {
   receipt: (turn, { mask }) => addToReceipt(turn, mask),
 
-  accept(
-    turn,
-    {
-      message: { inspection, acceptance, ...given },
-      recipients,
-      remote = [],
-      discarded = [],
-      outgoing,
-      isHeld,
-      callMask,
-    },
-  ) {
+  accept(turn, command) {
+    const { recipients, remote = [], discarded = [], outgoing, isHeld, callMask } = command;
+    const { inspection, acceptance, ...given } = command.message;
     const known = turn.get<AcceptedRow>(acceptedKey);
     // Unlike a deliberate resend, the retry of an API call does not go to the recipients that failed or were left out.
     if (known !== undefined && given.envelope.tracking?.isSingleCall) return { mailId: known.mailId, resend: true };
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
     const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope, share.recipients)));
     const reports = acceptance === undefined ? 0 : 1 + Number(message.envelope.reportTo !== undefined);
-    checkRecipients(recipients, remote, parts.length + reports, discarded.length);
+    const posts = postsOf(command, message);
+    checkRecipients(recipients, remote, parts.length + reports + posts.length, discarded.length);
     if (callMask !== undefined) claimRecipients(turn, callMask);
     // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
     else if (known === undefined && message.header.messageId !== null) {
       turn.put(acceptedKey, { mailId: message.mailId, atMs: turn.latestMs } satisfies AcceptedRow);
       turn.setTimer(forgetTimer, turn.nowMs + keptMs);
     }
+    for (const post of posts)
+      turn.tell(
+        fanOutOf(message.mailId),
+        { kind: 'post', post, ...(isHeld && { isRestored: true }) },
+        bodiesOfPost(post),
+      );
     const delivered = withoutRepeats(message, recipients.length);
     for (const recipient of recipients) {
       // Without a fingerprint, the mailbox could not recognise the resend.
@@ -96,7 +97,7 @@ const commands: CommandTable<Turn, SpoolProtocol['command'], SpoolAnswers> = {
     const detail = {
       from: reversePath,
       sizeBytes,
-      recipients: count + discarded.length,
+      recipients: count + discarded.length + (command.post?.targets.length ?? 0),
       submitter,
       messageId,
       ...tlsRequestOf(message.envelope),
@@ -131,6 +132,23 @@ export const spool: ActorKind<SpoolProtocol> = {
   },
 };
 
+/** The groups behind a forward get a post of their own, without the rights of the author. */
+function postsOf({ post, recipients, remote = [] }: SpoolCommand, message: IncomingMessage): Post[] {
+  if (post === undefined) return [];
+  const reached = {
+    // The sender's copy in Sent has no address, and does not replace the copy of a member.
+    mailboxIds: recipients.filter(({ address }) => address !== '').map(({ mailboxId }) => mailboxId),
+    remote: remote.flatMap((share) => share.recipients.map(({ address }) => parseSender(address).normalised)),
+  };
+  return [...Map.groupBy(post.targets, ({ isForwarded }) => isForwarded)].map(([isForwarded, targets]) => ({
+    ...post,
+    message,
+    targets,
+    reached,
+    poster: isForwarded ? unknownPoster : post.poster,
+  }));
+}
+
 /** Omits a MIME structure that would be too large when repeated in every notice. IMAP then computes it on demand. */
 function withoutRepeats(message: IncomingMessage, times: number): IncomingMessage {
   const characters = (message.structure?.length ?? 0) * times;
@@ -146,7 +164,7 @@ function inParts({ domain, recipients }: RemoteShare, partMax: number): RemoteSh
   return parts;
 }
 
-/** @param others the notices to delivery domains and the event log. Tracked mail whose recipients are all suppressed has only the last. */
+/** @param others the notices to delivery domains, the fan-out and the event log. Tracked mail whose recipients are all suppressed has only the last. */
 function checkRecipients(
   recipients: readonly Recipient[],
   remote: readonly RemoteShare[],

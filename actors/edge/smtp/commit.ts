@@ -6,6 +6,7 @@
  * bytes, so that its signatures stay valid. `routing/dispatch.ts` chooses the command.
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { type Assessment, isJunkFor, nothingAssessed } from '../../inbound/inspect/assessment.ts';
 import type { InspectedMail } from '../../inbound/inspect/inspector.ts';
@@ -14,6 +15,7 @@ import { commitMsFor } from '../listener/commit-time.ts';
 import { isCanaryMailbox } from '../../mail/canary.ts';
 import { headerFacts, type ScannedHeader } from '../../mail/header-facts.ts';
 import { type Envelope, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
+import { type PlannedPost, unknownPoster } from '../../mail/post.ts';
 import { tlsRequestOfMessage } from '../../mail/tls-request.ts';
 import { withJunkField } from '../../mail/verdict-fields.ts';
 import {
@@ -25,6 +27,7 @@ import {
 } from '../../delivery/routing/copies.ts';
 import { dispatch, type Parcel } from '../../delivery/routing/dispatch.ts';
 import { type ForwardedForm, forwardedForm } from '../../delivery/routing/forwarded-form.ts';
+import { hasGroups, screenPost } from '../../delivery/routing/posting.ts';
 import { seenByLine, withoutDeliveredRecipients } from '../../delivery/routing/seen-by.ts';
 import { withoutSpamForwards } from '../../delivery/routing/spam-forwards.ts';
 import type { BodyCollector, CollectedBody } from './body-collector.ts';
@@ -33,8 +36,9 @@ import { isLooping } from './hops.ts';
 import { type InspectedBody, inspectedBody } from './inspected-body.ts';
 import { refuseIfObjected } from './inspection.ts';
 import { needsSmtpUtf8 } from './mail.ts';
-import { acceptedReply, type Reply, replies } from './replies.ts';
+import { acceptedReply, errorReply, type Reply, replies } from './replies.ts';
 import { mayBeReport, takeReport } from './return-paths.ts';
+import { authorFields } from '../../mail/sender-line.ts';
 import { traceLine } from './trace-line.ts';
 import { hasForwards } from '../../delivery/routing/send-limiter.ts';
 
@@ -78,11 +82,12 @@ export async function commitMail(dialogue: Dialogue, given: Transaction, collect
     const to = routed[0]?.given ?? null;
     const subject = { command: 'DATA', from: envelope.reversePath, to, messageId: header.facts.messageId } as const;
     const body = refuseIfObjected(dialogue, assessment, subject) ?? inspectedBody(received, assessment, collector);
-    if ('code' in body) return body;
+    if ('code' in body)
+      return { ...body, logged: { ...body.logged, ...authorFields(header.facts.from, envelope.reversePath) } };
     reply = await store(dialogue, { ...transaction, recipients: kept.recipients }, mail, body, assessment);
     return reply;
   } finally {
-    inspection.finished(assessment, reply !== undefined);
+    inspection.finished(assessment, reply?.code === 250);
   }
 }
 
@@ -109,6 +114,10 @@ async function store(
   const copied = { message, contentHash: mail.body.hash, dsn: transaction.dsn };
   const smtpUtf8 = needsSmtpUtf8(transaction, header);
   const { sendLimiter } = edge;
+  const screened = hasGroups(transaction.recipients)
+    ? await screen(dialogue, transaction, message, assessment)
+    : undefined;
+  if (screened !== undefined && 'code' in screened) return screened;
   const allowed = hasForwards(transaction.recipients)
     ? { ...transaction, recipients: [...(await sendLimiter.chargeForwards(copied, transaction.recipients))] }
     : transaction;
@@ -118,10 +127,11 @@ async function store(
   const sealedFields = assessment.verdict === 'accept' ? assessment.findings.sealedFields : undefined;
   const added = assessment.headerLines.map((line) => `${line}\r\n`).join('');
   const asker = { core: edge.core, options: { principal: anonymousClient, timeoutMs: edge.limits.commitMsMax } };
-  const forwarded: ForwardedForm = allowed.recipients.some(({ remote }) => remote.length > 0)
-    ? await forwardedForm(asker, { added, unrenamed, sealedFields }, allowed.recipients)
-    : { added };
-  const parcel = parcelOf(dialogue, allowed, copied, assessment, { smtpUtf8, added, forwarded });
+  const forwarded: ForwardedForm =
+    screened !== undefined || allowed.recipients.some(({ remote }) => remote.length > 0)
+      ? await forwardedForm(asker, { added, unrenamed, sealedFields }, allowed.recipients)
+      : { added };
+  const parcel = parcelOf(dialogue, allowed, copied, assessment, { smtpUtf8, added, forwarded, screened });
   const facts = {
     random: edge.random,
     clock: edge.clock,
@@ -144,6 +154,7 @@ async function store(
   });
   dialogue.tracing?.span?.set({ 'messaging.message.id': mailId });
   const isCanary =
+    parcel.post === undefined &&
     parcel.remote.length === 0 &&
     parcel.local.length > 0 &&
     parcel.local.every(({ mailboxId }) => isCanaryMailbox(mailboxId));
@@ -156,6 +167,31 @@ async function store(
   return acceptedReply(mailId, copies);
 }
 
+type Screened = Pick<PlannedPost, 'poster' | 'targets'>;
+
+/** Without sender authentication there is no finding, so the author counts as unverified. */
+async function screen(
+  { edge }: Dialogue,
+  { recipients }: Transaction,
+  { header, envelope }: IncomingMessage,
+  { findings }: Assessment,
+): Promise<Screened | Reply> {
+  const asker = { core: edge.core, options: { principal: anonymousClient, timeoutMs: edge.limits.queryMsMax } };
+  const poster = { ...unknownPoster, address: findings.authenticatedAuthor ?? null };
+  const isUncertain = findings.isAuthorUncertain === true;
+  try {
+    return { poster, targets: await screenPost(asker, recipients, { poster, refuses: 'all', isUncertain }) };
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    const logged = {
+      reason: error.code,
+      messageId: header.messageId,
+      ...authorFields(header.from, envelope.reversePath),
+    };
+    return { ...errorReply(error), logged };
+  }
+}
+
 function parcelOf(
   dialogue: Dialogue,
   transaction: Transaction,
@@ -165,7 +201,13 @@ function parcelOf(
     smtpUtf8,
     added,
     forwarded,
-  }: { readonly smtpUtf8: boolean; readonly added: string; readonly forwarded: ForwardedForm },
+    screened,
+  }: {
+    readonly smtpUtf8: boolean;
+    readonly added: string;
+    readonly forwarded: ForwardedForm;
+    readonly screened: Screened | undefined;
+  },
 ): Parcel {
   const { recipients, dsn } = transaction;
   const { message } = mail;
@@ -181,18 +223,20 @@ function parcelOf(
   );
   const remote = remoteShares(mail, recipients);
   const discarded = discardedAmong(recipients);
-  if (remote.length === 0) return { ...mail, local, remote, discarded, outgoing: null };
+  if (remote.length === 0 && screened === undefined) return { ...mail, local, remote, discarded, outgoing: null };
   const only = recipients.length === 1 ? (recipients[0]?.given ?? null) : null;
   const lines = forwarded.added + traceLine(dialogue, transaction, { mailId, recipient: only, nowMs });
   const body = forwarded.unrenamed && { hash: forwarded.unrenamed.hash, sizeBytes: forwarded.unrenamed.bytes.length };
   const prefix = headerLines(lines + seenByLine(message.header.messageId, recipients));
-  return {
-    ...mail,
-    local,
-    remote,
-    discarded,
-    outgoing: { prefix, dsn, smtpUtf8, ...(body && { body }) },
+  const outgoing = { prefix, dsn, smtpUtf8, ...(body && { body }) };
+  const post = screened && {
+    ...screened,
+    contentHash: mail.contentHash,
+    localLines: headerLines(linesOf(null)),
+    outgoing,
+    ...(isJunkFor(assessment, null) && { junk: junkCause }),
   };
+  return { ...mail, local, remote, discarded, outgoing: remote.length === 0 ? null : outgoing, post };
 }
 
 /** Accepts and drops a message that looped back. A rejection would send the author a bounce for a delivered message. */

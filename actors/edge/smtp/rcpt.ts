@@ -9,7 +9,10 @@ import { isLoopback } from '../../../runtime/config/loopback.ts';
 import { type Address, hasRoute } from '../../mail/address.ts';
 import { canaryMailboxOf } from '../../mail/canary.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { certainRefusal } from '../../delivery/routing/posting.ts';
 import {
+  type Destinations,
+  destinationCount,
   type InboundRefusal,
   type InboundRoute,
   remoteAddress,
@@ -19,6 +22,7 @@ import { looksSigned } from '../../tracking/return-path/address.ts';
 import { looksLikeSrs } from '../../delivery/routing/srs-address.ts';
 import { routeSrsBounce } from '../../delivery/routing/srs-route.ts';
 import { mayRelay, mayUseRoutes } from './client.ts';
+import { anonymousClient } from './commit.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction, Verb } from './dialogue.ts';
 import { type DsnOfRecipient, dsnOfRcpt } from './dsn-parameters.ts';
 import { type EnvelopeAddress, envelopeAddress } from './envelope-address.ts';
@@ -148,6 +152,9 @@ function settle(
     if (route.kind === 'elsewhere' && edge.settings.suppressesAll) {
       return (await refuseIfSuppressed(dialogue, asked.normalised)) ?? route;
     }
+    // A report to a signed return path must be recorded, whoever has sent it.
+    if (route.kind === 'taken' && route.isGroup && !looksSigned(asked.given))
+      await refuseIfUnableToPost(dialogue, route);
     const isUnknown = route.kind === 'refused' && route.why === 'unknownUser';
     if (inspection === null || (route.kind !== 'taken' && !isUnknown)) return route;
     const assessment = await (route.kind === 'taken'
@@ -171,6 +178,15 @@ function settle(
   );
 }
 
+/** All else depends on From, which comes with the message. @throws {OperationError} `postingNotAllowed` */
+async function refuseIfUnableToPost({ edge, client, inspection }: Dialogue, route: Destinations): Promise<void> {
+  if (client.kind === 'authenticated') return;
+  const asker = { core: edge.core, options: { principal: anonymousClient, timeoutMs: edge.limits.queryMsMax } };
+  const best = { isInternal: client.kind !== 'anonymous', mayBeVerified: inspection !== null };
+  const refusal = await certainRefusal(asker, route, best);
+  if (refusal !== null) throw refusal;
+}
+
 /** Adds the recipient to the transaction if its route and the limits allow it. Returns the reply. */
 function take(
   { edge, client }: Dialogue,
@@ -185,7 +201,7 @@ function take(
   if (isElsewhere && (!mayRelay(client) || address === null)) return replies.relayingDenied;
   const mailboxIds = isElsewhere ? [] : route.mailboxIds;
   const remote = isElsewhere ? [remoteAddress(asked.given, address as Address)] : route.remote;
-  const count = mailboxIds.length + remote.length;
+  const count = isElsewhere ? 1 : destinationCount(route);
   // Reserve one destination for the sender's copy in Sent.
   const countMax = edge.limits.mailboxesMax - (client.kind === 'authenticated' ? 1 : 0);
   if (transaction.destinations + count > countMax) return replies.tooManyRecipients;
@@ -194,7 +210,17 @@ function take(
   const bypassedMailboxIds = isElsewhere ? [] : (route.bypassedMailboxIds ?? []);
   const filteredMailboxIds = isElsewhere ? [] : (route.filteredMailboxIds ?? []);
   const mark = !isElsewhere && route.isDiscarded && { isDiscarded: route.isDiscarded };
-  transaction.recipients.push({ ...asked, mailboxIds, remote, bypassedMailboxIds, filteredMailboxIds, ...mark });
+  const posted = !isElsewhere &&
+    route.groups && { groups: route.groups, ...(route.isGroup && { isGroup: route.isGroup }) };
+  transaction.recipients.push({
+    ...asked,
+    mailboxIds,
+    remote,
+    bypassedMailboxIds,
+    filteredMailboxIds,
+    ...mark,
+    ...posted,
+  });
   return replies.recipientOk;
 }
 

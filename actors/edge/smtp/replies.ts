@@ -140,7 +140,10 @@ export function errorReply(error: unknown): Reply {
   const special = repliesByErrorCode.get(code);
   if (special !== undefined) return special;
   if (code === 'sendLimitReached') return reply(451, '4.7.1', text);
-  if (code === 'aboveSendLimit') return reply(550, '5.7.1', text);
+  if (code === 'aboveSendLimit' || code === 'postingNotAllowed') return reply(550, '5.7.1', text);
+  if (code === 'posterUnconfirmed') return reply(451, '4.7.26', text);
+  // Not 452, which a client can take for too many recipients (RFC 5321 §4.5.3.1.10).
+  if (code === 'heldMailFull') return reply(451, '4.2.2', text);
   // A Sieve script writes this text, and can quote the message in it.
   if (code === 'rejectedByFilter') return { ...reply(550, '5.7.1', text), logged: { reason: code, reply: null } };
   if (transient) return reply(451, '4.3.0', text);

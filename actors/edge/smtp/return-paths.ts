@@ -2,7 +2,7 @@
 import { parseSender } from '../../mail/address.ts';
 import { looksSigned } from '../../tracking/return-path/address.ts';
 import type { BounceIntake } from '../../tracking/return-path/intake.ts';
-import type { InboundRoute } from '../../delivery/routing/recipient-router.ts';
+import { destinationCount, type InboundRoute } from '../../delivery/routing/recipient-router.ts';
 import { reportRecipient } from '../../delivery/routing/report-recipient.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction } from './dialogue.ts';
 import type { EnvelopeAddress } from './envelope-address.ts';
@@ -35,6 +35,8 @@ export async function routeReturnPath(
   { text, address }: EnvelopeAddress,
 ): Promise<InboundRoute> {
   const sender = await (await intakeOf(edge)).senderOf(text);
+  // Mail to the return path of a list is only counted.
+  if (sender === '') return { kind: 'taken', mailboxIds: [], remote: [] };
   const route = await edge.router.routeInbound(sender === null ? address : parseSender(sender), {
     heloName,
     reversePath,
@@ -79,8 +81,7 @@ export async function takeReport(
         ? reversePath
         : await reportRecipient(edge, { reversePath, ...(await intake.originOf(path)) }, options);
     if (to === reversePath) {
-      if (recipient.mailboxIds.length + recipient.remote.length > 0 || recipient.isDiscarded)
-        kept.push(addressedTo(to, recipient));
+      if (destinationCount(recipient) > 0 || recipient.isDiscarded) kept.push(addressedTo(to, recipient));
     } else if (to !== null) {
       const address = parseSender(to);
       const route = await edge.router.route(address);

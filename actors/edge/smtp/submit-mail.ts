@@ -95,6 +95,8 @@ export async function submitMail(
       smtpUtf8: needsSmtpUtf8(transaction, header),
       received: (id, recipient) => traceLine(dialogue, transaction, { mailId: id, recipient, nowMs }),
       signs: !isInbound,
+      // A gateway or fetchmail passes on the mail of anyone, with a Received field.
+      isInternal: header.receivedCount === 0,
       stream: isInbound ? null : streamOf(bytes),
       ...ses?.fields,
       contentHash: callKey === undefined ? body.hash : digest([callKey, body.hash]),
@@ -118,8 +120,9 @@ export async function submitMail(
 }
 
 /** False for a recipient that only a client with the right to relay can reach. */
-const isHosted = ({ normalised, mailboxIds, remote, isDiscarded }: TakenRecipient): boolean =>
+const isHosted = ({ normalised, mailboxIds, remote, groups, isDiscarded }: TakenRecipient): boolean =>
   isDiscarded === true ||
+  groups !== undefined ||
   mailboxIds.length > 0 ||
   remote.some((each) => each.normalised !== normalised || each.isRelayed === true);
 

@@ -13,6 +13,8 @@ export interface Findings {
   readonly unprovenSender?: { readonly domain: string; readonly spf: SpfResult };
   /** The normalised From address, if SPF or DKIM passed for a domain that is aligned with it. Otherwise null. */
   readonly authenticatedAuthor?: string | null;
+  /** Set if the author is not authenticated, and a DNS failure may be the cause. */
+  readonly isAuthorUncertain?: true;
   /** The header fields whose addition would break a signature that verified, in lower case. */
   readonly sealedFields?: readonly string[];
   /** One entry for each From domain that has a DMARC policy and was evaluated without a DNS failure. */

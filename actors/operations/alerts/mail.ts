@@ -50,6 +50,7 @@ export async function mailNotification(context: MailContext, to: string, notific
       submit(context, {
         reversePath: from,
         submitter: null,
+        isInternal: true,
         recipients: [{ address: to, notify: null, orcpt: null }],
         bytes,
         dsn: { ret: null, envelopeId: null },

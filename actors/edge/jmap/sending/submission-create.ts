@@ -159,7 +159,10 @@ function setErrorOf(error: unknown): JmapError | null {
       ? null
       : error;
   const { code, text, transient } = errorData(error);
-  if (['internal', 'stateMismatch', 'credentialRevoked'].includes(code) || (transient && code !== 'sendLimitReached'))
+  if (
+    ['internal', 'stateMismatch', 'credentialRevoked'].includes(code) ||
+    (transient && code !== 'sendLimitReached' && code !== 'heldMailFull')
+  )
     return null;
   if (headerErrors.includes(code)) return invalidEmail(['headers'], text);
   return code === 'badSendTime' ? invalidProperties(['envelope'], text) : new JmapError('forbiddenToSend', text);

@@ -135,6 +135,7 @@ async function describeDestinations({ edge }: Dialogue, recipient: TakenRecipien
   }
   return [
     ...local,
+    ...(recipient.groups ?? []).map(({ address }) => `group ${address}`),
     ...recipient.remote.map(({ address, isRelayed }) => `${isRelayed ? 'relay' : 'remote'} ${address}`),
   ];
 }

@@ -34,6 +34,7 @@ export function verdictOf(results: Results, author: Author, isAllowed: boolean):
     reasons: reasonsOf(results, author),
     findings: {
       authenticatedAuthor: isAuthorAuthenticated ? author.address : null,
+      ...(!isAuthorAuthenticated && dispositions.some(({ check }) => check.isUncertain) && { isAuthorUncertain: true }),
       ...(isUnproven && { unprovenSender: { domain: results.spf.domain, spf: results.spf.result } }),
       dmarc: dispositions.flatMap((disposition) => reportRowOf(disposition, results)),
     },

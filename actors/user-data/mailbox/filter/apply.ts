@@ -35,6 +35,9 @@ const replySent = '';
 /** Beyond any of these, the largest plan might no longer fit into the turn. */
 const turnLimits = { copiesMax: 32, noticesMax: 100, rowsLeftMin: 4_000 };
 
+const noticesOf = ({ local, remote, post }: Onward): number =>
+  local.length + remote.length + Number(post !== undefined);
+
 export interface FilteredDelivery {
   readonly box: OpenMailbox;
   readonly message: IncomingMessage;
@@ -77,7 +80,7 @@ export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): Applie
     const outcome = sendOnward(turn, sent, onward, plan.sendsPerDayMax);
     if (outcome !== 'sent') return outcome;
     filtering.sent.push(key);
-    filtering.notices += onward.local.length + onward.remote.length;
+    filtering.notices += noticesOf(onward);
     return outcome;
   };
   const problems = [...plan.problems];
@@ -148,9 +151,11 @@ export function repeatRedirects(
     if (filter === undefined || redirect === undefined) return false;
     if (filtering.repeated.includes(address)) return true;
     if (isTurnFull) return false;
-    if (sendOnward(turn, message, { ...redirect, mark: null }, filter.sendsPerDayMax) !== 'sent') return false;
+    // A post is never returned, so its groups need no second one.
+    const { post: _posted, ...repeated } = redirect;
+    if (sendOnward(turn, message, { ...repeated, mark: null }, filter.sendsPerDayMax) !== 'sent') return false;
     filtering.repeated.push(address);
-    filtering.notices += redirect.local.length + redirect.remote.length;
+    filtering.notices += noticesOf(redirect);
     return true;
   });
 }

@@ -5,9 +5,12 @@
  */
 import type { Turn } from '../../../../runtime/actor/actor.ts';
 import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
+import { bodiesOfPost, fanOutOf } from '../../../delivery/fan-out/protocol.ts';
+import { parseSender } from '../../../mail/address.ts';
 import { wantsReport } from '../../../mail/dsn-wishes.ts';
 import { bodiesOfDelivery, editedForm, type Onward, type SharedStore } from '../../../mail/filter-plan.ts';
 import { type IncomingMessage, type Recipient, withoutSubmitter } from '../../../mail/message.ts';
+import { type Post, unknownPoster } from '../../../mail/post.ts';
 import { mailboxes } from '../protocol.ts';
 import { hasMark, putMark } from './marks.ts';
 import { sentKey, type SentRow } from './rows.ts';
@@ -19,11 +22,11 @@ const structuresMax = 10;
 export function sendOnward(
   turn: Turn,
   original: IncomingMessage,
-  { mark, local, remote, outgoing, content }: Onward,
+  { mark, local, remote, outgoing, content, post }: Onward,
   sendsPerDayMax: number,
 ): 'sent' | 'repeated' | 'overLimit' {
   if (mark !== null && hasMark(turn, mark.key)) return 'repeated';
-  const outside = remote.reduce((sum, { recipients }) => sum + recipients.length, 0);
+  const outside = remote.reduce((sum, { recipients }) => sum + recipients.length, post?.targets.length ?? 0);
   if (outside > 0 && !countSent(turn, outside, sendsPerDayMax)) return 'overLimit';
   if (mark !== null) putMark(turn, mark.key, mark.periodMs, null);
   const message = editedForm(original, content);
@@ -43,6 +46,20 @@ export function sendOnward(
   const leaving = { ...mail, ...outgoing, envelope: { ...withoutSubmitter(envelope), stream: null } };
   for (const { domain, recipients } of remote) {
     turn.tell(deliveryDomains.ref(domain), { kind: 'enqueue', message: leaving, recipients }, [leaving.body]);
+  }
+  if (post !== undefined) {
+    const reached = {
+      mailboxIds: local.map(({ mailboxId }) => mailboxId),
+      remote: remote.flatMap(({ recipients }) => recipients.map(({ address }) => parseSender(address).normalised)),
+    };
+    const posted: Post = {
+      ...post,
+      message: { ...message, envelope: leaving.envelope },
+      poster: unknownPoster,
+      outgoing,
+      reached,
+    };
+    turn.tell(fanOutOf(message.mailId), { kind: 'post', post: posted }, bodiesOfPost(posted));
   }
   return 'sent';
 }
