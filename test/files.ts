@@ -96,6 +96,7 @@ const slowFiles = find([
   'peers/browser/office.network.test.ts',
   'peers/browser/webmail-*.network.test.ts',
   'peers/s3/{garage,library,objects,schedule}.network.test.ts',
+  'process/group-kills.test.ts',
   'process/{backup-create,bin/package,jmap,jmap-push,library/kills}.test.ts',
 ]);
 
