@@ -8,6 +8,7 @@ import { admissionOf } from '../../../../actors/delivery/routing/posting.ts';
 import { RecipientRouter, routeLimits } from '../../../../actors/delivery/routing/recipient-router.ts';
 import { SendLimiter } from '../../../../actors/delivery/routing/send-limiter.ts';
 import { type Submission, submit } from '../../../../actors/delivery/routing/submit.ts';
+import { Tracker } from '../../../../actors/delivery/routing/tracker.ts';
 import { type AccountFacts, accounts } from '../../../../actors/directory/account/protocol.ts';
 import { addresses, type AddressTarget } from '../../../../actors/directory/address/protocol.ts';
 import { groups } from '../../../../actors/directory/group/protocol.ts';
@@ -15,19 +16,23 @@ import { type SmtpEdge, startSmtpEdge } from '../../../../actors/edge/smtp/serve
 import { SenderAuthentication } from '../../../../actors/inbound/inspect/authentication/authentication.ts';
 import type { InspectorRow } from '../../../../actors/inbound/inspect/inspector-row.ts';
 import { parseAddress } from '../../../../actors/mail/address.ts';
+import { seenByName } from '../../../../actors/mail/header-facts.ts';
 import type { Post } from '../../../../actors/mail/post.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { type FakeAnswer, type FakeDns, startFakeDns } from '../../../support/fake-dns.ts';
 import { createGroup } from '../../../support/groups.ts';
 import { keyRecord, signed } from '../../inbound/inspect/authentication/world.ts';
+import { runPosts } from '../fan-out/run-posts.ts';
 import { FilterWorld, options, soon } from '../filter/filter-world.ts';
 
 let world: FilterWorld;
 let core: CoreApi;
 let dns: FakeDns;
 let edges: Record<'inspected' | 'plain' | 'trusted', SmtpEdge>;
-let [ann, bob, other]: AccountFacts[] & Record<0 | 1 | 2, AccountFacts> = [] as never;
+let ann: AccountFacts;
+let bob: AccountFacts;
+let other: AccountFacts;
 let count = 0;
 const ignore = (): void => undefined;
 const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
@@ -120,7 +125,13 @@ async function smtp(...given: Parameters<typeof transfer>): Promise<string> {
   return result.includes(' ') ? result : fateOf(result);
 }
 
-function send(account: AccountFacts, to: string, message = text(account.address), more: Partial<Submission> = {}) {
+function send(
+  account: AccountFacts,
+  to: string,
+  message = text(account.address),
+  more: Partial<Submission> = {},
+  tracker?: Tracker,
+) {
   const sendLimiter = new SendLimiter(core, world.admin.context.clock, log);
   const submission: Submission = {
     reversePath: account.address,
@@ -138,7 +149,9 @@ function send(account: AccountFacts, to: string, message = text(account.address)
     ...options,
     ...more,
   };
-  return submit({ ...world.admin.context, sendLimiter }, submission).finally(() => sendLimiter.stop());
+  return submit({ ...world.admin.context, sendLimiter, ...(tracker && { tracker }) }, submission).finally(() =>
+    sendLimiter.stop(),
+  );
 }
 
 const submitted = (...given: Parameters<typeof send>): Promise<string> =>
@@ -246,7 +259,7 @@ void test('a resend keeps its id and its one post, and other groups make another
   assert.notEqual((await send(ann, 'members', message)).mailId, mailId);
   const [post] = await postsOf(mailId);
   assert.match(Buffer.from(post!.outgoing.prefix).toString(), /^DKIM-Signature:/);
-  const mark = /X-Ringpost-Seen-By.*\r\n/.exec(Buffer.from(post!.outgoing.prefix).toString())![0];
+  const mark = new RegExp(`${seenByName}.*\r\n`).exec(Buffer.from(post!.outgoing.prefix).toString())![0];
   const client = new SmtpClient({ port: edges.plain.addresses[0]!.port });
   await client.hello();
   for (const line of ['MAIL FROM:<x@x.example>', 'RCPT TO:<anyone@example.org>', 'DATA']) await client.ask(line);
@@ -256,7 +269,9 @@ void test('a resend keeps its id and its one post, and other groups make another
 
 void test('a forward or a redirect reaches a group without the rights of the author', async () => {
   const forwarding = await world.account();
-  await world.admin.json(['account', 'forward', forwarding, '--to', 'owners@example.org']);
+  const forward = { targets: ['owners@example.org'], keepsCopy: false };
+  const mailboxId = await world.mailboxId(forwarding);
+  await core.ask(addresses.ref(forwarding), { kind: 'amendMailbox', mailboxId, forward }, options);
   const redirecting = await world.account('redirect "owners@example.org";');
   for (const to of [forwarding, redirecting]) {
     const [post] = await postsOf((await send(bob, to)).mailId);
@@ -276,4 +291,52 @@ void test('a post counts as its outside members, and as at most a tenth of the l
   for (let i = 0; i < 10; i++) await send(limited, 'small');
   await assert.rejects(send(limited, 'large'), { code: 'sendLimitReached' });
   await send(limited, 'local');
+});
+
+void test('a scheduled post waits for its time, and its rule is checked again then', async () => {
+  const tracker = new Tracker(core, world.admin.context.clock, world.admin.context.random);
+  const tracking = { origin: 'smtp', notBeforeMs: world.admin.context.clock.nowMs() - 1 } as const;
+  const { mailId } = await send(ann, 'members', text(ann.address), { tracking }, tracker).finally(() => tracker.stop());
+  const [post] = await postsOf(mailId);
+  assert.deepEqual([post!.poster.address, post!.targets[0]!.isAdmitted], [ann.address, undefined]);
+});
+
+void test('full held mail defers only the posts that would be held, and a redirect keeps its message', async () => {
+  await createGroup(core, 'full@example.org', { posting: 'members', others: 'moderate', members: [ann.address] });
+  await world.admin.json(['set', 'heldMail.addressMessagesMax', '1']);
+  assert.equal(await smtp('plain', 'x@x.example', 'full', text('x@x.example')), 'held');
+  await runPosts(world.admin.context);
+  assert.equal(await smtp('plain', 'x@x.example', 'full', text('x@x.example')), 'DATA 451');
+  assert.equal(await submitted(ann, 'full'), 'admitted');
+  const redirecting = await world.account('redirect "full@example.org";');
+  await send(ann, redirecting);
+  assert.deepEqual(await world.places(redirecting), ['INBOX']);
+});
+
+void test('no message is refused or lost while an alias becomes a group and its members change', async () => {
+  const [steady, coming] = [await world.account(), await world.account()];
+  const { json } = world.admin;
+  await json(['address', 'add', 'team@example.org', '--to', steady, bob.address]);
+  const changes = [
+    ['group', 'create', 'team@example.org'],
+    ...['add', 'remove', 'add', 'remove'].map((verb) => ['group', `${verb}-member`, 'team@example.org', coming]),
+  ];
+  const results: string[] = [];
+  const sendOne = async () => results.push(await transfer('plain', 'x@x.example', 'team', text('x@x.example')));
+  await sendOne();
+  for (const words of changes) {
+    const state = { isChanged: false };
+    const keepSending = async (): Promise<void> => {
+      for (let sent = 0; sent < 4 && !state.isChanged; sent++) await sendOne();
+    };
+    const changed = json(words).finally(() => (state.isChanged = true));
+    await Promise.all([changed, keepSending(), keepSending(), keepSending(), runPosts(world.admin.context)]);
+  }
+  await sendOne();
+  await runPosts(world.admin.context);
+  assert.deepEqual(
+    results.filter((result) => result.includes(' ')),
+    [],
+  );
+  assert.deepEqual((await world.messages(steady)).map(({ mailId }) => mailId).sort(), results.sort());
 });
