@@ -12,6 +12,7 @@ import { enterPassword, originOf } from './support/sign-in.ts';
 enterOwnNetwork();
 
 const [owner, member, team, news] = ['bea@example.org', 'cy@example.org', 'team@example.org', 'news@example.org'];
+const author = 'eve@example.org';
 const password = 'the password of bea';
 const markup = '<b>Cheap</b> watches';
 
@@ -21,7 +22,7 @@ void test(
   async (t) => {
     const [node, browser] = await Promise.all([nodeFor(t, {}), launchBrowser()]);
     atEnd(t, () => browser.close());
-    for (const address of [owner, member])
+    for (const address of [owner, member, author])
       await node.admin('account-add', { address, password, displayName: '', quotaBytes: null });
     const others = Array.from({ length: 55 }, (_, n) => `reader${n}@far.example`);
     const rule = { addOwners: [owner], posting: 'members', others: 'moderate' };
@@ -40,7 +41,7 @@ void test(
       until(text, async () => (await printed(line)).includes(text), 60_000);
     await waitFor('held list --subjects', 'watches');
     await waitFor(`mailbox list ${owner}`, 'held');
-    assert.match(await (await fetch(`${originOf(node)}/metrics`)).text(), /^ringpost_held_messages 2$/m);
+    assert.match(await (await fetch(`${originOf(node)}/metrics`)).text(), /^ringpost_held_messages\S* 2$/m);
 
     const tab = await openTab(browser);
     const { page } = tab;
@@ -64,6 +65,20 @@ void test(
     await click(`Reject ${markup}`);
     await click('Reject');
     await page.getByText('No held posts').waitFor();
+
+    const sent = await fetch(`${originOf(node)}/v1/messages`, {
+      method: 'POST',
+      headers: { authorization: `Basic ${btoa(`${author}:${password}`)}`, 'content-type': 'application/json' },
+      body: JSON.stringify({ from: author, to: [team], subject: 'Lunch', text: 'At noon?' }),
+    });
+    assert.ok(sent.ok, await sent.text());
+    await waitFor('held list --subjects', 'Lunch');
+    await page.reload();
+    await click('Reject Lunch');
+    await page.getByLabel('Note to the sender').fill('Please ask in the café.');
+    await checkPage(tab, 'account-group-reject');
+    await click('Reject');
+    await waitFor(`mailbox show ${author} 1`, 'Please ask in the caf');
 
     await node.admin('group-change-members', { address: team, add: others });
     await click('Add members');

@@ -37,6 +37,9 @@ const notYourGroup = (address: string): OperationError =>
 const ownGroups = (context: OwnContext): Promise<Membership[]> =>
   groupsOfAccount(context, { accountId: context.account.accountId, addresses: [context.account.address] });
 
+/** A user's session has no domains. Ownership of the group takes their place, so check it first. */
+const asOwner = (context: OwnContext): OwnContext => ({ ...context, caller: { ...context.caller, domains: null } });
+
 async function ownedGroup(context: OwnContext, text: string): Promise<Group> {
   const address = parseAddress(text);
   const target = await targetOf(context, address);
@@ -47,7 +50,7 @@ async function ownedGroup(context: OwnContext, text: string): Promise<Group> {
 
 async function requireOwnedPosts(context: OwnContext, text: string, ids: readonly string[]): Promise<void> {
   const group = await ownedGroup(context, text);
-  for (const id of ids) if ((await findHeld(context, id)).groupId !== group.id) throw noSuchHeldMessage(id);
+  for (const id of ids) if ((await findHeld(asOwner(context), id)).groupId !== group.id) throw noSuchHeldMessage(id);
 }
 
 export const ownGroupList = ownEndpoint({
@@ -89,7 +92,7 @@ export const ownMemberList = ownEndpoint({
   effect: 'read',
   args: z.strictObject({ group: addressText, search: addressText, after: addressText.nullable() }),
   run: async (context, { group, search, after }) =>
-    listMembers(context, await ownedGroup(context, group), { after, search, limit: pageRows }),
+    listMembers(asOwner(context), await ownedGroup(context, group), { after, search, limit: pageRows }),
 });
 
 function refuseDomain(member: string): void {
@@ -120,7 +123,7 @@ export const ownMemberAdd = ownEndpoint({
         fix: 'try again after midnight UTC, or ask your administrator.',
       });
     }
-    const { added } = await changeMembers(context, group, { add: args.add });
+    const { added } = await changeMembers(asOwner(context), group, { add: args.add });
     return { added };
   },
 });
@@ -142,7 +145,7 @@ export const ownMemberRemove = ownEndpoint({
         fix: 'ask your administrator if the person wants to join again.',
       });
     }
-    await changeMembers(context, group, { remove: [args.member] });
+    await changeMembers(asOwner(context), group, { remove: [args.member] });
     return {};
   },
 });
@@ -153,7 +156,7 @@ export const ownHeldList = ownEndpoint({
   async run(context, { group, after }) {
     const { id, address } = await ownedGroup(context, group);
     const args = { address, after, withSubjects: true, limit: pageRows };
-    const { rows, next } = await heldList.handle(context, args, noUpload);
+    const { rows, next } = await heldList.handle(asOwner(context), args, noUpload);
     return { rows: rows.filter(({ groupId }) => groupId === id), next };
   },
 });
@@ -163,7 +166,7 @@ export const ownHeldShow = ownEndpoint({
   args: z.strictObject({ group: addressText, id: heldId }),
   async run(context, { group, id }) {
     await requireOwnedPosts(context, group, [id]);
-    return await heldShow.handle(context, { id }, noUpload);
+    return await heldShow.handle(asOwner(context), { id }, noUpload);
   },
 });
 
@@ -173,7 +176,7 @@ export const ownHeldRelease = ownEndpoint({
   audited: ({ group, ...rest }) => ({ target: group, ...rest }),
   async run(context, { group, ...args }) {
     await requireOwnedPosts(context, group, args.ids);
-    return await heldRelease.handle(context, args, noUpload);
+    return await heldRelease.handle(asOwner(context), args, noUpload);
   },
 });
 
@@ -183,6 +186,6 @@ export const ownHeldReject = ownEndpoint({
   audited: ({ group, ids }) => ({ target: group, ids }),
   async run(context, { group, ...args }) {
     await requireOwnedPosts(context, group, args.ids);
-    return await heldReject.handle(context, args, noUpload);
+    return await heldReject.handle(asOwner(context), args, noUpload);
   },
 });

@@ -46,7 +46,15 @@ async function messagesOf(address: string): Promise<number> {
 async function signedIn(address: string) {
   const base = world.admin.context;
   const account = await query(base, accounts.ref((await accountOf(base, address)).accountId), { kind: 'facts' });
-  const caller = { ...localCaller, kind: 'account', name: address, roles: [], permissions: [], via: 'session' };
+  const caller = {
+    ...localCaller,
+    kind: 'account',
+    name: address,
+    roles: [],
+    permissions: [],
+    domains: [],
+    via: 'session',
+  };
   const principal = { kind: 'account', id: account.accountId };
   const context = { ...base, account, caller, principal, requireRecentSignIn: () => Promise.resolve() };
   return <Name extends keyof OwnCalls>(name: Name, args: OwnCalls[Name]['args']) =>
