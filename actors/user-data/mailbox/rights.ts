@@ -120,8 +120,8 @@ export function changeGroupReaders(
 ): void {
   const box = findMailbox(turn);
   if (box === null) return;
-  for (const accountId of left) removeGrant(turn, accountId);
   const granted = new Set(grants(turn).map(({ accountId }) => accountId));
+  for (const accountId of left) if (granted.delete(accountId)) removeGrant(turn, accountId);
   for (const { accountId, mailboxId } of joined) {
     if (granted.has(accountId) || granted.size >= granteesMax || accountId === box.head.accountId) continue;
     granted.add(accountId);
