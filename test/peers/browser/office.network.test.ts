@@ -115,11 +115,10 @@ async function hire({ page, tab, browser }: World): Promise<void> {
   await checkPage(tab, 'hire-link');
   const own = await openTab(browser);
   await own.page.goto(await takeSecret(page));
-  const fields = own.page.locator('input[autocomplete=new-password]');
-  await fields.first().waitFor();
-  for (const field of await fields.all()) await field.fill(password);
-  await fields.last().press('Enter');
-  await counts(fields, 0);
+  for (const label of ['Password', 'Repeat the password'])
+    await own.page.getByLabel(label, { exact: true }).fill(password);
+  await button(own.page, 'Set password').click();
+  await shows(own.page, `You are signed in as ${jo}.`);
   deepEqual(own.errors, []);
   await own.page.context().close();
 }
@@ -263,13 +262,6 @@ const steps: Readonly<Record<string, (world: World) => Promise<void>>> = {
 void test('the week of an admin', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);
   await world.page.setViewportSize(laptop);
-  for (const [title, step] of Object.entries(steps)) {
-    let hasPassed = false;
-    await t.test(title, async () => {
-      await step(world);
-      hasPassed = true;
-    });
-    if (!hasPassed) return;
-  }
+  for (const [title, step] of Object.entries(steps)) await t.test(title, () => step(world));
   deepEqual(world.tab.errors, []);
 });

@@ -105,7 +105,7 @@ const expected: Readonly<Record<string, Partial<Record<keyof typeof paths, reado
     Senders: [],
     Suppressions: ['Add'],
     Webhooks: ['Add'],
-    Accounts: ['Add', 'Change', 'Disable', 'Offboard', 'Remove', 'Reset', 'Secure'],
+    Accounts: ['Add', 'Change', 'Disable', 'Edit', 'Offboard', 'Remove', 'Reset', 'Secure'],
     Domains: ['Activate', 'Delete', 'Edit', 'Generate', 'Remove', 'Retire'],
     'Audit log': [],
   },

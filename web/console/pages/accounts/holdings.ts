@@ -42,12 +42,14 @@ const groups: Readonly<Record<ListedHolding['group'], Group>> = {
 export function Holdings({ account, reload }: Props): VNode<any> {
   const { address } = account;
   const load = useLoad(() => call('account-show', { address, withHoldings: true }), [account]);
+  const may = useMay();
+  // The cards Storage and Groups show these.
+  const elsewhere = ['mailbox', ...(may('group-list') ? ['groups', 'ownedGroups'] : [])];
   const add =
-    useMay()('address-add') && h(Button, { isSmall: true, onClick: () => addAlias(address).then(reload) }, 'Add alias');
+    may('address-add') && h(Button, { isSmall: true, onClick: () => addAlias(address).then(reload) }, 'Add alias');
   return loaded(load, ({ holdings = [] }) =>
     Object.entries(groups).map(([name, group]) => {
-      // The card Storage shows the mailbox.
-      const own = holdings.filter((holding) => holding.group === name && holding.kind !== 'mailbox');
+      const own = holdings.filter((holding) => holding.group === name && !elsewhere.includes(holding.kind));
       if (own.length === 0 && group.empty === undefined) return null;
       const end = ({ holding, item }: Row): Promise<void> => endItem(address, holding, item, group.verb).then(reload);
       return h(

@@ -49,7 +49,7 @@ const ruleFields = ({ posting, others }: Pick<Group, 'posting' | 'others'>) => (
 
 const rulesOf = ({ posting, others }: Readonly<Record<'posting' | 'others', string>>) => ({
   posting: posting as Group['posting'],
-  others: others as Group['others'],
+  ...(posting !== 'anyone' && { others: others as Group['others'] }),
 });
 
 const listField = (isOn: boolean) =>

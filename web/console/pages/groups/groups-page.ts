@@ -156,9 +156,9 @@ function Owners({ group, reload }: Props): VNode<any> {
       cell: (owner) => mayChange && rowButton('Remove', `owner ${owner}`, () => remove(owner)),
     },
   ];
-  const empty = isModerated(group)
-    ? h(Notice, { tone: 'warning' }, 'This group has no owner to notify of held mail.')
-    : muted('No owners.');
+  const effect =
+    group.posting === 'owners' ? ', so no sender may post' : isModerated(group) && ' to notify of held mail';
+  const empty = effect ? h(Notice, { tone: 'warning' }, `This group has no owner${effect}.`) : muted('No owners.');
   return h(
     Card,
     {

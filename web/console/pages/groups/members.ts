@@ -87,7 +87,7 @@ export function Members({ group, reload }: { readonly group: Group; readonly rel
     h(SearchField, { label: 'Search members', value: search, onChange: setSearch }),
     loaded(load, ({ members: rows, next }) => {
       const nothing = search === '' ? 'No members yet' : 'No member matches';
-      const empty = h(Empty, { title: nothing, icon: 'users' }, next !== null && 'Next searches more of the group.');
+      const empty = h(Empty, { title: nothing, icon: 'users' });
       const shown = mayChange ? [...columns, buttons] : columns;
       return [
         table({ label: 'Members', columns: shown, rows, keyOf: (row) => row.address, empty }),
@@ -151,8 +151,7 @@ function ImportDialog({ address, onClose }: { readonly address: string; readonly
   const preview = useLoad(async () => (file === undefined ? null : await send(file, true)), [file, replace]);
   const onSubmit = async (): Promise<void> => {
     if (file === undefined || preview.isLoading) throw new Error('Choose a file, and wait for its preview.');
-    const { added, removed, problems, isDryRun } = await send(file, false);
-    if (isDryRun) throw new Error('Nothing was imported. Correct the file, and choose it again.');
+    const { added, removed, problems } = await send(file, false);
     const skipped = problems.length > 0 ? ` Skipped ${formatCount(problems.length, 'line')}.` : '';
     toast(`Added ${formatCount(added, 'member')}, and removed ${formatNumber(removed)}.${skipped}`);
   };
@@ -174,7 +173,7 @@ function ImportDialog({ address, onClose }: { readonly address: string; readonly
 
 function previewOf(plan: Answer<'group-import-csv'> | null): ComponentChildren {
   if (plan === null) return null;
-  const { added, unchanged, removed, problems } = plan;
+  const { added, unchanged, removed, problems, notes } = plan;
   const facts = [
     ['To add', formatNumber(added)],
     ['Already members', formatNumber(unchanged)],
@@ -182,6 +181,7 @@ function previewOf(plan: Answer<'group-import-csv'> | null): ComponentChildren {
   ] as const;
   return [
     h(Facts, { facts }),
+    notes.length > 0 && h(Notice, null, notes.join(' ')),
     problems.length > 0 &&
       h(
         Notice,

@@ -8,7 +8,7 @@ import { askForm, muted, rowButton, twoLines } from '../parts.ts';
 
 export type Setting = Answer<'settings-describe'>['settings'][number];
 
-async function editSetting({ key, text, does, allowed, defaultText, isSecret }: Setting): Promise<void> {
+export async function editSetting({ key, text, does, allowed, defaultText, isSecret }: Setting): Promise<void> {
   const byDefault = defaultText === null || isSecret ? '' : ` The default is ${defaultText || 'none'}.`;
   const input = isSecret
     ? { type: 'password', autocomplete: 'new-password', required: true }
