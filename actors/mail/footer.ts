@@ -121,8 +121,7 @@ function htmlFooter(lines: readonly string[]): string {
 }
 
 function beforeBodyEnd(html: string, addition: string): string {
-  const lastEnd = (tag: RegExp): number | undefined =>
-    html.matchAll(tag).reduce<number | undefined>((_, { index }) => index, undefined);
-  const at = lastEnd(/<\/body\b/gi) ?? lastEnd(/<\/html\b/gi) ?? html.length;
+  const lastEnd = (pattern: RegExp): number | undefined => pattern.exec(html)?.[0].length;
+  const at = lastEnd(/^.*(?=<\/body\b)/is) ?? lastEnd(/^.*(?=<\/html\b)/is) ?? html.length;
   return endedLine(html.slice(0, at) + addition + html.slice(at));
 }
