@@ -1,5 +1,5 @@
 /** The trace events of posts to groups and of held mail. Operators see them by the domain of `address`. A sender sees only `posted`. */
-import type { Turn } from '../../runtime/actor/actor.ts';
+import type { ActorEvent, Turn } from '../../runtime/actor/actor.ts';
 import { senderLine } from './sender-line.ts';
 
 /** The trace has words for these. It shows any other reason as it is. */
@@ -10,6 +10,8 @@ export const postReasons: Readonly<Record<string, string>> = {
   automatic: 'it is an automatic message',
   loop: 'it has already passed through this list',
   noSuchGroup: 'the group was removed',
+  noMembers: 'no member can receive it',
+  failed: 'an error stopped the delivery to the members',
   bounces: 'the member is suspended after bounces',
   unsubscribed: 'the member has unsubscribed',
   suppressed: 'the address is on the suppression list',
@@ -46,6 +48,16 @@ export const postEventKinds: ReadonlySet<string> = new Set<PostEvent['kind']>([
   'reviewRejected',
   'reviewExpired',
 ]);
+
+type Recorded = Pick<ActorEvent, 'kind' | 'detail'>;
+
+/** Returns the addresses of the groups that a message was posted to. */
+export const groupsIn = (events: readonly Recorded[]): ReadonlySet<unknown> =>
+  new Set(events.filter(({ kind }) => kind === 'posted').map(({ detail }) => detail['address']));
+
+/** Tests a mailbox event that the sender must not see. The copy in an archive names its list, which can be a member of another. */
+export const isOfMember = ({ detail }: Recorded, groups: ReadonlySet<unknown>): boolean =>
+  'via' in detail || groups.has(detail['address']);
 
 export function recordPostEvent(
   turn: Turn,

@@ -6,6 +6,7 @@ import { localCaller } from '../../../actors/admin/access/caller.ts';
 import type { InspectedEvent } from '../../../actors/admin/status/trace.ts';
 import { historyFor } from '../../../actors/edge/http/v1/message-events.ts';
 import { authorFields } from '../../../actors/mail/sender-line.ts';
+import { runPosts } from '../delivery/fan-out/run-posts.ts';
 import { type AccessWorld, accessWorld, newAccount, newAlias, operator } from './access/access-world.ts';
 import { adminWorld } from './admin-world.ts';
 
@@ -92,6 +93,23 @@ void describe('searches', () => {
     for (const query of ['Secret', 'zed@zebra.example']) assert.deepEqual(await found({ query }, alpha), []);
     assert.deepEqual(await found({ query: 'Secret' }), [id]);
   });
+
+  void test('a post is one result, and each domain admin sees only their own members', async () => {
+    const [all, member] = ['all@alpha.example', 'fwd@zebra.example'];
+    await local('account-add', newAccount(member));
+    await local('account-set', { address: member, forward: { targets: ['private@home.test'], keepsCopy: true } });
+    await world.admin.json(['group', 'create', all, ann, member, 'out@far.test', '--posting', 'anyone']);
+    const id = await world.send('author@outside.test', [all]);
+    await runPosts(world.admin.context);
+    assert.deepEqual(await found({ from: 'author@outside.test' }), [id]);
+    assert.equal((await found({ to: ann }, alpha)).at(-1), id);
+    const [own] = await world.call(alpha, 'trace', { subject: id, limit: 1 });
+    assert.doesNotMatch(JSON.stringify(own), /zebra|home/);
+    assert.deepEqual(own.members.outcomes, { delivered: 1, queued: 1 });
+    const [other] = await world.call(operator('domain-admin', ['zebra.example']), 'trace', { subject: id, limit: 1 });
+    assert.doesNotMatch(JSON.stringify(other), /alpha|far/);
+    assert.equal(other.members.total, 2);
+  });
 });
 
 void describe('a post to 10,000 members', () => {
@@ -106,6 +124,8 @@ void describe('a post to 10,000 members', () => {
     event('held-mail', 'reviewHeld', { address: via, reason: 'notAllowed' }),
     event('held-mail', 'reviewReleased', { address: via, by: ann }),
     event('fan-out', 'posted', { address: via, given: 'team@alpha.example' }),
+    event('fan-out', 'posted', { address: 'inner@alpha.example', via }),
+    event('mailbox', 'delivered', { address: 'inner@alpha.example', folder: 'INBOX' }, 'archive'),
     event('fan-out', 'skipped', { address: 'zz@far.test', via, reason: 'unsubscribed' }),
     ...Array.from({ length: 4_999 }, (_, at) =>
       event('mailbox', 'delivered', { address: `m${at}@alpha.example`, via, folder: 'Junk' }, `box${at}`),
@@ -128,7 +148,7 @@ void describe('a post to 10,000 members', () => {
       'See more with --offset 50',
     ])
       assert.ok(text.includes(words), words);
-    assert.ok(text.split('\n').length < 60);
+    assert.ok(text.split('\n').length < 70);
     const [one] = await world.json(['trace', id, '--member', 'O4711@']);
     assert.deepEqual([one.members.total, one.events.at(-1).detail.addresses], [1, 'o4711@far.test']);
     assert.equal((await world.json(['trace', id, '--offset', '9950']))[0].members.next, null);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
 import { deadLetterEntry, describeDeadLetters, listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
-import { eventsOf, findSubjects } from '../../../runtime/actor/history.ts';
+import { eventsOf, findSubjects, manyEventsOf } from '../../../runtime/actor/history.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { shardId, timeOrderedId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
@@ -51,6 +51,25 @@ void test('events of other shards are neither told nor found', async () => {
   const search = { field: 'messageId', value: 'id', limit: 10, nowMs: 1_800_000_000_000 };
   assert.deepEqual(await findSubjects(store, shardCount, { ...search, shards: new Set([1, 5]) }, goOn), ['s1']);
   assert.equal((await findSubjects(store, shardCount, search, goOn)).length, 4);
+});
+
+void test('of very many events an answer has a bounded part, says so, and can select any of them', async () => {
+  const store = new MemoryStore();
+  await store.write(
+    Array.from({ length: 1_200 }, (_, index) => {
+      const detail = index === 1_199 ? {} : { via: `M${index}.`, text: 'x'.repeat(8_000) };
+      const value = { atMs: index, actor: 'a', key: 'k', events: [{ kind: 'sent', detail }] };
+      return { key: rowKey([keyspace.event, 1, 's', index]), value: encodeRow(1, value) };
+    }),
+  );
+  const read = (...texts: string[]) =>
+    manyEventsOf(store, shardCount, { subject: 's', bulk: { fields: ['via'], texts } }, noPause);
+  const all = await read();
+  assert.deepEqual([all.length < 1_000, all.at(-2)?.kind, all.at(-1)?.atMs], [true, 'truncated', 1_199]);
+  assert.deepEqual(
+    (await read('m1150.')).map(({ atMs }) => atMs),
+    [1_150, 1_199],
+  );
 });
 
 void test('a search for a Message-ID reads the latest days first, and ends soon after it has found some', async () => {

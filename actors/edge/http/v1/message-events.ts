@@ -8,7 +8,7 @@ import { z } from '@hono/zod-openapi';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import type { InspectedEvent } from '../../../admin/status/trace.ts';
 import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
-import { postEventKinds } from '../../../mail/post-events.ts';
+import { groupsIn, isOfMember, postEventKinds } from '../../../mail/post-events.ts';
 import type { ApiContext, Caller } from './api-context.ts';
 import { noSuchMessage } from './codes.ts';
 import { hasScope } from './guard.ts';
@@ -76,7 +76,7 @@ function linesForSender(events: readonly InspectedEvent[], ownMailboxId: string 
   // Earlier releases do not mark the events of a redirect's target, so there the address decides.
   const isOfTarget = (event: InspectedEvent): boolean =>
     marked.has(copyOf(event)) ? 'isRedirected' in event.detail : targets.has(event.detail['address']);
-  const hasPost = events.some(({ kind }) => kind === 'posted');
+  const groups = groupsIn(events);
   const shown = new Set<string>();
   return events.flatMap((event) => {
     const allBut = (names: ReadonlySet<string>): string[] =>
@@ -87,9 +87,9 @@ function linesForSender(events: readonly InspectedEvent[], ownMailboxId: string 
       if (event.kind !== 'posted' || via !== undefined || given === undefined || targets.has(given)) return [];
       return lineOf({ ...event, kind: 'delivered', detail: { address: given } }, []);
     }
-    if (via !== undefined && event.key !== ownMailboxId) return [];
+    if (isOfMember(event, groups) && event.key !== ownMailboxId) return [];
     // Even without addresses, the events of the queues would show the number of members.
-    if (hasPost && ('viaDomains' in event.detail || event.kind === 'reportDropped')) return [];
+    if (groups.size > 0 && ('viaDomains' in event.detail || event.kind === 'reportDropped')) return [];
     if (event.actor === deliveryDomains.kind) return lineOf(event, allBut(ofQueue));
     if (event.actor !== mailboxes.kind && event.kind === 'discarded')
       return lineOf({ ...event, kind: 'delivered' }, ['reason']);

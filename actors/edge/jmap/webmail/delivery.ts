@@ -16,6 +16,7 @@ import { parseReport } from '../../../mail/bounce/parse-report.ts';
 import type { BounceReason } from '../../../mail/bounce/verdict.ts';
 import { headerForms } from '../../../mail/header-forms.ts';
 import { readFields } from '../../../mail/mime/open-message.ts';
+import { groupsIn, isOfMember } from '../../../mail/post-events.ts';
 import type { Message, SubmissionRecord } from '../../../user-data/mailbox/protocol.ts';
 import { openMessage } from '../blobs.ts';
 import { type Account, type Call, formatUtcDate, JmapError } from '../call.ts';
@@ -176,6 +177,7 @@ async function fromTrace(call: Call, account: Account, message: Message): Promis
   const { core } = call.services;
   const [local, remote] = [new Map<string, State>(), new Map<string, State>()];
   let [others, sentMs]: [State, number] = [{ state: 'unknown' }, events[0]!.atMs];
+  const groups = groupsIn(events);
   for (const event of events) {
     const { kind, actor, detail } = event;
     if (kind === 'scheduled') others = { state: 'scheduled', until: String(detail['sendAt']) };
@@ -189,7 +191,7 @@ async function fromTrace(call: Call, account: Account, message: Message): Promis
       const given = String(detail['given'] ?? '');
       const isRedirected = events.some((each) => each.kind === 'redirected' && each.detail['to'] === given);
       if (!isRedirected) local.set(keyOf(given), { state: 'delivered' });
-    } else if (localStates.has(kind) && detail['isRedirected'] !== true && !('via' in detail)) {
+    } else if (localStates.has(kind) && detail['isRedirected'] !== true && !isOfMember(event, groups)) {
       const key = keyOf(String(detail['address'] ?? ''));
       // One member that has the message is enough for an alias.
       if (local.get(key)?.state !== 'delivered') local.set(key, localStates.get(kind)!);

@@ -10,6 +10,7 @@ import { type Submission, submit } from '../../../../../actors/delivery/routing/
 import { oneClickStamp } from '../../../../../actors/mail/verdict-fields.ts';
 import { selfSigned } from '../../../../support/smtp-certificate.ts';
 import { until } from '../../../../support/smtp-until.ts';
+import { runPosts } from '../../../delivery/fan-out/run-posts.ts';
 import { type JmapUser, jmapUser, jmapWorld, sampleMessage } from '../jmap-world.ts';
 import { create, draft, envelope, startRemoteSide } from '../sending/sending-world.ts';
 
@@ -127,6 +128,23 @@ void test('guessing the members of an alias or the target of a redirect confirms
   await attempted((await send(ann, raw, ['team@example.org'])).mailId, guesses.slice(1, 4));
   await expectStates((await ann.append(raw, { folder: 'Sent' })).emailId, [
     'team@example.org delivered',
+    ...guesses.map((each) => `${each} unknown`),
+  ]);
+});
+
+void test('guessing the members of a group confirms nothing', async () => {
+  const guesses = ['bob@example.org', 'joined@remote.test'];
+  await admin.json(['group', 'create', 'all@example.org', ...guesses, '--posting', 'anyone']);
+  const raw = sampleMessage({
+    From: 'ann@example.org',
+    To: 'all@example.org',
+    Cc: guesses.join(', '),
+    Subject: 'Post',
+  });
+  await send(ann, raw, ['all@example.org']);
+  await runPosts(admin.context);
+  await expectStates((await ann.append(raw, { folder: 'Sent' })).emailId, [
+    'all@example.org delivered',
     ...guesses.map((each) => `${each} unknown`),
   ]);
 });
