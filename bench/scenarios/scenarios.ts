@@ -11,6 +11,7 @@ import { clusterScaling } from './cluster-scaling.ts';
 import { cost } from './cost.ts';
 import { emulationCheck } from './emulation-check.ts';
 import { failover } from './failover.ts';
+import { groups } from './groups.ts';
 import { idleConnections, imapIdle } from './idle-connections.ts';
 import { idleGroups } from './idle-groups.ts';
 import { imap } from './imap.ts';
@@ -42,6 +43,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['smtp-checks', smtpChecks],
   ['smtp-out', smtpOut],
   ['campaign', campaign],
+  ['groups', groups],
   ['mailbox-scale', mailboxScale],
   ['accounts-scale', accountsScale],
   ['account-lists', accountLists],

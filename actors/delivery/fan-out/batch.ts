@@ -183,7 +183,7 @@ export class Batches {
       for (const copy of localCopies(mail, [member], () => '', 'INBOX')) all.push(localCopy(sending, member, copy));
       for (const { domain, recipients } of remoteShares(mail, [member])) {
         for (const each of recipients)
-          all.push({ domain, member: member.normalised, recipient: { ...each, via: step.address } });
+          all.push({ domain, member: member.normalised, recipient: { via: step.address, ...each } });
       }
     }
     for (let from = 0; ; from += copiesAtOnce) {

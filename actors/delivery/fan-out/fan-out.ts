@@ -224,7 +224,13 @@ function hold({ turn, post, row }: OpenRun, held: Step, reason: HoldNotice['reas
   turn.put(key, { step, isOpen: true } satisfies HoldRow);
   changeOpen(turn, row.mailId, 1);
   const parcel = { kind: 'post', post: { ...post, targets: [{ groupId, address, given }] } } as const;
-  const notice = { kind: 'hold', parcel, address, reason, ...(row.isRestored && { isRestored: true }) } as const;
+  const notice = {
+    kind: 'hold',
+    parcel,
+    address,
+    reason,
+    ...(row.isRestored && { isRestored: row.isRestored }),
+  } as const;
   turn.tell(heldMailOf(address), notice, bodiesOfPost(post));
 }
 
