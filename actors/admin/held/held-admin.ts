@@ -10,6 +10,7 @@ import {
   heldMailWith,
   type HeldMessage,
   heldPartitions,
+  type HeldPosition,
   listedMax,
   newestFirst,
   scopesAtOnce,
@@ -39,6 +40,11 @@ export interface HeldListRow extends Omit<HeldMessage, 'subject' | 'keptSinceMs'
   /** Null unless it was asked for. */
   readonly subject: string | null;
   readonly expiresMs: number;
+}
+
+export interface HeldPage {
+  readonly rows: readonly HeldListRow[];
+  readonly next: HeldPosition | null;
 }
 
 export const noSuchHeldMessage = (id: string): OperationError =>
@@ -82,16 +88,7 @@ export const heldList = adminRow({
     after: heldPosition.nullable().default(null),
     limit: z.int().min(1).max(listedMax).default(listedMax),
   }),
-  access: {
-    scope: 'filtered',
-    domains: ({ address }) => (address === null ? [] : [parseAddress(address).domain]),
-    also: [{ permission: 'mail.read', when: ({ withSubjects }) => withSubjects }],
-    async limit(page, context) {
-      const view = await DomainView.of(context);
-      return { ...page, rows: page.rows.filter(({ mailId, address }) => view.ofMessage(mailId).ownsAddress(address)) };
-    },
-  },
-  async run(context, { address: given, withSubjects, after, limit }) {
+  async run(context, { address: given, withSubjects, after, limit }): Promise<HeldPage> {
     await requireFeature(context, '0.2.0');
     const address = given === null ? null : parseAddress(given).normalised;
     const scopes =
@@ -109,6 +106,15 @@ export const heldList = adminRow({
       rows: messages.map((message) => rowOf(message, keepMs, withSubjects)),
       next: last === undefined ? null : { heldMs: last.heldMs, id: last.id },
     };
+  },
+  access: {
+    scope: 'filtered',
+    domains: ({ address }) => (address === null ? [] : [parseAddress(address).domain]),
+    also: [{ permission: 'mail.read', when: ({ withSubjects }) => withSubjects }],
+    async limit(page: HeldPage, context): Promise<HeldPage> {
+      const view = await DomainView.of(context);
+      return { ...page, rows: page.rows.filter(({ mailId, address }) => view.ofMessage(mailId).ownsAddress(address)) };
+    },
   },
 });
 

@@ -5,7 +5,15 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { formatCount, formatTime } from '../../../runtime/cli/units.ts';
 import type { Decision, HeldOutcome, HeldPosition } from '../../delivery/held-mail/protocol.ts';
 import { postReasons } from '../../mail/post-events.ts';
-import { decidedAtOnce, heldList, type HeldListRow, heldReject, heldRelease, heldShow } from './held-admin.ts';
+import {
+  decidedAtOnce,
+  heldList,
+  type HeldListRow,
+  type HeldPage,
+  heldReject,
+  heldRelease,
+  heldShow,
+} from './held-admin.ts';
 import type { Preview } from './preview.ts';
 
 const exampleId = '3f9c2a71d04be6581c2d';
@@ -75,10 +83,7 @@ async function* allHeld(cli: Cli, input: Input): AsyncGenerator<HeldListRow> {
   const filter = { address: input.option('address'), withSubjects: input.flag('subjects') };
   let after: HeldPosition | null = null;
   do {
-    const page: { rows: readonly HeldListRow[]; next: HeldPosition | null } = await cli.node.call(heldList, {
-      ...filter,
-      after,
-    });
+    const page: HeldPage = await cli.node.call(heldList, { ...filter, after });
     yield* page.rows;
     after = page.next;
   } while (after !== null);

@@ -19,7 +19,7 @@ import { HeldPosts } from '../held-posts.ts';
 const base = '/account/groups';
 
 export function GroupsPage({ rest: [address] }: PageProps): VNode<any> {
-  return address === undefined ? h(GroupList, null) : h(OwnedGroup, { key: address, address });
+  return address === undefined ? h(GroupList, {}) : h(OwnedGroup, { key: address, address });
 }
 
 function GroupList(): VNode<any> {
