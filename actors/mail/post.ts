@@ -42,7 +42,7 @@ export interface Post {
   readonly outgoing: Outgoing;
   /** The cause, if the inspection has found it to be spam. */
   readonly junk?: string;
-  /** The mailboxes and normalised outside addresses that get it as recipients of the same message. They get no second copy. */
+  /** The mailboxes and outside addresses (as in RCPT TO) that get it as recipients of the same message. They get no second copy. */
   readonly reached: { readonly mailboxIds: readonly string[]; readonly remote: readonly string[] };
 }
 

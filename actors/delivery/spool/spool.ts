@@ -12,7 +12,6 @@ import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
-import { parseSender } from '../../mail/address.ts';
 import { recordInspection } from '../../mail/inspection-record.ts';
 import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
 import { type IncomingMessage, type Recipient, recipientsOf } from '../../mail/message.ts';
@@ -138,7 +137,7 @@ function postsOf({ post, recipients, remote = [] }: SpoolCommand, message: Incom
   const reached = {
     // The sender's copy in Sent has no address, and does not replace the copy of a member.
     mailboxIds: recipients.filter(({ address }) => address !== '').map(({ mailboxId }) => mailboxId),
-    remote: remote.flatMap((share) => share.recipients.map(({ address }) => parseSender(address).normalised)),
+    remote: remote.flatMap((share) => share.recipients.map(({ address }) => address)),
   };
   return [...Map.groupBy(post.targets, ({ isForwarded }) => isForwarded)].map(([isForwarded, targets]) => ({
     ...post,

@@ -6,7 +6,6 @@
 import type { Turn } from '../../../../runtime/actor/actor.ts';
 import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
 import { bodiesOfPost, fanOutOf } from '../../../delivery/fan-out/protocol.ts';
-import { parseSender } from '../../../mail/address.ts';
 import { wantsReport } from '../../../mail/dsn-wishes.ts';
 import { bodiesOfDelivery, editedForm, type Onward, type SharedStore } from '../../../mail/filter-plan.ts';
 import { type IncomingMessage, type Recipient, withoutSubmitter } from '../../../mail/message.ts';
@@ -50,7 +49,7 @@ export function sendOnward(
   if (post !== undefined) {
     const reached = {
       mailboxIds: local.map(({ mailboxId }) => mailboxId),
-      remote: remote.flatMap(({ recipients }) => recipients.map(({ address }) => parseSender(address).normalised)),
+      remote: remote.flatMap(({ recipients }) => recipients.map(({ address }) => address)),
     };
     const posted: Post = {
       ...post,
