@@ -110,8 +110,10 @@ async function hire({ page, tab, browser }: World): Promise<void> {
   await button(page, 'Add account').click();
   await page.getByRole('checkbox', { name: team }).check();
   await checkPage(tab, 'hire');
-  await submit(page, 'Create account', { Address: jo, Name: 'Jo' });
-  await shows(page.getByRole('dialog'), 'It works once');
+  await submit(page, 'Create account', { Address: jo, Name: 'Jo', 'Send the link to': 'jo@home.example' });
+  // Without an https address the link cannot be mailed, so it is only shown.
+  await shows(page.getByRole('dialog'), 'Give it only to this person');
+  equal(tab.errors.splice(0).length, 1);
   await checkPage(tab, 'hire-link');
   const own = await openTab(browser);
   await own.page.goto(await takeSecret(page));
@@ -179,7 +181,7 @@ async function importMembers(world: World): Promise<void> {
   const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Export CSV').click()]);
   const csv = await readFile(await download.path(), 'utf8');
   equal(csv.match(/@/g)?.length, 62);
-  match(csv, /Zoë 7/);
+  match(csv, /Zoë 59/);
   await checkPage(tab, 'group');
   await open(page, 'Groups');
   await checkPage(tab, 'groups');

@@ -78,6 +78,7 @@ interface Endpoints {
   'group-change-members': typeof members.groupChangeMembers;
   'group-create': typeof group.groupCreate;
   'group-export': typeof members.groupExport;
+  'group-import': typeof members.groupImport;
   'group-import-csv': typeof members.groupImportCsv;
   'group-list': typeof group.groupList;
   'group-members': typeof members.groupMembers;

@@ -79,18 +79,21 @@ export async function addAccount(may: {
   toastNotes(made);
   if (made.generatedPassword !== null)
     await showSecret(`Password of ${made.address}`, 'password', made.generatedPassword);
-  // The account exists by now, so a failure must not look like a failure to add it.
-  if (values.signIn === 'link') {
-    await call('account-invite', { address: made.address, sendTo: orNull(values.sendTo) }).then(
-      showInvitation,
-      (error: unknown) => {
-        toastError(error);
-        toast(`${made.address} has no password yet. Use Invite or Reset password on its page.`, { tone: 'bad' });
-      },
-    );
-  }
+  if (values.signIn === 'link') await inviteNewAccount(made.address, orNull(values.sendTo));
   toast(`Added ${made.address}.`);
   return made.address;
+}
+
+/** The account exists by now, so a failure must not look like a failure to add it. */
+async function inviteNewAccount(address: string, sendTo: string | null): Promise<void> {
+  try {
+    await showInvitation(await call('account-invite', { address, sendTo }));
+  } catch (error) {
+    toastError(error);
+    // A link that cannot be mailed can still be handed over.
+    if (sendTo !== null) await inviteNewAccount(address, null);
+    else toast(`${address} has no password yet. Use Invite or Reset password on its page.`, { tone: 'bad' });
+  }
 }
 
 export async function inviteAccount(address: string): Promise<void> {
@@ -106,8 +109,11 @@ export async function inviteAccount(address: string): Promise<void> {
 
 function showInvitation({ address, url, expiresAtMs, sentTo }: Answer<'account-invite'>): Promise<void> {
   const sent = sentTo === null ? 'Give it only to this person.' : `It was sent to ${sentTo}.`;
-  const more = `It works once, until ${formatTime(expiresAtMs)}. ${sent}`;
-  return showSecret(`Link for ${address}`, 'link', new URL(url, location.origin).href, more);
+  const link = new URL(url, location.origin);
+  const isLocal = ['localhost', '127.0.0.1', '[::1]'].includes(link.hostname);
+  const reach = isLocal ? ' It opens only on this computer, unless you set auth.publicUrl and invite again.' : '';
+  const more = `It works once, until ${formatTime(expiresAtMs)}. ${sent}${reach}`;
+  return showSecret(`Link for ${address}`, 'link', link.href, more);
 }
 
 export async function resetPassword(address: string): Promise<void> {
@@ -195,8 +201,9 @@ export const editAlias = ({ address, targets }: { readonly address: string; read
     },
     async submit({ typed }) {
       const wanted = wordsOf(typed);
-      const add = wanted.filter((each) => !targets.includes(each));
-      const remove = targets.filter((each) => !wanted.includes(each));
+      const missingIn = (list: readonly string[]) => (one: string) =>
+        !list.some((each) => each.toLowerCase() === one.toLowerCase());
+      const [add, remove] = [wanted.filter(missingIn(targets)), targets.filter(missingIn(wanted))];
       if (add.length + remove.length === 0) return;
       await call('address-set', { address, add, remove });
       toast(`Changed ${address}.`);

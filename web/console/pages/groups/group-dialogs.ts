@@ -38,8 +38,16 @@ const checkbox = (label: string, hint: string, isOn: boolean) => ({
 
 const ruleFields = ({ posting, others }: Pick<Group, 'posting' | 'others'>) => ({
   posting: {
-    ...choice('Who may post', postingWords, posting),
-    hint: 'A sender counts only if they are logged in, or if their domain vouches for the message.',
+    label: 'Who may post',
+    value: posting,
+    options: Object.entries(postingWords).map(([value, label]) => ({
+      value,
+      label,
+      hint:
+        value === 'anyone'
+          ? ''
+          : 'A sender counts only if they are logged in, or if their domain vouches for the message.',
+    })),
   },
   others: {
     ...choice('Mail from anyone else', othersWords, others),

@@ -28,11 +28,17 @@ const reasons: Readonly<Record<Row['reason'], string>> = {
 
 const senderOf = ({ from, sender }: Row): string => from || sender || 'No sender';
 
-const senderCell = (row: Row): ComponentChildren => [
-  h('bdi', { class: 'wraps' }, senderOf(row)),
-  ' ',
-  row.verifiedSender === null && h(Badge, { tone: 'warning' }, 'Not verified'),
-];
+/** The name in a From field is free text, so a verified address that differs from the field is shown too. */
+function senderCell(row: Row): ComponentChildren {
+  const { verifiedSender } = row;
+  const shown = senderOf(row);
+  const isSame = shown.toLowerCase().replace(/^.*<|>$/g, '') === verifiedSender;
+  const note =
+    verifiedSender === null
+      ? h(Badge, { tone: 'warning' }, 'Not verified')
+      : !isSame && muted(`sent by ${verifiedSender}`);
+  return [h('bdi', { class: 'wraps' }, shown), ' ', note];
+}
 
 /** An owner or another operator may have decided first. */
 function report({ decisions }: Answer<'held-release'>): void {

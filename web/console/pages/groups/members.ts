@@ -61,8 +61,14 @@ export function Members({ group, reload }: { readonly group: Group; readonly rel
       .then(reload);
   const remove = async (member: Member): Promise<void> => {
     await change({ remove: [member.address] });
-    const undo = { label: 'Undo', run: () => change({ add: [member.address] }) };
-    toast(`Removed ${member.address} from ${address}.`, member.status === 'active' ? { action: undo } : {});
+    // Unlike a plain addition, an import restores the name.
+    const add = [{ address: member.address, name: member.name, status: member.status }];
+    const run = async (): Promise<void> => {
+      const [result] = (await call('group-import', { address, add })).results;
+      if (result !== undefined && 'problem' in result) throw new Error(result.problem);
+      reload();
+    };
+    toast(`Removed ${member.address} from ${address}.`, { action: { label: 'Undo', run } });
   };
   const buttons: Column<Member> = {
     title: 'Actions',
@@ -153,7 +159,9 @@ function ImportDialog({ address, onClose }: { readonly address: string; readonly
     if (file === undefined || preview.isLoading) throw new Error('Choose a file, and wait for its preview.');
     const { added, removed, problems } = await send(file, false);
     const skipped = problems.length > 0 ? ` Skipped ${formatCount(problems.length, 'line')}.` : '';
-    toast(`Added ${formatCount(added, 'member')}, and removed ${formatNumber(removed)}.${skipped}`);
+    toast(
+      `Added ${formatCount(added, 'member')}${removed > 0 ? `, and removed ${formatNumber(removed)}` : ''}.${skipped}`,
+    );
   };
   const onChange = (event: Event): void => setFile((event.currentTarget as HTMLInputElement).files?.[0]);
   return h(
