@@ -57,9 +57,12 @@ export const mailKey = (mailId: string): Key => ['m', mailId];
 export const targetKey = (mailId: string, groupId: string): Key => ['r', mailId, 't', groupId];
 export const holdKey = (mailId: string, groupId: string): Key => ['r', mailId, 'h', groupId];
 
-export function reachedKey(mailId: string, { salt }: MailRow, destination: string): Key {
-  return ['r', mailId, 'c', shortDigest(salt, destination)];
-}
+export const reachedKey = (mailId: string, { salt }: MailRow, destination: string): Key => [
+  'r',
+  mailId,
+  'c',
+  shortDigest(salt, destination),
+];
 
 /** A plain group in two lists is expanded for each, because a person may have left only one of them. */
 export function seenKey(mailId: string, runId: string, { groupId, domain = '', listId = '' }: Step): Key {
