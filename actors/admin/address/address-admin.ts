@@ -29,7 +29,6 @@ import { revokeGrantsOf } from '../account/account-send-as.ts';
 import { type RelayMark, relayMarkOf } from '../domain/relayed-accounts.ts';
 import { accountDomains, targetDomains } from '../access/scope.ts';
 import { leaveGroups } from '../group/holdings.ts';
-import { commandLine } from '../life-cycle/holding.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
 
@@ -202,9 +201,7 @@ export async function afterRetarget(context: AdminContext, address: Address, for
   if (target === null || mailboxBehind(target) === mailboxBehind(former)) return [];
   await tellMailbox(context, former, 'removeAddress', address);
   if (former.type !== 'mailbox') return [];
-  const owner = await addressOf(context, former.accountId);
-  const grant = commandLine('account send-as', [owner], { grant: address.normalised });
-  return [`${owner} can no longer log in or send as ${address.normalised}. To allow sending: ${grant}`];
+  return [`${await addressOf(context, former.accountId)} can no longer log in as ${address.normalised}.`];
 }
 
 /** The mailbox that gets mail of it at once, if there is one, says from then on when it is full. */

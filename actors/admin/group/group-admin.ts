@@ -22,6 +22,7 @@ import { type AdminContext, adminRow } from '../admin-context.ts';
 import { addressOfAccount, addressTaken } from '../codes.ts';
 import { ask, findEntry, requireDomain, targetOf } from '../directory.ts';
 import { discardHeldMail } from '../held/holdings.ts';
+import { commandLine } from '../life-cycle/holding.ts';
 import { resolveAccount } from '../life-cycle/walk.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
@@ -100,6 +101,8 @@ export const groupCreate = adminRow({
       else {
         await ask(context, addresses.ref(draft.address), { kind: 'retarget', target, expected: alias });
         notes.push(...(await afterRetarget(context, address, alias)));
+        const grant = commandLine('account send-as', ['ACCOUNT'], { grant: draft.address });
+        notes.push(`Unlike the targets of an alias, members may not send as it. To allow that: ${grant}`);
       }
     } catch (error) {
       // After a transient error, the address may still come to lead to the group.

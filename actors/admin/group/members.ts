@@ -220,6 +220,8 @@ export async function listMembers(
     const status = suspended === 'bounces' ? 'bouncing' : (suspended ?? 'active');
     members.push({ address: given, name, type: hosted.has(domain) ? local : 'outside', status, bounces, addedMs });
     last = address;
+    // A look at one more member would cost a second query.
+    if (members.length === membersAtOnce) return { members, next: last };
   }
   return { members, next: null };
 }

@@ -5,6 +5,8 @@ import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';
 import { requireGroup, searchGroups } from '../../../../actors/admin/group/lookup.ts';
 import { changeMembers } from '../../../../actors/admin/group/members.ts';
+import { foreignAddress } from '../../../../actors/delivery/routing/own-address.ts';
+import { RecipientRouter, routeLimits } from '../../../../actors/delivery/routing/recipient-router.ts';
 import { addresses } from '../../../../actors/directory/address/protocol.ts';
 import { groups } from '../../../../actors/directory/group/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
@@ -78,6 +80,15 @@ void test('members and settings are checked, also against the rights of the call
   ] as const)
     assert.match(await refusal(`group add-member ${address} ${members}`), problem);
   assert.match(await refusal(`group remove-member ${address} ${ann}`), /not a member/);
+  await run(`group add-member ${address} ${bob}`);
+  const router = new RecipientRouter(
+    world.admin.context.core,
+    routeLimits,
+    { principal: world.admin.context.principal },
+    null,
+  );
+  assert.equal(await foreignAddress(router, (await accountOf(world.admin.context, bob)).mailboxId, [address]), address);
+  await run(`group remove-member ${address} ${bob}`);
   await run('address add link@a.example --to zoe@z.example');
   const admin = operator('domain-admin', ['a.example']);
   for (const one of ['@z.example', 'zoe@z.example', 'nobody@z.example', 'link@a.example'])
