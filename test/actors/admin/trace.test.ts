@@ -101,7 +101,7 @@ void describe('searches', () => {
     await world.admin.json(['group', 'create', all, ann, member, 'out@far.test', '--posting', 'anyone']);
     const id = await world.send('author@outside.test', [all]);
     await runPosts(world.admin.context);
-    assert.deepEqual(await found({ from: 'author@outside.test' }), [id]);
+    assert.deepEqual(await found({ from: 'author@outside.test' }, alpha), [id]);
     assert.equal((await found({ to: ann }, alpha)).at(-1), id);
     const [own] = await world.call(alpha, 'trace', { subject: id, limit: 1 });
     assert.doesNotMatch(JSON.stringify(own), /zebra|home/);
