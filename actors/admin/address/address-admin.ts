@@ -180,12 +180,13 @@ function requireEditable({ address, type, targets }: ListedAddress, add: readonl
     throw refusal(`${address} is an account.`, `run "ringpost account set ${address} --forward ADDRESS".`);
   if (type === 'discard')
     throw refusal(`${address} discards its mail.`, 'remove the address, and add it with targets.');
-  const spellings = (texts: readonly string[]): Set<string> => new Set(texts.map((one) => parseSender(one).normalised));
+  const spellings = (texts: readonly string[]): string[] => texts.map((one) => parseSender(one).normalised);
+  const [present, unwanted] = [spellings(targets), spellings(remove)];
   // Succeeding would hide a mistyped address, while the intended target keeps getting mail.
-  const [unknown] = spellings(remove).difference(spellings(targets));
+  const unknown = unwanted.find((one) => !present.includes(one));
   if (unknown !== undefined)
     throw refusal(`${unknown} is not a target of ${address}.`, `choose among ${targets.join(', ')}.`);
-  const count = spellings(targets).difference(spellings(remove)).union(spellings(add)).size;
+  const count = new Set([...present.filter((one) => !unwanted.includes(one)), ...spellings(add)]).size;
   if (count === 0)
     throw refusal(`${address} needs at least one target.`, `add one, or run "ringpost address remove ${address}".`);
   if (count > targetsMax && count > targets.length)
