@@ -58,7 +58,6 @@ function namedRequests(domain: string, address: string): Request[] {
       (name): Request => [name, { address, id: 'none' }],
     ),
     ['account-unlock', { address }],
-    ['account-invite', { address }],
     ['account-passwd', { address, password: null }],
     ['account-show', { address, withHoldings: true }],
     ['account-end', { address, kind: 'tokens', id: 'none' }],
@@ -244,6 +243,7 @@ void describe('a domain admin', () => {
     for (const [name, args] of namedRequests(own.domain, own.user)) {
       assert.notEqual((await clean(name, args)).error?.code, 'notAllowed', name);
     }
+    assert.match((await clean('account-invite', { address: own.user })).error?.text ?? '', /mail\.read/);
     // The error for an alias lists its targets.
     const reader = { ...caller, permissions: ['mail.read' as const] };
     const { error } = await world.outcome(reader, 'mailbox-summary', { address: 'team@alpha.example' });
