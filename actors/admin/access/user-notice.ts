@@ -7,6 +7,7 @@
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
+import { groups } from '../../directory/group/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { targetOf } from '../directory.ts';
 import { importedMessage } from '../mailbox/mailbox-transfer.ts';
@@ -22,6 +23,7 @@ import { domainOfAddress } from './scope.ts';
 
 const atOnceMax = 32;
 const actsListedMax = 20;
+const membersNotifiedMax = 50;
 const actCharactersMax = 1_000;
 
 export type NoticeContext = Pick<AdminContext, 'core' | 'clock' | 'random' | 'principal'>;
@@ -36,13 +38,12 @@ interface Notice {
 
 /** Stores one message in each mailbox that now receives the mail of one of the addresses. */
 export async function notifyUsers(context: AdminContext, notices: readonly UserNotice[]): Promise<void> {
-  const lookup = new AddressLookup(context.core, { principal: context.principal }, null);
   const reached = await mapBounded(
     notices,
     atOnceMax,
     async ({ address, act, isNewAddress = false, isBulk = false }) => {
       if (isNewAddress && (await targetOf(context, parseAddress(address))) !== null) return [];
-      return (await mailboxesReached(lookup, address)).map((mailboxId) => ({ mailboxId, act, isBulk }));
+      return (await mailboxesReached(context, address)).map((mailboxId) => ({ mailboxId, act, isBulk }));
     },
   );
   const byMailbox = Map.groupBy(reached.flat(), ({ mailboxId }) => mailboxId);
@@ -55,8 +56,9 @@ export async function notifyUsers(context: AdminContext, notices: readonly UserN
   );
 }
 
-/** Follows aliases, details and the catch-all, but not the forward of an account: its targets are not the owners. */
-export async function mailboxesReached(lookup: AddressLookup, start: string): Promise<string[]> {
+/** Follows aliases, groups, details and the catch-all, but not the forward of an account: its targets are not the owners. */
+export async function mailboxesReached(context: NoticeContext, start: string): Promise<string[]> {
+  const lookup = new AddressLookup(context.core, { principal: context.principal }, null);
   const mailboxIds = new Set<string>();
   // Iterating a Set also visits what is added meanwhile, and each address only once.
   const addresses = new Set([start]);
@@ -67,8 +69,23 @@ export async function mailboxesReached(lookup: AddressLookup, start: string): Pr
     const mailboxId = mailboxBehind(found.target);
     if (mailboxId !== null) mailboxIds.add(mailboxId);
     if (found.target.type !== 'mailbox') for (const next of onwardTargets(found.target)) addresses.add(next);
+    if (found.target.type === 'group')
+      for (const next of await groupContacts(context, found.target.groupId)) addresses.add(next);
   }
   return [...mailboxIds];
+}
+
+/** Returns the enabled owners, or else the first members. The postmaster stands for `@domain`. */
+async function groupContacts({ core, principal }: NoticeContext, groupId: string): Promise<string[]> {
+  const [ref, options] = [groups.ref(groupId), { principal }];
+  const { owners: ids = [] } = (await core.query(ref, { kind: 'facts' }, options)) ?? {};
+  const all = await Promise.all(ids.map((id) => core.query(accounts.ref(id), { kind: 'facts' }, options)));
+  const owners = all.flatMap((owner) => (owner.exists && owner.enabled ? [owner.address] : []));
+  if (owners.length > 0) return owners;
+  const { members } = await core.query(ref, { kind: 'members', after: null, limit: membersNotifiedMax }, options);
+  return members
+    .filter(({ suspended }) => suspended === undefined)
+    .map(({ address }) => (address.startsWith('@') ? `postmaster${address}` : address));
 }
 
 export async function storeNotice(context: NoticeContext, mailboxId: string, notice: Notice): Promise<void> {

@@ -87,9 +87,10 @@ export class EventView {
     if (!this.domains.isLimited) return true;
     if (kind === 'accepted' || kind === 'checked') return null;
     if (actor === deliveryDomains.kind) return this.#ownedOrigins({ key, detail }, sender).includes(true);
-    if (typeof detail['via'] === 'string')
-      return this.domains.ownsDelivery(detail['via'], domainOfAddress(String(detail['address'])));
-    if ('address' in detail) return this.domains.ownsAddress(detail['address']);
+    const { via, address } = detail;
+    if (typeof via === 'string' && typeof address === 'string')
+      return this.domains.ownsDelivery(via, domainOfAddress(address));
+    if ('address' in detail) return this.domains.ownsAddress(address);
     return this.#ownsLine({ ...detail, event: kind });
   }
 

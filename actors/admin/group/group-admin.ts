@@ -14,7 +14,8 @@ import { formatPlural } from '../../../runtime/cli/units.ts';
 import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
 import { defaultGroupSettings, type Group, groups, membersAtOnce } from '../../directory/group/protocol.ts';
 import { type Address, parseAddress, parseDomain } from '../../mail/address.ts';
-import type { Access } from '../access/access.ts';
+import type { Access, UserNotice } from '../access/access.ts';
+import { holds } from '../access/roles.ts';
 import { accountDomains, byAccount, domainOfAddress, seesAddress } from '../access/scope.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
 import { afterRetarget, createAddress, listedAddress, removeAddress } from '../address/address-admin.ts';
@@ -43,6 +44,18 @@ import type { ListedGroup } from './shapes.ts';
 const namedMailboxes = (args: SettingArgs): string[] =>
   [mailboxAddress(args, 'sharedMailbox'), mailboxAddress(args, 'archive')].filter((one) => one !== null);
 
+/** An operator without mail.read could reach the mail of a group through a member or an owner, so the group is notified. */
+export async function groupNotices(
+  context: AdminContext,
+  text: string,
+  acts: (group: string) => readonly string[],
+): Promise<UserNotice[]> {
+  const parsed = parseAddress(text);
+  if (holds(context.caller, 'mail.read') || (await targetOf(context, parsed))?.type !== 'group') return [];
+  const address = parsed.normalised;
+  return acts(address).map((act) => ({ address, act }));
+}
+
 const settingAccess = {
   scope: 'named',
   async domains(args, context) {
@@ -67,8 +80,10 @@ export const groupCreate = adminRow({
   args: settingArgs.extend({ members: z.array(z.string()).max(membersAtOnce).default([]) }),
   access: {
     ...settingAccess,
-    notices: (args) => [
-      { address: args.address, act: `make ${args.address}, whose mail you receive, a group` },
+    notices: async (args, context) => [
+      ...((await targetOf(context, parseAddress(args.address)))?.type === 'group'
+        ? []
+        : [{ address: args.address, act: `make ${args.address}, whose mail you receive, a group` }]),
       ...settingAccess.notices(args),
     ],
   },
@@ -146,6 +161,14 @@ export const groupSet = adminRow({
   args: settingArgs,
   access: {
     ...settingAccess,
+    notices: async (args, context) => [
+      ...settingAccess.notices(args),
+      ...(await groupNotices(context, args.address, (group) => [
+        ...args.addOwners.map((owner) => `make ${owner} an owner of the group ${group}`),
+        ...args.removeOwners.map((owner) => `remove ${owner} from the owners of the group ${group}`),
+        ...(args.joining === 'confirm' ? [`let anyone join the list ${group}`] : []),
+      ])),
+    ],
     // Either lets an account make itself a member, which can then read the group's mailbox.
     alsoFor: async ({ address, addOwners, joining }, context) =>
       (addOwners.length > 0 || joining === 'confirm') && hasMailbox(await requireGroup(context, address))
@@ -205,7 +228,10 @@ export const groupRemove = adminRow({
   permission: 'address.write',
   summary: 'Remove a group with its address and its list of members',
   args: z.strictObject({ address: z.string() }),
-  access: byAccount,
+  access: {
+    ...byAccount,
+    notices: ({ address }, context) => groupNotices(context, address, (group) => [`remove the group ${group}`]),
+  },
   async run(context, args) {
     const address = parseAddress(args.address);
     const target = await targetOf(context, address);

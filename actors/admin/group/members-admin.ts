@@ -13,10 +13,10 @@ import { parseSender } from '../../mail/address.ts';
 import { byAccount } from '../access/scope.ts';
 import { displayNameText } from '../account/account-set.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
-import { adminRow } from '../admin-context.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
-import { groupShow } from './group-admin.ts';
+import { groupNotices, groupShow } from './group-admin.ts';
 import { requireGroup } from './lookup.ts';
 import { exportHeader, exportLine, type MemberFile, readMemberFile } from './member-file.ts';
 import { changeMembers, listMembers, MemberResolver, naming } from './members.ts';
@@ -26,6 +26,15 @@ const address = z.string();
 const after = z.string().nullable().default(null);
 const texts = z.array(z.string()).max(membersAtOnce).default([]);
 const flag = z.boolean().default(false);
+
+/** The count comes first, because a notice cuts off a long line. */
+const memberNotices = (context: AdminContext, text: string, add: readonly string[], remove: readonly string[]) =>
+  groupNotices(context, text, (group) => [
+    ...(add.length > 0 ? [`add to the group ${group}: ${formatPlural(add.length, 'member')}, ${add.join(', ')}`] : []),
+    ...(remove.length > 0
+      ? [`remove from the group ${group}: ${formatPlural(remove.length, 'member')}, ${remove.join(', ')}`]
+      : []),
+  ]);
 
 export const groupMembers = adminRow({
   name: 'group-members',
@@ -46,7 +55,10 @@ export const groupChangeMembers = adminRow({
   permission: 'address.write',
   summary: 'Add and remove members of a group',
   args: z.strictObject({ address, add: texts, remove: texts }),
-  access: byAccount,
+  access: {
+    ...byAccount,
+    notices: ({ address: group, add, remove }, context) => memberNotices(context, group, add, remove),
+  },
   run: async (context, args) => await changeMembers(context, await requireGroup(context, args.address), args),
 });
 
@@ -81,7 +93,18 @@ export const groupImport = adminRow({
     remove: texts,
     dryRun: flag,
   }),
-  access: byAccount,
+  access: {
+    ...byAccount,
+    notices: ({ address: group, add, remove, dryRun }, context) =>
+      dryRun
+        ? []
+        : memberNotices(
+            context,
+            group,
+            add.map((one) => one.address),
+            remove,
+          ),
+  },
   async run(context, args): Promise<{ results: ImportResult[] }> {
     const group = await requireGroup(context, args.address);
     const resolver = await MemberResolver.of(context, group);
@@ -191,7 +214,11 @@ export const groupImportCsv = adminRow({
   permission: 'address.write',
   summary: 'Import the members of a group from the text of a CSV file',
   args: z.strictObject({ address, text: z.string().max(16 * 1024 * 1024), replace: flag, dryRun: flag }),
-  access: byAccount,
+  access: {
+    ...byAccount,
+    notices: (args, context) =>
+      groupNotices(context, args.address, (group) => (args.dryRun ? [] : [`import members into the group ${group}`])),
+  },
   async run(context, { text, ...options }) {
     const file = readMemberFile(text.replace(/^\ufeff/, '').split(/\r{0,2}\n|\r/));
     return await importMembers((row, args) => row.handle(context, args, new Uint8Array(0)), file, options);

@@ -16,7 +16,15 @@ import {
   membersAtOnce,
   type NewMember,
 } from '../../directory/group/protocol.ts';
-import { type Address, hasRoute, parseAddress, parseDomain, parseSender } from '../../mail/address.ts';
+import {
+  type Address,
+  formatAddress,
+  hasRoute,
+  parseAddress,
+  parseDomain,
+  parseSender,
+  splitDetail,
+} from '../../mail/address.ts';
 import { addressRoute, addressTooLong, badAddress } from '../../mail/refusals.ts';
 import { holds } from '../access/roles.ts';
 import { domainOfAddress, seesAddress, seesDomain } from '../access/scope.ts';
@@ -24,7 +32,7 @@ import { addressesAtOnceMax } from '../account/address-scan.ts';
 import { isDeliverable } from '../address/deliverable.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { aliasLoop, noSuchAddress } from '../codes.ts';
-import { allDomains, ask, query, requireDomain } from '../directory.ts';
+import { allDomains, ask, query, requireDomain, targetOf } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { isSubscribed, requireGroup } from './lookup.ts';
 import type { ChangedMembers, MemberPage, ShownMember } from './shapes.ts';
@@ -68,6 +76,10 @@ export class MemberResolver {
     if (member === null || !seesAddress(caller, member.address)) {
       throw notAllowed(`${address.normalised} lies beyond your domains.`, 'ask an operator of all domains to add it.');
     }
+    // The list of members would show an owner which account of another organisation is behind the address.
+    const isForeign = domainOfAddress(member.address) !== domainOfAddress(this.#group.address);
+    if (caller.kind === 'account' && isForeign && member.address !== address.normalised)
+      throw notAllowed(`An owner cannot add ${address.normalised}.`, 'ask your administrator to add it.');
     if (member.account === undefined) await this.#requireDeliverable(address);
     // An operator could add an account of their own.
     else if (hasMailbox(this.#group) && caller.kind === 'operator' && !holds(caller, 'mail.read')) {
@@ -92,11 +104,19 @@ export class MemberResolver {
     const found = await this.#lookup.find(parseAddress(text));
     if (found.kind !== 'target' || found.isFallback === true) return { address: address.normalised };
     const { target, mainAddress } = found;
-    if (target.type !== 'mailbox') return { address: mainAddress ?? address.normalised };
+    if (target.type !== 'mailbox') return { address: await this.#withoutDetail(mainAddress ?? address.normalised) };
     const account = { accountId: target.accountId, mailboxId: target.mailboxId };
     if (target.primary) return { address: mainAddress ?? address.normalised, account };
     const facts = await query(this.#context, accounts.ref(target.accountId), { kind: 'facts' });
     return facts.exists ? { address: facts.address, account } : { address: address.normalised };
+  }
+
+  /** The removal of an alias or a group finds only the rows with its exact address. Another row would pass to its next owner. */
+  async #withoutDetail(text: string): Promise<string> {
+    const address = parseAddress(text);
+    if ((await targetOf(this.#context, address)) !== null) return text;
+    const { detailSeparator } = await requireDomain(this.#context, address.domain);
+    return formatAddress(splitDetail(address.local, detailSeparator).base, address.domain);
   }
 
   async #requireDeliverable(address: Address): Promise<void> {

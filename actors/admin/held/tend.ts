@@ -8,7 +8,6 @@ import { formatDuration, formatPlural } from '../../../runtime/cli/units.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { heldMailSettings } from '../../delivery/routing/held-bounds.ts';
 import type { DueNotice, HeldMailProtocol } from '../../delivery/held-mail/protocol.ts';
-import { AddressLookup } from '../../delivery/routing/lookup.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
@@ -41,9 +40,8 @@ export async function tendHeldMail(context: NoticeContext, partition: ActorRef<H
 async function notifyModerators(context: NoticeContext, due: DueNotice, { keepMs, publicUrl }: Wording): Promise<void> {
   const { address, firstId, messages } = due;
   const owners = await ownerMailboxes(context, address);
-  const lookup = new AddressLookup(context.core, { principal: context.principal }, null);
   const mailboxIds =
-    owners.length > 0 ? owners : await mailboxesReached(lookup, `postmaster@${domainOfAddress(address)}`);
+    owners.length > 0 ? owners : await mailboxesReached(context, `postmaster@${domainOfAddress(address)}`);
   const steps =
     owners.length > 0
       ? [

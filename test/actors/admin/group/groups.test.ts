@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
+import { EventView } from '../../../../actors/admin/access/visible-events.ts';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';
 import { requireGroup, searchGroups } from '../../../../actors/admin/group/lookup.ts';
 import { changeMembers } from '../../../../actors/admin/group/members.ts';
@@ -12,6 +13,7 @@ import { groups } from '../../../../actors/directory/group/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../../drill/harness/wait.ts';
 import { type AccessWorld, accessWorld, newAccount, operator } from '../access/access-world.ts';
+import { noticesOf } from '../access/notices.ts';
 
 let world: AccessWorld;
 const [ann, bob] = ['ann@a.example', 'bob@a.example'];
@@ -104,6 +106,7 @@ void test('members and settings are checked, also against the rights of the call
   const owner = { ...world.admin.context, caller: { ...operator('none'), kind: 'account' as const } };
   const group = await requireGroup(owner, address);
   await assert.rejects(changeMembers(owner, group, { add: ['@z.example'] }), { code: 'notAllowed' });
+  await assert.rejects(changeMembers(owner, group, { add: ['link@a.example'] }), { code: 'notAllowed' });
   await changeMembers(owner, group, { remove: ['x@out.test'] });
   await changeMembers(owner, group, { add: ['x@out.test'] });
   assert.ok((await membersOf(address)).includes('x@out.test!'));
@@ -182,7 +185,7 @@ void test('a rename keeps memberships, and the next owner of an address or a dom
   await call('domain-add', { domain: 'b.example', policy: {} });
   await call('account-add', newAccount('cy@a.example'));
   await run(`group create sub@b.example`);
-  await run(`group create ${address} cy+board@a.example sub@b.example @b.example --owner cy@a.example`);
+  await run(`group create ${address} cy+board@a.example sub+x@b.example @b.example --owner cy@a.example`);
   await run('account rename cy@a.example cyd@b.example');
   await run('address remove cy@a.example');
   await run('group remove sub@b.example');
@@ -196,4 +199,35 @@ void test('a rename keeps memberships, and the next owner of an address or a dom
   await call('domain-remove', { domain: 'b.example' });
   assert.deepEqual(await membersOf(address), []);
   assert.deepEqual((await requireGroup(world.admin.context, address)).owners, []);
+});
+
+void test('an operator without mail.read cannot reach the mail of a group unnoticed', async () => {
+  const [address, dee, eve] = ['pay@a.example', 'dee@a.example', 'eve@a.example'];
+  for (const one of [dee, eve]) await call('account-add', newAccount(one));
+  await run(`group create ${address} ${dee} --list`);
+  const admin = operator('domain-admin', ['a.example']);
+  const notified = async (user: string, name: string, args: object): Promise<string> => {
+    const { length } = await noticesOf(world.admin, user);
+    await world.call(admin, name, { address, ...args });
+    return (await noticesOf(world.admin, user)).slice(length).join();
+  };
+  assert.match(await notified(dee, 'group-change-members', { add: ['x@out.test'] }), /add to .*x@out.test/);
+  const add = [{ address: 'y@out.test', name: '', status: 'active' }];
+  assert.equal(await notified(dee, 'group-import', { add, dryRun: true }), '');
+  assert.match(await notified(dee, 'group-import', { add }), /y@out.test/);
+  assert.match(await notified(dee, 'group-import-csv', { text: 'z@out.test' }), /import members/);
+  assert.match(await notified(dee, 'group-set', { addOwners: [eve] }), /make eve@a.example an owner/);
+  assert.match(await notified(eve, 'group-set', { joining: 'confirm' }), /let anyone join/);
+  assert.match(await notified(eve, 'account-send-as', { address: bob, grant: [address], revoke: [] }), /send as/);
+  assert.match(await notified(eve, 'group-remove', {}), /remove the group/);
+});
+
+void test('a logged delivery through an alias belongs to the domain that receives it', async () => {
+  const detail = { from: 'x@out.test', to: 'zoe@z.example', via: 'link@a.example' };
+  const events = [{ kind: 'delivered', at: '', shard: -1, actor: 'log', key: 'n1', detail }];
+  const seenBy = async (domain: string): Promise<number> => {
+    const view = await EventView.of({ ...world.admin.context, caller: operator('domain-admin', [domain]) });
+    return view.trace({ mailId: '01k9zq2v7h3m5n8p4r6s1t0w2x', isWhole: true, events }).events.length;
+  };
+  assert.deepEqual([await seenBy('a.example'), await seenBy('z.example')], [0, 1]);
 });
