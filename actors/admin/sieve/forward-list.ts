@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { onwardTargets } from '../../directory/address/protocol.ts';
 import { domainOfAddress, seesAddress } from '../access/scope.ts';
 import { addressesAtOnceMax, domainRoles, type Reference, searchAddresses } from '../account/address-scan.ts';
+import { listedAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { allDomains } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
@@ -16,6 +17,8 @@ export interface OutsideForward {
   readonly targets: readonly string[];
   /** True if the mail also goes to a mailbox or an address here. Null for a script, which decides for each message. */
   readonly staysHere: boolean | null;
+  /** The account that keeps a copy, for an address with no other target here. */
+  readonly keptBy?: string;
 }
 
 export const forwardList = adminRow({
@@ -54,8 +57,8 @@ async function forwardsOf(
   const targets = all.filter(isOutside);
   const hasLocal = targets.length < all.length;
   if (target.type !== 'mailbox') {
-    const isKept = target.type === 'forward' && target.keepIn !== null;
-    return [{ address, type: 'address', targets, staysHere: hasLocal || isKept }];
+    const keptBy = hasLocal || target.type !== 'forward' ? null : (await listedAddress(context, address)).keptBy;
+    return [{ address, type: 'address', targets, staysHere: hasLocal || keptBy !== null, ...(keptBy && { keptBy }) }];
   }
   // The further addresses of an account repeat its forward.
   if (!target.primary) return [];

@@ -20,7 +20,7 @@ const typeNames: Readonly<Record<Forward['type'], string>> = {
   postmaster: 'Postmaster of the domain',
 };
 
-function endingOf({ address, type, targets, staysHere }: Forward) {
+function endingOf({ address, type, targets, staysHere, keptBy }: Forward) {
   const ending = <Name extends Parameters<typeof call>[0]>(name: Name, args: Args<Name>, text: string) => ({
     name,
     text,
@@ -39,7 +39,11 @@ function endingOf({ address, type, targets, staysHere }: Forward) {
     return ending('domain-set', args, `The domain no longer has its own ${type === 'catchAll' ? 'catch-all' : type}.`);
   }
   return staysHere
-    ? ending('address-set', { address, remove: [...targets] }, 'The address keeps its targets on this server.')
+    ? ending(
+        'address-set',
+        { address, add: keptBy ? [keptBy] : [], remove: [...targets] },
+        'The address keeps its targets on this server.',
+      )
     : ending(
         'address-remove',
         { address },

@@ -1,5 +1,5 @@
 /** The shared mailboxes, and who may use each. */
-import { h, type VNode } from 'preact';
+import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { formatCount, formatNumber } from '../../../common/format.ts';
 import { Card, Page } from '../../../common/layout.ts';
@@ -22,7 +22,7 @@ const levels = [
 ];
 const levelName = (level: string): string => levels.find(({ value }) => value === level)?.label ?? level;
 
-export const SharedPage = ({ rest: [address] }: PageProps): VNode<any> =>
+export const SharedPage = ({ rest: [address] }: PageProps): ComponentChildren =>
   address === undefined ? h(SharedList, null) : h(SharedRights, { key: address, address });
 
 async function create(): Promise<void> {

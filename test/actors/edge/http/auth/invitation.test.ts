@@ -54,7 +54,14 @@ void test('an invitation ends with time, a newer one, disabling, securing, a pas
     async disabling(world) {
       for (const enabled of [false, true]) await world.admin('account-enable', { address, enabled });
     },
-    securing: (world) => world.admin('account-secure', { address }),
+    securing(world) {
+      const clock = {
+        nowMs: () => world.core.clock.nowMs(),
+        monotonicMs: () => world.core.clock.monotonicMs(),
+        after: (_: number, wake: () => void) => void queueMicrotask(wake),
+      };
+      return world.admin('account-secure', { address }, { clock });
+    },
     password: (world) => world.admin('account-passwd', { address, password }),
     async factor(world) {
       const browser = world.browser('account');
