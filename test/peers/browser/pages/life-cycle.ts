@@ -66,7 +66,7 @@ export async function useLifeCycle(world: World): Promise<void> {
   await submit(page, 'Offboard account');
   await shows(page.getByRole('dialog'), `${address} is offboarded`);
   await submit(page, 'Done');
-  await shows(page, 'No aliases or memberships.');
+  await shows(page, 'No aliases.');
   await shows(rowsOf(page, 'Ways out'), 'Vacation reply');
   partialDeepStrictEqual(await node.admin('account-show', { address }), {
     state: 'disabled',

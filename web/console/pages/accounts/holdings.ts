@@ -34,7 +34,7 @@ const groups: Readonly<Record<ListedHolding['group'], Group>> = {
   lockOuts: { title: 'Lock-outs', verb: 'Unlock' },
   in: { title: 'Ways in', verb: 'End', empty: 'No passwords, tokens or sessions.' },
   out: { title: 'Ways out', verb: 'End', empty: 'No forwards, filters, shares or waiting mail.' },
-  addresses: { title: 'Addresses', verb: 'Remove', empty: 'No aliases or memberships.' },
+  addresses: { title: 'Addresses', verb: 'Remove', empty: 'No aliases.' },
   data: { title: 'Stored data', verb: 'End' },
 };
 
