@@ -134,9 +134,14 @@ void test('lists page without a gap, and a domain is discarded alone', () => {
   for (let n = 0; n < 60; n++) store.hold(`m${n}`, { to: n % 2 === 0 ? all : 'all@b.example' });
   const seen = new Set<string>();
   for (let after: HeldPosition | null | undefined = null; after !== undefined; ) {
-    const page = store.query({ kind: 'list', scopes: ['@a.example', '@b.example'], after, limit: 7 });
+    const page: readonly HeldPosition[] = store.query({
+      kind: 'list',
+      scopes: ['@a.example', '@b.example'],
+      after,
+      limit: 7,
+    });
     for (const { id } of page) seen.add(id);
-    after = page.at(-1) as HeldPosition | undefined;
+    after = page.at(-1);
   }
   assert.equal(seen.size, 60);
   assert.deepEqual(store.ask({ kind: 'discard', scope: '@b.example' }), { count: 30 });
