@@ -15,8 +15,9 @@ import { type IncomingMessage, type Recipient, withoutSubmitter } from '../../ma
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import type { RemoteRecipient } from '../../mail/outgoing.ts';
 import type { PostEvent } from '../../mail/post-events.ts';
-import { type Post, unknownPoster } from '../../mail/post.ts';
+import { type GroupTarget, type Post, unknownPoster } from '../../mail/post.ts';
 import { deliveredToLine, returnPathLine } from '../../mail/received.ts';
+import { withoutFields } from '../../mail/sealed-fields.ts';
 import { withJunkField } from '../../mail/verdict-fields.ts';
 import { startRun } from '../filter/filter-copies.ts';
 import { withPlans } from '../filter/plan.ts';
@@ -212,7 +213,9 @@ export class Batches {
     const { contentHash, outgoing } = run.post;
     const filtering = startRun(core, this.#context, options);
     const { dsn, smtpUtf8 } = outgoing;
-    const mail = { message, contentHash, dsn, bytes, smtpUtf8, sendLimiter, isSenderKnown: false };
+    const groupIds = [...run.step.path, ...[run.step, ...run.post.targets].map(({ groupId }) => groupId)];
+    const signature = async (): Promise<string> => signaturesOf(form);
+    const mail = { message, contentHash, dsn, bytes, smtpUtf8, sendLimiter, groupIds, signature, isSenderKnown: false };
     const unplanned = part.filter((each) => 'mailboxId' in each);
     const local = await withPlans(filtering, unplanned, { mail, through: [], depth: 0 });
     const outside = await outsideCopies(
@@ -245,10 +248,19 @@ export class Batches {
 const factsOf = (core: CoreApi, groupId: string): Promise<Group | null> =>
   core.query(groups.ref(groupId), { kind: 'facts' }, options);
 
+/** Without them, the redirect of a member could fail DMARC. Delivered-To separates the signatures of a list from the author's. */
+const signaturesOf = ({ outgoing }: Form): string =>
+  withoutFields(
+    Buffer.from(outgoing.prefix).toString(),
+    (name) => name !== 'dkim-signature' && name !== 'delivered-to',
+  );
+
 /** A plain group passes a message on unchanged. Without a submitter, a bounce hides the member's address. */
 function plainForm({ message: posted, outgoing, localLines }: Post, bytes: Uint8Array): Form {
   const { structure, inspection: _inspection, acceptance: _acceptance, ...rest } = posted;
-  const message: IncomingMessage = { ...rest, envelope: withoutSubmitter(posted.envelope) };
+  // With neither a submitter nor a sender, the author's stream could mark the message as exempt from TLS policies.
+  const stream = posted.envelope.reversePath === '' ? null : posted.envelope.stream;
+  const message: IncomingMessage = { ...rest, envelope: { ...withoutSubmitter(posted.envelope), stream } };
   const returnPath = returnPathLine(message.envelope.reversePath);
   return {
     kind: 'send',
@@ -302,7 +314,11 @@ function isOnlyOutside(member: RoutedRecipient, left: RoutedRecipient): boolean 
 async function nestedSteps(core: CoreApi, step: Step, listId: string | undefined, page: Page): Promise<Step[]> {
   const { groupId, address, given, isForwarded } = step;
   const path = [...step.path, groupId];
-  const targets = new Map(page.routed.flatMap(({ groups: found = [] }) => found).map((each) => [each.groupId, each]));
+  const targets = new Map<string, GroupTarget>();
+  for (const target of page.routed.flatMap(({ groups: found = [] }) => found)) {
+    // A group that is a member keeps the rights of the author, even if a forward also leads to it.
+    if (!target.isForwarded || !targets.has(target.groupId)) targets.set(target.groupId, target);
+  }
   const inner = [...targets.values()]
     .filter((target) => !path.includes(target.groupId))
     .map(async (target): Promise<Step> => {

@@ -46,7 +46,8 @@ export async function filterCopies(
   mail: FilteredMail,
   { local: copies, remote, post }: Pick<Parcel, 'local' | 'remote' | 'post'>,
 ): Promise<Pick<Parcel, 'message' | 'local'> & { readonly bodies: readonly BodyAttachment[] }> {
-  const local = await withPlans(run, copies, { mail, through: [], depth: 0 });
+  const posted = post && { ...mail, groupIds: post.targets.map(({ groupId }) => groupId) };
+  const local = await withPlans(run, copies, { mail: posted ?? mail, through: [], depth: 0 });
   // The sender's own copy has no address.
   const rejections = local.filter(({ address }) => address !== '').map(({ filter }) => filter?.rejection ?? null);
   // SMTP has one reply for all recipients (RFC 5429 §2.1.2).

@@ -53,6 +53,9 @@ export async function prepareRedirect(
   if (found.mailboxIds.some(isOnPath)) {
     throw actionFailed('it leads back to a mailbox that has redirected the message');
   }
+  if (found.groups?.some(({ groupId }) => mail.groupIds?.includes(groupId))) {
+    throw actionFailed('it leads to a group that already has the message');
+  }
   // Each destination gets the added fields again, also after a further redirect.
   const copiedBytes = edited.recipient.prefix.length * destinationCount(found);
   if (edited.mail.isEdited === true && !takePlanBytes(run, copiedBytes)) throw tooManyEdits();

@@ -1,6 +1,7 @@
 /** Posts on the real engine and actors, from their acceptance to the mailboxes, the queues and the held mail. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { reportKindOf } from '../../../../actors/delivery/courier/policy/report-mail.ts';
 import { Batches } from '../../../../actors/delivery/fan-out/batch.ts';
 import { fanOutOf, fanOutPartitions } from '../../../../actors/delivery/fan-out/protocol.ts';
 import { FanOutRunner } from '../../../../actors/delivery/fan-out/runner.ts';
@@ -161,6 +162,48 @@ void test('scripts and forwards of members apply, and neither a reject nor a red
     ['INBOX'],
   ]);
   assert.deepEqual([await queued('home.example'), await queued('outside.example')], [['me@home.example'], []]);
+});
+
+void test('a member that redirects to its own group without a copy keeps the message', async () => {
+  const [ann] = (await accounts('redirect "solo@example.org";')) as [string];
+  const solo = await group('solo', [ann]);
+  for (const [sent, to] of [[solo], [ann], [ann, solo]].entries()) {
+    await world.send(to);
+    await runPosts(world.admin.context);
+    assert.deepEqual(await counts([ann]), [sent + 1], to.join());
+  }
+});
+
+void test('the redirect of a member keeps the signature that outside members get', async () => {
+  const [ann] = (await accounts('redirect "me@signed.example";')) as [string];
+  const signature = 'DKIM-Signature: v=1;\r\n d=example.org\r\n';
+  const prefix = new TextEncoder().encode(`${signature}Received: by test\r\n`);
+  const outgoing = { prefix, dsn: { ret: null, envelopeId: null }, smtpUtf8: false };
+  await oneBatch(await accept([await group('signed', [ann])]), { outgoing });
+  assert.ok((await world.sent('signed.example', 1))[0]!.text.startsWith(signature));
+});
+
+void test('the forward of one member does not take the rights of the author from a nested group', async () => {
+  const [ann, bob] = (await accounts(null, null)) as [string, string];
+  const inner = await group('insiders', [ann], { posting: 'internal' });
+  const forward = { targets: [inner], keepsCopy: true };
+  await core.ask(addresses.ref(bob), { kind: 'amendMailbox', mailboxId: await world.mailboxId(bob), forward }, options);
+  const mailId = await accept([await group('everyone', [inner, bob])]);
+  const poster = { accountId: null, address: null, isInternal: true };
+  while ((await oneBatch(mailId, { poster })) === 'more');
+  await noticesDelivered(core);
+  assert.deepEqual([await counts([ann, bob]), await heldFor(inner)], [[1, 1], []]);
+});
+
+void test('a post cannot pass for a TLS report, which is exempt from TLS policies', async () => {
+  const mailId = await accept([await group('reports', ['x@tls.example'])]);
+  const actor = fanOutOf(mailId);
+  const { runId } = (await core.query(actor, { kind: 'runs' }, options)).find((run) => run.mailId === mailId)!;
+  const { message } = (await core.query(actor, { kind: 'run', runId }, options))!.post;
+  const envelope = { ...message.envelope, reversePath: '', stream: 'tls-report' };
+  await oneBatch(mailId, { message: { ...message, envelope } });
+  await noticesDelivered(core);
+  assert.deepEqual((await world.work('tls.example')).jobs.map(reportKindOf), [null]);
 });
 
 void test('a full mailbox gets the post', async () => {
