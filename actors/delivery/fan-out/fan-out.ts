@@ -162,11 +162,13 @@ function send({ turn, runId, row }: OpenRun, { message, local, outgoing, remote 
     turn.holdBody(body, runId);
     row.bodies = [...row.bodies, body];
   }
+  // Mail clients sort by arrival, so a post that was held for days would be overlooked.
+  const arriving = row.root.isReleased ? { ...message, receivedAtMs: turn.nowMs } : message;
   for (const recipient of local) {
     // Only the archive of a list is no member. Several lists can share one.
     const destination = recipient.via === undefined ? `archive ${row.step.groupId}` : recipient.mailboxId;
     if (!isFirst(destination, recipient.address)) continue;
-    const notice = { kind: 'deliver', message, recipient } as const;
+    const notice = { kind: 'deliver', message: arriving, recipient } as const;
     turn.tell(mailboxes.ref(recipient.mailboxId), notice, bodiesOfDelivery(message, recipient));
   }
   for (const share of remote) {

@@ -140,8 +140,10 @@ void test('a restricted group inside an open one holds the post, and its release
   const board = await group('board', [both, only], { posting: 'owners' });
   await post([await group('open', [both, board])]);
   assert.deepEqual([await counts([both, only]), (await held(board)).length], [[1, 0], 1]);
+  const { heldMs } = (await held(board))[0]!;
   await release(board);
   assert.deepEqual(await counts([both, only]), [1, 1]);
+  assert.ok((await world.messages(only))[0]!.internalDateMs >= heldMs, 'it arrives when it is released');
 });
 
 void test('scripts and forwards of members apply, and neither a reject nor a redirect back harms the others', async () => {
