@@ -83,7 +83,11 @@ async function measure(settings: Settings, members: number, progress: (text: str
     return post(server, local, () => arrived);
   };
   progress(`creating ${half} accounts and their group`);
-  return withServer({ ...settings, nodes: [1] }, 'ringpost', half, run, { outbound }).finally(() => sink.close());
+  try {
+    return await withServer({ ...settings, nodes: [1] }, 'ringpost', half, run, { outbound });
+  } finally {
+    await sink.close();
+  }
 }
 
 export const groups: Scenario = {

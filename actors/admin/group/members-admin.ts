@@ -187,7 +187,7 @@ export async function importMembers(call: Call, file: MemberFile, options: Impor
       if (!seen.has(one) && status !== 'unsubscribed' && one !== sharedMailbox) stale.push(one);
     }
   }
-  for (let start = 0; !dryRun && start < stale.length; start += membersAtOnce) {
+  for (let start = dryRun ? stale.length : 0; start < stale.length; start += membersAtOnce) {
     await call(groupImport, { address: group, remove: stale.slice(start, start + membersAtOnce) });
     options.onProgress?.(file.entries.length);
   }

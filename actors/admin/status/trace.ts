@@ -286,7 +286,7 @@ function formatTrace({ mailId, isWhole, events, members, relayHosts = {} }: Mess
     const facts = Object.entries({ ...shown, ...owner }).filter(([name, value]) => {
       return name !== 'traceId' && value !== null && value !== '' && !(words !== undefined && detailsInWords.has(name));
     });
-    const named = facts.map(([name, value]) => `${name} ${safeText(String(value))}`);
+    const named = facts.map(([name, value]) => `${name} ${safeText(value)}`);
     const text = [...(words === undefined ? [] : [safeText(words)]), ...named].join(' · ');
     return `  ${at}  ${kind.padEnd(width)}  ${text}`.trimEnd();
   });

@@ -171,7 +171,12 @@ const commands: CommandTable<Turn, GroupCommand, GroupAnswers> = {
     let added = 0;
     for (const member of add) {
       const there = memberOf(turn, member.address);
-      const { suspended, bounces, bounceDay, ...rest } = there ?? ({ addedMs: turn.nowMs } as MemberRow);
+      const {
+        suspended,
+        bounces: _bounces,
+        bounceDay: _day,
+        ...rest
+      } = there ?? ({ addedMs: turn.nowMs } as MemberRow);
       if (there === undefined || (resumes && suspended !== undefined)) added++;
       const state = suspended === 'unsubscribed' && !resumes ? { suspended } : {};
       if (!changes.isSharedMailbox(there))

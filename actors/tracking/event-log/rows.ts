@@ -20,8 +20,7 @@ export const headKey: Key = ['h'];
 export const entryKey = (lastSeq: number): Key => ['e', lastSeq];
 export const senderKey = (sender: string, lastSeq: number): Key => ['s', sender, lastSeq];
 /** List mail has no `accepted` events, so each delivered copy has a row of its own. */
-export const messageKey = (mailId: string, index = 0): Key =>
-  index < firstListIndex ? ['m', mailId] : ['m', mailId, index];
+export const messageKey = (mailId: string, index = 0): Key => ['m', mailId, ...(index < firstListIndex ? [] : [index])];
 /** The number of the sender's last evicted event. All its earlier events are deleted too. */
 export const evictedKey = (sender: string): Key => ['x', sender];
 

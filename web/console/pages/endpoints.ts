@@ -35,7 +35,6 @@ import type { forwardList } from '../../../actors/admin/sieve/forward-list.ts';
 import type { accountInvite } from '../../../actors/admin/sign-in/invitation.ts';
 import type * as signIn from '../../../actors/admin/sign-in/sign-in-admin.ts';
 import type * as spam from '../../../actors/admin/spam/spam-admin.ts';
-import type { nodeStatus } from '../../../actors/admin/status/status.ts';
 import type { traceAdmin } from '../../../actors/admin/status/trace.ts';
 import type * as suppression from '../../../actors/admin/suppression/suppression-admin.ts';
 import type * as webhook from '../../../actors/admin/webhook/webhook-admin.ts';
@@ -136,7 +135,14 @@ interface Endpoints {
   'shared-show': typeof rights.sharedShow;
   'spam-reset': typeof spam.spamReset;
   'spam-status': typeof spam.spamStatus;
-  status: typeof nodeStatus;
+  /** Spelled out, because the module's types conflict with those of the DOM. */
+  status: {
+    readonly input?: object;
+    handle(): Promise<{
+      node: string;
+      certificate?: { names: string[]; expiresAt: string; isGenerated: boolean } | null;
+    }>;
+  };
   'suppression-add': typeof suppression.suppressionAdd;
   'suppression-list': typeof suppression.suppressionList;
   'suppression-remove': typeof suppression.suppressionRemove;

@@ -31,7 +31,7 @@ void test('a doubtful row subscribes nobody', () => {
 });
 
 void test('an export has no formula and reads back', () => {
-  const word = (letters: string) => fc.string({ unit: fc.constantFrom(...letters), minLength: 1 });
+  const word = (letters: string) => fc.string({ unit: fc.constantFrom(...Array.from(letters)), minLength: 1 });
   const entry = fc.record({
     address: word("a1=+-#'").map((local) => `${local}@x.test`),
     name: word('a1=+-@,;"\'é'),
@@ -45,7 +45,10 @@ void test('an export has no formula and reads back', () => {
 });
 
 void test('any text is read or refused with a line', () => {
-  const text = fc.string({ unit: fc.constantFrom('email', 'name', 'a@x.test', ...',;"\n <>|'), maxLength: 20 });
+  const text = fc.string({
+    unit: fc.constantFrom('email', 'name', 'a@x.test', ...',;"\n <>|'.split('')),
+    maxLength: 20,
+  });
   const property = fc.property(text, (each) => {
     try {
       read(each);

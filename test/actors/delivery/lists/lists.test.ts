@@ -79,7 +79,7 @@ async function setUp(t: TestContext, group: TestGroup = {}) {
   const copier = new ListCopier({ core, clock, random: systemRandom, resolver, ownOrigin: '' });
   const prepare = (
     text: string,
-    { reversePath = 'ann@x.example', prefix = '', ...poster } = {} as Record<string, string>,
+    { reversePath = 'ann@x.example', prefix = '', ...poster }: Record<string, string> = {},
   ) => {
     core.bodies.set('post', Buffer.from(text));
     const post: Post = {
@@ -251,7 +251,7 @@ void test('joining needs a POST to an unexpired link, reveals no member, and is 
   const context = { core, clock: core.clock, random: systemRandom, hostname: 'mail.test', ownOrigin: '' };
   const app = joinApp({ ...context, bug: (_what, error) => assert.ifError(error), log: silentLog });
   const request = async (path: string, method = 'GET', body: string | null = null) => {
-    const response = await app.request(path, { method, body }, { client: { address: '192.0.2.1' } } as never);
+    const response = await app.request(path, { method, body }, { client: { address: '192.0.2.1' } });
     return { status: response.status, text: await response.text() };
   };
   const ask = (address: string) => request(`/lists/${list}`, 'POST', new URLSearchParams({ address }).toString());

@@ -23,7 +23,7 @@ const levels = [
 const levelName = (level: string): string => levels.find(({ value }) => value === level)?.label ?? level;
 
 export const SharedPage = ({ rest: [address] }: PageProps): ComponentChildren =>
-  address === undefined ? h(SharedList, null) : h(SharedRights, { key: address, address });
+  address === undefined ? h(SharedList, {}) : h(SharedRights, { key: address, address });
 
 async function create(): Promise<void> {
   const created = await askForm({

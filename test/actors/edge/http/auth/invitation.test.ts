@@ -58,7 +58,7 @@ void test('an invitation ends with time, a newer one, disabling, securing, a pas
       const clock = {
         nowMs: () => world.core.clock.nowMs(),
         monotonicMs: () => world.core.clock.monotonicMs(),
-        after: (_: number, wake: () => void) => void queueMicrotask(wake),
+        after: (_: number, wake: () => void) => queueMicrotask(wake),
       };
       return world.admin('account-secure', { address }, { clock });
     },
