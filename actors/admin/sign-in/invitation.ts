@@ -11,13 +11,14 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { hashInvitation, invitationMsMax, signInOf } from '../../directory/sign-in/protocol.ts';
 import { parseSender } from '../../mail/address.ts';
 import { isShared } from '../access/rules/accounts.ts';
 import { byAccount, domainOfAddress } from '../access/scope.ts';
 import { requireOwnPasswordChange } from '../account/account-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
-import { accountOf, ask } from '../directory.ts';
+import { accountOf, ask, query } from '../directory.ts';
 import { linkOrigin } from './sign-in-admin.ts';
 import { newToken, signOfUse, userOf } from './users.ts';
 
@@ -35,7 +36,17 @@ export const accountInvite = adminRow({
       .default(7 * dayMs),
   }),
   // As for `account-passwd` on an account without a password: no failing password would tell its owner.
-  access: { ...byAccount, also: [{ permission: 'mail.read' }] },
+  access: {
+    ...byAccount,
+    also: [{ permission: 'mail.read' }],
+    // An account with only a token is in use, but its owner may still want a password.
+    async notices(args, context) {
+      const { address, accountId } = await accountOf(context, args.address);
+      const credentials = await query(context, accounts.ref(accountId), { kind: 'credentialList' });
+      const act = `create a link that sets the password of ${address.normalised}`;
+      return credentials.length === 0 ? [] : [{ address: address.normalised, act }];
+    },
+  },
   async run(context, args) {
     const subject = { realm: 'account', id: (await accountOf(context, args.address)).accountId } as const;
     await requireOwnPasswordChange(context);

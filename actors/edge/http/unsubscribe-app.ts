@@ -8,7 +8,10 @@ import { type Context, Hono } from 'hono';
 import { html } from 'hono/html';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { AddressLookup } from '../../delivery/routing/lookup.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
+import { parseSender } from '../../mail/address.ts';
 import { listOf } from '../../mail/tracking.ts';
 import { eventLogOf } from '../../tracking/event-log/protocol.ts';
 import { addSuppressions } from '../../tracking/client/suppression-list.ts';
@@ -80,9 +83,28 @@ async function unsubscribe(core: CoreApi, { sender, address, mailId, index }: Un
   const isNew =
     groupId === null
       ? (await addSuppressions(core, [{ address, accountId: sender, reason: 'unsubscribe', mailId }], options)) > 0
-      : (await core.ask(groups.ref(groupId), { kind: 'unsubscribe', address } as const, options)).changed;
+      : await leaveList(core, groupId, address);
   await core.ask(eventLogOf(mailId), { kind: 'addLate', mailId, index, outcome: { type: 'unsubscribed' } }, options);
   return isNew ? 'unsubscribed' : 'repeated';
+}
+
+/** Returns false if nothing has changed. */
+async function leaveList(core: CoreApi, groupId: string, linked: string): Promise<boolean> {
+  const ref = groups.ref(groupId);
+  const addresses = new Set([linked]);
+  const found = await new AddressLookup(core, options, null).find(parseSender(linked));
+  // A rename has moved the member's row since the link was sent.
+  if (found.kind === 'target' && found.target.type === 'mailbox' && !found.target.primary) {
+    const { accountId } = found.target;
+    const facts = await core.query(accounts.ref(accountId), { kind: 'facts' }, options);
+    if (facts.exists) addresses.add(facts.address);
+    for (const row of await core.query(ref, { kind: 'find', addresses: [], accountId }, options))
+      addresses.add(row.address);
+  }
+  const answers = await Promise.all(
+    [...addresses].map((address) => core.ask(ref, { kind: 'unsubscribe', address } as const, options)),
+  );
+  return answers.some(({ changed }) => changed);
 }
 
 /** The page names neither the recipient nor the sender, because a link can be forwarded. */

@@ -8,6 +8,7 @@ import type { AuditRecord } from '../../../../actors/operations/audit-log/protoc
 import { auditEntry } from '../../../../actors/operations/audit/log-line.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import { type AccessWorld, accessWorld, anyEntry, newAccount, newAlias, operator } from './access-world.ts';
+import { noticesOf } from './notices.ts';
 
 const domainAdmin = operator('domain-admin', ['a.example']);
 
@@ -234,6 +235,17 @@ void describe('content and notices', () => {
       assert.match((await world.outcome(caller, 'account-passwd', args)).error?.text ?? '', /mail\.read/);
     await world.call(operator('admin'), 'account-passwd', args);
     await world.call(operator('support'), 'account-passwd', args);
+  });
+
+  void test('an invitation notifies an account that has a token, but not a new one', async () => {
+    const [admin, address] = [operator('admin'), 'app@invited.example'];
+    await world.call(admin, 'domain-add', { domain: 'invited.example', policy: {} });
+    await world.call(admin, 'account-add', { ...newAccount(address), password: null, withoutPassword: true });
+    await world.call(admin, 'account-invite', { address });
+    assert.deepEqual(await noticesOf(world.admin, address), []);
+    await world.call(admin, 'token-create', { address, scope: 'all', label: '', expiresInMs: null });
+    await world.call(admin, 'account-invite', { address });
+    assert.match((await noticesOf(world.admin, address)).join(), /sets the password/);
   });
 
   void test('the audit log says where a catch-all sends the mail', async () => {

@@ -8,10 +8,15 @@ import { requireGroup, searchGroups } from '../../../../actors/admin/group/looku
 import { changeMembers } from '../../../../actors/admin/group/members.ts';
 import { foreignAddress } from '../../../../actors/delivery/routing/own-address.ts';
 import { RecipientRouter, routeLimits } from '../../../../actors/delivery/routing/recipient-router.ts';
+import { sealingKeySource } from '../../../../actors/delivery/routing/unsubscribe-keys.ts';
+import { sealToken, unsubscribePath } from '../../../../actors/delivery/routing/unsubscribe-token.ts';
 import { addresses } from '../../../../actors/directory/address/protocol.ts';
 import { groups } from '../../../../actors/directory/group/protocol.ts';
+import { unsubscribeApp } from '../../../../actors/edge/http/unsubscribe-app.ts';
+import { listSender } from '../../../../actors/mail/tracking.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../../drill/harness/wait.ts';
+import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { type AccessWorld, accessWorld, newAccount, operator } from '../access/access-world.ts';
 import { noticesOf } from '../access/notices.ts';
 
@@ -230,4 +235,18 @@ void test('a logged delivery through an alias belongs to the domain that receive
     return view.trace({ mailId: '01k9zq2v7h3m5n8p4r6s1t0w2x', isWhole: true, events }).events.length;
   };
   assert.deepEqual([await seenBy('a.example'), await seenBy('z.example')], [0, 1]);
+});
+
+void test('an unsubscribe link works after the member is renamed', async () => {
+  const [list, address] = ['club@a.example', 'fay@a.example'];
+  const { context } = world.admin;
+  const { core, clock, random } = context;
+  await call('account-add', newAccount(address));
+  await run(`group create ${list} ${address} --list`);
+  const sender = listSender((await requireGroup(context, list)).id);
+  const claim = { sender, address, mailId: timeOrderedId(clock.nowMs(), random), index: 0 };
+  const link = unsubscribePath + sealToken(await sealingKeySource(core, clock, random)(), claim);
+  await run(`account rename ${address} faye@a.example`);
+  assert.equal((await unsubscribeApp(core, assert.fail).request(link, { method: 'POST' })).status, 200);
+  assert.ok((await membersOf(list)).includes('faye@a.example!'));
 });
