@@ -38,9 +38,9 @@ async function useForwards({ page, tab, node }: World): Promise<void> {
   await forward('eve@other.example', 'eve@example.net', false);
   await node.admin('address-add', {
     address: 'invoices@example.org',
-    targets: [ann, 'inbox@accountant.example.net'],
-    keep: null,
-    type: 'alias',
+    targets: ['inbox@accountant.example.net'],
+    keep: ann,
+    type: 'forward',
   });
   await node.admin('address-add', { address: 'team@example.org', targets: [ann, bob], keep: null, type: 'alias' });
   const put = await node.cli(['sieve', 'put', bob, '-'], 'redirect "collector@example.net";');
