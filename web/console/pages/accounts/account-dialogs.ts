@@ -205,7 +205,7 @@ export const editAlias = ({ address, targets }: { readonly address: string; read
         !list.some((each) => each.toLowerCase() === one.toLowerCase());
       const [add, remove] = [wanted.filter(missingIn(targets)), targets.filter(missingIn(wanted))];
       if (add.length + remove.length === 0) return;
-      await call('address-set', { address, add, remove });
+      toastNotes(await call('address-set', { address, add, remove }));
       toast(`Changed ${address}.`);
     },
   });
