@@ -174,7 +174,7 @@ export class Batches {
     progress: Progress,
   ): Promise<FanOutAnswers['batch']> {
     const { core, sendLimiter } = this.#context;
-    const { ref, run, form } = sending;
+    const { ref, run } = sending;
     const { post, step } = run;
     // The fingerprints are those of the post, so they also match a copy that the member got from the sender directly.
     const mail = { message: post.message, contentHash: post.contentHash, dsn: post.outgoing.dsn };
