@@ -106,13 +106,13 @@ async function search(t: TestContext, world: World): Promise<void> {
   const found = async () =>
     (await page.locator('.list-subject').allInnerTexts()).map((each) => each.split(' ')[0]).join(' ');
   await rowOf(page, 'Alpha').waitFor();
-  const entries = await page.evaluate<number>('history.length');
+  const entries = await page.evaluate<number>('navigation.entries().length');
   await page.keyboard.type('/rep');
   await page.waitForURL(/q=rep$/);
   await page.keyboard.type('ort');
   await page.waitForURL(/q=report$/);
   await eventually(found, 'Alpha Beta Gamma');
-  equal(await page.evaluate('history.length'), entries + 1);
+  equal(await page.evaluate('navigation.entries().length'), entries + 1);
 
   const refused = page.waitForResponse(async (response) => (await response.text()).includes('unsupportedFilter'));
   await page.keyboard.type(' from:');
