@@ -204,3 +204,10 @@ export const signInOf = ({ realm, id }: Subject): ActorRef<SignInProtocol> => si
 export const challengeKeyHolder: ActorRef<SignInProtocol> = signIns.ref('cluster');
 
 export { linkExpired, notSignedIn, passkeyRejected, recentSignInRequired, wrongCode } from './codes.ts';
+
+/** The defaults of the settings that limit a session, in milliseconds. */
+export const sessionDefaults = {
+  'auth.sessionIdle': 3_600_000,
+  'auth.sessionLifetime': 12 * 3_600_000,
+  'auth.staySignedIn': 720 * 3_600_000,
+} as const;

@@ -1,5 +1,6 @@
 /** Cluster-wide settings of browser sign-in. */
 import { duration, permission, type SettingKind, type SettingTable } from '../../base/setting-kinds.ts';
+import { sessionDefaults } from './protocol.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -25,19 +26,19 @@ export const signInSettings: SettingTable = {
   },
   'auth.sessionIdle': {
     is: duration('a duration from 5m to 30d', 5 * minuteMs, 720 * hourMs),
-    byDefault: String(hourMs),
+    byDefault: String(sessionDefaults['auth.sessionIdle']),
     does: 'A browser session ends after this time without activity. A change applies to new sessions.',
     permission,
   },
   'auth.sessionLifetime': {
     is: duration('a duration from 5m to 30d', 5 * minuteMs, 720 * hourMs),
-    byDefault: String(12 * hourMs),
+    byDefault: String(sessionDefaults['auth.sessionLifetime']),
     does: 'A browser session ends this long after the sign-in, even if it is in use. A change applies to new sessions.',
     permission,
   },
   'auth.staySignedIn': {
     is: duration('a duration up to 30d, or none', 0, 720 * hourMs),
-    byDefault: String(720 * hourMs),
+    byDefault: String(sessionDefaults['auth.staySignedIn']),
     does:
       'How long the session of a mail user lasts who chooses "Stay signed in". The choice is offered only while this is ' +
       'above auth.sessionLifetime. With the default, it is not offered if auth.sessionIdle or auth.sessionLifetime is lowered.',

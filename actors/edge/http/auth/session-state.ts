@@ -8,9 +8,9 @@ import {
   type NewSession,
   recentSignInMs,
   type Session,
+  sessionDefaults,
   signInOf,
 } from '../../../directory/sign-in/protocol.ts';
-import { signInSettings } from '../../../directory/sign-in/settings.ts';
 import type { AuthRequest } from './context.ts';
 import { writeCookie } from './cookies.ts';
 import { type Current, callerOf, csrfTokenOf, findSession, needsNewPassword } from './session.ts';
@@ -20,7 +20,7 @@ const userAgentCharactersMax = 200;
 
 /** Returns how long a user may stay signed in, or 0. An operator who has shortened sessions must allow it explicitly. */
 function stayMsOf({ realm, setting }: AuthRequest): number {
-  const change = (key: string): number => Number(setting(key)) - Number(signInSettings[key]!.byDefault);
+  const change = (key: keyof typeof sessionDefaults): number => Number(setting(key)) - sessionDefaults[key];
   const isShortened = change('auth.sessionIdle') < 0 || change('auth.sessionLifetime') < 0;
   const stayMs = Number(setting('auth.staySignedIn'));
   if (realm !== 'account' || (isShortened && change('auth.staySignedIn') === 0)) return 0;
