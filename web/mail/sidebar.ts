@@ -88,8 +88,9 @@ function QuotaLine(): VNode<any> | null {
   const read = async () => (ownId === '' ? null : (await jmap([['Quota/get', { accountId: ownId }]]))[0].list[0]);
   const quota = useLoad(read, [ownId, isOnline, changes]).value;
   if (!quota || quota.used < quota.hardLimit * 0.9) return null;
-  const text = quota.used < quota.hardLimit ? words.app.nearlyFull : words.app.full;
-  return h('a', { class: 'quota-line', href: '/account' }, text(formatSize(quota.used), formatSize(quota.hardLimit)));
+  const percent = Math.floor((100 * quota.used) / quota.hardLimit);
+  const text = percent < 100 ? words.app.nearlyFull(percent, formatSize(quota.hardLimit)) : words.app.full;
+  return h('a', { class: 'quota-line', href: '/account' }, text);
 }
 
 function UserMenu(): VNode<any> {

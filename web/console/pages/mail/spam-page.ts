@@ -34,7 +34,7 @@ const allowLists: readonly Named[] = [
 ];
 
 function stateCell({ key, text }: Setting, probes: Answer<'doctor-filters'>): ComponentChildren {
-  if (/^(?:|false|off|none)$/.test(text)) return h(Badge, null, 'Off');
+  if (/^(?:|0|false|off|none)$/.test(text)) return h(Badge, null, 'Off');
   const failure = probes.find((probe) => probe.setting === key && probe.failure !== null)?.failure;
   const badge = h(Badge, { tone: failure ? 'bad' : 'good' }, failure ? 'Unreachable' : 'On');
   return twoLines([badge, ' ', text !== 'true' && h('code', null, text)], failure);
