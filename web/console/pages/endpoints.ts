@@ -140,6 +140,7 @@ interface Endpoints {
     readonly input?: object;
     handle(): Promise<{
       node: string;
+      acme: object | null;
       certificate?: { names: string[]; expiresAt: string; isGenerated: boolean } | null;
     }>;
   };
