@@ -29,6 +29,8 @@ void test('a rehearsal starts only the services that stay in its cluster, and so
     import('../../app/features/search.ts'),
     import('../../app/features/jmap.ts'),
     import('../../app/features/queue.ts'),
+    import('../../app/features/fan-out.ts'),
+    import('../../app/features/held-mail.ts'),
     import('../../app/features/tracking.ts'),
     import('../../app/features/clock.ts'),
     import('../../app/features/object-storage.ts'),
