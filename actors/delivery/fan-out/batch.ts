@@ -120,7 +120,7 @@ export class Batches {
     const nested = await nestedSteps(core, step, list?.list == null ? undefined : list.id, page);
     const archive = isStart && list === group ? form.archive : null;
     const isSpam = post.junk !== undefined;
-    const members = page.routed.map((each) => withOwnMailbox(each, isSpam));
+    const members = isSpam ? page.routed.map(withOwnMailbox) : page.routed;
     const routed = isSpam ? members.map(withoutOutside) : members;
     const isWithheld = isSpam && (archive !== null || members.some((each, at) => isOnlyOutside(each, routed[at]!)));
     const sending: Sending = {
@@ -294,10 +294,9 @@ async function outsideCopies(sending: Sending, copies: readonly OutsideCopy[]): 
   });
 }
 
-/** An account that forwards without a copy gets spam itself. So does one that forwards only to groups, which may lead back. */
-function withOwnMailbox(member: RoutedRecipient, isSpam: boolean): RoutedRecipient {
-  const { mailboxIds, remote, bypassedMailboxIds = [] } = member;
-  if (!isSpam && mailboxIds.length + remote.length > 0) return member;
+/** An account that forwards without a copy gets spam itself. */
+function withOwnMailbox(member: RoutedRecipient): RoutedRecipient {
+  const { mailboxIds, bypassedMailboxIds = [] } = member;
   return { ...member, mailboxIds: [...new Set([...mailboxIds, ...bypassedMailboxIds])] };
 }
 

@@ -18,7 +18,7 @@ import { recordPostEvent } from '../../mail/post-events.ts';
 import type { Post } from '../../mail/post.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { deliveryDomains } from '../delivery-domain/protocol.ts';
-import { heldMailOf, type HoldNotice } from '../held-mail/protocol.ts';
+import { heldMailOf, type HeldParcel, type HoldNotice } from '../held-mail/protocol.ts';
 import {
   announceMs,
   type Batch,
@@ -216,7 +216,7 @@ function queueStep({ turn, runId, row }: OpenRun, step: Step): void {
   turn.put(stepKey(runId, row.target, ++row.lastSequence), step);
 }
 
-function hold({ turn, post, row }: OpenRun, held: Step, reason: HoldNotice['reason']): void {
+function hold({ turn, runId, post, row }: OpenRun, held: Step, reason: HoldNotice['reason']): void {
   const { domain: _domain, isReleased, ...step } = held;
   const { groupId, address, given } = step;
   const key = holdKey(row.mailId, groupId);
@@ -225,7 +225,17 @@ function hold({ turn, post, row }: OpenRun, held: Step, reason: HoldNotice['reas
   if (earlier !== undefined && (earlier.isOpen || isReleased !== true)) return;
   turn.put(key, { step, isOpen: true } satisfies HoldRow);
   changeOpen(turn, row.mailId, 1);
-  const parcel = { kind: 'post', post: { ...post, targets: [{ groupId, address, given }] } } as const;
+  // Other members got the post before its release or in this run, or their steps still wait.
+  const isPartial =
+    step.path.length > 0 &&
+    (row.root.path.length > 0 ||
+      row.count > 0 ||
+      turn.range({ prefix: ['q', runId, row.target], limit: 1 }).length > 0);
+  const parcel: HeldParcel = {
+    kind: 'post',
+    post: { ...post, targets: [{ groupId, address, given }] },
+    ...(isPartial && { isPartial }),
+  };
   const notice = {
     kind: 'hold',
     parcel,

@@ -174,7 +174,10 @@ async function planOfActions(
     actions.filter((action) => action.kind === 'notify'),
   );
   const marks = duplicateMarks.map(({ periodSeconds, ...mark }) => ({ ...mark, periodMs: periodSeconds * 1_000 }));
-  return { ...keeping, ...copies, ...notified, redirects, rejection, marks, problems };
+  // A group may hold the post until it expires, and skips a member that the message has already reached.
+  const needsCopy = copies.stores.length === 0 && redirects.some(({ post }) => post !== undefined);
+  const kept = needsCopy ? { ...copies, stores: keeping.stores } : copies;
+  return { ...keeping, ...kept, ...notified, redirects, rejection, marks, problems };
 }
 
 const mayLeave = ({ remote, post }: Onward): boolean => remote.length > 0 || post !== undefined;

@@ -215,9 +215,9 @@ function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, by: string, note
 }
 
 /** Requests a DSN. Automatic mail gets none (RFC 3834 §2), and neither does the null sender (RFC 5321 §4.5.5). */
-function notifySender(turn: Turn, { message: held, parcel: { post } }: HeldRow, text: string): boolean {
+function notifySender(turn: Turn, { message: held, parcel: { post, isPartial } }: HeldRow, text: string): boolean {
   const { verifiedSender, sender, reason } = held;
-  if (verifiedSender === null || sender === '' || reason === 'automatic') return false;
+  if (verifiedSender === null || sender === '' || reason === 'automatic' || isPartial) return false;
   let domain: string;
   try {
     ({ domain } = parseSender(verifiedSender));

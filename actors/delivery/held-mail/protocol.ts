@@ -8,7 +8,12 @@ import { minuteMs } from '../../../runtime/base/durations.ts';
 import type { Post } from '../../mail/post.ts';
 
 /** What a release sends, and to which actor. A post has one target, and goes back to its fan-out. */
-export type HeldParcel = { readonly kind: 'post'; readonly post: Post };
+export type HeldParcel = {
+  readonly kind: 'post';
+  readonly post: Post;
+  /** Set if a nested group holds it, and the address that the sender used has other members. That address has not failed. */
+  readonly isPartial?: true;
+};
 
 /** A repeat for the same message and recipient changes nothing. It brings the bodies of the parcel. */
 export interface HoldNotice {

@@ -33,6 +33,8 @@ interface Gathered {
   readonly namedBy: Map<string, string[]>;
   /** The keys of the addresses that lead to a mailbox, a group or another server. */
   readonly delivering: Set<string>;
+  /** The keys of the addresses that lead to a group. */
+  readonly posting: Set<string>;
   /** The keys of the addresses that discard their mail. */
   readonly discarding: Set<string>;
   /** The keys of the addresses that do not exist, and go to a postmaster or a catch-all. */
@@ -73,6 +75,7 @@ export function startExpansion(first: Address, isOwnership: boolean): Gathered {
     bypassed: new Map(),
     namedBy: new Map(),
     delivering: new Set(),
+    posting: new Set(),
     discarding: new Set(),
     fallbacks: new Set(),
     forwarders: new Map(),
@@ -119,17 +122,21 @@ export function clearSharedForwarders({ shared, passesTo, remote }: Gathered): v
   }
 }
 
-/** An account whose forward reaches nobody gets the message itself, even if other members of an alias get it too. */
+/**
+ * An account whose forward reaches nobody gets the message itself, even if other members of an alias get it too. So does one whose
+ * forward leads to a group, which may hold the post until it expires.
+ */
 export function keepUnforwarded(gathered: Gathered): void {
-  const { bypassed, namedBy, delivering, discarding, fallbacks } = gathered;
+  const { bypassed, namedBy, delivering, posting, discarding, fallbacks } = gathered;
   if (bypassed.size === 0) return;
   // Iterating a Set also visits what is added meanwhile.
-  for (const key of delivering) for (const holder of namedBy.get(key) ?? []) delivering.add(holder);
+  for (const keys of [delivering, posting])
+    for (const key of keys) for (const holder of namedBy.get(key) ?? []) keys.add(holder);
   // A forward to a removed address must not lose its mail to a catch-all that discards.
   for (const key of discarding)
     for (const holder of namedBy.get(key) ?? []) if (!fallbacks.has(holder)) discarding.add(holder);
   for (const [key, { mailboxId, full }] of bypassed)
-    if (!delivering.has(key) && !discarding.has(key)) addMailbox(gathered, mailboxId, full);
+    if (posting.has(key) || (!delivering.has(key) && !discarding.has(key))) addMailbox(gathered, mailboxId, full);
 }
 
 /** Records the target's mailbox, if any, and returns its alias or forward targets that have not been visited. */
@@ -147,6 +154,7 @@ export function members(
     if (!mark || !gathered.groups.has(groupId))
       gathered.groups.set(groupId, { groupId, address: ownAddress ?? key, ...mark });
     gathered.delivering.add(key);
+    gathered.posting.add(key);
   }
   if (isFallback) gathered.fallbacks.add(key);
   const mailboxId = mailboxBehind(target);

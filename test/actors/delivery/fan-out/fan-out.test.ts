@@ -176,6 +176,25 @@ void test('a member that redirects to its own group without a copy keeps the mes
   }
 });
 
+void test('a member that redirects to another of its groups keeps the message once', async () => {
+  const [ann] = (await accounts('redirect "second@example.org";')) as [string];
+  await group('second', [ann]);
+  await post([await group('first', [ann])]);
+  assert.deepEqual(await world.places(ann), ['INBOX']);
+});
+
+void test('an account keeps what it forwards or redirects to a group, which may hold it', async () => {
+  const closed = await group('closed', ['x@closed.example'], { posting: 'owners' });
+  await world.admin.json(['address', 'add', 'to-closed@example.org', '--to', closed]);
+  const senders = await accounts(null, `redirect "${closed}";`, `fileinto :create "Own"; redirect "${closed}";`);
+  const forward = { targets: ['to-closed@example.org'], keepsCopy: false };
+  const mailboxId = await world.mailboxId(senders[0]!);
+  await core.ask(addresses.ref(senders[0]!), { kind: 'amendMailbox', mailboxId, forward }, options);
+  for (const to of senders) await post([to]);
+  assert.deepEqual(await Promise.all(senders.map((each) => world.places(each))), [['INBOX'], ['INBOX'], ['Own']]);
+  assert.equal((await held(closed)).length, 3);
+});
+
 void test('the redirect of a member keeps the signature that outside members get', async () => {
   const [ann] = (await accounts('redirect "me@signed.example";')) as [string];
   const signature = 'DKIM-Signature: v=1;\r\n d=example.org\r\n';

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dnsResolver } from '../../../../actors/base/dns/resolver.ts';
 import { fanOutOf } from '../../../../actors/delivery/fan-out/protocol.ts';
+import { heldIdOf, heldMailOf } from '../../../../actors/delivery/held-mail/protocol.ts';
 import { foreignAddress } from '../../../../actors/delivery/routing/own-address.ts';
 import { admissionOf } from '../../../../actors/delivery/routing/posting.ts';
 import { RecipientRouter, routeLimits } from '../../../../actors/delivery/routing/recipient-router.ts';
@@ -276,7 +277,7 @@ void test('a forward or a redirect reaches a group without the rights of the aut
   for (const to of [forwarding, redirecting]) {
     const [post] = await postsOf((await send(bob, to)).mailId);
     assert.deepEqual([post!.poster.address, post!.targets[0]!.isAdmitted], [null, undefined]);
-    assert.deepEqual(await world.places(to), []);
+    await soon(() => world.places(to), ['INBOX']);
   }
   const rejecting = await world.account('reject "no";');
   assert.equal(await submitted(ann, `${rejecting} anyone`), 'admitted');
@@ -299,6 +300,21 @@ void test('a scheduled post waits for its time, and its rule is checked again th
   const { mailId } = await send(ann, 'members', text(ann.address), { tracking }, tracker).finally(() => tracker.stop());
   const [post] = await postsOf(mailId);
   assert.deepEqual([post!.poster.address, post!.targets[0]!.isAdmitted], [ann.address, undefined]);
+});
+
+void test('the rejection by a nested group is reported only if the post has no other members', async () => {
+  const inner = 'strict@example.org';
+  await createGroup(core, inner, { posting: 'owners', members: [bob.address] });
+  await createGroup(core, 'tolerant@example.org', { posting: 'anyone', members: [bob.address] });
+  const notified: boolean[] = [];
+  for (const [at, others] of [[bob.address], ['tolerant@example.org'], []].entries()) {
+    await createGroup(core, `around${at}@example.org`, { posting: 'anyone', members: [inner, ...others] });
+    const { mailId } = await send(ann, `around${at}`);
+    await runPosts(world.admin.context);
+    const reject = { kind: 'reject', id: heldIdOf(mailId, inner), by: 'test', note: 'no' } as const;
+    notified.push((await core.ask(heldMailOf(inner), reject, options))!.isSenderNotified);
+  }
+  assert.deepEqual(notified, [false, false, true]);
 });
 
 void test('full held mail defers only the posts that would be held, and a redirect keeps its message', async () => {
