@@ -85,6 +85,15 @@ const memberships: Holding = {
     const members = addressesOf(found.members.filter(isSubscribed));
     await ask(context, groups.ref(found.group.id), { kind: 'forget', members });
   },
+  // `list` hides the groups beyond the caller's domains.
+  async endUnlisted(context, { addresses, accountId, mailboxId }, step) {
+    if (step !== 'offboard') return;
+    for (const { group, members: rows } of await groupsNaming(context, addresses, accountId)) {
+      const members = addressesOf(rows.filter(isSubscribed));
+      if (seesAddress(context.caller, group.address) || group.sharedMailboxId === mailboxId) continue;
+      if (members.length > 0) await ask(context, groups.ref(group.id), { kind: 'forget', members });
+    }
+  },
   endPermission: 'address.write',
   secure: { unchanged: 'The mail of a group reaches only the account itself.' },
   offboard: 'end',
@@ -128,6 +137,12 @@ const ownerships: Holding = {
       })),
   async end(context, { accountId }, address) {
     await ask(context, groups.ref((await requireGroup(context, address)).id), { kind: 'forget', ownerId: accountId });
+  },
+  async endUnlisted(context, { accountId }, step) {
+    if (step !== 'offboard') return;
+    for (const { id, address } of await groupsOwnedBy(context, accountId))
+      if (!seesAddress(context.caller, address))
+        await ask(context, groups.ref(id), { kind: 'forget', ownerId: accountId });
   },
   endPermission: 'address.write',
   secure: { unchanged: 'An owner can add members. Check them with "ringpost group members GROUP".' },

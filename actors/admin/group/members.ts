@@ -6,6 +6,7 @@
  */
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { AddressLookup } from '../../delivery/routing/lookup.ts';
+import { isSameOrganisation } from '../../delivery/routing/posting.ts';
 import { remoteAddress } from '../../delivery/routing/recipient-router.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import {
@@ -72,6 +73,7 @@ export class MemberResolver {
       if (!address.domain.includes('.')) throw badAddress('the domain is incomplete');
       return await this.stored(text);
     }
+    if (caller.kind === 'account') await this.#requireRelated(address.domain);
     const member = seesDomain(caller, address.domain) ? await this.stored(text) : null;
     if (member === null || !seesAddress(caller, member.address)) {
       throw notAllowed(`${address.normalised} lies beyond your domains.`, 'ask an operator of all domains to add it.');
@@ -117,6 +119,17 @@ export class MemberResolver {
     if ((await targetOf(this.#context, address)) !== null) return text;
     const { detailSeparator } = await requireDomain(this.#context, address.domain);
     return formatAddress(splitDetail(address.local, detailSeparator).base, address.domain);
+  }
+
+  /** Runs before any lookup of the address, so that an owner cannot test which accounts another organisation has. */
+  async #requireRelated(domain: string): Promise<void> {
+    const { core, principal } = this.#context;
+    if (await isSameOrganisation({ core, options: { principal } }, domain, domainOfAddress(this.#group.address)))
+      return;
+    throw notAllowed(
+      `An owner cannot add addresses of ${domain} to this group.`,
+      'ask your administrator to add them.',
+    );
   }
 
   async #requireDeliverable(address: Address): Promise<void> {

@@ -103,7 +103,7 @@ export class Lockdown {
         });
       }
       for (const holding of this.#isDryRun ? [] : ordered) {
-        await this.#attempt(holding, async () => await holding.endUnlisted?.(this.#context, this.#account));
+        await this.#attempt(holding, async () => await holding.endUnlisted?.(this.#context, this.#account, step));
       }
       if (this.#isDryRun || (pass > 1 && busy.length === 0)) break;
       if (pass === passesMax) for (const holding of busy) this.#fail(holding, 'New ones keep appearing.');

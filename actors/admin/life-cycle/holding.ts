@@ -39,7 +39,7 @@ export interface Holding {
   /** Needed to end a single item. Default: that of `account secure` if that ends it, and otherwise `account.write`. */
   readonly endPermission?: Permission;
   /** Ends what `list` cannot see, such as mail between two actors. Securing and offboarding run it after all items have ended. */
-  endUnlisted?(context: AdminContext, account: Account): Promise<void>;
+  endUnlisted?(context: AdminContext, account: Account, step: 'secure' | 'offboard'): Promise<void>;
   /** `end` applies to every item that has an `ending` and no `keptBecause`. */
   readonly secure: 'end' | Unchanged;
   readonly offboard: 'end' | Unchanged;

@@ -25,7 +25,7 @@ import type { ListCopier, ListMail } from '../lists/list-copy.ts';
 import { localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
 import { admissionOf } from '../routing/posting.ts';
 import type { SendLimiter } from '../routing/send-limiter.ts';
-import { options, type Page, resolvePage } from './members.ts';
+import { options, type Page, readerKey, resolvePage } from './members.ts';
 import {
   type Batch,
   type Copies,
@@ -70,6 +70,7 @@ interface Sending {
   readonly run: Run;
   readonly form: Form;
   readonly events: PostEvent[];
+  readonly readers: Page['readers'];
   readonly isBulk: boolean;
   /** The bodies of the form that the actor does not hold yet. */
   missing: readonly BodyAttachment[];
@@ -110,9 +111,9 @@ export class Batches {
     const form = await this.#formOf(ref, run, list?.list == null ? null : list);
     if (form === null) return this.endStep(ref, run, { hold: 'automatic' });
 
-    const page = await resolvePage(core, step, cursor ?? { after: null }, (mailboxIds) =>
-      core.query(ref.actor, { kind: 'unreached', mailId: post.message.mailId, mailboxIds }, options),
-    );
+    const unreached = (mailboxIds: string[]): Promise<readonly string[]> =>
+      core.query(ref.actor, { kind: 'unreached', mailId: post.message.mailId, mailboxIds }, options);
+    const page = await resolvePage(core, step, cursor ?? { after: null }, unreached, list?.list != null);
     const events: PostEvent[] = isStart
       ? [{ kind: 'posted', ...named, ...(step.via === undefined && { given: step.given }) }]
       : [];
@@ -128,6 +129,7 @@ export class Batches {
       run,
       form,
       events,
+      readers: page.readers,
       isBulk: Math.max(group.memberCount, run.count) > smallPostMax,
       missing: form.bodies.filter(({ hash }) => !run.bodies.some((held) => held.hash === hash)),
       position: run.position,
@@ -183,8 +185,10 @@ export class Batches {
     for (const member of routed) {
       for (const copy of localCopies(mail, [member], () => '', 'INBOX')) all.push(localCopy(sending, member, copy));
       for (const { domain, recipients } of remoteShares(mail, [member])) {
-        for (const each of recipients)
-          all.push({ domain, member: member.normalised, recipient: { via: step.address, ...each } });
+        for (const each of recipients) {
+          const reader = sending.readers.get(readerKey(member.normalised, each.address)) ?? member.normalised;
+          all.push({ domain, member: reader, recipient: { via: step.address, ...each } });
+        }
       }
     }
     for (let from = 0; ; from += copiesAtOnce) {
@@ -274,8 +278,12 @@ function plainForm({ message: posted, outgoing, localLines }: Post, bytes: Uint8
   };
 }
 
-function localCopy({ run: { post, step }, form }: Sending, member: RoutedRecipient, copy: Recipient): Recipient {
-  const prefix = form.localPrefix(member.normalised);
+function localCopy(
+  { run: { post, step }, form, readers }: Sending,
+  member: RoutedRecipient,
+  copy: Recipient,
+): Recipient {
+  const prefix = form.localPrefix(member.normalised, readers.get(readerKey(member.normalised, copy.mailboxId)));
   const own = { ...copy, prefix, via: step.address, wishes: noReports };
   if (post.junk === undefined) return own;
   return { ...own, folder: 'Junk', createsFolder: true, prefix: withJunkField(prefix, post.junk) };

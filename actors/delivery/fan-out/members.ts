@@ -6,6 +6,7 @@ import { groups, membersAtOnce } from '../../directory/group/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { sharedDirectory } from '../../directory/shared-directory/protocol.ts';
 import { parseSender } from '../../mail/address.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { originalOf, type RoutedRecipient } from '../routing/copies.ts';
 import { RecipientRouter, remoteAddress, type Route, routeLimits } from '../routing/recipient-router.ts';
 import { copiesAtOnce, type Cursor, type Step } from './protocol.ts';
@@ -24,8 +25,13 @@ export interface Page {
   /** The `@domain` members. */
   readonly domains: string[];
   readonly skipped: { readonly address: string; readonly reason: string }[];
+  /** For a list, the person behind each destination of a member that is no account, by `readerKey`. '' if there is none. */
+  readonly readers: Map<string, string>;
   readonly next: Cursor | null;
 }
+
+/** @param destination the id of a mailbox, or an outside address as it is sent */
+export const readerKey = (member: string, destination: string): string => `${member} ${destination}`;
 
 /** @param unreached returns those of the mailboxes that have no copy yet */
 export async function resolvePage(
@@ -33,6 +39,7 @@ export async function resolvePage(
   step: Step,
   { after, isRecheck }: Cursor,
   unreached: (mailboxIds: string[]) => Promise<readonly string[]>,
+  isList: boolean,
 ): Promise<Page> {
   const read = await readCandidates(core, step, after, isRecheck ? membersAtOnce : copiesAtOnce);
   let { candidates } = read;
@@ -40,7 +47,7 @@ export async function resolvePage(
     const missed = new Set(await unreached(candidates.flatMap(({ account }) => account?.mailboxId ?? [])));
     candidates = candidates.filter(({ account }) => account !== undefined && missed.has(account.mailboxId));
   }
-  const page: Omit<Page, 'next'> = { routed: [], domains: [], skipped: [] };
+  const page: Omit<Page, 'next'> = { routed: [], domains: [], skipped: [], readers: new Map() };
   const suspensions = await suspensionsAbove(core, step, candidates);
   const route = memberRouter(core);
   const outcomes = candidates.map(async (member): Promise<string | Route | null> => {
@@ -65,12 +72,58 @@ export async function resolvePage(
       });
       // A report names the group, so that the author does not learn its members (RFC 3461 §5.2.1).
       const asked = { given, normalised: address, notify: null, orcpt: originalOf(step.given) };
-      page.routed.push({ ...(outcome.kind === 'taken' ? outcome : outside()), ...asked });
+      const routed = { ...(outcome.kind === 'taken' ? outcome : outside()), ...asked };
+      const isIndirect = outcome.kind === 'taken' && (account === undefined || outcome.remote.length > 0);
+      page.routed.push(
+        isList && isIndirect ? await withReaders(core, step, page, routed, account !== undefined) : routed,
+      );
     }
   }
   if (isRecheck) return { ...page, skipped: [], next: read.next === null ? null : { after: read.next, isRecheck } };
   if (read.next !== null) return { ...page, next: { after: read.next } };
   return { ...page, next: mayHaveMoved ? { after: null, isRecheck: true } : null };
+}
+
+/**
+ * Notes in the page who reads each copy of a member, and leaves out the readers who have unsubscribed. A link that named an alias would
+ * end the delivery to all its targets. A complaint names the outside address, also behind the forward of an account.
+ */
+async function withReaders(
+  core: CoreApi,
+  step: Step,
+  page: Pick<Page, 'readers' | 'skipped'>,
+  member: RoutedRecipient,
+  isAccount: boolean,
+): Promise<RoutedRecipient> {
+  const { normalised, mailboxIds, bypassedMailboxIds = [], remote } = member;
+  const addressOf = async (accountId: string | null): Promise<string> => {
+    const facts = accountId === null ? null : await core.query(accounts.ref(accountId), { kind: 'facts' }, options);
+    return facts?.exists === true ? facts.address : '';
+  };
+  const local = (isAccount ? [] : [...mailboxIds, ...bypassedMailboxIds]).map(async (id) => {
+    const { accountId } = await core.query(mailboxes.ref(id), { kind: 'summary' }, options);
+    return [id, await addressOf(accountId)] as const;
+  });
+  const outside = (isAccount ? [] : remote).map(
+    async ({ address, normalised: own, forwarder }) =>
+      [address, forwarder === undefined ? own : await addressOf(forwarder)] as const,
+  );
+  const readers = new Map(await Promise.all([...local, ...outside]));
+  for (const [destination, reader] of readers) page.readers.set(readerKey(normalised, destination), reader);
+  const addresses = [...readers.values(), ...remote.map((each) => each.normalised)].filter((each) => each !== '');
+  if (addresses.length === 0) return member;
+  const rows = await Promise.all(
+    [...step.path, step.groupId].map((id) => core.query(groups.ref(id), { kind: 'find', addresses }, options)),
+  );
+  const left = new Set(rows.flat().flatMap(({ address, suspended }) => (suspended === 'unsubscribed' ? address : [])));
+  for (const address of left) page.skipped.push({ address, reason: 'unsubscribed' });
+  const stays = (destination: string): boolean => !left.has(readers.get(destination) ?? '');
+  return {
+    ...member,
+    mailboxIds: mailboxIds.filter(stays),
+    bypassedMailboxIds: bypassedMailboxIds.filter(stays),
+    remote: remote.filter((each) => stays(each.address) && !left.has(each.normalised)),
+  };
 }
 
 async function readCandidates(

@@ -49,7 +49,7 @@ export interface ListContext {
 }
 
 export interface RemoteMember {
-  /** The normalised address that is the member, which its link unsubscribes. */
+  /** The normalised address that its link unsubscribes; '' for no link. */
   readonly member: string;
   /** From 0, and different for each outside copy of the mail id. With the mail id it names the copy in its return path. */
   readonly position: number;
@@ -66,8 +66,8 @@ export interface ListMail {
   readonly outgoing: OutgoingMessage;
   /** To be delivered once, with `local`. */
   readonly archive: Recipient | null;
-  /** Returns the complete `Recipient.prefix`. Such a recipient must have no `wishes` and no `index`. */
-  localPrefix(member: string): Uint8Array;
+  /** Returns the complete `Recipient.prefix`. Such a recipient must have no `wishes` and no `index`. The link unsubscribes `reader`. */
+  localPrefix(member: string, reader?: string): Uint8Array;
   /** Returns the copies in the same order, and null for a suppressed address. @throws {OperationError} transient */
   remoteCopies(members: readonly RemoteMember[]): Promise<(RemoteRecipient | null)[]>;
 }
@@ -130,7 +130,7 @@ export class ListCopier {
       bodies,
       ...this.#messages(post, group, written, bodies),
       archive: mailboxId === null ? null : { mailboxId, address: group.address, prefix, folder: 'INBOX', fingerprint },
-      localPrefix: (member) => prefixOf(member, links(member, -1)),
+      localPrefix: (member, reader = member) => prefixOf(member, links(reader, -1)),
       remoteCopies: this.#remoteCopier(group, written, links),
     };
   }
@@ -145,6 +145,7 @@ export class ListCopier {
     const key = await this.#sealingKey();
     const oneClick = origin.startsWith('https:') ? 'List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n' : '';
     return (address, index) => {
+      if (address === '') return '';
       const token = sealToken(key, { sender: listSender(id), address, mailId, index });
       return `List-Unsubscribe: <${origin}${unsubscribePath}${token}>\r\n${oneClick}`;
     };

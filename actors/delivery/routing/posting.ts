@@ -98,7 +98,11 @@ async function isListed(
 }
 
 /** Hosted domains can belong to unrelated customers. They count as one only as aliases, in one tenant, or for a subdomain's group. */
-async function isSameOrganisation({ core, options }: Asker, ofAccount: string, ofGroup: string): Promise<boolean> {
+export async function isSameOrganisation(
+  { core, options }: Asker,
+  ofAccount: string,
+  ofGroup: string,
+): Promise<boolean> {
   if (ofGroup === ofAccount) return true;
   const policyOf = async (domain: string) =>
     (await core.query(localDomains.ref(domain), { kind: 'policy' } as const, options)).policy;

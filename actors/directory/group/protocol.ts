@@ -75,7 +75,7 @@ export interface Member {
   readonly addedMs: number;
   /** The number of recent days with a bounce. */
   readonly bounces?: number;
-  /** A suspended member gets no posts. `unsubscribed` also stands for a person whom a nested group or a domain would include. */
+  /** A suspended member gets no posts. `unsubscribed` also stands for a person whom a nested group, an alias or a domain would include. */
   readonly suspended?: 'bounces' | 'unsubscribed';
 }
 

@@ -18,6 +18,7 @@ import {
   noSuchHeldMessage,
   rejectionNote,
 } from '../../../admin/held/held-admin.ts';
+import { allowsForward, forwardPolicyOf } from '../../../delivery/filter/forward-policy.ts';
 import { heldMailOf } from '../../../delivery/held-mail/protocol.ts';
 import { type Group, groups } from '../../../directory/group/protocol.ts';
 import { parseAddress, parseSender } from '../../../mail/address.ts';
@@ -103,7 +104,7 @@ function refuseDomain(member: string): void {
   });
 }
 
-/** An outside member is a way for mail to leave, so adding members needs a recent sign-in, as a forward does. */
+/** An outside member is a way for mail to leave, so adding members needs a recent sign-in and obeys the policy, as a forward does. */
 export const ownMemberAdd = ownEndpoint({
   effect: 'sensitive',
   args: z.strictObject({
@@ -115,6 +116,14 @@ export const ownMemberAdd = ownEndpoint({
     const group = await ownedGroup(context, args.group);
     args.add.forEach(refuseDomain);
     const named = await Promise.all(args.add.map((text) => namedTarget(context, text)));
+    const policy = forwardPolicyOf(context.setting);
+    for (const { address, isHere } of named) {
+      if (isHere || (await allowsForward(policy, address.domain, () => Promise.resolve(false)))) continue;
+      throw refused('forwardNotAllowed', {
+        problem: `An owner cannot add ${address.normalised}: this server does not let users forward mail to ${address.domain}.`,
+        fix: 'ask your administrator to add it.',
+      });
+    }
     // Another hosted domain can belong to another organisation.
     for (const { address } of named) {
       if (address.domain === domainOfAddress(group.address) || (await countChange(context, 'outsideMember'))) continue;

@@ -250,3 +250,17 @@ void test('an unsubscribe link works after the member is renamed', async () => {
   assert.equal((await unsubscribeApp(core, assert.fail).request(link, { method: 'POST' })).status, 200);
   assert.ok((await membersOf(list)).includes('faye@a.example!'));
 });
+
+void test('a domain admin who offboards or removes an account also takes it out of the groups of other domains', async () => {
+  const admin = operator('domain-admin', ['a.example']);
+  for (const step of ['offboard', 'remove']) {
+    const [group, address] = [`${step}@z.example`, `${step}@a.example`];
+    await call('account-add', newAccount(address));
+    await run(`group create ${group} ${address} --owner ${address}`);
+    const held = async () => [await membersOf(group), (await requireGroup(world.admin.context, group)).owners.length];
+    if (step === 'offboard') await world.call(admin, 'account-secure', { address });
+    assert.deepEqual(await held(), [[address], 1]);
+    assert.doesNotMatch(JSON.stringify(await world.call(admin, `account-${step}`, { address })), /z\.example/);
+    assert.deepEqual(await held(), [[], 0]);
+  }
+});

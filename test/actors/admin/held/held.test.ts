@@ -43,7 +43,7 @@ async function messagesOf(address: string): Promise<number> {
   return (await query(context, mailboxes.ref(mailboxId), { kind: 'summary' })).messages;
 }
 
-async function signedIn(address: string) {
+async function signedIn(address: string, settings: Record<string, string> = {}) {
   const base = world.admin.context;
   const account = await query(base, accounts.ref((await accountOf(base, address)).accountId), { kind: 'facts' });
   const caller = {
@@ -56,7 +56,8 @@ async function signedIn(address: string) {
     via: 'session',
   };
   const principal = { kind: 'account', id: account.accountId };
-  const context = { ...base, account, caller, principal, requireRecentSignIn: () => Promise.resolve() };
+  const setting = (key: string): string => settings[key] ?? '';
+  const context = { ...base, account, caller, principal, setting, requireRecentSignIn: () => Promise.resolve() };
   return <Name extends keyof OwnCalls>(name: Name, args: OwnCalls[Name]['args']) =>
     callOwn(context as unknown as OwnContext, name, ownEndpoints[name], args) as Promise<OwnCalls[Name]['answer']>;
 }
@@ -117,6 +118,25 @@ void test('an owner reaches only their own groups and the posts of those', async
     () => owner('member-remove', { group, member: ann }),
   ];
   for (const call of [...onPosts(group), ...onGroup]) await assert.rejects(call, { code: 'noSuchGroup' });
+});
+
+void test('the forwarding policy limits the outside members that an owner adds', async () => {
+  const settings = { 'selfService.forwards': 'internal', 'selfService.forwardDomains': 'partner.example' };
+  const [group, owner] = [await newGroup({ addOwners: [boss] }), await signedIn(boss, settings)];
+  const add = (address: string) => owner('member-add', { group, add: [address] });
+  await assert.rejects(add('x@far.example'), { code: 'forwardNotAllowed' });
+  assert.deepEqual(await add('x@partner.example'), { added: 1 });
+  settings['selfService.forwards'] = 'none';
+  await assert.rejects(add('y@partner.example'), { code: 'forwardNotAllowed' });
+  assert.deepEqual(await add(carl), { added: 1 });
+});
+
+void test('an owner cannot tell which accounts an unrelated hosted domain has', async () => {
+  const [group, owner] = [await newGroup({ addOwners: [boss] }), await signedIn(boss)];
+  await local('account-add', newAccount('zoe@b.example'));
+  const refusal = { code: 'notAllowed', message: /^An owner cannot add addresses of b\.example to this group/ };
+  for (const address of ['zoe@b.example', 'nobody@b.example'])
+    await assert.rejects(owner('member-add', { group, add: [address] }), refusal);
 });
 
 void test('an owner adds few outside addresses, no domain, and nobody who has left', async () => {

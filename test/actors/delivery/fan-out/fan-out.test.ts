@@ -14,6 +14,7 @@ import {
   groups,
   type GroupSettings,
 } from '../../../../actors/directory/group/protocol.ts';
+import { unsubscribeApp } from '../../../../actors/edge/http/unsubscribe-app.ts';
 import { SeededRandom } from '../../../../drill/seeded-random.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
@@ -133,6 +134,23 @@ void test('a member that has unsubscribed gets nothing through a nested group or
   const [copy, ...others] = await world.sent('out.example', 1);
   assert.deepEqual([copy!.recipients[0]!.address, others], ['on@out.example', []]);
   assert.match(copy!.text, /^List-Id: .*outer\.example\.org/m);
+});
+
+void test('the link of a reader behind an alias ends only the delivery to that reader', async () => {
+  const [ann, bob] = (await accounts(null, null)) as [string, string];
+  await world.admin.json(['address', 'add', 'desk@example.org', '--to', ann]);
+  for (const target of [bob, 'x@left.example', 'y@stays.example'])
+    await world.admin.json(['address', 'set', 'desk@example.org', '--add', target]);
+  const list = await group('readers', ['desk@example.org'], asList);
+  await post([list]);
+  for (const text of [(await world.sources(ann))[0]!, (await world.sent('left.example', 1))[0]!.text]) {
+    const link = /^List-Unsubscribe: <(.*)>/m.exec(text)![1]!;
+    assert.equal((await unsubscribeApp(core, assert.fail).request(link, { method: 'POST' })).status, 200);
+  }
+  const earlier = await queued('left.example');
+  await post([list]);
+  assert.deepEqual(await counts([ann, bob]), [1, 2]);
+  assert.deepEqual([await queued('left.example'), (await queued('stays.example')).length], [earlier, 2]);
 });
 
 void test('a restricted group inside an open one holds the post, and its release reaches nobody twice', async () => {
