@@ -150,7 +150,7 @@ const groupsAt = async (context: AdminContext, { normalised }: Address): Promise
 
 function ownerNotes({ address, owners, posting, others }: ListedGroup): string[] {
   if (owners.length > 0 || (posting !== 'owners' && others !== 'moderate')) return [];
-  const effect = posting === 'owners' ? 'no sender may post' : 'no account is notified of held posts';
+  const effect = posting === 'owners' ? 'no sender may post' : 'only the postmaster is notified of held posts';
   return [`The group has no owner, so ${effect}. To add one: ringpost group set ${address} --owner ACCOUNT`];
 }
 

@@ -26,7 +26,9 @@ import { previewOf, visibleText } from './preview.ts';
 
 export const decidedAtOnce = 100;
 
-export const heldId = z.string().regex(heldIdPattern, 'must be the id of a held message, with 20 hexadecimal digits');
+export const heldId = z
+  .string()
+  .regex(heldIdPattern, 'must be the id of a held message, which "ringpost held list" shows');
 export const heldIds = z.array(heldId).min(1).max(decidedAtOnce);
 export const heldPosition = z.strictObject({ heldMs: z.int().min(0), id: heldId });
 export const rejectionNote = z

@@ -283,10 +283,10 @@ function formatTrace({ mailId, isWhole, events, members, relayHosts = {} }: Mess
   const lines = events.map(({ at, kind, detail, account, description: words }) => {
     const shown = postEventKinds.has(kind) && words !== undefined ? {} : detail;
     const owner = words === undefined && account !== undefined && { account };
-    const facts = Object.entries({ ...shown, ...owner }).filter(([name, value]) => {
+    const facts = Object.entries<string | number | boolean | null>({ ...shown, ...owner }).filter(([name, value]) => {
       return name !== 'traceId' && value !== null && value !== '' && !(words !== undefined && detailsInWords.has(name));
     });
-    const named = facts.map(([name, value]) => `${name} ${safeText(value)}`);
+    const named = facts.map(([name, value]) => `${name} ${safeText(String(value))}`);
     const text = [...(words === undefined ? [] : [safeText(words)]), ...named].join(' · ');
     return `  ${at}  ${kind.padEnd(width)}  ${text}`.trimEnd();
   });
