@@ -53,6 +53,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
     'runtime/store/{file-compaction,journaled-store,keys,sealing/encrypted-directory}.test.ts',
     'runtime/threads/resting-heap.test.ts',
     'library/simulate.test.ts',
+    'actors/edge/http/web/{bundle,web-app}.test.ts',
     'actors/edge/{http/jmap,jmap}/**/*.test.ts',
   ]),
   process: ['process/'],
