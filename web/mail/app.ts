@@ -61,7 +61,7 @@ export function App(): VNode<any> {
 /** Runs work that the first page does not need, once the list has been painted. */
 export function afterFirstList(run: () => void): void {
   const lists = [...store.watchers].filter((each) => each instanceof MailList);
-  void Promise.all(lists.map((list) => list.loading)).then(() => setTimeout(run, 150));
+  void Promise.all(lists.flatMap((list) => list.loading ?? [])).then(() => setTimeout(run, 150));
 }
 
 function panes(route: Route, isFlat: boolean): ComponentChildren {

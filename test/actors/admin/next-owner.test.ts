@@ -216,6 +216,7 @@ void test('the next admin of a domain sees no record of its previous owner', asy
   const old = /alpha-user|"organization":"alpha"/;
   assert.deepEqual(await showing(limited, old), Object.keys(requests));
   await world.call(admin, 'account-remove', { address: user });
+  await world.call(admin, 'address-remove', { address: `alpha-alias@${domain}` });
   await world.call(admin, 'domain-remove', { domain });
   await world.call(admin, 'domain-add', { domain, policy: {} });
   assert.deepEqual(await showing(limited, old), []);

@@ -175,7 +175,8 @@ for (const [name, failing, cause] of faults) {
     );
     assert.deepEqual(
       (await live()).filter((kind) => !failing.includes(kind)),
-      kindsAfter('secure'),
+      // No group can exist before all nodes are upgraded.
+      kindsAfter('secure').filter((kind) => name !== 'a node is older' || !['groups', 'ownedGroups'].includes(kind)),
     );
     assert.deepEqual(await passwords(), [password]);
   });
