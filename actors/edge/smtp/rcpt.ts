@@ -152,7 +152,7 @@ function settle(
     if (route.kind === 'elsewhere' && edge.settings.suppressesAll) {
       return (await refuseIfSuppressed(dialogue, asked.normalised)) ?? route;
     }
-    // A report to a signed return path must be recorded, whoever has sent it.
+    // A report to a signed return path must be recorded, regardless of its sender.
     if (route.kind === 'taken' && route.isGroup && !looksSigned(asked.given))
       await refuseIfUnableToPost(dialogue, route);
     const isUnknown = route.kind === 'refused' && route.why === 'unknownUser';

@@ -25,7 +25,7 @@ enterOwnNetwork();
 void test('the message list', { ...requiresTool('chromium'), ...onlyInLongRun }, async (t) => {
   const world = await startWorld(t);
   const parts = {
-    'shows real mail, and opens a lone draft in the composer': views,
+    'shows real mail, and opens a single draft in the composer': views,
     'holds its rows and a range in place when mail arrives': longList,
     'reaches the last of a million rows, and follows text zoom': hugeList,
     'takes swipes and long presses, and keeps its place on Back': phone,

@@ -1,4 +1,4 @@
-/** Everything that passes mail on to other servers, and the way to end each. */
+/** Lists everything that passes mail on to other servers, with a button that ends it. */
 import { h, type VNode } from 'preact';
 import { SearchField } from '../../../common/form.ts';
 import { Badge, Card, Page } from '../../../common/layout.ts';
