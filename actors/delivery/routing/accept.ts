@@ -11,24 +11,22 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import type { signatureLines } from '../../directory/dkim/sign.ts';
-import { isJunkFor } from '../../inbound/inspect/assessment.ts';
-import type { IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { Outcome } from '../../mail/outcome.ts';
 import { holdsAgeMsMax } from '../../user-data/legal-holds/protocol.ts';
 import type { HiddenCopy } from '../../user-data/mailbox/protocol.ts';
-import type { QuarantineCause, QuarantineNotice, QuarantinePlace } from '../held-mail/protocol.ts';
+import type { QuarantineCause } from '../held-mail/protocol.ts';
 import { rejectedByRule } from '../not-released.ts';
 import { hasNoRules, liveRules } from '../rules/live-rules.ts';
-import { type Branch, type CallPart, type Extras, heldIn, type SpoolCommand, spools } from '../spool/protocol.ts';
-import { type Archive, type Rejected, type RuledBranch, type Ruling, untreatedBranch } from './ruling.ts';
-import type * as Archives from './archives.ts';
-import { type Admitted, BranchBuilder, type Draft, inJunk, type Intake } from './branch.ts';
+import { type CallPart, type Extras, spools } from '../spool/protocol.ts';
+import { type Archive, type Rejected, type Ruling, untreatedBranch } from './ruling.ts';
+import { archiveBranches, type Batch, batchOf, emptyDraft, flagged, nonEmpty, sortOutSpam } from './batch.ts';
+import { type Admitted, BranchBuilder, type Draft, type Intake } from './branch.ts';
 import { deliveredAtOnce, discardedAmong, type RoutedRecipient, sentCopyOf } from './copies.ts';
 import { branchOf, dispatch, type Parcel, type Taken, withScripts } from './dispatch.ts';
 import { confirmHolds, knownHolds, passedMailboxIds } from './held-accounts.ts';
 import { hiddenCopies, preserveEarly, preserveLate, preserveRefused } from './hidden-copies.ts';
 import { hasGroups } from './posting.ts';
-import { checkQuarantineRoom, spamToQuarantine } from './quarantine.ts';
+import { checkQuarantineRoom } from './quarantine.ts';
 import { hasForwards, type SendLimiter } from './send-limiter.ts';
 import type { Home } from './tracked-home.ts';
 
@@ -87,15 +85,6 @@ export interface Work {
   readonly builder: BranchBuilder;
   readonly routed: readonly RoutedRecipient[];
   readonly admitted: Admitted | undefined;
-}
-
-/** What goes out together: at once, or at one release. */
-export interface Batch {
-  readonly drafts: Draft[];
-  readonly held: QuarantineNotice[];
-  readonly reports: readonly Branch[];
-  readonly events: NonNullable<Extras['events']>;
-  readonly outcomes: Outcome[];
 }
 
 /**
@@ -290,9 +279,6 @@ async function rulingOn(
   return ruling;
 }
 
-const archiveBranches: typeof Archives.archiveBranches = async (...given) =>
-  (await import('./archives.ts')).archiveBranches(...given);
-
 async function archiveRefused(context: Work['context'], arrival: Arrival, all: readonly Archive[]): Promise<void> {
   const due = all.filter(({ isOfRejection, held }) => isOfRejection && held.length === 0);
   const bytes = (arrival.unrenamed ?? arrival.body).bytes;
@@ -307,137 +293,6 @@ const hasScripts = ({ filteredMailboxIds }: RoutedRecipient): boolean => (filter
 
 const mayWait = (recipient: RoutedRecipient): boolean =>
   recipient.remote.length > 0 || recipient.groups !== undefined || hasScripts(recipient);
-
-const emptyDraft = (message: IncomingMessage): Omit<Draft, 'facts'> => ({
-  message,
-  local: [],
-  remote: [],
-  outgoing: null,
-});
-
-/** Returns undefined if all lists are empty. */
-function nonEmpty(extras: Extras): Extras | undefined {
-  const entries = Object.entries(extras).filter(([, list]: [string, readonly unknown[]]) => list.length > 0);
-  return entries.length === 0 ? undefined : Object.fromEntries(entries);
-}
-
-const flagged = ({ assessment }: Arrival, place: QuarantinePlace): QuarantinePlace =>
-  assessment?.junk != null && place.cause.reason === 'rule'
-    ? { ...place, cause: { ...place.cause, isSpam: true } }
-    : place;
-
-/** Builds what waits in no quarantine, and puts the rest into the parcel of its first one. */
-async function batchOf(work: Work, branches: readonly RuledBranch[], archives: readonly Archive[]): Promise<Batch> {
-  const { context, arrival, builder } = work;
-  const due = archives.filter(({ held }) => held.length === 0);
-  const reports =
-    due.length === 0
-      ? null
-      : await archiveBranches(context, { ...arrival, bytes: (arrival.unrenamed ?? arrival.body).bytes }, due);
-  for (const body of reports?.bodies ?? []) builder.addBody(body);
-  const batch: Batch = {
-    drafts: [],
-    held: [],
-    reports: reports?.branches ?? [],
-    events: [],
-    outcomes: [],
-  };
-  const waiting: RuledBranch[] = [];
-  for (const branch of branches) {
-    if (branch.held.length > 0) waiting.push(branch);
-    else {
-      const draft = await builder.build(branch, work.routed, work.admitted);
-      batch.drafts.push(draft);
-      batch.outcomes.push(...deliveredAtOnce(branch.recipients, draft));
-    }
-  }
-  if (waiting.length === 0) return batch;
-  const firstOf = ({ held }: Pick<Archive, 'held'>): string => JSON.stringify(held[0]);
-  const afterFirst = <Held extends Pick<Archive, 'held'>>(each: Held): Held => ({ ...each, held: each.held.slice(1) });
-  for (const [key, group] of Map.groupBy(waiting, firstOf)) {
-    const later = await batchOf(
-      work,
-      group.map(afterFirst),
-      archives.filter((each) => firstOf(each) === key).map(afterFirst),
-    );
-    const recipients = group.flatMap((branch) => branch.recipients);
-    batch.held.push(
-      await noticeOf(
-        work,
-        flagged(arrival, group[0]!.held[0]!),
-        later,
-        recipients.map(({ given }) => given),
-      ),
-    );
-    for (const { index, given } of recipients)
-      if (index !== undefined) batch.outcomes.push({ ...quarantined, index, recipient: given });
-  }
-  return batch;
-}
-
-const quarantined = {
-  type: 'deferred',
-  class: 'blocked',
-  reason: 'quarantined',
-  enhanced: '4.7.1',
-  text: 'The message is held for review',
-} as const;
-
-async function noticeOf(
-  { arrival }: Work,
-  place: QuarantinePlace,
-  batch: Batch,
-  recipients: readonly string[],
-): Promise<QuarantineNotice> {
-  const uninspected = (draft: Omit<Draft, 'facts'>): Branch => {
-    const { inspection: _recorded, ...message } = draft.message;
-    return branchOf({ ...draft, message });
-  };
-  const [main = uninspected(emptyDraft(arrival.message)), ...others] = batch.drafts.map(uninspected);
-  const accept: SpoolCommand = {
-    kind: 'accept',
-    ...main,
-    ...nonEmpty({ branches: [...others, ...batch.reports], held: batch.held, events: batch.events }),
-    ...(batch.outcomes.length > 0 && { outcomes: batch.outcomes }),
-  };
-  const [only] = batch.drafts;
-  const { sealedFields } = only?.facts ?? {};
-  // A redirect at the release sends the stored form, which is signed only if no other domain has edited it.
-  const isSigned =
-    batch.drafts.length === 1 &&
-    only!.facts.unrenamed === undefined &&
-    only!.local.some(({ isFiltered }) => isFiltered);
-  const signature = isSigned ? await only!.facts.signature?.() : undefined;
-  return heldIn([place], accept, { ...arrival, sealedFields, signature }, [...new Set(recipients)]);
-}
-
-/** Moves the copies for which the inspection has found spam to the quarantine or to Junk. */
-async function sortOutSpam(work: Work, { drafts, held }: Batch): Promise<void> {
-  const assessment = work.arrival.assessment!;
-  const places = await spamToQuarantine(
-    work.context,
-    assessment,
-    drafts.flatMap(({ local }) => local),
-  );
-  for (const [at, draft] of drafts.entries()) {
-    const local: Recipient[] = [];
-    for (const copy of draft.local) {
-      const place = places.get(copy);
-      if (place !== undefined) {
-        const alone = { ...emptyDraft(draft.message), local: [copy], facts: draft.facts };
-        held.push(
-          await noticeOf(work, place, { drafts: [alone], held: [], reports: [], events: [], outcomes: [] }, [
-            copy.address,
-          ]),
-        );
-      } else {
-        const isSpam = copy.folder === 'INBOX' && isJunkFor(assessment, copy.mailboxId);
-        local.push(isSpam ? inJunk(copy, assessment.decidedBy ?? 'score') : copy);
-      }
-    }
-    drafts[at] = { ...draft, local };
-  }
-}
 
 function outcomesOf({ rejected, diverted }: Ruling): Outcome[] {
   const redirected = {

@@ -1,0 +1,160 @@
+/** Sorts the branches of a message into what goes out now and what waits in a quarantine, with all that follows its release. */
+import { isJunkFor } from '../../inbound/inspect/assessment.ts';
+import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import type { Outcome } from '../../mail/outcome.ts';
+import type { QuarantineNotice, QuarantinePlace } from '../held-mail/protocol.ts';
+import { type Branch, type Extras, heldIn, type SpoolCommand } from '../spool/protocol.ts';
+import type { Arrival, Work } from './accept.ts';
+import type * as Archives from './archives.ts';
+import { type Draft, inJunk } from './branch.ts';
+import { deliveredAtOnce } from './copies.ts';
+import { branchOf } from './dispatch.ts';
+import { spamToQuarantine } from './quarantine.ts';
+import type { Archive, RuledBranch } from './ruling.ts';
+
+/** What goes out together: at once, or at one release. */
+export interface Batch {
+  readonly drafts: Draft[];
+  readonly held: QuarantineNotice[];
+  readonly reports: readonly Branch[];
+  readonly events: NonNullable<Extras['events']>;
+  readonly outcomes: Outcome[];
+}
+
+export const archiveBranches: typeof Archives.archiveBranches = async (...given) =>
+  (await import('./archives.ts')).archiveBranches(...given);
+
+export const emptyDraft = (message: IncomingMessage): Omit<Draft, 'facts'> => ({
+  message,
+  local: [],
+  remote: [],
+  outgoing: null,
+});
+
+/** Returns undefined if all lists are empty. */
+export function nonEmpty(extras: Extras): Extras | undefined {
+  const entries = Object.entries(extras).filter(([, list]: [string, readonly unknown[]]) => list.length > 0);
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+export const flagged = ({ assessment }: Arrival, place: QuarantinePlace): QuarantinePlace =>
+  assessment?.junk != null && place.cause.reason === 'rule'
+    ? { ...place, cause: { ...place.cause, isSpam: true } }
+    : place;
+
+/** Builds what waits in no quarantine, and puts the rest into the parcel of its first one. */
+export async function batchOf(
+  work: Work,
+  branches: readonly RuledBranch[],
+  archives: readonly Archive[],
+): Promise<Batch> {
+  const { context, arrival, builder } = work;
+  const due = archives.filter(({ held }) => held.length === 0);
+  const reports =
+    due.length === 0
+      ? null
+      : await archiveBranches(context, { ...arrival, bytes: (arrival.unrenamed ?? arrival.body).bytes }, due);
+  for (const body of reports?.bodies ?? []) builder.addBody(body);
+  const batch: Batch = {
+    drafts: [],
+    held: [],
+    reports: reports?.branches ?? [],
+    events: [],
+    outcomes: [],
+  };
+  const waiting: RuledBranch[] = [];
+  for (const branch of branches) {
+    if (branch.held.length > 0) waiting.push(branch);
+    else {
+      const draft = await builder.build(branch, work.routed, work.admitted);
+      batch.drafts.push(draft);
+      batch.outcomes.push(...deliveredAtOnce(branch.recipients, draft));
+    }
+  }
+  if (waiting.length === 0) return batch;
+  const firstOf = ({ held }: Pick<Archive, 'held'>): string => JSON.stringify(held[0]);
+  const afterFirst = <Held extends Pick<Archive, 'held'>>(each: Held): Held => ({ ...each, held: each.held.slice(1) });
+  for (const [key, group] of Map.groupBy(waiting, firstOf)) {
+    const later = await batchOf(
+      work,
+      group.map(afterFirst),
+      archives.filter((each) => firstOf(each) === key).map(afterFirst),
+    );
+    const recipients = group.flatMap((branch) => branch.recipients);
+    batch.held.push(
+      await noticeOf(
+        work,
+        flagged(arrival, group[0]!.held[0]!),
+        later,
+        recipients.map(({ given }) => given),
+      ),
+    );
+    for (const { index, given } of recipients)
+      if (index !== undefined) batch.outcomes.push({ ...quarantined, index, recipient: given });
+  }
+  return batch;
+}
+
+const quarantined = {
+  type: 'deferred',
+  class: 'blocked',
+  reason: 'quarantined',
+  enhanced: '4.7.1',
+  text: 'The message is held for review',
+} as const;
+
+async function noticeOf(
+  { arrival }: Work,
+  place: QuarantinePlace,
+  batch: Batch,
+  recipients: readonly string[],
+): Promise<QuarantineNotice> {
+  const uninspected = (draft: Omit<Draft, 'facts'>): Branch => {
+    const { inspection: _recorded, ...message } = draft.message;
+    return branchOf({ ...draft, message });
+  };
+  const [main = uninspected(emptyDraft(arrival.message)), ...others] = batch.drafts.map(uninspected);
+  const accept: SpoolCommand = {
+    kind: 'accept',
+    ...main,
+    ...nonEmpty({ branches: [...others, ...batch.reports], held: batch.held, events: batch.events }),
+    ...(batch.outcomes.length > 0 && { outcomes: batch.outcomes }),
+  };
+  const [only] = batch.drafts;
+  const { sealedFields } = only?.facts ?? {};
+  // A redirect at the release sends the stored form, which is signed only if no other domain has edited it.
+  const isSigned =
+    batch.drafts.length === 1 &&
+    only!.facts.unrenamed === undefined &&
+    only!.local.some(({ isFiltered }) => isFiltered);
+  const signature = isSigned ? await only!.facts.signature?.() : undefined;
+  return heldIn([place], accept, { ...arrival, sealedFields, signature }, [...new Set(recipients)]);
+}
+
+/** Moves the copies for which the inspection has found spam to the quarantine or to Junk. */
+export async function sortOutSpam(work: Work, { drafts, held }: Batch): Promise<void> {
+  const assessment = work.arrival.assessment!;
+  const places = await spamToQuarantine(
+    work.context,
+    assessment,
+    drafts.flatMap(({ local }) => local),
+  );
+  for (const [at, draft] of drafts.entries()) {
+    const local: Recipient[] = [];
+    for (const copy of draft.local) {
+      const place = places.get(copy);
+      if (place !== undefined) {
+        const alone = { ...emptyDraft(draft.message), local: [copy], facts: draft.facts };
+        held.push(
+          await noticeOf(work, place, { drafts: [alone], held: [], reports: [], events: [], outcomes: [] }, [
+            copy.address,
+          ]),
+        );
+      } else {
+        const isSpam = copy.folder === 'INBOX' && isJunkFor(assessment, copy.mailboxId);
+        local.push(isSpam ? inJunk(copy, assessment.decidedBy ?? 'score') : copy);
+      }
+    }
+    drafts[at] = { ...draft, local };
+  }
+}
