@@ -24,15 +24,30 @@ const checkMs = 100;
 const checksPerTrim = 5;
 /** The rest is for the next burst, the kernel's socket buffers and the page cache. */
 const tightShare = 0.65;
-const growthShare = 1 / 24;
+
+/** A thread collects when it has grown by `growth` and the process uses more than `used`. Both are shares of the limit. */
+interface Threshold {
+  readonly growth: number;
+  readonly used: number;
+}
+
+const burst: Threshold = { growth: 1 / 24, used: tightShare };
+/** With every feature on there are a dozen threads, and together they could fill the node before any reaches `burst`. */
+const slowGrowth: Threshold = { growth: 1 / 256, used: 0.8 };
+/** Half a minute, which bounds the CPU time of these collections. */
+const checksPerSlowGrowth = 300;
 
 /** Returns a check that collects if this thread has grown while memory is tight. Work that lets no timer run calls it directly. */
-export function pressureCollector(limitBytes: number, memory: ThreadMemory = ownMemory): () => void {
+export function pressureCollector(
+  limitBytes: number,
+  memory: ThreadMemory = ownMemory,
+  { growth, used }: Threshold = burst,
+): () => void {
   let lowestBytes = memory.thread();
   return () => {
     const bytes = memory.thread();
     lowestBytes = Math.min(lowestBytes, bytes);
-    if (bytes - lowestBytes > growthShare * limitBytes && memory.process() > tightShare * limitBytes) {
+    if (bytes - lowestBytes > growth * limitBytes && memory.process() > used * limitBytes) {
       memory.collect();
       lowestBytes = memory.thread();
     }
@@ -48,11 +63,13 @@ export function watchMemoryPressure(
 ): () => void {
   if (limitBytes > watchedBytesMax) return () => undefined;
   const collectIfTight = pressureCollector(limitBytes, memory);
+  const collectIfFull = pressureCollector(limitBytes, memory, slowGrowth);
   let checks = 0;
   let trimmedBytes = 0;
   const check = (): void => {
     collectIfTight();
-    if (trim !== null && ++checks % checksPerTrim === 0) {
+    if (++checks % checksPerSlowGrowth === 0) collectIfFull();
+    if (trim !== null && checks % checksPerTrim === 0) {
       const usedBytes = memory.process();
       trimmedBytes = Math.min(trimmedBytes, usedBytes);
       if (usedBytes > Math.max(tightShare * limitBytes, trimmedBytes + trimGainBytes)) {

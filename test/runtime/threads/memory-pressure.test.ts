@@ -27,6 +27,24 @@ void test('near the limit, growth causes one collection and one trim, even if th
   assert.deepEqual(actions(512, 400, 10), [0, 1]);
 });
 
+void test('in a node that is nearly full, a thread that grows slowly collects twice a minute', () => {
+  const collectionsIn = (usedMib: number, mibPerMinute: number) => {
+    const clock = new FakeClock();
+    let [collections, collectedMs] = [0, clock.monotonicMs()];
+    watchMemoryPressure(clock, 512 * mebibyte, null, {
+      thread: () => ((clock.monotonicMs() - collectedMs) / 60_000) * mibPerMinute * mebibyte,
+      process: () => usedMib * mebibyte,
+      collect() {
+        collections++;
+        collectedMs = clock.monotonicMs();
+      },
+    });
+    clock.advance(120_000);
+    return collections;
+  };
+  assert.deepEqual([collectionsIn(450, 10), collectionsIn(450, 0.5), collectionsIn(400, 10)], [4, 0, 0]);
+});
+
 void test('a node with free memory, and a large node, are left to V8', () => {
   assert.deepEqual(actions(512, 300, 100), [0, 0]);
   assert.deepEqual(actions(8_192, 8_000, 1_000), [0, 0]);
