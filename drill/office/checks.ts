@@ -21,7 +21,6 @@ import {
   archiveMailbox,
   type Copy,
   facts,
-  isOutside,
   type Mail,
   mailboxOf,
   quarantined,
@@ -355,11 +354,25 @@ export class Checks {
 
   /** Reads the new mail of the mailboxes that still lack some. */
   async fetchMissing(): Promise<void> {
-    const place = this.#place;
     await this.#readQuarantine();
+    await this.#fetchFrom(() => true);
+  }
+
+  /**
+   * Reads what no user reads: the quarantine, the archive and the mailboxes of leavers. It may run while the users work. Otherwise a
+   * message to one of them would count as on its way until the next check, and each change of a group would double its outcomes.
+   */
+  async fetchUnattended(): Promise<void> {
+    const place = this.#place;
+    this.#quarantine = new Set((await listQuarantine(place)).map(({ number, mailbox }) => `${number} ${mailbox}`));
+    await this.#fetchFrom(({ kind, state, isBusy }) => kind === 'archive' || (state === 'left' && !isBusy));
+  }
+
+  async #fetchFrom(isWanted: (mailbox: Mailbox) => boolean): Promise<void> {
+    const place = this.#place;
     for (const name of new Set(this.noteArrivals().map(({ slot }) => mailboxOf(slot)))) {
-      if (isOutside(name)) continue;
-      const mailbox = place.mailboxes.get(name)!;
+      const mailbox = place.mailboxes.get(name);
+      if (mailbox === undefined || !isWanted(mailbox)) continue;
       if (mailbox.state === 'left') await readLeaver(place, mailbox);
       else await place.asOwner(mailbox, async (views) => readNewMail(place, mailbox, await views.imap()));
     }

@@ -12,6 +12,7 @@ const operationEveryMs = 500;
 const operationsAtOnceMax = 20;
 const changeEveryMs = 3_000;
 const holdEveryMs = 30_000;
+const unattendedEveryMs = 20_000;
 /** Mail that is missing after this long without any arrival is lost. Outbound mail can wait for a lease and a retry. */
 const quietMsMax = { local: 40_000, outbound: 150_000 } as const;
 
@@ -42,6 +43,7 @@ class WorkingOffice implements Office {
       this.#runUsers(),
       this.#runAdmin(this.#admin.changes, changeEveryMs),
       this.#runAdmin(this.#admin.holdChanges, holdEveryMs),
+      this.#repeat(unattendedEveryMs, () => this.#checks.fetchUnattended()),
     ]);
   }
 
@@ -57,16 +59,23 @@ class WorkingOffice implements Office {
     await Promise.all(running);
   }
 
-  async #runAdmin(changes: Changes, everyMs: number): Promise<void> {
+  #runAdmin(changes: Changes, everyMs: number): Promise<void> {
     const place = this.#place;
     const triesOf = (kind: string): number => place.tallies[kind]?.tried ?? 0;
-    for (;;) {
-      const dueMs = awakeMs() + everyMs;
-      await until('the next change is due', () => !this.#isWorking || awakeMs() > dueMs, Infinity, 250);
-      if (!this.#isWorking) return;
+    return this.#repeat(everyMs, async () => {
       const [kind, change] = Object.entries(changes).sort(([a], [b]) => triesOf(a) - triesOf(b))[0]!;
       this.#checks.noteArrivals();
       if (!(await place.attempt(kind, change))) place.report('wrong', `The attempt to ${kind}`, 'has kept failing');
+    });
+  }
+
+  /** Ends when the users pause. */
+  async #repeat(everyMs: number, step: () => Promise<void>): Promise<void> {
+    for (;;) {
+      const dueMs = awakeMs() + everyMs;
+      await until('the next step is due', () => !this.#isWorking || awakeMs() > dueMs, Infinity, 250);
+      if (!this.#isWorking) return;
+      await step();
     }
   }
 
