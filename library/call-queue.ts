@@ -48,8 +48,8 @@ class Entry {
   }
 }
 
-/** One node alone never overfills the backlog of an actor. */
-const activeMax = limits.backlogCommandsMax;
+/** The node that leads an actor refills its backlog without delay. With all of it, a long burst would keep other nodes out. */
+const activeMax = limits.backlogCommandsMax / 2;
 /** Well below the send queue of a mesh link. */
 const activeBytesMax = 8 * 1024 * 1024;
 const retryMsMin = 10;

@@ -1,9 +1,11 @@
 /** Calls: their arguments, caller IDs, the queue, watches and closing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ActorClient } from '../../library/client.ts';
 import { defineActor } from '../../library/define-actor.ts';
 import { ActorError } from '../../library/errors.ts';
 import { dayMs, hourMs } from '../../runtime/base/durations.ts';
+import { systemRandom } from '../../runtime/base/random.ts';
 import { keyspace } from '../../runtime/store/keys.ts';
 import { actorWorld } from './actor-world.ts';
 
@@ -108,12 +110,22 @@ void test('a burst waits in order, beyond the default timeout but not beyond its
   const calls = Promise.all(world.burst(4_000));
   const limited = codesOf([world.handle.ask('add', 1, { timeoutMs: 100 })]);
   await world.turn();
-  for (let step = 0; step < 4; step++) {
+  for (let step = 0; step < 8; step++) {
     world.clock.advance(20_000);
     await world.commit();
   }
   assert.ok((await world.run(calls)).every((value, at) => value === at + 1));
   assert.deepEqual([await limited, await world.handle.query('value')], [['notReached'], 4_000]);
+});
+
+void test('a burst leaves room at the actor for the calls of another node', async () => {
+  const world = await counterWorld();
+  const other = new ActorClient({ kinds: [counter], cluster: world.cluster, clock: world.clock, random: systemRandom });
+  const calls = Promise.all(world.burst(4_000));
+  // This is too short for a retry.
+  const [code] = await world.run(codesOf([other.actor(counter, 'a').ask('add', 1, { timeoutMs: 1 })]));
+  await world.run(calls);
+  assert.deepEqual([code, await world.handle.query('value')], ['ok', 4_001]);
 });
 
 void test('a call is retried while the actor is busy or the node restarts, until its timeout', async () => {
@@ -141,12 +153,12 @@ void test('a full disk refuses commands with a transient error, and answers quer
 
 void test('drain finishes the accepted calls, and close reports which may have run', async () => {
   const drained = await counterWorld();
-  const accepted = codesOf(drained.burst(1_001));
+  const accepted = codesOf(drained.burst(501));
   await drained.run(drained.client.drain());
   assert.deepEqual(new Set(await accepted), new Set(['ok']));
   await assert.rejects(drained.add(1), { code: 'nodeClosed' });
   const closed = await counterWorld();
-  const interrupted = codesOf(closed.burst(1_001));
+  const interrupted = codesOf(closed.burst(501));
   closed.client.close();
   assert.deepEqual((await interrupted).slice(-2), ['outcomeUnknown', 'nodeClosed']);
 });

@@ -135,6 +135,6 @@ void test('policies hold on every node and across failovers, and show no text on
       Array.from(bytes.toString('latin1').matchAll(/canary[ -~]{0,30}/gi), ([text]) => `${name}: ${text}`),
     );
     assert.deepEqual([...new Set(readable)], []);
-    assert.notDeepEqual(filesWith(dir, held), [], 'row keys show hosted addresses, as documented');
+    assert.notDeepEqual(filesWith(dir, ann), [], 'row keys show hosted addresses, as documented');
   }
 });
