@@ -222,7 +222,7 @@ export class RaftDriver {
     const { outgoing, gathering, mayTrail } = this.#o;
     let packed: PackedEntries = noEntries;
     if (message.kind === 'append' && message.entries.length > 0) {
-      if (this.#isOnDiskAlone(group, to, message.entries[0]!) && this.#o.catchingUp().mustWait(group, to)) return;
+      if (this.#o.catchingUp().mustWait(group, to, this.#isOnDiskAlone(group, to, message.entries[0]!))) return;
       const found = this.#pack(group, to, message);
       // The entries cannot be read here. `flush` drops them from the log where a snapshot can replace them.
       if (found === null) return;

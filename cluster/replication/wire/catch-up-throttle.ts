@@ -2,8 +2,8 @@
  * Limits the catch-up traffic to one node: old entries are held back while a few megabytes are already in flight.
  *
  * When a node returns, hundreds of shards have entries for it. Reading and packing them all in one turn would block the leader
- * for seconds and overflow the link's send buffer. Entries that are still in memory are not held back: they are few, and
- * commits may be waiting for them.
+ * for seconds and overflow the link's send buffer. Commits may be waiting for entries that are still in memory, so those are
+ * held back only if the leader writes so much faster than the link carries that the buffer would overflow.
  *
  * Guarantees: a group that was held back is always resumed.
  */
@@ -21,6 +21,8 @@ const lookedEveryMs = 20;
  */
 const heldMsMax = 250;
 const fullBytes = 4 * underWayBytesMax;
+/** The limit for entries in memory: half of the send buffer. */
+const recentBytesMax = 2 * fullBytes;
 
 export interface CatchUpThrottleOptions {
   readonly outgoing: MessageSender;
@@ -44,8 +46,8 @@ export class CatchUpThrottle {
   }
 
   /** Returns true if the entries must not be sent now. `sendAgain` is then called later. */
-  mustWait(group: HostedGroup, to: NodeId): boolean {
-    if (this.#released === group || !this.#isFull(to)) return false;
+  mustWait(group: HostedGroup, to: NodeId, isOld: boolean): boolean {
+    if (this.#released === group || !this.#isFull(to, isOld ? underWayBytesMax : recentBytesMax)) return false;
     const groups = this.#waiting.get(to) ?? new Set();
     this.#waiting.set(to, groups.add(group));
     this.#later();

@@ -86,21 +86,40 @@ void test('returning: what many shards have for it leaves in pieces, not all in 
   await world.elect('n1');
   world.start('n2');
   world.lives('n2');
+  world.framesSent = [];
+  const bytesMax = await mostBytesInOneTurn(world);
+  assert.ok(bytesMax > 1_000_000 && bytesMax < 10_000_000, `${bytesMax} bytes in one turn`);
+});
+
+void test('a burst of new entries does not overflow the link, and the follower gets all of them', async () => {
+  const world = new GroupsWorld({ nodes: ['n1', 'n2'], shardCount: 90 });
+  await world.settle();
+  await world.elect('n1');
+  for (const shard of world.shards) {
+    const value = encodeRow(1, Buffer.alloc(600_000, shard));
+    world.append('n1', shard, { rows: [{ key: rowKey(['s', shard, 'new']), value }] });
+  }
+  const bytesMax = await mostBytesInOneTurn(world);
+  assert.ok(bytesMax > 30_000_000 && bytesMax < 36_000_000, `${bytesMax} bytes in one turn`);
+});
+
+/** Runs until `n2` has what `n1` has. Returns the most that it was sent at once. */
+async function mostBytesInOneTurn(world: GroupsWorld): Promise<number> {
   let bytesMax = 0;
   for (let round = 0; round < 100; round++) {
-    world.framesSent = [];
     await world.turn();
-    for (const name of ['n1', 'n2', 'w']) await world.commit(name);
+    for (const name of world.nodes.keys()) await world.commit(name);
     const sent = world.framesSent.filter(({ to, lane }) => to === 'n2' && lane === 'log');
     bytesMax = Math.max(
       bytesMax,
       sent.reduce((sum, { bytes }) => sum + bytes, 0),
     );
+    world.framesSent = [];
     world.clock.advance(20);
   }
-  assert.ok(bytesMax > 1_000_000 && bytesMax < 10_000_000, `${bytesMax} bytes in one turn`);
   for (const shard of world.shards) {
     const [here, there] = ['n1', 'n2'].map((name) => world.host(name).status()[shard]!);
     assert.deepEqual([there!.applied, there!.hash], [here!.applied, here!.hash]);
   }
-});
+  return bytesMax;
+}
