@@ -35,7 +35,8 @@ export interface CatchUpThrottleOptions {
 
 export class CatchUpThrottle {
   readonly #o: CatchUpThrottleOptions;
-  readonly #waiting = new Map<NodeId, Set<HostedGroup>>();
+  /** The value is true if the group waits to send old entries. */
+  readonly #waiting = new Map<NodeId, Map<HostedGroup, boolean>>();
   readonly #sentMs = new Map<NodeId, number>();
   #isAsked = false;
   /** The group being resumed, which may send regardless of the limit. */
@@ -48,8 +49,8 @@ export class CatchUpThrottle {
   /** Returns true if the entries must not be sent now. `sendAgain` is then called later. */
   mustWait(group: HostedGroup, to: NodeId, isOld: boolean): boolean {
     if (this.#released === group || !this.#isFull(to, isOld ? underWayBytesMax : recentBytesMax)) return false;
-    const groups = this.#waiting.get(to) ?? new Set();
-    this.#waiting.set(to, groups.add(group));
+    const groups = this.#waiting.get(to) ?? new Map<HostedGroup, boolean>();
+    this.#waiting.set(to, groups.set(group, isOld || groups.get(group) === true));
     this.#later();
     return true;
   }
@@ -70,7 +71,12 @@ export class CatchUpThrottle {
   #goOn(): void {
     const nowMs = this.#o.clock.monotonicMs();
     for (const [to, groups] of this.#waiting) {
-      for (const group of [...groups]) {
+      for (const [group, isOld] of [...groups]) {
+        if (isOld || this.#isFull(to, recentBytesMax)) continue;
+        groups.delete(group);
+        this.#o.sendAgain(group, to);
+      }
+      for (const group of [...groups.keys()]) {
         const isDue = nowMs >= (this.#sentMs.get(to) ?? 0) + heldMsMax && !this.#isFull(to, fullBytes);
         if (this.#isFull(to) && !isDue) break;
         groups.delete(group);
