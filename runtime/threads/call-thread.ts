@@ -5,8 +5,10 @@
  * the process alive while it is idle.
  */
 import { parentPort, Worker } from 'node:worker_threads';
+import { systemClock } from '../base/clock.ts';
 import { type ErrorData, OperationError } from '../base/errors.ts';
 import { workerLost } from './codes.ts';
+import { RestingHeap } from './resting-heap.ts';
 import { transferable } from './sendable.ts';
 import { typeStrippingOptions } from './type-stripping.ts';
 
@@ -67,6 +69,7 @@ export class CallThread<Request> {
 
 /** Runs in the thread. A result that is a byte string is transferred. Any error but an `OperationError` ends the thread. */
 export function serveCalls(handle: (request: never) => Promise<unknown>): void {
+  void new RestingHeap(systemClock);
   async function serve({ id, request }: { readonly id: number; readonly request: never }): Promise<void> {
     try {
       const value = await handle(request);

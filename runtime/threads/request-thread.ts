@@ -4,7 +4,8 @@
  * A thread that crashes or is late fails its request, and the next request starts a new one. It never keeps the process alive.
  */
 import { parentPort, Worker, workerData } from 'node:worker_threads';
-import type { Clock } from '../base/clock.ts';
+import { type Clock, systemClock } from '../base/clock.ts';
+import { RestingHeap } from './resting-heap.ts';
 import { typeStrippingOptions } from './type-stripping.ts';
 
 export interface RequestThreadOptions {
@@ -67,6 +68,7 @@ export class RequestThread<Request, Answer> {
 
 /** Runs in the thread. A handler that rejects ends the thread. */
 export function serveRequests(open: (config: never) => (request: never) => Promise<unknown>): void {
+  void new RestingHeap(systemClock);
   const handle = open(workerData as never);
   parentPort?.on('message', (request) => {
     void handle(request as never).then((answer) => parentPort?.postMessage(answer, []));

@@ -5,6 +5,10 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { ownHeap, RestingHeap } from '../../../runtime/threads/resting-heap.ts';
+import { systemClock } from '../../../runtime/base/clock.ts';
+import { setMemoryLimit } from '../../../runtime/base/memory.ts';
+import { CallThread } from '../../../runtime/threads/call-thread.ts';
+import { RequestThread } from '../../../runtime/threads/request-thread.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 const mebibyte = 1024 * 1024;
@@ -167,6 +171,18 @@ void test('the real heaps of the main thread and of a worker shrink', () => {
     assert.ok(used > 15 * mebibyte, 'the garbage is collected');
     assert.ok(committed > 15 * mebibyte, 'its pages are released');
   }
+});
+
+void test('threads that serve calls or requests are collected when memory is tight', async (t) => {
+  const entry = new URL('./growing-thread.child.ts', import.meta.url);
+  const calls = new CallThread('calls', entry);
+  const requests = new RequestThread({ name: 'requests', entry, config: 'requests', clock: systemClock });
+  t.after(() => [calls.stop(), requests.stop()]);
+  // A thread inherits the limit at its start.
+  setMemoryLimit(32 * mebibyte);
+  const answers = Promise.all([calls.call(null, []), requests.ask(null, 60_000)]);
+  setMemoryLimit(Number.POSITIVE_INFINITY);
+  assert.deepEqual(await answers, ['collected', 'collected']);
 });
 
 void test('without --expose-gc and without native addons, idle threads keep running', () => {
