@@ -31,6 +31,11 @@ interface ReadBatch {
 /** The size of the cache of batches that were read back. */
 const readBytesMax = 8 * 1024 * 1024;
 
+/** Under light load, a small payload is the last user of the shared buffer that it was packed in, and keeps all of it alive. */
+const entryBytesMin = 8 * 1024;
+
+const weightOf = ({ bytes }: KeptEntry): number => Math.max(bytes, entryBytesMin);
+
 export class EntryCache {
   readonly #tree: Store;
   readonly #bytesMax: number;
@@ -75,11 +80,11 @@ export class EntryCache {
 
   #keep(entry: KeptEntry): void {
     this.#kept.push(entry);
-    this.#bytes += entry.bytes;
+    this.#bytes += weightOf(entry);
     while (this.#bytes > this.#bytesMax) {
       const oldest = this.#kept[this.#first++]!;
       this.#letGo(oldest);
-      this.#bytes -= oldest.bytes;
+      this.#bytes -= weightOf(oldest);
     }
     if (this.#first < 1_000 || this.#first < this.#kept.length / 2) return;
     this.#kept = this.#kept.slice(this.#first);

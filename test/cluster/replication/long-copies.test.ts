@@ -98,10 +98,17 @@ void test('copies: a restart behind a long one reads each batch a few times, not
   assert.deepEqual([there!.applied, there!.hash], [here!.applied, here!.hash]);
 });
 
+void test('a small entry counts with the memory that it keeps alive', () => {
+  const cache = new EntryCache({ get: () => undefined }, 1024 * 1024);
+  const entries = Array.from({ length: 1_000 }, () => ({ payload: { bodies: [] }, bytes: 100 }));
+  for (const entry of entries) cache.written({ isCopying: true }, entry);
+  assert.equal(entries.filter(({ payload }) => payload !== null).length, 128);
+});
+
 void test('copies: an entry that is said again stays in memory until that is durable', () => {
-  const cache = new EntryCache({ get: () => undefined } as unknown as Store, 10);
+  const cache = new EntryCache({ get: () => undefined } as unknown as Store, 100_000);
   const group = { isCopying: true } as HostedGroup;
-  const entryOf = (): KeptEntry => ({ payload: { bodies: [] }, bytes: 8 }) as unknown as KeptEntry;
+  const entryOf = (): KeptEntry => ({ payload: { bodies: [] }, bytes: 80_000 }) as unknown as KeptEntry;
   const [entry, next, last] = [entryOf(), entryOf(), entryOf()];
   cache.written(group, entry);
   cache.sayAgain(group, entry);
