@@ -11,6 +11,7 @@
  * (about 0.7 ms per megabyte in use). Collection needs `--expose-gc`, which the launcher sets. Without it, V8 decides alone.
  */
 import { flushCompileCache } from 'node:module';
+import type * as PerfHooks from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import type { Clock } from '../base/clock.ts';
 import { memoryLimitBytes } from '../base/memory.ts';
@@ -109,6 +110,9 @@ export class RestingHeap {
     this.#heap.busy();
   }
 }
+
+/** The web pages import types that lead here, and are checked with the browser's `performance`. */
+declare const performance: typeof PerfHooks.performance;
 
 let lastUtilization = performance.eventLoopUtilization();
 
