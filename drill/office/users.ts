@@ -2,8 +2,8 @@
 import { ImapRefusal } from '../harness/imap-client.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { marks } from './admin.ts';
-import { checkContent, checkLeaver, nameOf, readNewMail } from './checks.ts';
 import { type ImapView, JmapView, sendBySmtp } from './clients.ts';
+import { checkContent, checkLeaver, nameOf, readNewMail } from './mailbox-checks.ts';
 import { bytesOf, fileWordOf, wordOf } from './mails.ts';
 import { type Copy, facts, isCertain, type Mail, recipientsOf, sentSlot, sharedMailbox } from './model.ts';
 import { objectBytesMin, remoteDomain } from './stage.ts';
