@@ -1,4 +1,6 @@
 /** Holds the identity of a running node and its latest cluster map, and keeps the identity files in step with both. */
+import { limits } from '../../runtime/base/limits.ts';
+import { waitAtMost } from '../../runtime/base/waiting.ts';
 import type { CoreParts } from '../../runtime/node/core.ts';
 import type { AboutNode } from '../membership/node-description.ts';
 import { foundCluster, settleFounding } from '../identity/founding.ts';
@@ -15,6 +17,7 @@ export class MemberState {
   readonly #parts: CoreParts;
   readonly #log: Logger;
   readonly #identityChanged: () => void;
+  readonly #founded = Promise.withResolvers<void>();
   #identity: Identity;
   #map: ClusterMap | null = null;
   #writing: Promise<void> = Promise.resolve();
@@ -64,6 +67,14 @@ export class MemberState {
   mapChanged(map: ClusterMap): void {
     if (this.#map === null && this.#identity.role === 'founder') void this.#settleFounding(map);
     this.#map = map;
+    // The features are switched on with the record of the first start.
+    if (map.nodes.some(({ started }) => started !== null)) this.#founded.resolve();
+  }
+
+  /** A first node is ready before it has founded its cluster. Waits for that, but no longer than a command may take. */
+  async untilFounded(): Promise<void> {
+    if (this.#identity.role === 'founder')
+      await waitAtMost(this.#parts.clock, limits.askTimeoutMs, this.#founded.promise);
   }
 
   /** Writes the members to mesh.json in the background, and returns them. */

@@ -237,18 +237,19 @@ export class NodeCluster {
 
   /** What is asked of the core and is the cluster's to answer. */
   get inspections(): ReadonlyMap<string, Inspection> {
+    const founded = (): Promise<void> => this.#state.untilFounded();
     return new Map<string, Inspection>([
       clusterApi.report.handledBy(() => {
         const standby = this.#lag.report();
         return { ...this.#reporting.report(this.#state.map), ...(standby === null ? {} : { standby }) };
       }),
       clusterApi.ledGroups.handledBy((which) => this.#reporting.ledHere(which === 'lacking')),
-      clusterApi.createJoinToken.handledBy((order) => this.#joining.create(order)),
-      clusterApi.rotateAuthority.handledBy(() => this.#keeper.change(this.#state.map)),
+      clusterApi.createJoinToken.handledBy((order) => founded().then(() => this.#joining.create(order))),
+      clusterApi.rotateAuthority.handledBy(() => founded().then(() => this.#keeper.change(this.#state.map))),
       // `withMergedReports` has added the report by now.
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
-      ...regionSettingHandlers(this.#commands),
+      ...regionSettingHandlers(this.#commands, founded),
       clusterPort.publicHosts.handledBy(() => (this.#state.map === null ? [] : publicHostsOf(this.#state.map))),
       scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#state.map, this.#o.config.node.id, query)),
       clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#state.map, this.#parts.directory.header.application)),

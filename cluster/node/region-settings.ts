@@ -11,11 +11,15 @@ const settingsOf = (map: ClusterMap | null): RegionSettings => ({
   durability: map?.durability ?? 'majority',
 });
 
-export function regionSettingHandlers(commands: MetadataClient): (readonly [string, Inspection])[] {
+export function regionSettingHandlers(
+  commands: MetadataClient,
+  untilFounded: () => Promise<void>,
+): (readonly [string, Inspection])[] {
   const readMap = () => commands.query(theCluster, { kind: 'map' });
   return [
     clusterPort.regionSettings.handledBy(async () => settingsOf(await readMap())),
     clusterPort.setRegionSettings.handledBy(async (change) => {
+      await untilFounded();
       const map = await readMap();
       if (map === null) throw notFounded();
       // Checked here first, because a leader of an older version does not know the command.
