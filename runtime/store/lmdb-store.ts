@@ -42,10 +42,13 @@ const mapBytesDefault = 2 ** 40;
 const causeMsMax = 1_000;
 
 /**
- * The number of free page runs that LMDB keeps in memory. It scans them in every commit, so the default of 50,000 costs much
- * CPU after large deletions. With far fewer, it misses reusable space and the file grows.
+ * The number of free page runs that LMDB loads for a transaction. It scans them in the commit, so the default of 50,000 costs
+ * much CPU after large deletions. With far fewer, it misses reusable space and the file grows.
+ *
+ * None is kept for the next transaction. Of a kept list, lmdb saves only the part that it has marked as changed, and it can miss
+ * a change. A commit that uses up the list then loses a free page, or fails with `MDB_BAD_TXN`.
  */
-const freeSpace = { maxFreeSpaceToLoad: 10_000, maxFreeSpaceToRetain: 40_000 } as const;
+const freeSpace = { maxFreeSpaceToLoad: 10_000, maxFreeSpaceToRetain: 0 } as const;
 
 /**
  * Returns the options for opening LMDB. `noReadAhead` is set because rows are scattered: once the file exceeds the page cache,
