@@ -49,6 +49,11 @@ void test('lmdb store: it is never opened with an option that gives up durabilit
   assert.equal(options['safeRestore'], true);
 });
 
+void test('lmdb store: it keeps no free list between commits, which lmdb would save only in part', () => {
+  const options: Record<string, unknown> = { ...lmdbOptions('x', 1) };
+  assert.equal(options['maxFreeSpaceToRetain'], 0);
+});
+
 void test('lmdb store: it tells how much of its file deleted rows have left, and fills that again', async (context) => {
   const store = await openAt(directoryOf(context));
   context.after(() => store.close());
