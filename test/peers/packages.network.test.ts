@@ -198,7 +198,9 @@ async function testTarball(t: TestContext, shared: string): Promise<void> {
   await system.run('mkdir /opt/unpacked; tar -xzf /shared/ringpost-*.tar.gz -C /opt/unpacked --strip-components 1');
   assert.match(await system.run(`${asNobody} /opt/unpacked/ringpost --version`), /^\d+\.\d+\.\d+/);
   // The build leaves out files of the libraries, and some of them load only when a feature is used.
-  const imports = Object.keys(manifest.dependencies).map((name) => `import "${name}";`);
+  // The editor loads only in a browser, and `assertServesWebPages` fetches it.
+  const names = Object.keys(manifest.dependencies).filter((name) => name !== 'squire-rte');
+  const imports = names.map((name) => `import "${name}";`);
   await system.run(
     `cd /opt/unpacked/usr/lib/ringpost; libexec/node --input-type=module -e 'import "reflect-metadata"; ${imports.join(' ')}'`,
   );
