@@ -12,6 +12,7 @@ import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { loadFiltering } from '../../../actors/delivery/routing/dispatch.ts';
 import { submit } from '../../../actors/delivery/routing/submit.ts';
 import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';
@@ -33,6 +34,13 @@ const scripts = {
   deputy: 'require "fileinto"; fileinto "Archive";',
   tidy: 'require ["fileinto", "duplicate"]; if duplicate :header "from" { fileinto "Trash"; }',
 };
+
+/** Hides the effects that depend on remembering a sender: a second vacation reply, and the folder of a second copy. */
+function withoutMemory(lines: readonly string[]): string[] {
+  return lines
+    .filter((line, i) => !line.startsWith('queued for sender') || lines.indexOf(line) === i)
+    .map((line) => line.replace(/^(tidy .*) in Trash$/, '$1 in INBOX'));
+}
 
 export class SieveRun {
   readonly #world: SimWorld;
@@ -115,10 +123,14 @@ export class SieveRun {
   }
 
   async check(edge: Edge): Promise<void> {
-    const found = [...(await this.#queued(edge)), ...(await this.#stored(edge))];
+    const effects = [...(await this.#queued(edge)), ...(await this.#stored(edge))];
+    // After such a jump, the first message of a sender may seem too old to count (docs/operate/clocks.md).
+    const mayForget = this.#world.clocksSetByMs > dayMs;
+    const expected = mayForget ? withoutMemory(this.#expected) : this.#expected;
+    const found = mayForget ? withoutMemory(effects) : effects;
     const times = (lines: readonly string[], line: string): number => lines.filter((each) => each === line).length;
-    for (const line of new Set([...this.#expected, ...found])) {
-      const [is, must] = [times(found, line), times(this.#expected, line)];
+    for (const line of new Set([...expected, ...found])) {
+      const [is, must] = [times(found, line), times(expected, line)];
       if (is !== must) return this.#world.oracle.fail(`sieve: "${line}" happened ${is} times instead of ${must}`);
     }
   }
