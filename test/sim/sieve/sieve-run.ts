@@ -124,8 +124,8 @@ export class SieveRun {
 
   async check(edge: Edge): Promise<void> {
     const effects = [...(await this.#queued(edge)), ...(await this.#stored(edge))];
-    // After such a jump, the first message of a sender may seem too old to count (docs/operate/clocks.md).
-    const mayForget = this.#world.clocksSetByMs > dayMs;
+    // A sender is remembered for 7 days (docs/operate/clocks.md). `clocksSetByMs` is twice the largest jump.
+    const mayForget = this.#world.clocksSetByMs / 2 >= 7 * dayMs;
     const expected = mayForget ? withoutMemory(this.#expected) : this.#expected;
     const found = mayForget ? withoutMemory(effects) : effects;
     const times = (lines: readonly string[], line: string): number => lines.filter((each) => each === line).length;
