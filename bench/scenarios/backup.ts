@@ -13,6 +13,7 @@ import { ringpostCli, ringpostProgram } from '../peers/ringpost-cli.ts';
 import { startRingpost } from '../peers/ringpost.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Report } from '../report.ts';
+import { stopIndexing } from '../search/indexing.ts';
 import type { Settings } from '../settings.ts';
 import { targets } from '../targets.ts';
 import type { Scenario } from './scenario.ts';
@@ -55,6 +56,7 @@ export const backup: Scenario = {
     const start = () => startRingpost({ dataDir: directory, accounts: settings.recipients, sets: settings.sets });
     let server = await start();
     try {
+      await stopIndexing(server);
       progress(`storing ${settings.gigabytes} GB`);
       const corpus = new MailCorpus(join(directory, 'mail'), settings.recipients);
       await corpus.add(join(directory, 'node'), settings.gigabytes * 1e9);

@@ -19,6 +19,7 @@ import { ringpostVersion } from '../measure/machine.ts';
 import { median } from '../measure/medians.ts';
 import { ringpostProgram } from '../peers/ringpost-cli.ts';
 import type { RunningServer } from '../peers/server.ts';
+import { stopIndexing } from '../search/indexing.ts';
 import type { Settings } from '../settings.ts';
 import { targets } from '../targets.ts';
 import type { Scenario } from './scenario.ts';
@@ -60,6 +61,7 @@ export const storageCpu: Scenario = {
     const messages = corpusMessages(settings.corpus);
     const rounds: { offUs: number; onUs: number; percent: number }[] = [];
     await withPair(settings, async (pair) => {
+      await Promise.all(pair.map(stopIndexing));
       // The rounds divide the corpus evenly, because a repeated body is stored once. The first only warms up the compiler.
       for (let round = 0; round <= settings.rounds; round++) {
         const share = messages.filter((_, at) => at % (settings.rounds + 1) === round);

@@ -18,6 +18,12 @@ export interface IndexingCost {
 export const runOn = ({ socketPath = '' }: RunningServer, ...words: string[]): Promise<string> =>
   ringpostCli([...words, '--data', dirname(socketPath)], commandMsMax);
 
+/** Turns off the search index and the preparation for JMAP, whose background work would count towards another measurement. */
+export async function stopIndexing(server: RunningServer): Promise<void> {
+  await runOn(server, 'set', 'search.index', 'off');
+  await runOn(server, 'set', 'jmap.enabled', 'false');
+}
+
 /** Returns the highest RssAnon of the server's first process while `work` runs. */
 export async function peakMibDuring(
   { rootPids: [pid = 0] }: RunningServer,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { benchAddress } from '../load/recipients.ts';
 import { servers } from '../peers/peers.ts';
 import type { RunningServer, ServerName } from '../peers/server.ts';
-import { type IndexingCost, measureIndexing, runOn } from './indexing.ts';
+import { type IndexingCost, measureIndexing, runOn, stopIndexing } from './indexing.ts';
 
 /** Names the data directories that hold one mailbox of this size. */
 export interface Store {
@@ -47,9 +47,7 @@ export async function withStarted<T>(
 export async function fillRingpost(filling: Filling): Promise<RingpostLoad> {
   const importMs = await once(filling, 'ringpost', 'filled', () =>
     withStarted(filling, 'ringpost', async (server) => {
-      await runOn(server, 'set', 'search.index', 'off');
-      // Its background work would count as indexing.
-      await runOn(server, 'set', 'jmap.enabled', 'false');
+      await stopIndexing(server);
       let ms = 0;
       for (const maildir of maildirs(filling, 'ringpost')) {
         const startMs = performance.now();
