@@ -1,4 +1,5 @@
 /** A library node shares neither a directory nor a cluster with the mail server of any release. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';

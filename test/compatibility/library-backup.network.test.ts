@@ -1,4 +1,5 @@
 /** A release without the library must not take the backup of a library node for mail. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

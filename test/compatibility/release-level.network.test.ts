@@ -1,4 +1,5 @@
 /** A released node that leads the metadata shard accepts the level of a new node. Once the level is on, the release is refused. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { isOn } from '../../cluster/membership/metadata/features.ts';

@@ -1,4 +1,5 @@
 /** Real nodes obtain and renew certificates from pebble, which validates every challenge. Run it with `npm run test:peers`. */
+// Tier: long
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** The audit log of three real nodes: replicated, shipped once, and complete after a loss of the quorum. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AuditPage } from '../../actors/admin/audit/audit-admin.ts';

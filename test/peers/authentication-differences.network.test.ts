@@ -1,4 +1,5 @@
 /** Compares sender authentication with the real rspamd, on generated messages and DNS records. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';

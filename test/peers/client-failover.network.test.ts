@@ -1,4 +1,5 @@
 /** Three nodes share one name and a certificate from pebble. mbsync is set up from autoconfig, and its node is killed. */
+// Tier: long
 import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** A sync of 600 people converges on three encrypted nodes after kill -9, and on a node that is restored from a backup. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** Accounts from a real OpenLDAP that returns at most 500 entries, even in pages, as it does by default. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requiresTool } from '../../drill/harness/tools.ts';

@@ -1,4 +1,5 @@
 /** Accounts from a real Samba Active Directory, over TLS. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Attribute, Change } from 'ldapts';

@@ -1,4 +1,5 @@
 /** Three real nodes with each real service registry. A further registry needs only a row in `registries`. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { listMeshAt } from '../../cluster/discovery/connection.ts';

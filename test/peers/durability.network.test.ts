@@ -1,4 +1,5 @@
 /** `copies.durability = regions` on real nodes: what clients and the operator see while one of two regions is lost. */
+// Tier: long
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

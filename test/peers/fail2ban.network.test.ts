@@ -1,4 +1,5 @@
 /** The real fail2ban-regex reads the log of a real node, after failed logins over each protocol. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

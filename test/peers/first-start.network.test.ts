@@ -1,4 +1,5 @@
 /** Nodes that join at their first start, and a real Prometheus that finds them by HTTP service discovery. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -2,6 +2,7 @@
  * Three nodes behind a real HAProxy, from the generated configuration.
  * With RINGPOST_MEASURE_BALANCER=ROUNDS, it also measures the recovery times in docs/evaluate/performance.md.
  */
+// Tier: long
 import assert from 'node:assert/strict';
 import { get } from 'node:https';
 import { connect } from 'node:net';

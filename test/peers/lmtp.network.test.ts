@@ -1,4 +1,5 @@
 /** A relay domain whose mailboxes are in a real Dovecot, reached over LMTP on loopback. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

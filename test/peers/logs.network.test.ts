@@ -1,4 +1,5 @@
 /** Mail events, `ringpost logs` and the search of `ringpost trace` on three real nodes, of which two are killed in turn. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

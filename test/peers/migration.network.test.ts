@@ -1,4 +1,5 @@
 /** Moves the users of a real Dovecot to a real node. MIGRATION_MESSAGES sets the number of messages. Needs root. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

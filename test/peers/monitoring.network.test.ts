@@ -1,4 +1,5 @@
 /** Three nodes with a real Prometheus and Alertmanager: the shipped rules, the built-in alerts and the dashboard. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { type ProcessCluster, startCluster } from '../../drill/harness/process-cluster.ts';

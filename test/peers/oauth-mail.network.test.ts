@@ -1,4 +1,5 @@
 /** curl, imapflow and nodemailer log in to a real node with access tokens that the real oidc-provider has issued. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';

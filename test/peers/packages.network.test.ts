@@ -3,6 +3,7 @@
  *
  * With PACKAGES=DIR it tests the packages in that directory instead of building them.
  */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { chmodSync, copyFileSync, cpSync } from 'node:fs';

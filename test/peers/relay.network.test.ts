@@ -1,4 +1,5 @@
 /** Relay domains with a real Postfix as the old server. Both listen on free loopback ports, and neither uses DNS. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Real clients use a shared mailbox on three nodes, while rights change and a node fails. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Sieve on two real nodes with a relay on loopback: what leaves the cluster, and the most deeply nested plan there can be. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dkimVerify } from 'mailauth/lib/dkim/verify.js';

@@ -1,4 +1,5 @@
 /** Ringpost's delivery against `dovecot-lda`: the same scripts send the same mail. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Browser sign-in against three real nodes, with codes from oathtool: concurrency, failover, the commands and a restore. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** A real clamd and a real rspamd check the mail that is submitted to a real node, in each way of sending. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requiresTool } from '../../drill/harness/tools.ts';

@@ -1,4 +1,5 @@
 /** DANE and MTA-STS with real nodes, unbound and signed zones. All servers are on the loopback of a private network namespace. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';

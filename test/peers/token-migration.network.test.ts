@@ -1,4 +1,5 @@
 /** Copies from a real Dovecot that takes only XOAUTH2, with the manual's token scripts and a mock token service. Needs root. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, verify } from 'node:crypto';

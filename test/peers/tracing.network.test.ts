@@ -1,4 +1,5 @@
 /** Three real nodes export their traces to an OTLP receiver from Elastic. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test, type TestContext } from 'node:test';

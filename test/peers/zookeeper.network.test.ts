@@ -1,4 +1,5 @@
 /** The ZooKeeper client against the real server: sessions, digest authentication and TLS. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Registration, Registry, RegistryOptions } from '../../cluster/discovery/registry.ts';

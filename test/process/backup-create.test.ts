@@ -1,4 +1,5 @@
 /** `ringpost backup create` on a real node: interrupted, killed, resumed, and repeated after a little new mail. */
+// Tier: long
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

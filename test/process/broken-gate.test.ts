@@ -3,6 +3,7 @@
  *
  * A drill that passed here would prove nothing when it passes elsewhere.
  */
+// Tier: long
 import { equal, fail, ok } from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

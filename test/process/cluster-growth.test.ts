@@ -1,4 +1,5 @@
 /** A directory that `quickstart` made becomes a cluster of three by two joins, under mail. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

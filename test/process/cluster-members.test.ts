@@ -1,4 +1,5 @@
 /** An operator at work under mail: a fourth node comes, is drained and leaves, another one dies and is removed. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';

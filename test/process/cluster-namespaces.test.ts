@@ -2,6 +2,7 @@
  * Three nodes in three network namespaces. One of them is cut off in one direction only: what the others send does not
  * reach it, what it sends reaches them.
  */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';

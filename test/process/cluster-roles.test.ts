@@ -1,4 +1,5 @@
 /** Unlike nodes: one that only takes mail, in front of one that only keeps it. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** `npm run cluster` as somebody types it: three nodes, one is killed, mail goes on; Ctrl-C stops all; it starts again. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';

@@ -2,6 +2,7 @@
  * What an operator does to a cluster that runs: a rolling upgrade from an earlier program, then another certificate authority,
  * while mail goes to all nodes.
  */
+// Tier: long
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

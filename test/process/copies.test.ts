@@ -1,4 +1,5 @@
 /** Copies of a node that run beside it: a rehearsal, a plain restore, and a copied data directory. All peers are mocks. */
+// Tier: long
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { cpSync, existsSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** Exports from real nodes that lose a member or their bucket, read by other programs. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** `ringpost start` with RINGPOST_SETUP_ADDRESS, interrupted and repeated. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

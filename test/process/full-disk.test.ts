@@ -1,4 +1,5 @@
 /** A disk that fills up: mail is refused for now before it is full, reads go on, and what was acknowledged is whole. */
+// Tier: long
 import { equal, match, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { existsSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';

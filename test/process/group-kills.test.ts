@@ -1,4 +1,5 @@
 /** One post to a list of 10,000 members on three nodes. The node that sends it is killed three times. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fanOutOf } from '../../actors/delivery/fan-out/protocol.ts';

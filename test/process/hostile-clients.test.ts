@@ -1,4 +1,5 @@
 /** Clients that mean no good, or do not know better: an honest one is served all the while. */
+// Tier: long
 import { equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';

@@ -1,4 +1,5 @@
 /** Ten thousand clients that hold a session and say nothing, and one that wants to be served. */
+// Tier: long
 import { equal, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

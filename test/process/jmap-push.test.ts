@@ -1,4 +1,5 @@
 /** JMAP push of the real program: a subscription and an open stream outlast kill -9 of the node that sends. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 /** JMAP on a real node with encryption, object storage, a backup and a rename. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** JMAP of the real program, with a client library that is not ours: any node serves any request, also after a failover. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JamClient } from 'jmap-jam';

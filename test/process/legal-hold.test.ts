@@ -1,4 +1,5 @@
 /** A held account on a real node: deletions by every protocol in a seeded order, with kills, object storage, compaction and a restore. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Programs that people read mail with, on one cluster of three nodes: each with an account of its own, on several nodes. */
+// Tier: long
 import { test } from 'node:test';
 import { requiresTool } from '../../drill/harness/tools.ts';
 import { deaths } from './mail-clients/deaths.ts';

@@ -1,4 +1,5 @@
 /** The problems of one node, as the status of another node, `config check` and the metrics report them. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** A fixed group of real nodes forms by itself, and stays one cluster while its nodes lose their volumes. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Rules, a block, the quarantine, retention and a legal hold on three encrypted nodes, each of which is killed in turn. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

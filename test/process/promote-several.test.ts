@@ -1,4 +1,5 @@
 /** Three of five nodes are gone for good: neither of the two that are left has all shards, and some shards nobody has. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

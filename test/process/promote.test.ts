@@ -1,4 +1,5 @@
 /** Two of three nodes are gone for good: the one that is left goes on alone, with all that it had. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';

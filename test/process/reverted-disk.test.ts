@@ -1,4 +1,5 @@
 /** A reverted disk costs acknowledged mail, and the documented commands bring it back from the node that still has it. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Every action of a rule against every way of sending, on one real node. Each rule matches the recipients that are named after it. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';

@@ -1,4 +1,5 @@
 /** A node that must not start reports the problem and the fix, and exits with status 1 or 2. */
+// Tier: long
 import { equal, match, ok, rejects } from 'node:assert/strict';
 import {
   closeSync,

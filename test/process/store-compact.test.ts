@@ -1,4 +1,5 @@
 /** `ringpost store compact` on a real node: while mail arrives, with kill -9 at each step, and on a stopped node. */
+// Tier: long
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';

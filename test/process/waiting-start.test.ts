@@ -1,4 +1,5 @@
 /** A node of a cluster of two starts while the other one is off: it runs, and does what it was told when the other is back. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

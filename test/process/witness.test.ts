@@ -1,4 +1,5 @@
 /** Two nodes and a witness: each of the three is killed in its turn while mail keeps coming. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** Mixed seeds have few nodes and shards, so a change of the layout moves little in them. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawPlan, type Fault, type FaultKind } from './plan.ts';

@@ -1,4 +1,5 @@
 /** `account set --forward`, `account send-as` and `account rename`, against the real actors. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { accounts } from '../../../actors/directory/account/protocol.ts';

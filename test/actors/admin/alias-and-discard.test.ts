@@ -1,4 +1,5 @@
 /** Alias domains, addresses that discard, and `sendmail -bv`, on the real actors. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';

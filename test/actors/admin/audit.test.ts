@@ -1,4 +1,5 @@
 /** The audit log as the admin API fills and shows it. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { z } from 'zod';

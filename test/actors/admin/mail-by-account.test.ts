@@ -1,4 +1,5 @@
 /** Queued mail, scheduled mail and sending limits by account, on the real actors. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { localCaller } from '../../../actors/admin/access/caller.ts';

@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { accounts } from '../../../actors/directory/account/protocol.ts';

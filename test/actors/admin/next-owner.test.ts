@@ -1,4 +1,5 @@
 /** Nothing passes unreported to the next owner of an address or a domain. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ask, query } from '../../../actors/admin/directory.ts';

@@ -1,4 +1,5 @@
 /** Reading queues that are too long for one answer, on a core that only pretends to have them. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { queueAdmin } from '../../../actors/admin/queue/queue-admin.ts';

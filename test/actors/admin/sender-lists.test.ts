@@ -1,4 +1,5 @@
 /** `ringpost block` and `ringpost allow` on the real engine, and the files that they import. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import fc from 'fast-check';

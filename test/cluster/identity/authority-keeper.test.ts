@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { issuerIn, splitBundle, keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';

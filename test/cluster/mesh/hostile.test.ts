@@ -1,4 +1,5 @@
 /** Peers that are broken or hostile lose their link, and nothing else happens; strangers hold nobody up. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { createServer, type Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';

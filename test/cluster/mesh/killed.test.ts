@@ -1,4 +1,5 @@
 /** Processes that die or stop: noticed by their machine's refusal, or by silence. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';

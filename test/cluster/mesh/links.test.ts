@@ -1,4 +1,5 @@
 /** Links come, go and come again; what is sent arrives in order, at most once. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { loopTurns } from '../../support/smtp-until.ts';

@@ -1,4 +1,5 @@
 /** Who is not linked with, over real sockets: each with a code that says why, on both sides, and one line in the log. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';

@@ -2,6 +2,7 @@
  * Walks by chance: nodes come, leave, die, come back, are declared gone, and cannot lead for a while, while movers work. Each
  * step is checked by `fake-cluster.ts`; in the end all is healed, and everything must get to where the map wants it.
  */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

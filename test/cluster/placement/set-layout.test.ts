@@ -1,4 +1,5 @@
 /** The layout `sets`: its table, and the placement that follows from it. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -4,6 +4,7 @@
  *
  * SEED=k runs one and tells its story. SEEDS=n FROM=k runs others.
  */
+// Tier: sim
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
 import type { NodeId } from '../../../runtime/base/ids.ts';

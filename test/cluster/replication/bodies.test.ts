@@ -1,4 +1,5 @@
 /** Bodies of mails on their way to the followers. */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppendIntake } from '../../../cluster/replication/wire/append-intake.ts';

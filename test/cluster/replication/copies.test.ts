@@ -1,4 +1,5 @@
 /** The whole state of a shard on its way to a node that needs it. */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { partRowsMax } from '../../../cluster/replication/snapshot/snapshot-parts.ts';

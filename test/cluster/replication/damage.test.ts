@@ -1,4 +1,5 @@
 /** Rotten disks: what is lost is missing, never unsaid, and comes back from those who have it. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { comparedEvery } from '../../../cluster/replication/log/state-hashes.ts';

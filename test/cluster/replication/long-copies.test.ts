@@ -1,4 +1,5 @@
 /** Copies that take minutes while mail goes on: what waits for their end. */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EntryCache } from '../../../cluster/replication/log/entry-cache.ts';

@@ -7,6 +7,7 @@
  *
  *     GROUPS_SEED=7 GROUPS_RUNS=1 node --test test/cluster/replication/random.test.ts
  */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shardId } from '../../../runtime/base/ids.ts';

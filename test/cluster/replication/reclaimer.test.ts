@@ -1,4 +1,5 @@
 /** The space of deleted messages is freed within a minute, however little is written. */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../../runtime/base/ids.ts';

@@ -1,4 +1,5 @@
 /** What becomes of a replica that was taken out of its group. */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readKnown } from '../../../cluster/replication/snapshot/snapshot-parts.ts';

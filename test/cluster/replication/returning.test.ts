@@ -1,4 +1,5 @@
 /** A full node that was away while the other one and the witness went on. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstHostKind, hostKinds, type WireMessage } from '../../../cluster/replication/wire/wire.ts';

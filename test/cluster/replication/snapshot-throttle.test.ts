@@ -1,4 +1,5 @@
 /** Bodies of copies wait for their turn; those that mail waits for do not. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BodyFetcher, type BodyFetcherOptions } from '../../../cluster/replication/bodies/body-fetcher.ts';

@@ -1,4 +1,5 @@
 /** Bodies that do not fit into a frame: in pieces, whole or not at all, within bounds. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BodyAssembler } from '../../../cluster/rpc/body-assembler.ts';

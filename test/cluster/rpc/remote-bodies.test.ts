@@ -1,4 +1,5 @@
 /** A body that is not here is read from the others: whole and right, or not at all. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../../runtime/base/ids.ts';

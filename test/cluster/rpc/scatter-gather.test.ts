@@ -1,4 +1,5 @@
 /** Lists of the whole cluster: each shard from one node that serves it, or an error that says what is missing. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterTarget } from '../../../cluster/rpc/cluster-target.ts';

@@ -1,4 +1,5 @@
 /** The page "Groups" of a user in Chromium, with a real node that holds posts and notifies the owner. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SmtpClient } from '../../../drill/harness/smtp-client.ts';

@@ -1,4 +1,5 @@
 /** The self-service pages in Chromium. What a user sets up there is checked with real mail and real logins. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ImapFlow } from 'imapflow';

@@ -1,4 +1,5 @@
 /** An operator's day in real Chromium, against three real nodes, with oathtool, a virtual passkey and a real identity provider. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';

@@ -1,4 +1,5 @@
 /** The page Directory and the marks on accounts and groups, in Chromium with a real node and slapd. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';

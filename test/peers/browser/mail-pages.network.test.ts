@@ -1,4 +1,5 @@
 /** The pages for forwards, shared mailboxes, spam, DMARC reports, certificates and logs, and a new user's first visit. */
+// Tier: long
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** An admin's week in the console, without the command line: hire a person, use groups, find a message, and offboard. */
+// Tier: long
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** The console's pages for rules, sender lists, retention, legal holds and eDiscovery, in Chromium with a real node. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** The quarantine from SMTP to the pages of a user and of an admin, in Chromium with a real node. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** The webmail behind HAProxy on three nodes, of which the one that serves a request is killed. Also the slow tests of the outbox. */
+// Tier: long
 import { deepEqual, match, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';

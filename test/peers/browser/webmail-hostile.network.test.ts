@@ -1,4 +1,5 @@
 /** Each hostile sample by itself, with both layers and with each alone. */
+// Tier: long
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';

@@ -1,4 +1,5 @@
 /** The webmail with many messages, and with many tabs. */
+// Tier: long
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The message list: every action in every way, long lists, touch, rights and failures. */
+// Tier: long
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';

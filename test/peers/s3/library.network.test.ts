@@ -1,4 +1,5 @@
 /** The backup of a library node to a real S3 server. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';

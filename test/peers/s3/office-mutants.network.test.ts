@@ -1,4 +1,5 @@
 /** The office drill against a Ringpost with a planted bug. A drill that passed here would prove nothing when it passes elsewhere. */
+// Tier: long
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeProgram } from '../../../drill/harness/child.ts';

@@ -1,4 +1,5 @@
 /** The backup schedule on three real nodes, with a real S3 server. Run it with `npm run test:s3`. */
+// Tier: long
 import { deepEqual, doesNotMatch, equal, match, notEqual } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -2,6 +2,7 @@
  * Mail in object storage on real nodes, with a real S3 server: what clients see during an outage, backups, restores and quorum
  * recovery. Run it with `npm run test:s3`. The long run adds the slow cases.
  */
+// Tier: long
 import { deepEqual, doesNotMatch, equal, match, notEqual } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

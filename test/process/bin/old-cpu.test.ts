@@ -1,4 +1,5 @@
 /** Without SSE4.1, V8 has no WebAssembly SIMD. `install.network.test.ts` also runs the native modules on such a CPU. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';

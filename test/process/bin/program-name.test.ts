@@ -1,4 +1,5 @@
 /** The name that the launcher gives the program, for each way to start it. The real launcher runs a `main.ts` that prints the name. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

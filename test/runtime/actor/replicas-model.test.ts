@@ -6,6 +6,7 @@
  *
  *     REPLICAS_MODEL_SEED=7 REPLICAS_MODEL_RUNS=1 node --test test/runtime/actor/replicas-model.test.ts
  */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';

@@ -1,4 +1,5 @@
 /** Compaction of a real LMDB file: under writes, without enough space, and when it is stopped. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { chmodSync, readdirSync, renameSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

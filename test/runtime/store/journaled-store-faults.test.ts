@@ -1,4 +1,5 @@
 /** What the store with a journal promises when the power fails. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

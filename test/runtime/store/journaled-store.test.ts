@@ -1,4 +1,5 @@
 /** The store with a journal: the contract of all stores, and what an earlier life left in the files. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** A layer with its tables of keys and values and its sorted runs, against a Map whose keys are sorted anew for each read. */
+// Tier: sim
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,5 @@
 /** When a thread's heap is collected, and when it is left alone. */
+// Tier: heavy
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

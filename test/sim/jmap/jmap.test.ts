@@ -3,6 +3,7 @@
  * failovers overlap with two clients that follow the changes: the owner's, and that of a user who may read two folders.
  * `SEED=7` runs only that seed.
  */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accountIdOf } from '../../../actors/edge/jmap/accounts.ts';

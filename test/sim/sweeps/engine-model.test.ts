@@ -5,6 +5,7 @@
  *
  *     ENGINE_MODEL_SEED=7 ENGINE_MODEL_RUNS=1 node --test test/sim/sweeps/engine-model.test.ts
  */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';

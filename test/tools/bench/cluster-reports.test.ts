@@ -1,4 +1,5 @@
 /** What the scenarios about a cluster make of their numbers. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { throughputTarget } from '../../../bench/targets.ts';

@@ -1,4 +1,5 @@
 /** When a cluster is whole enough to be measured. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { changedLeaders, type ClusterView, isSpread, leadsOf, missingOf } from '../../../bench/peers/cluster-shape.ts';

@@ -1,4 +1,5 @@
 /** The nodes of `idle-groups`: what their links, stores and processes say is what happened. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

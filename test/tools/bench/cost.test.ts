@@ -1,4 +1,5 @@
 /** The parts of `cost` that need no nodes. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';

@@ -1,3 +1,4 @@
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromSender, makeMail, rareWord, senderName, withRareWord } from '../../../bench/load/imap/mail.ts';

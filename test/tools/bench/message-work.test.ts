@@ -1,4 +1,5 @@
 /** The counters of `message-work`, and bounds on what one node does for a message that nothing is batched with. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { benchAddresses } from '../../../bench/load/recipients.ts';

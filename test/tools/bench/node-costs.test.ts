@@ -1,4 +1,5 @@
 /** What a round costs each node, and what it says of the cluster. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { totalCost } from '../../../drill/harness/processes.ts';

@@ -1,4 +1,5 @@
 /** The open-loop generator against a scripted SMTP server, and the verdicts of `cluster-overload`. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';

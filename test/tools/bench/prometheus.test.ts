@@ -1,4 +1,5 @@
 /** What a bench reads of a node's metrics. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** The parts of `cluster-scaling` that need no nodes: the fit of the roles, the flags and the chart. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 /** The far end of the outbound benches and drills: what it says it took, it took, and nothing else. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

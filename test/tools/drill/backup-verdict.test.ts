@@ -1,3 +1,4 @@
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { judgeRestore, type Listing } from '../../../drill/backup/verdict.ts';

@@ -1,3 +1,4 @@
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { judgeFailover, type Recipient, type Round } from '../../../drill/outbound/failover/verdict.ts';

@@ -1,4 +1,5 @@
 /** That every way in which a server can be wrong has its own count. */
+// Tier: long
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { compare, isClean, Ledger, type LedgerMail, vanished } from '../../../drill/harness/ledger.ts';

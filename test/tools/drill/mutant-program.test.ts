@@ -1,4 +1,5 @@
 /** A mutant passed to the drill with `--program` takes effect in a node that the launcher starts. */
+// Tier: long
 import { equal } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

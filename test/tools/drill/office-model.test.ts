@@ -1,4 +1,5 @@
 /** The model of the office drill allows several outcomes only where a message overlaps a change that concerns it. */
+// Tier: long
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOf, damageOf, footerText } from '../../../drill/office/mails.ts';

@@ -1,4 +1,5 @@
 /** The pure decisions of the office drill: its options, its plan of faults, and its verdicts on memory and work. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,3 +1,4 @@
+// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compare, Ledger } from '../../../drill/harness/ledger.ts';

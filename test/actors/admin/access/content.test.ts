@@ -1,4 +1,5 @@
 /** No role but admin gets message content or secrets, and the acts that can lead to content notify the user. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';

@@ -1,4 +1,5 @@
 /** The admin of alpha.example calls every endpoint that it may use, and no answer or error may hold a canary of zebra.example. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';

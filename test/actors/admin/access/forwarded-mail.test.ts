@@ -1,4 +1,5 @@
 /** Mail from alpha.example that zebra.example passes on to an outside address belongs to zebra.example. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';

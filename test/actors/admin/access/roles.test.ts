@@ -1,4 +1,5 @@
 /** Every admin endpoint against every role, and the rules of the check itself. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { z } from 'zod';

@@ -1,4 +1,5 @@
 /** `ringpost restore` and `ringpost backup verify` on a real target and real directories. The backup drill starts the result. */
+// Tier: heavy
 // Alone: awaits at its top level.
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

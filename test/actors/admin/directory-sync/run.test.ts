@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';

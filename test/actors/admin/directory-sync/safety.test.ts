@@ -1,4 +1,5 @@
 /** The sync neither misdirects nor rejects mail, and leaves no leaver enabled, whatever the directory lists. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { searchAddresses } from '../../../../actors/admin/account/address-scan.ts';

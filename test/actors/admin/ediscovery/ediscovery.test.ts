@@ -1,4 +1,5 @@
 /** Search and export across mailboxes, on the real engine and actors. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { appendFile, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';

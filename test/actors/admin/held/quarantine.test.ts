@@ -1,4 +1,5 @@
 /** The quarantine on the real engine and actors, for admins and users. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';

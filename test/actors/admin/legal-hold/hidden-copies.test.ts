@@ -1,4 +1,5 @@
 /** Mail of a held account that enters none of its folders, on the real engine. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';

@@ -1,4 +1,5 @@
 /** `ringpost legal-hold` through the life of an account, on the real engine. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';

@@ -1,4 +1,5 @@
 /** An account with some of every holding goes through each step of its life, on the real engine. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** The life-cycle commands under crashes, faults, races and limited roles, on actors in memory. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';

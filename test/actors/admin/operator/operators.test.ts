@@ -1,4 +1,5 @@
 /** The commands for operators, tokens and custom roles. */
+// Tier: heavy
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';

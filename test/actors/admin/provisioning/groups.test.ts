@@ -1,4 +1,5 @@
 /** Groups from a directory, on the real engine. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';

@@ -1,4 +1,5 @@
 /** People of a directory become accounts, change, and leave, on the real engine. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { doctorCluster } from '../../../../actors/admin/doctor/doctor-admin.ts';

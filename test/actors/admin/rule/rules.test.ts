@@ -1,4 +1,5 @@
 /** `ringpost rule …` on the real actors: commands, permissions, the directory, traces and the life cycle. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';

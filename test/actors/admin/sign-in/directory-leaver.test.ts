@@ -1,4 +1,5 @@
 /** Single sign-on of a person whom the directory disables and enables again, on the real engine. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applyPerson } from '../../../../actors/admin/provisioning/people.ts';

@@ -1,4 +1,5 @@
 /** Many domains share the courier: nobody is held up, nothing grows, nothing is lost when it stops. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';

@@ -1,4 +1,5 @@
 /** What becomes of a mail, by what the remote server does. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { classifyReply } from '../../../../actors/mail/bounce/classify-reply.ts';

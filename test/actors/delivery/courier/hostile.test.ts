@@ -1,4 +1,5 @@
 /** Servers that mean harm or are broken: bounded memory, an end in time, nobody else is held up. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';

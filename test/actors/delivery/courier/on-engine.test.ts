@@ -1,4 +1,5 @@
 /** The courier on the real engine and the real actors: from the hand-over of a mail to the report about it. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';

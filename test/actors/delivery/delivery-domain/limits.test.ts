@@ -1,3 +1,4 @@
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HeadRow } from '../../../../actors/delivery/delivery-domain/rows.ts';

@@ -2,6 +2,7 @@
  * Anything may happen to a queue in any order, with time passing and couriers dying in between. Whatever does: every mail
  * is accounted for, and nothing that was delivered is tried again except by way of the ledger.
  */
+// Tier: sim
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,5 @@
 /** Posts on the real engine and actors, from their acceptance to the mailboxes, the queues and the held mail. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { reportKindOf } from '../../../../actors/delivery/courier/policy/report-mail.ts';

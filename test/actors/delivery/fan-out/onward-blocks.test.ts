@@ -1,4 +1,5 @@
 /** The blocks of a domain, for the mail that a group or a Sieve script of another hosted domain sends on. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { after, before, test } from 'node:test';

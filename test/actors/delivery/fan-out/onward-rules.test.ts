@@ -1,4 +1,5 @@
 /** Rules for the mail that groups and Sieve scripts send on. test/process/rule-actions.test.ts has every action on a real node. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type Action, mailRules } from '../../../../actors/delivery/rules/protocol.ts';

@@ -1,4 +1,5 @@
 /** Folder names, shared folders, notifications and header edits at delivery. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import PostalMime from 'postal-mime';

@@ -1,4 +1,5 @@
 /** The `ringpost sieve` commands and the limits of script storage. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { ScriptStore } from '../../../../actors/delivery/filter/script-store.ts';

@@ -1,4 +1,5 @@
 /** Sieve at delivery: filing, failures, redirects, duplicates and rejections. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';

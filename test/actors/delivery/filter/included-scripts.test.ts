@@ -1,4 +1,5 @@
 /** Scripts that include others, from storage to delivery. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { ScriptStore } from '../../../../actors/delivery/filter/script-store.ts';

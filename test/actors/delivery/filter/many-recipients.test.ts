@@ -1,4 +1,5 @@
 /** A message to a thousand filtered mailboxes stays within the limits of a thread and of the mesh. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { filterCopies, startRun } from '../../../../actors/delivery/filter/filter-copies.ts';

@@ -3,6 +3,7 @@
  *
  * Routing, Sieve and the actors are the production code. A model predicts each trace and the content of all folders and queues.
  */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,5 @@
 /** Sieve behind port 25 on the real actors: spam, rejections, and the cost for other mailboxes. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import PostalMime from 'postal-mime';

@@ -1,4 +1,5 @@
 /** Vacation replies, from scripts and from `ringpost account vacation`. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { FilterWorld, soon } from './filter-world.ts';

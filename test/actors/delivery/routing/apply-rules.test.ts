@@ -1,4 +1,5 @@
 /** The branches of one message on the real actors: isolation of domains, forwards, resends, outcomes and hidden copies. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { after, afterEach, before, test } from 'node:test';

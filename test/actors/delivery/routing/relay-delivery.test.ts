@@ -1,4 +1,5 @@
 /** Where the mail of a relay domain goes: split delivery, accounts that are switched one at a time, and loops. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';

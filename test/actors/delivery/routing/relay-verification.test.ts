@@ -1,4 +1,5 @@
 /** Which recipients of a relay domain port 25 accepts, and what it costs the relay host. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { calloutMsMax } from '../../../../actors/delivery/courier/callout.ts';

@@ -1,4 +1,5 @@
 /** App passwords, and the switch that keeps the main password out of mail clients. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { authenticate, type Login } from '../../../../actors/directory/account/authenticate.ts';

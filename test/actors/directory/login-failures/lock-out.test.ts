@@ -2,6 +2,7 @@
  * The promises of "Login throttling" in docs/evaluate/security.md. Each is tested on one thread, and with a new thread for every
  * login, which is what another protocol, another node and a restart look like. `test/process/lock-out.test.ts` has the real ones.
  */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { authenticateToken } from '../../../../actors/directory/account/authenticate-token.ts';

@@ -1,4 +1,5 @@
 /** APPEND and MULTIAPPEND: what is stored, and how FETCH serves it. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';

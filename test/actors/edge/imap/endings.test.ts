@@ -1,4 +1,5 @@
 /** How sessions end: with answers that are whole or cut, and with nothing left of them. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { until } from '../../../../drill/harness/wait.ts';

@@ -1,4 +1,5 @@
 /** What is done to very many messages at once is done in pieces. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '../../../../actors/edge/listener/connection.ts';

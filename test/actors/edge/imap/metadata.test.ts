@@ -1,4 +1,5 @@
 /** The rights, bounds and life cycle of annotations. `../wire/imap/metadata.txt` has the commands themselves. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';

@@ -1,4 +1,5 @@
 /** NOTIFY. A test shows that something is not reported by waiting for a later event. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { defaultLimits } from '../../../../actors/edge/imap/limits.ts';

@@ -1,4 +1,5 @@
 /** REPLACE within a mailbox, between mailboxes and during an upgrade. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';

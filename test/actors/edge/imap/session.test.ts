@@ -1,4 +1,5 @@
 /** What conversations of text cannot show: TLS, deflate, clients that mean no good, silence, and the end. */
+// Tier: heavy
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
 import { after, before, suite, test, type TestContext } from 'node:test';

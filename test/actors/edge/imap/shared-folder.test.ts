@@ -1,4 +1,5 @@
 /** Several sessions in one folder: mod-sequences (RFC 7162), keywords and \Recent. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';

@@ -1,4 +1,5 @@
 /** Email/set, Email/changes and threads, beside the commands of IMAP. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type JmapUser, type JmapWorld, jmapWorld, sampleMessage } from './jmap-world.ts';

@@ -3,6 +3,7 @@
  *
  * Each call names Ann's hidden records, and must be answered exactly like a call that names records which do not exist.
  */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { mailboxIdOf } from '../../../../actors/edge/jmap/accounts.ts';

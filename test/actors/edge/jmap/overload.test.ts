@@ -1,4 +1,5 @@
 /** Input that expands, on a node with 512 MiB. */
+// Tier: heavy
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';

@@ -1,4 +1,5 @@
 /** The end of a connection, over real sockets: what was said arrives, and nobody stays for ever. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
 /** ManageSieve sessions over real sockets, on the real engine and actors. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';

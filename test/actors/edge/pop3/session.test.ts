@@ -1,4 +1,5 @@
 /** POP3 as a program speaks it, on the real mailbox. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';

@@ -1,4 +1,5 @@
 /** AUTH beyond its dialogue (`test/actors/edge/wire/smtp/submission-auth.txt`): encryption, failures, and a core that cannot say. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { tryLater } from '../../../../runtime/base/errors.ts';

@@ -1,4 +1,5 @@
 /** Gathering a body: its bytes, its hash, and what it costs in memory. */
+// Tier: heavy
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';

@@ -1,4 +1,5 @@
 /** Every bound holds: what is too much is refused by name, memory stays, and the session goes on where it can. */
+// Tier: heavy
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';

@@ -1,4 +1,5 @@
 /** Overload is refused at MAIL, and bursts, slow links and unavailable shards are not mistaken for it. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backlogFloor } from '../../../../actors/edge/smtp/call-backlog.ts';

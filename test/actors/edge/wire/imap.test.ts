@@ -4,6 +4,7 @@
  * The form is that of `smtp.test.ts`. Each has an account of its own, `$user` with the password `secret`, and begins logged in
  * with INBOX selected; `== (raw) title` begins at the first byte. `mail: Subject` delivers a mail to INBOX, as SMTP does.
  */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';

@@ -1,4 +1,5 @@
 /** The cost and the schedule of indexing. `test/sim/search/` checks the results of searches. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MailboxCommand, mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';

@@ -1,4 +1,5 @@
 /** The text of one mail as a search reads it: bounded, whatever a stranger has put into it. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

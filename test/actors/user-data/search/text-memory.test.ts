@@ -1,4 +1,5 @@
 /** Long texts are converted in pieces, so that one message cannot fill the heap of the indexer. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';

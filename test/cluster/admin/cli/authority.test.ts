@@ -1,4 +1,5 @@
 /** `ringpost ca`: how far a change of the authority is, and what it waits for. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { newCa } from '../../../../cluster/identity/certificates.ts';

@@ -1,4 +1,5 @@
 /** What `ringpost start` does in a directory without a node. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

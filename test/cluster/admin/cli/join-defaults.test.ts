@@ -1,4 +1,5 @@
 /** The listeners that `join --cluster-defaults` saves for those of a member. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { JoinOrder } from '../../../../cluster/admin/cli/forming.ts';

@@ -1,4 +1,5 @@
 /** How long the CLI waits for a drain, and what it says while it waits for a failed node. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { watchOrder } from '../../../../cluster/admin/cli/member-watch.ts';

@@ -1,4 +1,5 @@
 /** `ringpost leave`, `remove` …, against a node that answers what the test says. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** `ringpost promote`: says what would be, asks, and waits until the node serves alone. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterWording } from '../../../../actors/admin/cluster-wording.ts';

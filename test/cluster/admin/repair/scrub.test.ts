@@ -1,4 +1,5 @@
 /** The scrub on replicated stores: what it finds, how it repairs, and what it refuses to discard. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { locationKey } from '../../../../runtime/store/body-locations.ts';

@@ -4,6 +4,7 @@
  * What must hold: nobody campaigns while nothing is wrong and a leader lives; after healing each group has one leader in
  * bounded time, nobody is suspected for ever, and then nobody campaigns any more.
  */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeId } from '../../../../runtime/base/ids.ts';

@@ -1,4 +1,5 @@
 /** The cut on a single node, where the test decides when each entry commits. `test/sim/backup/` covers clusters. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRow } from '../../../../runtime/codec/row.ts';

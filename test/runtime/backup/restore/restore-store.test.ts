@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pagesOf } from '../../../../runtime/backup/restore/batched-store.ts';

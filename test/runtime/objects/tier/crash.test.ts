@@ -1,4 +1,5 @@
 /** The production mover on a real engine, killed before and after each step in the life of an object. */
+// Tier: heavy
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemRandom } from '../../../../runtime/base/random.ts';

@@ -1,4 +1,5 @@
 /** The conversion of a store: its gate, its waits, and a crash before and after each of its steps. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 /** The whole stack of an encrypted node on real files. A copy of an open directory stands for a crash or a restored disk. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { createSecretKey } from 'node:crypto';
 import { copyFileSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

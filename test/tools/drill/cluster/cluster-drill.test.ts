@@ -1,4 +1,5 @@
 /** That the drill with several nodes sees what it is for: against a stand-in that is wrong on purpose. */
+// Tier: long
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

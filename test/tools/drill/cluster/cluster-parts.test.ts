@@ -1,4 +1,5 @@
 /** The parts of the drill with several nodes that decide by themselves. */
+// Tier: long
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../drill/seeded-random.ts';

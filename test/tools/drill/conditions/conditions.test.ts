@@ -1,4 +1,5 @@
 /** The options, loss model and verdict of the conditions drill. */
+// Tier: long
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ConditionsResult, missesOf } from '../../../../drill/conditions/conditions-report.ts';

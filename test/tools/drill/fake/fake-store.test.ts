@@ -1,4 +1,5 @@
 /** A stand-in that loses mail when it is to be sound fails the drill's tests now and then, by no fault of the drill. */
+// Tier: long
 import { deepEqual } from 'node:assert/strict';
 import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';

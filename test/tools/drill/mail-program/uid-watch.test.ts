@@ -1,4 +1,5 @@
 /** Every way in which a folder can be wrong towards a mail program is seen. */
+// Tier: long
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { UidWatch } from '../../../../drill/mail-program/uid-watch.ts';

@@ -1,4 +1,5 @@
 /** The parts of the drill of membership that decide by themselves; the whole of it takes minutes, and is run by hand. */
+// Tier: long
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { awakeMs } from '../../../../drill/harness/awake.ts';

@@ -1,4 +1,5 @@
 /** The object storage part of the drill must tell a temporary error from a lost or changed message. */
+// Tier: long
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { until } from '../../../../drill/harness/wait.ts';

@@ -1,4 +1,5 @@
 /** A small outbound drill of the real program; and that it would see a far end that was told otherwise. */
+// Tier: long
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeProgram } from '../../../../drill/harness/child.ts';

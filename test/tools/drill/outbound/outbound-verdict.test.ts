@@ -1,4 +1,5 @@
 /** That every way in which an outbound path can be wrong has its own count. */
+// Tier: long
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ledger, type LedgerMail } from '../../../../drill/harness/ledger.ts';

@@ -1,4 +1,5 @@
 /** The restore of a removed account, from the rows that a backup would read. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { accountRemove } from '../../../../../actors/admin/account/account-admin.ts';

@@ -1,4 +1,5 @@
 /** REQUIRETLS and TLS-Required in the courier. test/peers/tls-policy.network.test.ts has the cases with DNSSEC. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';

@@ -1,4 +1,5 @@
 /** The guards of the remote admin API. */
+// Tier: heavy
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';

@@ -1,4 +1,5 @@
 /** Invitations, with which a new user chooses the first password. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs } from '../../../../../runtime/base/durations.ts';

@@ -1,4 +1,5 @@
 /** A password that an operator has marked as one that must be changed. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Authentication, authenticate } from '../../../../../actors/directory/account/authenticate.ts';

@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { decodeJwt } from 'jose';

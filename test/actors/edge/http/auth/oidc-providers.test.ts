@@ -1,4 +1,5 @@
 /** The settings of each recipe in the manual, against a mock with the quirks of that provider. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { AuthClient } from '../../../../support/auth-client.ts';

@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accounts } from '../../../../../actors/directory/account/protocol.ts';

@@ -1,4 +1,5 @@
 /** The SCIM API, with requests of the kinds that Entra ID and Okta send. */
+// Tier: heavy
 import { deepEqual, equal, notEqual, throws } from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { ask, query, targetOf } from '../../../../../actors/admin/directory.ts';

@@ -1,4 +1,5 @@
 /** The self-service endpoints on the real engine and actors. `test/peers/browser/account.network.test.ts` adds sessions and pages. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { accounts } from '../../../../../actors/directory/account/protocol.ts';

@@ -1,4 +1,5 @@
 /** The stored resources and the mailbox simulator, through the AWS SDK. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import * as ses from '@aws-sdk/client-sesv2';

@@ -1,4 +1,5 @@
 /** Flags, moves and removal by HTTP, and finding mails. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';

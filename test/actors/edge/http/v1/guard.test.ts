@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { request } from 'node:https';
 import { after, before, test } from 'node:test';

@@ -1,4 +1,5 @@
 /** How intricate a mail in JSON may be, whatever its size. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,5 @@
 /** What SEARCH finds and PREVIEW shows of messages as they are really written. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';

@@ -1,4 +1,5 @@
 /** SEARCH answers what reading every message would, also from what it remembers. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

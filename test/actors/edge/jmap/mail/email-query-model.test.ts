@@ -1,4 +1,5 @@
 /** Compares Email/query with a naive evaluation, and Email/queryChanges with a fresh query, over random histories. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,5 @@
 /** The cases of Email/query, Email/queryChanges and SearchSnippet/get that the model test does not reach. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import fc from 'fast-check';

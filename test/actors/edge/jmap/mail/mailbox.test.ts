@@ -1,4 +1,5 @@
 /** The Mailbox methods on the real engine, beside the commands that IMAP sends. */
+// Tier: heavy
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';

@@ -1,3 +1,4 @@
+// Tier: heavy
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';

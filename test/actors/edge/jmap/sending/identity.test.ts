@@ -1,4 +1,5 @@
 /** Identities follow the addresses and rights of an account, and cannot divert mail unnoticed. */
+// Tier: heavy
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';

@@ -1,4 +1,5 @@
 /** VacationResponse, SieveScript and Quota show and change what the other protocols do. */
+// Tier: heavy
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';

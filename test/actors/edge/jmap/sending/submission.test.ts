@@ -1,4 +1,5 @@
 /** EmailSubmission: what is sent, what is refused, what the sender learns, and that nothing is sent twice. */
+// Tier: heavy
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';

@@ -1,4 +1,5 @@
 /** `Delivery/get` and `Unsubscribe/set` on the real actors, with a remote SMTP server and a list's HTTPS server on loopback. */
+// Tier: heavy
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { createServer } from 'node:https';

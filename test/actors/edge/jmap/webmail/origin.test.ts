@@ -1,4 +1,5 @@
 /** `ringpost:origin` of messages that passed the real SMTP edge and its sender authentication. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';

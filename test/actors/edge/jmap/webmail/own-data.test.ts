@@ -1,4 +1,5 @@
 /** The webmail's methods for preferences, people and deleted mail. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { localDomains } from '../../../../../actors/directory/local-domain/protocol.ts';

@@ -1,4 +1,5 @@
 /** Each tolerated mistake lets honest mail through, and lets no forgery through. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,5 @@
 /** The text of attached files. `samples.json.br` maps names to files in base64, which LibreOffice wrote. */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
