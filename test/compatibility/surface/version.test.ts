@@ -7,7 +7,7 @@ import { dataFormatVersion } from '../../../runtime/store/data-directory.ts';
 import { releases } from '../releases.ts';
 
 /** The data format that each minor version writes. Add rows; never change one. */
-const dataFormats: Readonly<Record<string, number>> = { '0.2.0': 3 };
+const dataFormats: Readonly<Record<string, number>> = { '0.2.0': 3, '0.3.0': 3 };
 
 const versionIn = (file: string): string =>
   (JSON.parse(readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8')) as { version: string }).version;
