@@ -1,6 +1,6 @@
 /**
  * Names the accounts that an accepted message concerns while it waits in the scheduled mail, the held mail or a queue. A legal hold
- * or a minimum that begins meanwhile takes its hidden copies from this (`actors/admin/legal-hold/preserve-waiting.ts`).
+ * or a minimum that begins meanwhile takes its hidden copies from this (`actors/delivery/preserve-waiting.ts`).
  */
 import type { View } from '../../runtime/actor/actor.ts';
 import type { IncomingMessage } from '../mail/message.ts';

@@ -9,7 +9,7 @@
  * `<` and `>` of a path and the bare `postmaster` of RCPT.
  */
 import { domainToASCII } from 'node:url';
-import type { OperationError } from '../../runtime/base/errors.ts';
+import { errorData, type OperationError } from '../../runtime/base/errors.ts';
 import { addressLiteral, addressRoute, addressTooLong, badAddress, pathTooLong } from './refusals.ts';
 
 export interface Address {
@@ -180,4 +180,16 @@ function unquote(written: string): string {
   );
   if (local === '') throw badAddress('the local part is empty');
   return local;
+}
+
+/** Returns the normalised domain of an address or of `@domain`. Returns '' for the null sender and for a malformed address. */
+export function domainOfAddress(address: string): string {
+  const at = address.lastIndexOf('@');
+  if (at === -1) return '';
+  try {
+    return parseDomain(address.slice(at + 1));
+  } catch (error) {
+    if (errorData(error).code === 'internal') throw error;
+    return '';
+  }
 }

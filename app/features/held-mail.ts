@@ -14,7 +14,7 @@ export default {
     (await import('../../actors/delivery/routing/held-bounds.ts')).heldMailSettings,
     (await import('../../actors/delivery/routing/quarantine.ts')).quarantineSettings,
   ],
-  metrics: async () => [(await import('../../actors/admin/held/service.ts')).heldMailMetrics],
+  metrics: async () => [(await import('../../actors/delivery/held-mail/service.ts')).heldMailMetrics],
   permissions: {
     'held.read': { summary: 'See the senders and recipients of held and quarantined messages', roles: 'all' },
     'held.write': { summary: 'Release and reject held and quarantined messages', roles: ['support', 'domain-admin'] },
@@ -24,7 +24,7 @@ export default {
     quarantine: { task: 'everyday', summary: 'Review spam, viruses and the mail that rules hold' },
   },
   commands: async () => (await import('../../actors/admin/held/held-cli.ts')).heldCli,
-  service: async (context) => (await import('../../actors/admin/held/service.ts')).heldMailService(context),
+  service: async (context) => (await import('../../actors/delivery/held-mail/service.ts')).heldMailService(context),
   runsInRehearsal: true,
   endpoints: async () => (await import('../../actors/admin/held/held-admin.ts')).heldAdmin,
   async lifeCycle() {

@@ -41,7 +41,7 @@ export default {
     return setupApp({ core, hostname, services: clientServices, bug });
   },
   async service({ clock, random, log, map }) {
-    const { QuotaWarnings } = await import('../../actors/admin/mailbox/quota-warning.ts');
+    const { QuotaWarnings } = await import('../../actors/user-data/mailbox/quota-service.ts');
     const { isOn } = await import('../../cluster/membership/metadata/features.ts');
     return new QuotaWarnings({ clock, random, log, isSupported: () => isOn(map(), '0.2.0') });
   },

@@ -4,7 +4,7 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/operations/retention/retention.ts')).retentionKind],
   rowKeys: { retention: { text: 'the domains that have a policy' } },
-  metrics: async () => [(await import('../../actors/admin/retention/service.ts')).retentionMetrics],
+  metrics: async () => [(await import('../../actors/operations/retention/service.ts')).retentionMetrics],
   permissions: {
     'retention.read': { summary: 'See the retention policies', roles: 'all' },
     'retention.write': {
@@ -15,6 +15,6 @@ export default {
   words: { retention: { task: 'mailboxes', summary: 'Delete old mail, or keep mail for a minimum time' } },
   commands: async () => (await import('../../actors/admin/retention/retention-cli.ts')).retentionCli,
   endpoints: async () => (await import('../../actors/admin/retention/retention-admin.ts')).retentionAdmin,
-  service: async (context) => (await import('../../actors/admin/retention/service.ts')).retentionService(context),
+  service: async (context) => (await import('../../actors/operations/retention/service.ts')).retentionService(context),
   lifeCycle: async () => [(await import('../../actors/admin/retention/holdings.ts')).retentionHolding],
 } satisfies Feature;

@@ -44,3 +44,19 @@ function wordsAfterName(data: unknown): string[] {
 export function shellQuoted(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
+
+/** Writes a command for an operator to paste. An intruder may have chosen the values, so none can act as shell syntax or an option. */
+export function commandLine(
+  name: string,
+  args: readonly string[],
+  options: Readonly<Record<string, boolean | string | readonly string[]>> = {},
+): string {
+  const hasDash = (words: readonly string[]): boolean => words.some((word) => word.startsWith('-'));
+  const flags = Object.entries(options).flatMap(([flag, value]) => {
+    if (typeof value === 'boolean') return value ? [`--${flag}`] : [];
+    const values = [value].flat();
+    return hasDash(values) ? values.map((each) => `--${flag}=${each}`) : [`--${flag}`, ...values];
+  });
+  const words = hasDash(args) ? [...flags, '--', ...args] : [...args, ...flags];
+  return ['ringpost', name, ...words.map(shellQuoted)].join(' ');
+}

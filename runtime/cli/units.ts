@@ -28,3 +28,7 @@ export function formatDuration(ms: number): string {
 }
 
 export { safeText } from '../base/safe-text.ts';
+
+/** Replaces line breaks, terminal escapes and the characters that reorder text (Unicode TR 9). */
+export const visibleText = (text: string): string =>
+  text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, ' ').toWellFormed();

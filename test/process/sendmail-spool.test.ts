@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { mapBounded } from '../../actors/admin/map-bounded.ts';
+import { mapBounded } from '../../runtime/base/map-bounded.ts';
 import { nodeProgram } from '../../drill/harness/child.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { listMailbox } from '../../drill/harness/process-mailboxes.ts';

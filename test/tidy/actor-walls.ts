@@ -48,6 +48,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
     'a grant changes two mailboxes, in the same order for IMAP and the admin API',
   ],
   ['actors/operations/directory-sync/warnings.ts', 'the commands and the alerts describe a run in the same words'],
+  ['actors/operations/retention/sweep.ts', 'the admin API counts and applies a policy with the steps of the sweep'],
   ['actors/base/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
   ['actors/tracking/webhooks/codes.ts', 'the admin API refuses a hidden webhook like an unknown one'],
   ['actors/tracking/webhooks/manage.ts', 'changes of a webhook that involve both of its actors and the event log'],

@@ -4,11 +4,11 @@
  */
 import { domainToASCII } from 'node:url';
 import { timeOfId } from '../../../runtime/base/ids.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { allDomains, domainRemovals } from '../directory.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import type { QueueItem } from '../../delivery/delivery-domain/protocol.ts';
-import { domainOfAddress } from './scope.ts';
 
 /** A queue item or an entry of the in-doubt ledger. */
 export type QueueRow = Pick<

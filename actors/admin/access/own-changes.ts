@@ -6,10 +6,11 @@
 import { refused } from '../../../runtime/base/errors.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import type { ScriptStore } from '../../delivery/filter/script-store.ts';
+import type { NoticeContext } from '../../delivery/routing/server-notice.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import type { SendTarget } from '../../mail/sieve/actions.ts';
 import type { AuditActor } from '../../operations/audit-log/protocol.ts';
-import { type NoticeContext, storeNotice } from './user-notice.ts';
+import { storeNotice } from './user-notice.ts';
 
 export interface UserContext extends Omit<NoticeContext, 'principal'> {
   /** The account that is logged in. */

@@ -1,26 +1,13 @@
 /** Tests of what lies within a caller's domains, and the declarations that many endpoints share. */
-import { errorData } from '../../../runtime/base/errors.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { mainAddressOf, namedTarget, query, targetOf } from '../directory.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import type { Access } from './access.ts';
 import type { Caller } from './caller.ts';
 
 export function seesDomain({ domains }: Pick<Caller, 'domains'>, domain: string): boolean {
   return domains === null || domains.includes(domain);
-}
-
-/** Returns the normalised domain of an address or of `@domain`. Returns '' for the null sender and for a malformed address. */
-export function domainOfAddress(address: string): string {
-  const at = address.lastIndexOf('@');
-  if (at === -1) return '';
-  try {
-    return parseDomain(address.slice(at + 1));
-  } catch (error) {
-    if (errorData(error).code === 'internal') throw error;
-    return '';
-  }
 }
 
 export function seesAddress(caller: Pick<Caller, 'domains'>, address: string): boolean {

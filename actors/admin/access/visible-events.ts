@@ -1,5 +1,6 @@
 /** Reduces trace events and log lines to what a caller may see. */
 import { auditEvent, type LogRecord } from '../../../runtime/observe/logs/record.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import type { MessageTrace } from '../status/trace.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
@@ -8,7 +9,6 @@ import { ruleEventKind } from '../../delivery/rules/protocol.ts';
 import type { Caller } from './caller.ts';
 import { DomainView } from './domain-view.ts';
 import { holds } from './roles.ts';
-import { domainOfAddress } from './scope.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 type TraceEvent = MessageTrace['events'][number];

@@ -1,5 +1,6 @@
 /** The admin API endpoints for accounts. `account-lifecycle.ts` has the steps of creation and removal. */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { displayNameText } from './account-set.ts';
 import { type ErrorData, errorData, refused } from '../../../runtime/base/errors.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
@@ -11,7 +12,6 @@ import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { addAccount, type MadeAccount, passwordCredential, removeAccount } from './account-lifecycle.ts';
 import { accountRename } from './account-rename.ts';
 import { accountSendAs } from './account-send-as.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 import { emptyPassword } from '../codes.ts';
 import { accountOf, ask, listArgs, listPage, query, requireDomain, settingOf, targetOf } from '../directory.ts';

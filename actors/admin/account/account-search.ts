@@ -9,6 +9,7 @@
  */
 import { domainToASCII, domainToUnicode } from 'node:url';
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { holds } from '../access/roles.ts';
@@ -21,7 +22,6 @@ import { type ListedAddress, listedAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, domainsOf, type ListPage, listArgs, query } from '../directory.ts';
 import { listHoldings, resolveAccount } from '../life-cycle/walk.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { type ListedAccount, listedAccount } from './account-admin.ts';
 import { addressesAtOnceMax } from './address-scan.ts';
 

@@ -1,13 +1,13 @@
 /** `ringpost account send-as`: lets an account send as addresses whose mail it does not receive. `routing/own-address.ts` checks. */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { type AccountFacts, accounts, sendAsMax } from '../../directory/account/protocol.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
 import { seesAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, requireDomain } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 import { addressesAtOnceMax, grantHolders, withAliasDomains } from './address-scan.ts';
 

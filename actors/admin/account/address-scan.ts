@@ -5,6 +5,7 @@
  * queried. While an older node is in the cluster, every address or account is queried instead.
  */
 import type { ActorSearch } from '../../../runtime/actor/actor-search.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
@@ -22,7 +23,6 @@ import {
   targetOf,
 } from '../directory.ts';
 import { type Account, runIfOn } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
 
 export const addressesAtOnceMax = 32;
 const candidatesMax = 10_000;

@@ -1,9 +1,10 @@
 /** The password, app passwords, tokens and SES keys of an account. */
 import { z } from 'zod';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { accounts, type ListedCredential } from '../../directory/account/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';
-import { commandLine, type Holding, keptById } from '../life-cycle/holding.ts';
+import { type Holding, keptById } from '../life-cycle/holding.ts';
 
 const ofCredentials = {
   group: 'in',

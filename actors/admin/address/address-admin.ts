@@ -5,13 +5,13 @@
  */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, mailboxBehind } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { linkPartitionOf } from '../../directory/provisioned/protocol.ts';
 import { type Address, parseAddress, parseSender } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { addressOfAccount, addressOfGroup, aliasLoop, primaryAddressNotRemovable, noSuchAddress } from '../codes.ts';
 import {
   accountOf,

@@ -1,9 +1,11 @@
 /** The forward, send-as permissions, aliases and memberships of an account. */
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { accounts, sendAsMax } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, onwardTargets } from '../../directory/address/protocol.ts';
-import { parseAddress } from '../../mail/address.ts';
+import { domainOfAddress, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { domainOfAddress, seesAddress } from '../access/scope.ts';
+import { seesAddress } from '../access/scope.ts';
 import {
   addressesAtOnceMax,
   grantHolders,
@@ -14,8 +16,7 @@ import {
 } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, targetOf } from '../directory.ts';
-import { type Account, commandLine, type Holding, type Item, keptById } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
+import { type Account, type Holding, type Item, keptById } from '../life-cycle/holding.ts';
 import { addressRemove, listedAddress } from './address-admin.ts';
 import { membershipSteps, sendAsSteps } from './owner-steps.ts';
 

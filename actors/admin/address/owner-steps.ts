@@ -1,6 +1,7 @@
 /** The steps of send-as permissions and memberships when an address or a domain changes its owner. */
 import { onwardTargets } from '../../directory/address/protocol.ts';
-import { domainOfAddress, seesAddress } from '../access/scope.ts';
+import { domainOfAddress } from '../../mail/address.ts';
+import { seesAddress } from '../access/scope.ts';
 import { changeGrantsOf, revokeDomainGrants, revokeGrantsOf } from '../account/account-send-as.ts';
 import { grantHolders, searchAddresses } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';

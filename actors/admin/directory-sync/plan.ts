@@ -4,14 +4,14 @@
  * Of a person without changes it keeps only the link. It keeps all groups, because any of them can be nested in another.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { Listed } from '../../directory/ldap/listing.ts';
 import type { DirectoryGroup, Link, Person } from '../../directory/provisioned/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import type { Losses } from '../../operations/directory-sync/protocol.ts';
-import { domainOfAddress } from '../access/scope.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { allDomains } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { flatten, type Nested } from '../provisioning/group-members.ts';
 import { GroupProvisioner, managedGroups } from '../provisioning/groups.ts';
 import { linkPages, readFacts } from '../provisioning/links.ts';

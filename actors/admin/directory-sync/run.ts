@@ -7,6 +7,7 @@
  * between the directory and the links, so the next run finishes one that was interrupted.
  */
 import { type ErrorData, OperationError, problemOf } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { connect } from '../../directory/ldap/connection.ts';
 import { findDn, type Listed, listDirectory } from '../../directory/ldap/listing.ts';
@@ -21,7 +22,6 @@ import {
   syncPort,
 } from '../../operations/directory-sync/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { type GroupOutcome, GroupProvisioner } from '../provisioning/groups.ts';
 import { applyDeparture, applyPeople, type Options, type Outcome } from '../provisioning/people.ts';
 import { isConflict } from '../provisioning/person-plan.ts';

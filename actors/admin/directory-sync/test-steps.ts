@@ -8,7 +8,7 @@ import { listDirectory } from '../../directory/ldap/listing.ts';
 import { mapPerson, personAttributes, storedId } from '../../directory/ldap/mapping.ts';
 import { type LdapConfig, wordsOf } from '../../directory/ldap/settings.ts';
 import type { Person } from '../../directory/provisioned/protocol.ts';
-import { domainOfAddress } from '../access/scope.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 
 export interface TestStep {
   readonly step: string;

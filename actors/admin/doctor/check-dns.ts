@@ -1,12 +1,12 @@
 /** The checks `dns` and `reverse-dns`. `../dns/dns-check.ts` compares the records; this file chooses them and rates the differences. */
 import { BlockList, isIPv4 } from 'node:net';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { isPublicName } from '../../base/config/production.ts';
 import { clientServicesOf } from '../../base/config/client-services.ts';
 import { type CheckedRecord, checkRecords, checkReverse, isLocalAnswer, localAnswerFix } from '../dns/dns-check.ts';
 import { recordsToPublish, zoneLine } from '../dns/dns-records.ts';
 import { reverseRecords } from '../dns/dns-reverse.ts';
 import { dnsCheck } from '../dns/dns.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { advice, type CheckContext, type CheckResult, type Finding, problem } from './check.ts';
 import { type PublishedRecords, skipped, warning } from './check.ts';
 

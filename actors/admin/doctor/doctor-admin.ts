@@ -1,5 +1,6 @@
 /** The facts that `ringpost doctor` needs from a running node. */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { visibleSetting } from '../access/visible-setting.ts';
 import { sharedOrigin } from '../../base/config/http-listener.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
@@ -7,7 +8,6 @@ import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { isLmtpRoute } from '../../mail/host-port.ts';
 import { isDeliverable } from '../address/deliverable.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { addressIn, domainPolicy, domainsOf, ifUnknown, query } from '../directory.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { certificatesPort } from '../../../runtime/node/certificates-port.ts';

@@ -1,7 +1,8 @@
 /** The domains whose postmaster or catch-all an account is. */
 import { z } from 'zod';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
-import { domainOfAddress, seesDomain } from '../access/scope.ts';
+import { domainOfAddress } from '../../mail/address.ts';
+import { seesDomain } from '../access/scope.ts';
 import { type DomainRole, domainRoles, withAliasDomains } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';

@@ -3,12 +3,12 @@
  *
  * Every address that delivers directly to such an account's mailbox carries the mark (`relayAs`), so routing needs no further query.
  */
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { addresses, mailboxBehind } from '../../directory/address/protocol.ts';
 import type { DomainAddress } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, domainEntries, domainPolicy, allDomains, query, targetOf } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { accountRelayed } from './relay-codes.ts';
 
 const lookupsAtOnceMax = 32;

@@ -13,11 +13,11 @@ import {
   scopesAtOnce,
 } from '../../delivery/held-mail/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import { legalHolds, listedMailboxes } from '../../user-data/legal-holds/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { Access } from '../access/access.ts';
-import { accountDomains, domainOfAddress, seesAddress } from '../access/scope.ts';
+import { accountDomains, seesAddress } from '../access/scope.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { noSuchAccount, noSuchDomain } from '../codes.ts';
 import { domainEntries, domainPolicy, domainsOf, query, targetOf, visibleSinceMs } from '../directory.ts';

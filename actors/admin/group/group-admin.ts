@@ -10,13 +10,15 @@
 import { z } from 'zod';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
 import { defaultGroupSettings, type Group, groups, membersAtOnce } from '../../directory/group/protocol.ts';
-import { type Address, parseAddress, parseDomain } from '../../mail/address.ts';
+import { type Address, domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import type { Access, UserNotice } from '../access/access.ts';
 import { holds } from '../access/roles.ts';
-import { accountDomains, byAccount, domainOfAddress, seesAddress } from '../access/scope.ts';
+import { accountDomains, byAccount, seesAddress } from '../access/scope.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
 import {
   afterRetarget,
@@ -29,9 +31,7 @@ import { type AdminContext, adminRow } from '../admin-context.ts';
 import { addressOfAccount, addressTaken } from '../codes.ts';
 import { ask, findEntry, requireDomain, targetOf } from '../directory.ts';
 import { discardHeldMail } from '../held/holdings.ts';
-import { commandLine } from '../life-cycle/holding.ts';
 import { resolveAccount } from '../life-cycle/walk.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 import {
   addressOfMailbox,

@@ -1,10 +1,11 @@
 /** The groups of an account, and what happens to them when an address or a domain changes its owner. */
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { groups, type Member, membersAtOnce } from '../../directory/group/protocol.ts';
-import { formatAddress, isHostable, parseAddress, parseSender } from '../../mail/address.ts';
-import { domainOfAddress, seesAddress } from '../access/scope.ts';
+import { domainOfAddress, formatAddress, isHostable, parseAddress, parseSender } from '../../mail/address.ts';
+import { seesAddress } from '../access/scope.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, domainPolicy } from '../directory.ts';
-import { type Account, commandLine, type Holding, type Item } from '../life-cycle/holding.ts';
+import type { Account, Holding, Item } from '../life-cycle/holding.ts';
 import { groupsNaming, groupsOfAccount, groupsOwnedBy, isSubscribed, requireGroup, searchGroups } from './lookup.ts';
 import { memberRows } from './members.ts';
 

@@ -1,5 +1,6 @@
 /** Finds groups by their address, their members or their owners. There is no index: each node searches the groups of its shards. */
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import type { AddressTarget } from '../../directory/address/protocol.ts';
 import { type Group, groups, type Member } from '../../directory/group/protocol.ts';
@@ -10,7 +11,6 @@ import { addressesAtOnceMax, candidates, searchAddresses, withAliasDomains } fro
 import type { AdminContext } from '../admin-context.ts';
 import { query, targetOf } from '../directory.ts';
 import { type Account, runIfOn } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
 import type { ShownGroup } from './shapes.ts';
 
 export function noSuchGroup(address: string, target: AddressTarget | null): OperationError {

@@ -7,6 +7,7 @@
 import { z } from 'zod';
 import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { groups, membersAtOnce, membersMax, type NewMember } from '../../directory/group/protocol.ts';
 import { parseSender } from '../../mail/address.ts';
@@ -15,7 +16,6 @@ import { displayNameText } from '../account/account-set.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { groupNotices, groupShow } from './group-admin.ts';
 import { requireGroup, requireLocal } from './lookup.ts';
 import { exportHeader, exportLine, type MemberFile, readMemberFile } from './member-file.ts';

@@ -5,6 +5,7 @@
  * address that can pass to another account.
  */
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { AddressLookup } from '../../delivery/routing/lookup.ts';
 import { isSameOrganisation } from '../../delivery/routing/posting.ts';
 import { remoteAddress } from '../../delivery/routing/recipient-router.ts';
@@ -19,6 +20,7 @@ import {
 } from '../../directory/group/protocol.ts';
 import {
   type Address,
+  domainOfAddress,
   formatAddress,
   hasRoute,
   parseAddress,
@@ -28,13 +30,12 @@ import {
 } from '../../mail/address.ts';
 import { addressRoute, addressTooLong, badAddress } from '../../mail/refusals.ts';
 import { holds } from '../access/roles.ts';
-import { domainOfAddress, seesAddress, seesDomain } from '../access/scope.ts';
+import { seesAddress, seesDomain } from '../access/scope.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
 import { isDeliverable } from '../address/deliverable.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { aliasLoop, noSuchAddress } from '../codes.ts';
 import { allDomains, ask, query, requireDomain, targetOf } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { isManaged, isSubscribed, requireGroup, requireLocal } from './lookup.ts';
 import type { ChangedMembers, MemberPage, ShownMember } from './shapes.ts';
 

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { visibleText } from '../../../runtime/cli/units.ts';
 import {
   allHeldMail,
   type Decision,
@@ -21,13 +22,12 @@ import {
   scopesAtOnce,
 } from '../../delivery/held-mail/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
-import { parseAddress } from '../../mail/address.ts';
+import { domainOfAddress, parseAddress } from '../../mail/address.ts';
 import { DomainView } from '../access/domain-view.ts';
-import { domainOfAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query, settingOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
-import { previewOf, visibleText } from './preview.ts';
+import { previewOf } from './preview.ts';
 
 export const decidedAtOnce = 100;
 

@@ -1,5 +1,6 @@
 /** A held message as text that is safe to show in a terminal or a page: no markup, no remote content and no control characters. */
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
+import { visibleText } from '../../../runtime/cli/units.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { bodyListsOf, fileNameOf } from '../../mail/mime/body-lists.ts';
 import { htmlText } from '../../mail/mime/html-text.ts';
@@ -18,10 +19,6 @@ export interface Preview {
   readonly hasHtml: boolean;
   readonly attachments: readonly { readonly name: string; readonly type: string }[];
 }
-
-/** Replaces line breaks, terminal escapes and the characters that reorder text (Unicode TR 9). */
-export const visibleText = (text: string): string =>
-  text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, ' ').toWellFormed();
 
 export async function previewOf(core: Pick<CoreApi, 'readBody'>, body: BodyRef): Promise<Preview> {
   const bytes = await readAll(core, body);

@@ -1,9 +1,10 @@
 /** Finds the mailboxes that have had an address, which a rename or a removal can pass on to another person. */
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import type { ListedMailbox } from '../../user-data/legal-holds/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { domainOfAddress, seesAddress } from '../access/scope.ts';
+import { seesAddress } from '../access/scope.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query, visibleSinceMs } from '../directory.ts';
 

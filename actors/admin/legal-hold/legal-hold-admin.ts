@@ -1,6 +1,7 @@
 /** The endpoints that place, list and end legal holds, and what the life cycle of an account does to a hold. */
 import { z } from 'zod';
 import { errorData, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
@@ -21,10 +22,9 @@ import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchAccount } from '../codes.ts';
 import { accountOf, ask, query } from '../directory.ts';
 import { type Account, type Holding, runIfOn } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 import { currentState, describeOwner, formerOwners, isVisible } from './address-owners.ts';
-import { preserveWaiting } from './preserve-waiting.ts';
+import { preserveWaiting } from '../../delivery/preserve-waiting.ts';
 
 const access = { scope: 'filtered' } as const;
 const noteCharactersMax = 500;

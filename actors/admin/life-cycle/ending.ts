@@ -6,10 +6,10 @@
  * It keeps no state, so a second run continues an interrupted one. The audit log gets the undo of each item before the item ends.
  */
 import { errorData } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
 import { recordAudit } from '../../operations/audit/record.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { type Account, type Ending, groupTitles, type Holding, type Item } from './holding.ts';
 import type { Change, LifeCycleAnswer } from './shapes.ts';
 import { type ListedHolding, visibleEnding } from './walk.ts';

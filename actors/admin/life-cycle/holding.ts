@@ -4,7 +4,6 @@
  * The life-cycle commands walk the holdings of all features and name none. Any step can be interrupted, and is then run again.
  */
 import type { Permission } from '../../../runtime/admin/admin-row.ts';
-import { shellQuoted } from '../../../runtime/cli/advice.ts';
 import type { FeatureFlag } from '../../../runtime/node/feature-flags.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { isFeatureOn } from '../require-feature.ts';
@@ -141,19 +140,3 @@ export function runIfOn<Subject, Result = never>(
 
 /** Stands for mail that older nodes cannot find by account. */
 export const uncheckedItem = (advice: string): Item => ({ id: 'unchecked', label: 'not checked', keptBecause: advice });
-
-/** Writes a command for an operator to paste. An intruder may have chosen the values, so none can act as shell syntax or an option. */
-export function commandLine(
-  name: string,
-  args: readonly string[],
-  options: Readonly<Record<string, boolean | string | readonly string[]>> = {},
-): string {
-  const hasDash = (words: readonly string[]): boolean => words.some((word) => word.startsWith('-'));
-  const flags = Object.entries(options).flatMap(([flag, value]) => {
-    if (typeof value === 'boolean') return value ? [`--${flag}`] : [];
-    const values = [value].flat();
-    return hasDash(values) ? values.map((each) => `--${flag}=${each}`) : [`--${flag}`, ...values];
-  });
-  const words = hasDash(args) ? [...flags, '--', ...args] : [...args, ...flags];
-  return ['ringpost', name, ...words.map(shellQuoted)].join(' ');
-}

@@ -1,5 +1,6 @@
 /** The endpoints that end one thing that an account holds, secure the account, or offboard it. */
 import { errorData, refused } from '../../../runtime/base/errors.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { hasPassword, isShared } from '../access/rules/accounts.ts';
 import { accountDomains, byAccount } from '../access/scope.ts';
@@ -11,7 +12,7 @@ import { accountOf, ask, query } from '../directory.ts';
 import { sharedGrant } from '../shared/rights-admin.ts';
 import { accountVacation } from '../sieve/account-vacation.ts';
 import { endItem, isEndable, Lockdown } from './ending.ts';
-import { type Account, commandLine, type Holding } from './holding.ts';
+import type { Account, Holding } from './holding.ts';
 import { type EndAnswer, endArgs, type LifeCycleAnswer, offboardArgs, secureArgs } from './shapes.ts';
 import { furtherEndPermissions, resolveAccount, withAddresses } from './walk.ts';
 

@@ -1,11 +1,12 @@
 /** The text in which the command line shows holdings and their changes. Labels hold users' text, so every line is escaped. */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { managedFieldNames, sourceNames } from '../../directory/account/protocol.ts';
 import type { ListedAccount } from '../account/account-admin.ts';
 import { accountShow } from '../account/account-search.ts';
-import { commandLine, groupTitles, type Item } from './holding.ts';
+import { groupTitles, type Item } from './holding.ts';
 import type { LifeCycleAnswer } from './shapes.ts';
 import type { ListedHolding } from './walk.ts';
 

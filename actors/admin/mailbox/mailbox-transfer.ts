@@ -6,10 +6,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { type ErrorData, errorData } from '../../../runtime/base/errors.ts';
-import { timeOrderedId } from '../../../runtime/base/ids.ts';
-import { headerFacts } from '../../mail/header-facts.ts';
-import type { IncomingMessage } from '../../mail/message.ts';
-import { packedStructureOf } from '../../mail/mime/packed.ts';
+import { importedMessage } from '../../mail/imported-message.ts';
 import { mailboxes, type Message, messagesBehind } from '../../user-data/mailbox/protocol.ts';
 import { mailboxOf, query } from '../directory.ts';
 import { decodeFrames, encodeFrameHead, type Frame } from './message-frames.ts';
@@ -72,22 +69,6 @@ export const mailboxImport = adminRow({
     return { outcomes };
   },
 });
-
-/** Describes a message that was not received over SMTP, and so has no envelope. */
-export function importedMessage(
-  { clock, random }: Pick<AdminContext, 'clock' | 'random'>,
-  bytes: Uint8Array,
-): IncomingMessage {
-  const nowMs = clock.nowMs();
-  return {
-    mailId: timeOrderedId(nowMs, random),
-    body: { hash: hash('sha256', bytes, 'base64url'), sizeBytes: bytes.byteLength },
-    header: headerFacts(bytes).facts,
-    envelope: { reversePath: '', submitter: null, tenant: null, stream: null, tags: [] },
-    receivedAtMs: nowMs,
-    structure: packedStructureOf(bytes),
-  };
-}
 
 async function importOne(
   context: AdminContext,

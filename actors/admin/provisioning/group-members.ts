@@ -5,6 +5,7 @@
  * address, and a nested member can read the shared mailbox.
  */
 import { refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import {
   type Group,
   groups,
@@ -20,7 +21,6 @@ import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { isSubscribed } from '../group/lookup.ts';
 import { memberRows } from '../group/members.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { readFacts, readLink } from './links.ts';
 
 type Listed = Pick<DirectoryGroup, 'personIds' | 'groupIds'>;

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { AccountFacts, ManagedAccount } from '../../directory/account/protocol.ts';
 import type { Link, Person } from '../../directory/provisioned/protocol.ts';
-import { domainOfAddress } from '../access/scope.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import { noSuchDomain } from '../codes.ts';
 
 export interface Step {

@@ -1,5 +1,7 @@
 /** The queued mail and the sending limits of an account. */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { deliveryDomains, type QueueItem } from '../../delivery/delivery-domain/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
@@ -8,16 +10,7 @@ import { DomainView } from '../access/domain-view.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
-import {
-  type Account,
-  commandLine,
-  type Holding,
-  type Item,
-  listIfOn,
-  runIfOn,
-  uncheckedItem,
-} from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
+import { type Account, type Holding, type Item, listIfOn, runIfOn, uncheckedItem } from '../life-cycle/holding.ts';
 import { requireFeature } from '../require-feature.ts';
 import { controlScheduled } from '../scheduled/scheduled.ts';
 import { isOfAccount, itemReader } from './own-entries.ts';

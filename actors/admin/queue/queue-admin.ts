@@ -1,5 +1,6 @@
 /** The admin API endpoints that read and pause the outbound queues. `queue-control.ts` changes entries. */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { DomainView } from '../access/domain-view.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import {
@@ -8,7 +9,6 @@ import {
   type QueueItem,
   type QueueSummary,
 } from '../../delivery/delivery-domain/protocol.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask, query } from '../directory.ts';
 import { isOfAccount, itemReader, ownItemsByQueue, summaryOf, visiblePage } from './own-entries.ts';

@@ -5,12 +5,12 @@
  * an undo also cannot restore an entry that was dropped earlier.
  */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { DomainView } from '../access/domain-view.ts';
 import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { domainsAtOnceMax, itemOf } from './queue-pages.ts';
 
 const keyText = z.string().min(1).max(320).refine(isKeyText, 'must not contain control characters');

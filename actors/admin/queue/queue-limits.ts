@@ -1,6 +1,7 @@
 /** `ringpost queue providers|limits|unthrottle`, with their endpoints: the limits of outbound mail, their use, and slow-downs. */
 import { z } from 'zod';
 import { errorData } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Column } from '../../../runtime/cli/table.ts';
 import { formatCount, formatTime } from '../../../runtime/cli/units.ts';
@@ -15,7 +16,6 @@ import { type Provider, providerKey, providersOf } from '../../delivery/delivery
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 import { domainsAtOnceMax, queueOf, queuesOf } from './queue-pages.ts';
 

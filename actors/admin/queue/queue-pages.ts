@@ -4,13 +4,13 @@
  * An entry that exists during the whole listing appears exactly once, even when the queue changes meanwhile.
  */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { DomainView } from '../access/domain-view.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemId, type QueueItem } from '../../delivery/delivery-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { query } from '../directory.ts';
 import type { InspectedEvent } from '../status/trace.ts';
 import type { AdminContext } from '../admin-context.ts';

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import {
@@ -23,10 +24,9 @@ import { clusterWide } from '../access/access.ts';
 import { accountDomains, seesDomain } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, listArgs, query, requireDomain } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 import { applyPolicyTo } from './holdings.ts';
-import { accountPage, applyPolicy, type MailboxOwner, mailboxesAtOnceMax } from './sweep.ts';
+import { accountPage, applyPolicy, type MailboxOwner, mailboxesAtOnceMax } from '../../operations/retention/sweep.ts';
 
 /** A request of the preview reads about this many pages of mailboxes. */
 const previewQueriesMax = 500;

@@ -8,7 +8,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { isConfirmed } from '../../../runtime/cli/io.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
-import { type PolicyFolder, policyFolders } from '../../operations/retention/protocol.ts';
+import { pauseTexts, type PolicyFolder, policyFolders } from '../../operations/retention/protocol.ts';
 import { policyText } from './holdings.ts';
 import {
   type PolicyRow,
@@ -19,7 +19,6 @@ import {
   retentionResume,
   retentionSet,
 } from './retention-admin.ts';
-import { pauseTexts } from './service.ts';
 
 type PreviewArgs = NonNullable<(typeof retentionPreview)['input']>;
 type Counts = Omit<Awaited<ReturnType<(typeof retentionPreview)['run']>>, 'next'>;

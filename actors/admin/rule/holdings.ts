@@ -1,11 +1,12 @@
 /** What happens to the rules that name an address or a domain when it is renamed or removed. */
 import { isDeepStrictEqual } from 'node:util';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { type Condition, mailRules, type Rule, ruleLimits } from '../../delivery/rules/protocol.ts';
-import { domainOfAddress, seesDomain } from '../access/scope.ts';
+import { domainOfAddress } from '../../mail/address.ts';
+import { seesDomain } from '../access/scope.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { type Holding, type Item, listIfOn, runIfOn } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { changeRules, hasTarget, namesGroups, rulesSince, visibleScopes } from './rule-admin.ts';
 
 const scopesAtOnce = 8;

@@ -13,9 +13,9 @@ import {
   type Rule,
   scopeKey,
 } from '../../delivery/rules/protocol.ts';
-import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import { holds } from '../access/roles.ts';
-import { domainOfAddress, seesDomain, targetDomains } from '../access/scope.ts';
+import { seesDomain, targetDomains } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchAddress } from '../codes.ts';
 import { ask, domainPolicy, mainAddressOf, namedTarget, query, requireDomain, targetOf } from '../directory.ts';

@@ -6,11 +6,11 @@ import { type RuleSource, type RuleStep, runRules } from '../../delivery/rules/e
 import { comparableAddress } from '../../delivery/rules/message-facts.ts';
 import { authenticationResults, mailRules, type Rule, type RuledChecks } from '../../delivery/rules/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
-import { isHostable, parseSender } from '../../mail/address.ts';
+import { domainOfAddress, isHostable, parseSender } from '../../mail/address.ts';
 import { withCrlf } from '../../mail/crlf.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
 import type { AddressEntry } from '../../mail/mime/structure.ts';
-import { domainOfAddress, seesDomain } from '../access/scope.ts';
+import { seesDomain } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { domainPolicy, query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';

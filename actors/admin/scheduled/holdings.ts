@@ -1,9 +1,10 @@
 /** The scheduled mail of an account, to local and outside recipients. */
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
-import { type Account, commandLine, type Holding, type Item, runIfOn, uncheckedItem } from '../life-cycle/holding.ts';
+import { type Account, type Holding, type Item, runIfOn, uncheckedItem } from '../life-cycle/holding.ts';
 import { controlScheduled } from './scheduled.ts';
 
 /** For each partition. There is no index by account, and showing an account must stay quick. */

@@ -1,11 +1,12 @@
 /** The allow list of an account, and both lists of a domain. The blocks of an account are one of its Sieve scripts. */
 import { z } from 'zod';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { everyRecipient, senderLists, sharedLists } from '../../inbound/sender-lists/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { type Account, commandLine, type Holding, keptById, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { type Account, type Holding, keptById, listIfOn, runIfOn } from '../life-cycle/holding.ts';
 import { requireFeature } from '../require-feature.ts';
 
 const storedRow = z.array(

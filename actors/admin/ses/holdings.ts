@@ -1,6 +1,7 @@
 /** The templates, configuration sets and identities of an account. */
 import { z } from 'zod';
 import { errorData } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import {
   sesQuotas,
@@ -13,7 +14,6 @@ import { addressesAtOnceMax } from '../account/address-scan.ts';
 import { ask, query } from '../directory.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';
 import { type Holding, keptById, listIfOn, type RestoredAccount, runIfOn } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 
 const countedMax = 1_000;

@@ -1,4 +1,6 @@
 /** The rights on an account's mailbox, its rights on other mailboxes, and the rights that it passed on there. */
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { type FolderId, type Grant, mailboxes, type Rights, rightsOn } from '../../user-data/mailbox/protocol.ts';
@@ -7,8 +9,7 @@ import { seesAddress } from '../access/scope.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { type Account, commandLine, type Ending, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
+import { type Account, type Ending, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
 import { levelOf } from './levels.ts';
 import { requesterOf } from './rights-admin.ts';
 import { heldRightsSteps, restoreShares } from './owner-steps.ts';

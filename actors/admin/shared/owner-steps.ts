@@ -1,5 +1,6 @@
 /** The steps of shares at a removal and a restore. A restored account has its old id, so the rights of that id must not outlast it. */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { sharedDirectory } from '../../directory/shared-directory/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
@@ -8,7 +9,6 @@ import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
 import { type OwnerSteps, type RestoreStep, runIfOn } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
 
 const idsIn = (rows: readonly BackedUpRow[], first: string): string[] =>
   rowsOf(rows, first, z.unknown()).map(({ name }) => name);

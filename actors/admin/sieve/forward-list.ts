@@ -1,12 +1,13 @@
 /** The endpoint behind the forwards page of the console: each forward, alias and Sieve script that passes mail to another server. */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { onwardTargets } from '../../directory/address/protocol.ts';
-import { domainOfAddress, seesAddress } from '../access/scope.ts';
+import { domainOfAddress } from '../../mail/address.ts';
+import { seesAddress } from '../access/scope.ts';
 import { addressesAtOnceMax, domainRoles, type Reference, searchAddresses } from '../account/address-scan.ts';
 import { listedAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { allDomains } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { activeTargets } from './owner-steps.ts';
 
 export interface OutsideForward {

@@ -1,9 +1,10 @@
 /** The Sieve scripts and the vacation reply of an account. Both are switched off, and keep their text. */
 import { timeRangeOf } from '../../../runtime/base/clock.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { mailboxes, scriptLimits } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { type Account, commandLine, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { type Account, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
 import { activeTargets, restoreVacation, scriptSteps, targetWords } from './owner-steps.ts';
 
 const dayMs = 86_400_000;

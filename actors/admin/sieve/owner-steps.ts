@@ -1,14 +1,15 @@
 /** Restores scripts and vacation replies, and reports the redirects to an address that changes its owner. No script is edited. */
 import { z } from 'zod';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import type { SendTarget } from '../../mail/sieve/actions.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { domainOfAddress, seesAddress } from '../access/scope.ts';
+import { seesAddress } from '../access/scope.ts';
 import { addressesAtOnceMax, filteredAccounts } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
 import type { OwnerSteps, RestoreStep } from '../life-cycle/holding.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { requireFeature } from '../require-feature.ts';
 
 export const targetWords: Record<SendTarget['kind'], { readonly verb: string; readonly noun: string }> = {

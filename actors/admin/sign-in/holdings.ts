@@ -1,11 +1,12 @@
 /** The second factors, browser sessions, one-time links and provider identity of an account. */
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { accessControlFeature } from '../../directory/operators/protocol.ts';
 import { blockedUser, hasSecondFactor, signInOf } from '../../directory/sign-in/protocol.ts';
 import { nullIfUnsupported } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, settingOf } from '../directory.ts';
-import { type Account, commandLine, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { type Account, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
 import { alignAppPasswords, userOf } from './users.ts';
 import { restoreIdentity, secondFactorSteps } from './owner-steps.ts';
 import { validSessions } from '../../directory/oidc/validity.ts';

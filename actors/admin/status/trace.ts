@@ -1,6 +1,7 @@
 /** `ringpost trace`: the history of a message, from the events that actors record in the same write as each change. */
 import { z } from 'zod';
 import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
@@ -17,7 +18,6 @@ import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { loggedTraces } from '../logs/logged-traces.ts';
 import { findMail, isMailSearch, mailSearchOptions, searchMail } from '../logs/mail-search.ts';
 import { searchedAccount } from '../logs/searched-account.ts';
-import { mapBounded } from '../map-bounded.ts';
 import { noTrace } from '../codes.ts';
 import { domainPolicy, mainAddressOf, query, targetOf } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';

@@ -1,12 +1,12 @@
 /** Names the mailboxes and messages that the findings of `ringpost store verify` affect, and how to get them back. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { type CheckResult, checkResultOf, restoreAll } from '../../../runtime/admin/store/verify-result.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { ScrubReport } from '../../../runtime/store/scrub/api.ts';
 import type { Finding, Owner } from '../../../runtime/store/scrub/damage.ts';
 import { type Folder, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
-import { mapBounded } from '../map-bounded.ts';
 
 export interface Affected {
   readonly shard: number;

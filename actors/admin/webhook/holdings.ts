@@ -1,11 +1,12 @@
 /** The webhooks that receive the events of one account, and those whose URL one operator has set. */
 import { z } from 'zod';
+import { commandLine } from '../../../runtime/cli/advice.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import { removeWebhooksOf } from '../../tracking/webhooks/manage.ts';
 import { webhookRegistry, webhooksPerDomainMax } from '../../tracking/webhooks/protocol.ts';
-import { domainOfAddress } from '../access/scope.ts';
 import { ask, query } from '../directory.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';
-import { commandLine, type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
 
 const storedWebhook = z.object({
   scope: z.object({ accountId: z.string().optional() }),

@@ -3,10 +3,10 @@ import { z } from 'zod';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { badArguments } from '../../../runtime/cli/codes.ts';
 import type { Access } from '../access/access.ts';
-import { accountDomains, domainOfAddress } from '../access/scope.ts';
+import { accountDomains } from '../access/scope.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { eventTypes } from '../../tracking/event-log/protocol.ts';
-import { parseDomain } from '../../mail/address.ts';
+import { domainOfAddress, parseDomain } from '../../mail/address.ts';
 import { noSuchWebhook } from '../../tracking/webhooks/codes.ts';
 import {
   createWebhook,

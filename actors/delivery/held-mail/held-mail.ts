@@ -3,7 +3,7 @@
  * released once.
  *
  * It stores every message, because each has been accepted. The edges apply the bounds (`routing/held-bounds.ts`,
- * `routing/quarantine.ts`). The service supplies the setting for the expiry and notifies the reviewers (`actors/admin/held/service.ts`).
+ * `routing/quarantine.ts`). The service supplies the setting for the expiry and notifies the reviewers (`actors/delivery/held-mail/service.ts`).
  */
 import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';

@@ -112,3 +112,9 @@ export const mailboxUses: Readonly<Record<PolicyFolder, string>> = {
 };
 
 export const domainOf = ({ address }: PolicyAccount): string => address.slice(address.lastIndexOf('@') + 1);
+
+export const pauseTexts: Readonly<Record<PauseReason, string>> = {
+  restore: 'Deletion by age is paused, because the cluster was restored from a backup.',
+  recovery: 'Deletion by age is paused, because a recovery may have lost a change of a policy.',
+  clock: 'Deletion by age is paused, because the clock has moved by days or the cluster was stopped for that long.',
+};

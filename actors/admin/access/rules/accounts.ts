@@ -9,12 +9,12 @@ import { accounts as accountActors } from '../../../directory/account/protocol.t
 import { senderOf } from '../../account/account-send-as.ts';
 import type { AdminContext } from '../../admin-context.ts';
 import { accountOf, domainEntries, query, requireDomain } from '../../directory.ts';
-import { parseAddress, parseDomain } from '../../../mail/address.ts';
+import { domainOfAddress, parseAddress, parseDomain } from '../../../mail/address.ts';
 import { requireSharing } from '../../../user-data/mailbox/sharing.ts';
 import { sharedDirectory } from '../../../directory/shared-directory/protocol.ts';
 import type { UserNotice } from '../access.ts';
 import { ifRuleTarget } from '../rule-targets.ts';
-import { accountDomains, byAccount, domainOfAddress, seesAddress, seesDomain, targetDomains } from '../scope.ts';
+import { accountDomains, byAccount, seesAddress, seesDomain, targetDomains } from '../scope.ts';
 import { rule, type Rules } from './rules.ts';
 
 interface Addressed {

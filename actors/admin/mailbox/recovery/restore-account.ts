@@ -3,7 +3,7 @@ import type { BackupReader } from '../../../../runtime/backup/repository/protoco
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { formatTime } from '../../../../runtime/cli/units.ts';
-import { domainOfAddress } from '../../access/scope.ts';
+import { domainOfAddress } from '../../../mail/address.ts';
 import { describeForward } from '../../account/account-set.ts';
 import { addressTaken, notAMailbox } from '../../codes.ts';
 import {

@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
+import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { accounts, featuresOfHashes, isArgon2id } from '../../../directory/account/protocol.ts';
 import { parseAddress, parseDomain } from '../../../mail/address.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
@@ -30,7 +31,6 @@ import {
 } from '../../directory.ts';
 import type { RelayMark } from '../../domain/relayed-accounts.ts';
 import { parseBatch, type RowRange } from '../../life-cycle/backed-up-rows.ts';
-import { mapBounded } from '../../map-bounded.ts';
 import { requireFeature } from '../../require-feature.ts';
 import { decodeFrames, type Frame } from '../message-frames.ts';
 import { outcomeOf } from './retention-admin.ts';

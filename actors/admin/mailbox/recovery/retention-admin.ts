@@ -1,10 +1,10 @@
 /** The admin API endpoints for deleted mail that is kept (`mailbox.keepDeleted`). */
 import { z } from 'zod';
 import { type ErrorData, errorData, OperationError, tryLater } from '../../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { keepDeletedKey, mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';
 import { ask, listArgs, listPage, type ListPage, mailboxOf, query, settingOf } from '../../directory.ts';
-import { mapBounded } from '../../map-bounded.ts';
 
 const pageMessages = 500;
 const commandsAtOnceMax = 32;

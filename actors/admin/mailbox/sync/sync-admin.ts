@@ -1,5 +1,6 @@
 /** The admin API endpoints of `mailbox sync` and of an import that keeps UIDs. All are safe to repeat. */
 import { z } from 'zod';
+import { importedMessage } from '../../../mail/imported-message.ts';
 import {
   digestOfBody,
   mailboxes,
@@ -11,7 +12,7 @@ import { type AdminContext, adminRow } from '../../admin-context.ts';
 import { ask, mailboxOf, query } from '../../directory.ts';
 import { requireFeature } from '../../require-feature.ts';
 import { decodeFrames } from '../message-frames.ts';
-import { importedMessage, sourceKey, uidNumber } from '../mailbox-transfer.ts';
+import { sourceKey, uidNumber } from '../mailbox-transfer.ts';
 
 const address = z.string();
 const folderId = z.int().min(1);

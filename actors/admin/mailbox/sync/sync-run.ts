@@ -1,10 +1,10 @@
 /** Runs `mailbox sync` for all of its accounts. It is loaded only by that command, together with the IMAP client. */
 import { OperationError } from '../../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
-import { mapBounded } from '../../map-bounded.ts';
 import { connect } from './imap-source.ts';
 import { downloadScripts } from './sieve-source.ts';
 import { isLoginFailure, type Server } from './source.ts';

@@ -1,7 +1,7 @@
 /** Removes the SCIM resources of a removed domain, so that a later owner of the domain does not see them. */
-import { domainOfAddress } from '../../../admin/access/scope.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
 import { type Holding, runIfOn } from '../../../admin/life-cycle/holding.ts';
+import { domainOfAddress } from '../../../mail/address.ts';
 
 async function removeDomain(caller: AdminContext, domain: string): Promise<void> {
   const { readResource, removeResource, resourcesFrom, saveResource, withLock } = await import('./store.ts');

@@ -3,11 +3,11 @@
  * exist, so no answer reveals it.
  */
 import { errorData } from '../../../../runtime/base/errors.ts';
-import { domainOfAddress, seesDomain } from '../../../admin/access/scope.ts';
+import { seesDomain } from '../../../admin/access/scope.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
 import { domainPolicy, query } from '../../../admin/directory.ts';
 import { type Attributes, idsAtOnce, type NewResource, scimResources } from '../../../directory/scim/protocol.ts';
-import { parseAddress } from '../../../mail/address.ts';
+import { domainOfAddress, parseAddress } from '../../../mail/address.ts';
 import { recordAudit } from '../../../operations/audit/record.ts';
 import { invalidValue } from './codes.ts';
 import { valuesAt } from './filter.ts';

@@ -2,7 +2,6 @@
 import { z } from 'zod';
 import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { countChange, dailyChangesMax } from '../../../admin/access/own-changes.ts';
-import { domainOfAddress } from '../../../admin/access/scope.ts';
 import { ask, namedTarget, query, targetOf } from '../../../admin/directory.ts';
 import { groupsOfAccount, isManaged, isSubscribed, type Membership } from '../../../admin/group/lookup.ts';
 import { changeMembers, listMembers, MemberResolver } from '../../../admin/group/members.ts';
@@ -21,7 +20,7 @@ import {
 import { allowsForward, forwardPolicyOf } from '../../../delivery/filter/forward-policy.ts';
 import { heldMailOf } from '../../../delivery/held-mail/protocol.ts';
 import { type Group, groups } from '../../../directory/group/protocol.ts';
-import { parseAddress, parseSender } from '../../../mail/address.ts';
+import { domainOfAddress, parseAddress, parseSender } from '../../../mail/address.ts';
 import { type OwnContext, ownEndpoint } from './endpoint.ts';
 import type { OwnGroup } from './shapes.ts';
 

@@ -7,9 +7,9 @@
 import { z } from 'zod';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { LruCache } from '../../../../runtime/base/lru-cache.ts';
+import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { waitAtMost } from '../../../../runtime/base/waiting.ts';
 import { isKeyText } from '../../../../runtime/store/keys.ts';
-import { mapBounded } from '../../../admin/map-bounded.ts';
 import { accounts } from '../../../directory/account/protocol.ts';
 import { localDomains } from '../../../directory/local-domain/protocol.ts';
 import { folded } from '../../../user-data/search/fold.ts';

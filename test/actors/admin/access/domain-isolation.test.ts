@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { DomainView } from '../../../../actors/admin/access/domain-view.ts';
-import { mapBounded } from '../../../../actors/admin/map-bounded.ts';
+import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { MailEventLines } from '../../../../actors/operations/mail-log/events.ts';
 import {
   type AccessWorld,

@@ -5,7 +5,7 @@ import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { dailyChangesMax } from '../../../../actors/admin/access/own-changes.ts';
 import { accountOf, query } from '../../../../actors/admin/directory.ts';
 import { previewOf } from '../../../../actors/admin/held/preview.ts';
-import { tendHeldMail } from '../../../../actors/admin/held/tend.ts';
+import { tendHeldMail } from '../../../../actors/delivery/held-mail/tend.ts';
 import { isHeldMailFull } from '../../../../actors/delivery/routing/held-bounds.ts';
 import { heldIdOf, heldMailOf } from '../../../../actors/delivery/held-mail/protocol.ts';
 import { accounts } from '../../../../actors/directory/account/protocol.ts';

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { invoke } from '../../../../actors/admin/access/invoke.ts';
 import { accountOf, query } from '../../../../actors/admin/directory.ts';
-import { tendHeldMail } from '../../../../actors/admin/held/tend.ts';
+import { tendHeldMail } from '../../../../actors/delivery/held-mail/tend.ts';
 import { heldMailOf, heldPartitions } from '../../../../actors/delivery/held-mail/protocol.ts';
 import { isHeldMailFull } from '../../../../actors/delivery/routing/held-bounds.ts';
 import {

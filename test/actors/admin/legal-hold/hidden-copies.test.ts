@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';
 import { edgesLearnMs } from '../../../../actors/admin/legal-hold/legal-hold-admin.ts';
-import { sweep } from '../../../../actors/admin/retention/sweep.ts';
+import { sweep } from '../../../../actors/operations/retention/sweep.ts';
 import { cancelScheduled } from '../../../../actors/delivery/routing/cancel-scheduled.ts';
 import { heldAccounts } from '../../../../actors/delivery/routing/held-accounts.ts';
 import { submit, type SubmitContext } from '../../../../actors/delivery/routing/submit.ts';

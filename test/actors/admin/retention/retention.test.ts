@@ -7,7 +7,7 @@ import { accountRename } from '../../../../actors/admin/account/account-rename.t
 import type { AdminContext } from '../../../../actors/admin/admin-context.ts';
 import { retentionHolding } from '../../../../actors/admin/retention/holdings.ts';
 import { retentionAdmin } from '../../../../actors/admin/retention/retention-admin.ts';
-import { sweep } from '../../../../actors/admin/retention/sweep.ts';
+import { sweep } from '../../../../actors/operations/retention/sweep.ts';
 import { clusterSettings } from '../../../../actors/base/settings/protocol.ts';
 import { heldAccounts } from '../../../../actors/delivery/routing/held-accounts.ts';
 import { localDomains } from '../../../../actors/directory/local-domain/protocol.ts';

@@ -5,19 +5,19 @@
  */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatDuration, formatPlural } from '../../../runtime/cli/units.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
-import { heldMailSettings } from '../../delivery/routing/held-bounds.ts';
-import { quarantineSettings } from '../../delivery/routing/quarantine.ts';
-import type { DueNotice, HeldMailProtocol } from '../../delivery/held-mail/protocol.ts';
+import { heldMailSettings } from '../routing/held-bounds.ts';
+import { quarantineSettings } from '../routing/quarantine.ts';
+import type { DueNotice, HeldMailProtocol } from './protocol.ts';
+import { mailboxesReached, type NoticeContext, storeInInbox } from '../routing/server-notice.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import { digest } from '../../mail/fingerprint.ts';
-import { domainOfAddress } from '../access/scope.ts';
-import { mailboxesReached, type NoticeContext, storeInInbox } from '../access/user-notice.ts';
-import { commandLine } from '../life-cycle/holding.ts';
-import { pageOf, sendDigests, type Wording } from './digest.ts';
+import { pageOf, sendDigests, type Wording } from './send-digests.ts';
 
 /** @throws {OperationError} the first failure, after it has tried every address */
 export async function tendHeldMail(context: NoticeContext, partition: ActorRef<HeldMailProtocol>): Promise<void> {

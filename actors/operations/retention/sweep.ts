@@ -6,11 +6,12 @@
  */
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
-import { domainOf, type PolicyAccount, retention, type SweepCursor } from '../../operations/retention/protocol.ts';
+import { domainOf, type PolicyAccount, retention, type SweepCursor } from './protocol.ts';
 import { legalHolds, type ListedMailbox, listedMailboxes } from '../../user-data/legal-holds/protocol.ts';
 import {
   type AgeCursor,
@@ -21,8 +22,7 @@ import {
   mailboxes,
   type MailboxPolicy,
 } from '../../user-data/mailbox/protocol.ts';
-import { preserveWaiting } from '../legal-hold/preserve-waiting.ts';
-import { mapBounded } from '../map-bounded.ts';
+import { preserveWaiting } from '../../delivery/preserve-waiting.ts';
 
 export interface Asker {
   readonly core: Pick<CoreApi, 'ask' | 'query'>;

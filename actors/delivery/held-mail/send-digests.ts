@@ -1,9 +1,8 @@
 /** Tells users of their quarantined spam. A digest is plain text, and its link only opens the page on which the user signs in. */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
-import { formatDuration, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
-import type { DueDigest, HeldMailProtocol, HeldMessage } from '../../delivery/held-mail/protocol.ts';
-import { type NoticeContext, storeInInbox } from '../access/user-notice.ts';
-import { visibleText } from './preview.ts';
+import { formatDuration, formatPlural, formatTime, visibleText } from '../../../runtime/cli/units.ts';
+import type { DueDigest, HeldMailProtocol, HeldMessage } from './protocol.ts';
+import { type NoticeContext, storeInInbox } from '../routing/server-notice.ts';
 
 export interface Wording {
   readonly keepMs: number;

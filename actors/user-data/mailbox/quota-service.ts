@@ -13,7 +13,7 @@ import type { Service } from '../../../runtime/node/service.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { isNearlyFull, mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { isNearlyFull, mailboxes } from './protocol.ts';
 
 interface Options {
   readonly clock: Clock;
@@ -77,7 +77,7 @@ export async function warnOfQuota(
   const { exists, address } = await core.query(accounts.ref(usage.accountId), { kind: 'facts' }, options);
   if (!exists) return;
   const { compose } = await import('../../mail/compose.ts');
-  const { importedMessage } = await import('./mailbox-transfer.ts');
+  const { importedMessage } = await import('../../mail/imported-message.ts');
   const { usedBytes, quotaBytes } = usage;
   const atMs = context.clock.nowMs();
   const id = timeOrderedId(atMs, context.random);

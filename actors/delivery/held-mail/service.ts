@@ -8,7 +8,7 @@ import type { Service } from '../../../runtime/node/service.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { MetricTable, ReadingsOf } from '../../../runtime/observe/metric-table.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { heldMail, pools, tendEveryMs } from '../../delivery/held-mail/protocol.ts';
+import { heldMail, pools, tendEveryMs } from './protocol.ts';
 
 export const heldMailMetrics = {
   counters: {},

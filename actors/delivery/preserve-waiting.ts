@@ -2,17 +2,17 @@
  * Gives mailboxes a hidden copy of their mail that was accepted before a hold or a minimum began, and is in none of their folders.
  * It reads the places in the order in which mail moves through them. A repetition adds nothing, unless a message has moved meanwhile.
  */
-import type { ActorRef, AskOptions } from '../../../runtime/actor/actor.ts';
-import { type OperationError, tryLater } from '../../../runtime/base/errors.ts';
-import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
-import { fanOutPartitions } from '../../delivery/fan-out/protocol.ts';
-import { heldPartitions } from '../../delivery/held-mail/protocol.ts';
-import { preserveStored } from '../../delivery/routing/hidden-copies.ts';
-import { schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
-import { sentMail, type WaitingMail, type WaitingPage, type WaitingQuery } from '../../delivery/waiting-mail.ts';
-import { accounts } from '../../directory/account/protocol.ts';
-import type { Preserve } from '../../user-data/mailbox/protocol.ts';
+import type { ActorRef, AskOptions } from '../../runtime/actor/actor.ts';
+import { type OperationError, tryLater } from '../../runtime/base/errors.ts';
+import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import { deliveryDomains } from './delivery-domain/protocol.ts';
+import { fanOutPartitions } from './fan-out/protocol.ts';
+import { heldPartitions } from './held-mail/protocol.ts';
+import { preserveStored } from './routing/hidden-copies.ts';
+import { schedulePartitions } from './scheduled-mail/protocol.ts';
+import { sentMail, type WaitingMail, type WaitingPage, type WaitingQuery } from './waiting-mail.ts';
+import { accounts } from '../directory/account/protocol.ts';
+import type { Preserve } from '../user-data/mailbox/protocol.ts';
 
 interface Asker {
   readonly core: Pick<CoreApi, 'ask' | 'query' | 'readBody' | 'inspect'>;

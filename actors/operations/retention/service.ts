@@ -6,7 +6,7 @@ import type { Service } from '../../../runtime/node/service.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { MetricTable, ReadingsOf } from '../../../runtime/observe/metric-table.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { checkEveryMs, type PauseReason, retention } from '../../operations/retention/protocol.ts';
+import { checkEveryMs, type PauseReason, pauseTexts, retention } from './protocol.ts';
 
 export const retentionMetrics = {
   counters: {
@@ -22,12 +22,6 @@ export const retentionMetrics = {
     },
   },
 } as const satisfies MetricTable;
-
-export const pauseTexts: Readonly<Record<PauseReason, string>> = {
-  restore: 'Deletion by age is paused, because the cluster was restored from a backup.',
-  recovery: 'Deletion by age is paused, because a recovery may have lost a change of a policy.',
-  clock: 'Deletion by age is paused, because the clock has moved by days or the cluster was stopped for that long.',
-};
 
 const principal = { kind: 'node', id: retention.kind } as const;
 
