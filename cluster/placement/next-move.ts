@@ -23,6 +23,7 @@ export type GroupView = Pick<
   | 'term'
   | 'leader'
   | 'isServed'
+  | 'isEmpty'
   | 'committed'
   | 'configuration'
   | 'isChanging'

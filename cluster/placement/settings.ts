@@ -9,6 +9,8 @@ export interface MoverSettings {
   readonly lookShareMax: number;
   /** Copies that one leader's node gives to one other node at once: each costs both of them disk and network. */
   readonly copiesToNodeMax: number;
+  /** The same for empty shards, counted apart. They cost only frames and disk flushes, which shards that move together share. */
+  readonly emptyCopiesToNodeMax: number;
   /** Shards that change their leader at once: each of them serves nobody for a round trip or two. */
   readonly transfersMax: number;
   /**
@@ -35,6 +37,7 @@ export const moverSettings: MoverSettings = {
   stepMsMax: 250,
   lookShareMax: 0.015,
   copiesToNodeMax: 2,
+  emptyCopiesToNodeMax: 64,
   transfersMax: 8,
   urgentTransfersMax: 24,
   steadyMs: 3_000,

@@ -51,13 +51,15 @@ export function step(before: MoverMemory, view: MoverView): MoverStep {
   const { nowMs, desired, nodes, settings } = view;
   const { transfersMax, urgentTransfersMax } = settings;
   const led = ledHere(view);
-  const copies = new SnapshotBudget(view);
+  const usedCopies = new SnapshotBudget(view, false);
+  const emptyCopies = new SnapshotBudget(view, true);
   const memory = new Map<ShardId, ShardMemory>();
   const acts: Act[] = [];
   let transfers = led.filter(({ transferTo }) => transferTo !== null).length;
   let isWaiting = false;
   for (const group of led) {
     const { shard } = group;
+    const copies = group.isEmpty ? emptyCopies : usedCopies;
     const known = recall(before.get(shard), group, nowMs);
     const { move, isPairing } = nextMove(group, desired, nodes, {
       lagEntriesMax: settings.lagEntriesMax,
@@ -102,9 +104,10 @@ class SnapshotBudget {
   readonly #own = new Map<NodeId, number>();
   readonly #others = new Map<NodeId, number>();
 
-  constructor({ groups, desired, nodes, settings }: MoverView) {
-    this.#max = settings.copiesToNodeMax;
+  constructor({ groups, desired, nodes, settings }: MoverView, isEmpty: boolean) {
+    this.#max = isEmpty ? settings.emptyCopiesToNodeMax : settings.copiesToNodeMax;
     for (const group of groups) {
+      if (group.isEmpty !== isEmpty) continue;
       const { learners } = group.configuration;
       if (group.role === 'leader') {
         for (const node of learners) {

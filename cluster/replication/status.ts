@@ -15,6 +15,8 @@ export interface GroupStatus {
   readonly committed: LogIndex;
   readonly applied: LogIndex;
   readonly hash: number;
+  /** No command has ever written to the shard. Only commands and restores set the time of a log. */
+  readonly isEmpty: boolean;
   readonly configuration: Configuration;
   /** This node led the newest term that it knows of, so it has all that was committed in it. */
   readonly ledHere: boolean;
@@ -52,6 +54,7 @@ export function statusOf(group: HostedGroup): GroupStatus {
     committed,
     applied: applied.index,
     hash: applied.hash,
+    isEmpty: group.lastTimeMs === 0,
     configuration,
     ledHere: raft.ledBy === raft.self,
     isChanging: role === 'leader' && raft.isChanging,

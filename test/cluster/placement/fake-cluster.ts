@@ -274,6 +274,7 @@ export class FakeCluster {
       shard,
       leader,
       isServed: leader === id,
+      isEmpty: false,
       isChanging,
       transferTo: null,
       role: leader === id ? 'leader' : 'follower',

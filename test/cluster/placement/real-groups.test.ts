@@ -82,6 +82,27 @@ function differences(world: GroupsWorld, desired: DesiredPlacement): string[] {
 
 const sorted = (nodes: readonly string[]): string => [...nodes].sort().join(' ');
 
+void test('a shard counts as empty until it is written, also after compaction and on its new replicas', async () => {
+  const scene = moved();
+  const { world } = scene;
+  await world.settle();
+  world.append('n1', 5, { rows: [{ key: stateOf(5, 'a'), value: encodeRow(1, 5) }] });
+  scene.start();
+  scene.map({ nodes: ['n1', 'n2', 'n3'] });
+  await scene.until('three nodes');
+  for (const name of ['n1', 'n2', 'n3']) {
+    const written = world
+      .host(name)
+      .status()
+      .filter(({ isEmpty }) => !isEmpty);
+    assert.deepEqual(
+      written.map(({ shard }) => shard),
+      [5],
+      name,
+    );
+  }
+});
+
 void test('one node becomes three, then four, then its first one leaves: all shards follow, with what they hold', async () => {
   const scene = moved();
   const { world } = scene;

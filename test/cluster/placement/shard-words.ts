@@ -48,6 +48,7 @@ export function shardOfWords(is: string, want: string, when = ''): Said {
       term: term(1),
       leader: self,
       isServed: !isSaid('unserved'),
+      isEmpty: false,
       committed: logIndex(committed),
       configuration: { voters, learners, witness: voters.find((node) => isSaid('witness', node)) ?? null },
       isChanging: isSaid('changing'),

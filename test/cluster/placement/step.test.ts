@@ -48,6 +48,16 @@ void test('two copies to a node at once, and to another node two as well', () =>
   assert.equal(isWaiting, true);
 });
 
+void test('empty shards are copied 64 at a time, and leave the shards with data their two places', () => {
+  const begun = (shards: string[], emptyCount: number): number[] => {
+    const view = viewOf({ shards, want: '1 2' });
+    const groups = view.groups.map((group) => ({ ...group, isEmpty: group.shard < emptyCount }));
+    return step(none, { ...view, groups }).acts.map(({ shard }) => shard);
+  };
+  assert.deepEqual(begun(Array(100).fill('1'), 90), [...Array(64).keys(), 90, 91]);
+  assert.deepEqual(begun([...Array(63).fill('1 | 2~'), '1', '1', '1 | 2~', '1', '1'], 65), [63, 66]);
+});
+
 void test('copies on their way count, those that are there do not', () => {
   assert.deepEqual(actsOf(viewOf({ shards: ['1 | 2~', '1 | 2~', '1'], want: '1 2' })), []);
   assert.deepEqual(actsOf(viewOf({ shards: ['1 | 2~', '1 2', '1'], want: '1 2' })), ['2 addLearner n2']);
