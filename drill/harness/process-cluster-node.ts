@@ -2,11 +2,13 @@
  * One node of a process cluster. Its directory and ports stay the same across restarts. `process-cluster.ts` connects the
  * nodes.
  */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { headerName } from '../../runtime/store/data-header-file.ts';
 import { until } from './wait.ts';
-import { nodeProgram } from './child.ts';
 import type { ClusterReport } from '../../cluster/admin/status/report.ts';
-import { type CliResult, expectDone, runCommand } from './process-command.ts';
-import { type Exit, formatExit, type NodeSpec, programPath, RingpostNode } from './process-node.ts';
+import { type CliResult, expectDone } from './process-command.ts';
+import { type Exit, formatExit, type NodeSpec, programPath, RingpostNode, runProgram } from './process-node.ts';
 
 const reportMsMax = 10_000;
 
@@ -21,6 +23,8 @@ export interface ClusterNodeFacts {
   readonly morePorts: ReadonlyMap<string, number>;
   /** It joins as one, and opens no port for mail or HTTP. */
   readonly isWitness: boolean;
+  /** The number of shards of a cluster that it founds, if not the program's own. */
+  readonly shards?: number | undefined;
   /** Node keys, as `key=value`. SMTP and HTTP listen on their ports unless these say otherwise. */
   readonly sets: readonly string[];
   readonly spec: Pick<NodeSpec, 'program' | 'wrapper' | 'environment'>;
@@ -100,13 +104,15 @@ export class ClusterNode {
 
   /** The words of `init` or `join`, after which `start` is possible. */
   async make(words: readonly string[]): Promise<void> {
-    const { id, dir, smtpPort, httpPort, sets } = this.#o;
+    const { id, dir, smtpPort, httpPort, sets, shards } = this.#o;
     const all = [`smtp.listen=127.0.0.1:${smtpPort}`, `http.listen=127.0.0.1:${httpPort}`, ...sets];
     const line = [...words, '--data', dir, '--node', id, ...all.flatMap((set) => ['--set', set])];
-    expectDone(
-      await runCommand(nodeProgram(), [this.program, ...line], '', { timeoutMs: this.startMsMax }),
-      line.join(' '),
-    );
+    expectDone(await runProgram(this.program, line, '', this.startMsMax), line.join(' '));
+    if (words[0] !== 'init' || shards === undefined) return;
+
+    // Until the first start, only the header records the number. Nodes that join take it from the cluster.
+    const header = join(dir, headerName);
+    writeFileSync(header, JSON.stringify({ ...JSON.parse(readFileSync(header, 'utf8')), shardCount: shards }));
   }
 
   /** Starts the process without waiting until it serves. */

@@ -28,6 +28,8 @@ export interface ClusterSpec {
   readonly nodes: number;
   /** Those that make the cluster; the others join later. Default: all. */
   readonly formed?: number;
+  /** Default: 256, as in production. */
+  readonly shards?: number;
   /** Each node's data directory and log go into it. */
   readonly directory: string;
   /** Further listeners, each on a port of its own: keys such as `pop3s`, for `listen`. */
@@ -108,6 +110,7 @@ export class ProcessCluster {
   /** Ports, proxies and directories; no process yet. */
   static async lay({
     nodes: count,
+    shards,
     directory,
     proxies,
     meshHosts = loopback,
@@ -146,6 +149,7 @@ export class ProcessCluster {
         id,
         dir: join(directory, id),
         isWitness: id === witness,
+        shards,
         spec,
         meshPort: mesh,
         smtpPort: smtp,

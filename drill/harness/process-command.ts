@@ -10,7 +10,7 @@ export interface CliResult {
   readonly stderr: string;
 }
 
-const commandMsMax = 60_000;
+export const commandMsMax = 60_000;
 /** After SIGTERM. */
 const farewellMsMax = 5_000;
 

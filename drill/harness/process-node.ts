@@ -13,7 +13,7 @@ import { until } from './wait.ts';
 import { adminCall } from './admin-call.ts';
 import { nodeProgram, repositoryRoot } from './child.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
-import { type CliResult, runCommand } from './process-command.ts';
+import { type CliResult, commandMsMax, runCommand } from './process-command.ts';
 import { steadyPort } from './process-ports.ts';
 
 /**
@@ -53,6 +53,27 @@ process.once('exit', () => {
 
 /** The launcher, so that nodes run with the same V8 flags and compile cache as an installed one. */
 export const programPath: string = fileURLToPath(new URL('../../bin/ringpost.mjs', import.meta.url));
+
+/** Returns null for a command that needs a process of its own. */
+type InProcessRunner = (words: readonly string[], input: string, timeoutMs: number) => Promise<CliResult | null>;
+
+let inProcessRunner: InProcessRunner | undefined;
+
+/** Tests supply the runner, because `drill/` may not import the command table. Drills and benchmarks spawn every command. */
+export function runCommandsWith(runner: InProcessRunner): void {
+  inProcessRunner = runner;
+}
+
+/** Runs `ringpost WORDS`. An earlier release or a mutant always gets a process. */
+export async function runProgram(
+  program: string,
+  words: readonly string[],
+  input = '',
+  timeoutMs = commandMsMax,
+): Promise<CliResult> {
+  const result = program === programPath ? await inProcessRunner?.(words, input, timeoutMs) : null;
+  return result ?? runCommand(nodeProgram(), [program, ...words], input, { timeoutMs });
+}
 
 export class RingpostNode {
   readonly spec: NodeSpec;
@@ -176,9 +197,12 @@ export class RingpostNode {
   }
 
   /** `ringpost <words> --data …` as an operator types it while the node runs. */
-  cli(words: readonly string[], input = '', timeoutMs?: number): Promise<CliResult> {
-    const line = [this.spec.program ?? programPath, ...words, '--data', this.spec.dataDir];
-    return runCommand(nodeProgram(), line, input, timeoutMs === undefined ? {} : { timeoutMs });
+  cli(words: readonly string[], input = '', timeoutMs = commandMsMax): Promise<CliResult> {
+    const { program = programPath, dataDir } = this.spec;
+    const line = [...words, '--data', dataDir];
+    // Without a running node, a command may open the store itself.
+    if (this.#exit !== undefined) return runCommand(nodeProgram(), [program, ...line], input, { timeoutMs });
+    return runProgram(program, line, input, timeoutMs);
   }
 
   /**

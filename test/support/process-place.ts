@@ -4,8 +4,14 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { type NodeSpec, RingpostNode } from '../../drill/harness/process-node.ts';
+import { type NodeSpec, RingpostNode, runCommandsWith } from '../../drill/harness/process-node.ts';
 import type { SkipOption } from '../../drill/harness/tools.ts';
+import { runInProcess } from './in-process-commands.ts';
+
+runCommandsWith(runInProcess);
+
+/** The shards of a test cluster. Drills and tests of placement keep the 256 of production. */
+export const fewShards = 16;
 
 /** The account that `quickstart` makes in tests. */
 export const ann = 'ann@example.org';

@@ -38,6 +38,7 @@ import type { AdminContext } from '../../../actors/admin/admin-context.ts';
 import type { KeyPair } from '../../../actors/directory/dkim/key-pair.ts';
 import { allEndpoints } from '../../support/endpoints.ts';
 import { commandsWith, commandTable } from '../../support/command-table.ts';
+import { capturedIo } from '../../support/in-process-commands.ts';
 import { catalogues } from '../../support/tables.ts';
 
 export type Inspection = (argument: unknown) => unknown;
@@ -165,23 +166,7 @@ export async function say(
   isInTerminal = false,
   environment: CliIo['environment'] = {},
 ): Promise<CliSaid> {
-  const out: Buffer[] = [];
-  let err = '';
-  const io: CliIo = {
-    out: (chunk) => {
-      out.push(Buffer.from(chunk as Uint8Array));
-      return Promise.resolve();
-    },
-    err: (text) => {
-      err += text;
-    },
-    stdin: (async function* () {
-      yield Buffer.from(input);
-    })(),
-    isErrTerminal: false,
-    isInTerminal,
-    environment,
-  };
+  const { io, written } = capturedIo(input, isInTerminal, environment);
   const node = nodeRows({ start: () => Promise.resolve(), quickstart: () => Promise.resolve() });
   // As in the program, only the commands with the first word are loaded.
   const rows = commandsWith(node);
@@ -195,8 +180,8 @@ export async function say(
     clock: systemClock,
     random: systemRandom,
   });
-  const all = Buffer.concat(out);
-  return { status, out: all, text: all.toString('utf8'), err };
+  const { stdout, stderr } = written();
+  return { status, out: stdout, text: stdout.toString('utf8'), err: stderr };
 }
 
 /** Its timers do not keep the process: a call's deadline of 30 s would keep each test file for as long. */
