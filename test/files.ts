@@ -79,12 +79,10 @@ export function filesOf(suite: string, part: Part): string[] {
   return files.filter((file) => tierOf(file) === 'long' || /\/long-run\.ts';$/m.test(sourceOf(file)));
 }
 
-/** Returns one file per process: the tests under a `together.ts` share that one. */
-export function entryPointsOf(files: readonly string[]): string[] {
-  const shared = find(['{actors/*,app,cluster,runtime}/together.ts']);
-  const entryPointOf = (file: string): string => {
-    if (isAlone(join(import.meta.dirname, file))) return file;
-    return shared.find((entry) => file.startsWith(`${dirname(entry)}/`)) ?? file;
-  };
-  return [...new Set(files.map(entryPointOf))];
+const sharedEntryPoints = find(['{actors/*,app,cluster,runtime,process/*}/together.ts']);
+
+/** Returns the file that starts the process of a test file: the tests under a `together.ts` share that one. */
+export function entryPointOf(file: string): string {
+  if (isAlone(join(import.meta.dirname, file))) return file;
+  return sharedEntryPoints.find((entry) => file.startsWith(`${dirname(entry)}/`)) ?? file;
 }

@@ -1,12 +1,12 @@
-/** Runs one suite of `files.ts`: `node test/run.ts SUITE [--quick | --long] [options of node --test]`. */
+/** Runs one suite of `files.ts`: `node test/run.ts SUITE [--quick | --long] [test/FILE...] [options of node --test]`. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { entryPointsOf, filesOf, type Part, suites } from './files.ts';
+import { entryPointOf, filesOf, type Part, suites } from './files.ts';
 
 const [suite = '', ...options] = process.argv.slice(2);
 const part: Part = (['quick', 'long'] as const).find((name) => options.includes(`--${name}`)) ?? 'all';
-const files = entryPointsOf(filesOf(suite, part));
-if (files.length === 0) {
+const available = filesOf(suite, part).map((file) => `test/${file}`);
+if (available.length === 0) {
   const problem = Object.hasOwn(suites, suite)
     ? `The suite "${suite}" has no ${part} part. Fix: run it without --${part}.`
     : `Unknown suite "${suite}". Fix: use one of ${Object.keys(suites).join(', ')}.`;
@@ -14,22 +14,40 @@ if (files.length === 0) {
   process.exit(2);
 }
 
+const named = options.filter((option) => /^test\/.*\.ts$/.test(option));
+const stray = named.find((file) => !available.includes(file));
+if (stray !== undefined) {
+  process.stderr.write(
+    `${stray} is not in this part of "${suite}". Fix: check its path and its tier, or run "node --test ${stray}".\n`,
+  );
+  process.exit(2);
+}
+const files = (named.length > 0 ? named : available).map((file) => file.slice('test/'.length));
+
 const root = join(import.meta.dirname, '..');
 const words = [
-  ...['--import', './test/support/seeds.ts', '--test', '--test-reporter=spec'],
+  ...[
+    '--import',
+    './test/support/compile-cache.ts',
+    '--import',
+    './test/support/seeds.ts',
+    '--test',
+    '--test-reporter=spec',
+  ],
   // Real clusters that share two cores starve each other, and `unit` has only one.
   `--test-concurrency=${['unit', 'heavy'].includes(suite) ? 3 : 1}`,
   // A guard against hangs. The simulator may run at low priority.
   `--test-timeout=${suite === 'unit' ? 600_000 : 1_800_000}`,
-  ...options.filter((option) => option !== `--${part}`),
-  ...files.map((file) => join('test', file)),
+  ...options.filter((option) => option !== `--${part}` && !named.includes(option)),
+  ...new Set(files.map((file) => join('test', entryPointOf(file)))),
 ];
-// The other suites start programs as other users, or test an installed package with its own cache.
+// The other suites start programs as other users, or test an installed package with its own cache. There, only the test's own
+// process uses the cache.
 const sharesCache = ['unit', 'heavy', 'process', 'sim', 'tools'].includes(suite);
 const env = {
   ...(sharesCache ? { NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/ringpost') } : {}),
   ...process.env,
-  RINGPOST_TEST_SUITE: suite,
+  RINGPOST_TEST_FILES: files.filter((file) => entryPointOf(file) !== file).join(),
   ...(part === 'long' ? { RINGPOST_TEST_LONG: '1' } : {}),
 };
 const runner = spawn(process.execPath, words, { cwd: root, env, stdio: 'inherit' });

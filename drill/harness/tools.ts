@@ -7,7 +7,7 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
 /** Tool -> Debian package. `.ci/run` installs all of these, but Samba and the image tools only for `--long`. */
-const packageOf = {
+export const packageOf = {
   'amavisd-milter': 'amavisd-milter',
   aws: 'awscli',
   'bsd-mailx': 'bsd-mailx',

@@ -1,5 +1,4 @@
 /** Real nodes obtain and renew certificates from pebble, which validates every challenge. Run it with `npm run test:peers`. */
-// Tier: long
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -14,8 +13,9 @@ import { requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
 import type { CertificateRow } from '../../runtime/node/certificates-port.ts';
 import { startFakeDns } from '../../drill/harness/fake-dns.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 import { writeCertificate } from '../support/process-certificate.ts';
-import { atEnd, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { ChallengeBalancer } from './acme-balancer.ts';
 import { startNginx } from './nginx.ts';
 import { enterOwnNetwork } from './own-network.ts';
@@ -56,6 +56,7 @@ async function startWorld(t: TestContext) {
   const tlsFiles = await writeCertificate(join(directory, 'pebble'), 'localhost');
   const cluster = await startCluster({
     nodes: 3,
+    shards: fewShards,
     directory,
     proxies: false,
     listeners: ['acme', 'https', 'imaps'],
@@ -138,47 +139,59 @@ void test('three nodes obtain and renew certificates from pebble', requiresTool(
     equal(ordersAt(first), names.length);
   });
 
-  await t.test('another node continues the order of a killed one', async () => {
+  await t.test('another node continues the order of a killed one', onlyInLongRun, async () => {
     await renewWithKill(first);
     equal(ordersAt(first), 2 * names.length);
   });
 
-  await t.test('a failure shows in the status and the metrics, and a renewal request repairs it', async () => {
-    await n1.ask(['set', 'acme.names', 'imap.example.org']);
-    await waitFor('the order fails', async () => /^ringpost_acme_failures\S* 1$/m.test(await metrics()));
-    const status = (await n3.cli(['status'])).stdout.toString();
-    match(status, /! ordering a certificate for imap\.example\.org failed .*acmeValidationFailed.*\n +fix: .*imap/);
-    notEqual((await n3.cli(['certificate', 'renew'])).status, 0);
-    dns.zone.set('A imap.example.org', ['127.0.0.1']);
-    const renewed = await n3.ask<CertificateRow[]>(['certificate', 'renew']);
-    deepEqual(
-      renewed.map(({ name, state }) => `${name} ${state}`),
-      ['imap.example.org valid'],
-    );
-    t.diagnostic(`${status}\n${(await n3.cli(['certificate', 'list'])).stdout.toString()}`);
-    await n1.ask(['set', 'acme.names', 'none']);
-  });
+  await t.test(
+    'a failure shows in the status and the metrics, and a renewal request repairs it',
+    onlyInLongRun,
+    async () => {
+      await n1.ask(['set', 'acme.names', 'imap.example.org']);
+      await waitFor('the order fails', async () => /^ringpost_acme_failures\S* 1$/m.test(await metrics()));
+      const status = (await n3.cli(['status'])).stdout.toString();
+      match(status, /! ordering a certificate for imap\.example\.org failed .*acmeValidationFailed.*\n +fix: .*imap/);
+      notEqual((await n3.cli(['certificate', 'renew'])).status, 0);
+      dns.zone.set('A imap.example.org', ['127.0.0.1']);
+      const renewed = await n3.ask<CertificateRow[]>(['certificate', 'renew']);
+      deepEqual(
+        renewed.map(({ name, state }) => `${name} ${state}`),
+        ['imap.example.org valid'],
+      );
+      t.diagnostic(`${status}\n${(await n3.cli(['certificate', 'list'])).stdout.toString()}`);
+      await n1.ask(['set', 'acme.names', 'none']);
+    },
+  );
 
-  await t.test('by TLS-ALPN-01 from a changed directory while port 80 is closed, also with a killed node', async () => {
-    const [second, before] = [await startPebble(t, spec), await rows()];
-    balancer.open = ['tls-alpn-01'];
-    await n1.ask(['set', 'acme.directory', second.directoryUrl]);
-    const issued = await replaced(before);
-    deepEqual(validators(issued), ['tls-alpn-01']);
-    await assertServed(issued, second);
-    const orders = ordersAt(second);
-    await renewWithKill(second);
-    equal(ordersAt(second), orders + names.length);
-  });
+  await t.test(
+    'by TLS-ALPN-01 from a changed directory while port 80 is closed, also with a killed node',
+    onlyInLongRun,
+    async () => {
+      const [second, before] = [await startPebble(t, spec), await rows()];
+      balancer.open = ['tls-alpn-01'];
+      await n1.ask(['set', 'acme.directory', second.directoryUrl]);
+      const issued = await replaced(before);
+      deepEqual(validators(issued), ['tls-alpn-01']);
+      await assertServed(issued, second);
+      const orders = ordersAt(second);
+      await renewWithKill(second);
+      equal(ordersAt(second), orders + names.length);
+    },
+  );
 
-  await t.test('without a request, before a short lifetime ends, and reusing valid authorizations', async () => {
-    const third = await startPebble(t, { ...spec, lifetimeSeconds: 24, reusesAuthorizations: true });
-    const before = await rows();
-    await n1.ask(['set', 'acme.directory', third.directoryUrl]);
-    const issued = await replaced(before);
-    balancer.open = [];
-    await replaced(issued);
-  });
+  await t.test(
+    'without a request, before a short lifetime ends, and reusing valid authorizations',
+    onlyInLongRun,
+    async () => {
+      const third = await startPebble(t, { ...spec, lifetimeSeconds: 24, reusesAuthorizations: true });
+      const before = await rows();
+      await n1.ask(['set', 'acme.directory', third.directoryUrl]);
+      const issued = await replaced(before);
+      balancer.open = [];
+      await replaced(issued);
+    },
+  );
 
   await t.test('no private key is in the answers of the admin API or in a log', async () => {
     for (const node of cluster.nodes) {
@@ -191,7 +204,9 @@ void test('three nodes obtain and renew certificates from pebble', requiresTool(
   });
 });
 
-void test('behind nginx, with external account binding', requiresTool('nginx', 'pebble', 'curl', 'ip'), async (t) => {
+const withNginx = { ...onlyInLongRun, ...requiresTool('nginx', 'pebble', 'curl', 'ip') };
+
+void test('behind nginx, with external account binding', withNginx, async (t) => {
   const directory = tempDir(t);
   const dns = await startFakeDns(new Map(names.map((name) => [`A ${name}`, ['127.0.0.1']])));
   atEnd(t, () => dns.stop());

@@ -3,7 +3,6 @@
  *
  * With PACKAGES=DIR it tests the packages in that directory instead of building them.
  */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { chmodSync, copyFileSync, cpSync } from 'node:fs';
@@ -12,6 +11,7 @@ import { test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { requiresTool } from '../../drill/harness/tools.ts';
 import manifest from '../../package.json' with { type: 'json' };
+import { onlyInLongRun } from '../support/long-run.ts';
 import { writeCertificate } from '../support/process-certificate.ts';
 import { requiresMount, tempDir } from '../support/process-place.ts';
 import { Container } from './container/container.ts';
@@ -187,10 +187,12 @@ async function testDebianPackage(t: TestContext, shared: string): Promise<void> 
     worksInSandbox(system),
   );
   await t.test('any user can send through /usr/sbin/sendmail', () => providesSendmail(system));
-  await t.test('it has a man page, completions and licences', () => documentsCommands(system));
+  await t.test('it has a man page, completions and licences', onlyInLongRun, () => documentsCommands(system));
   await t.test('an upgrade restarts the service, and keeps mail and configuration', () => upgrades(system));
   await t.test('removal and purge keep the mail and its key', () => keepsMailWhenRemoved(system));
-  await t.test('the key can be a systemd credential that only root can read', () => takesCredential(system));
+  await t.test('the key can be a systemd credential that only root can read', onlyInLongRun, () =>
+    takesCredential(system),
+  );
 }
 
 async function testTarball(t: TestContext, shared: string): Promise<void> {
@@ -246,9 +248,9 @@ void test('packages', { ...tools, ...requiresMount(), concurrency: true }, async
   copyFileSync(join(import.meta.dirname, 'container/complete.zsh'), join(shared, 'complete.zsh'));
   copyFileSync(join(root, 'test/process/bin/web-files.ts'), join(shared, 'web-files.mts'));
   await Promise.all([
-    t.test('lintian and shellcheck find no errors', () => lint(shared)),
+    t.test('lintian and shellcheck find no errors', onlyInLongRun, () => lint(shared)),
     t.test('the Debian package', (inner) => testDebianPackage(inner, shared)),
-    t.test('the tarball installs, upgrades and uninstalls without a system Node', (inner) =>
+    t.test('the tarball installs, upgrades and uninstalls without a system Node', onlyInLongRun, (inner) =>
       testTarball(inner, shared),
     ),
   ]);

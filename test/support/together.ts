@@ -9,7 +9,7 @@ import { globSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe } from 'node:test';
 import { repositoryRoot } from '../../drill/harness/child.ts';
-import { isAlone, suiteOf } from '../files.ts';
+import { isAlone } from '../files.ts';
 // These await at their top. A test file that had to wait for one would register its tests in the suite of another file.
 import '../../app/http.ts';
 import '../../app/kinds.ts';
@@ -23,12 +23,11 @@ function testFiles(directory: string): string[] {
     .map((path) => join(directory, path));
 }
 
-/** Runs the files of a folder, but for those that are alone or belong to another suite than the one that `../run.ts` runs. */
+/** Runs the files of a folder, but for those that are alone or that `../run.ts` has not selected. */
 export function runTogether(directory: string): void {
   const loading: Promise<unknown>[] = [];
-  const suite = process.env['RINGPOST_TEST_SUITE'];
-  const isWanted = (path: string) =>
-    suite === undefined || suite === suiteOf(relative(join(repositoryRoot, 'test'), path));
+  const selected = process.env['RINGPOST_TEST_FILES']?.split(',');
+  const isWanted = (path: string) => selected?.includes(relative(join(repositoryRoot, 'test'), path)) ?? true;
   for (const path of testFiles(directory).filter((each) => isWanted(each) && !isAlone(each))) {
     void describe(relative(repositoryRoot, path), async () => {
       const own = import(path);

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { allTestFiles, filesOf, sourceOf, suiteOf, suites } from '../files.ts';
+import { allTestFiles, filesOf, sourceOf, suiteOf, suites, tierOf } from '../files.ts';
+import { jobsOf, parseSteps, sliceOf } from '../gate/jobs.ts';
 
 const gate = (...words: string[]): SpawnSyncReturns<string> =>
   spawnSync(join(import.meta.dirname, '../../.ci/run'), words, { encoding: 'utf8' });
@@ -42,4 +43,26 @@ void test('.ci/run selects steps by name, and takes the number of kills', () => 
   const { status, stderr } = gate('--list', 'lint', 'tets');
   assert.equal(status, 2);
   assert.match(stderr, /"tets".*--list/);
+});
+
+void test('a mistyped or repeated tier is an error', () => {
+  assert.equal(tierOf('a.test.ts', '/** A. */\n// Tier: long\n'), 'long');
+  for (const source of ['// Tier: slow', '//Tier: long', '// tier: long', '// Tier: heavy\n// Tier: long'])
+    assert.throws(() => tierOf('a.test.ts', source), /test\/a\.test\.ts declares/);
+});
+
+void test('a long run has each file of a divided suite in exactly one job', () => {
+  const steps = parseSteps(gate('--list', '--long', 'process').stdout.trim());
+  const files = steps.flatMap((step) => jobsOf(step, true)).flatMap((job) => job.files ?? []);
+  assert.deepEqual(files.sort(), filesOf('process', 'all'));
+});
+
+void test('the commit chooses the slice, among the long files whose tools the gate installs', () => {
+  const steps = parseSteps(gate('--list').stdout.trim());
+  const slice = (seed: string): string[] => sliceOf(steps, seed).flatMap(({ files }) => files ?? []);
+  const files = slice('one');
+  assert.deepEqual(slice('one'), files);
+  assert.notDeepEqual(slice('two').slice(0, 5), files.slice(0, 5));
+  const needy = files.filter((file) => /samba|garage|helm\/|peers\/image/.test(file));
+  assert.deepEqual(needy, [], 'Add a line "// No slice: REASON" to these files.');
 });

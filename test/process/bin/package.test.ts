@@ -1,5 +1,4 @@
 /** The output of `npm pack`, unpacked below node_modules. Real installs are in `install.network.test.ts`. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';

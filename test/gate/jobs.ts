@@ -1,0 +1,57 @@
+/** Divides the steps of `.ci/run` into jobs, each of which has a result of its own, and chooses the slice of a commit. */
+import { hash } from 'node:crypto';
+import { dirname } from 'node:path';
+import { entryPointOf, filesOf, type Part, sourceOf } from '../files.ts';
+
+/** A row of the table in `.ci/run`. */
+export interface Step {
+  readonly name: string;
+  readonly group: string;
+  readonly needs: readonly string[];
+  readonly command: string;
+}
+
+export interface Job {
+  readonly name: string;
+  readonly step: Step;
+  readonly command: string;
+  /** The test files that it runs. Null if it may read any test file. */
+  readonly files: readonly string[] | null;
+}
+
+/** Their quick files share processes or run side by side. */
+const undividedSuites = ['heavy', 'sim'];
+
+export function parseSteps(table: string): Step[] {
+  return table.split('\n').map((row) => {
+    const [name = '', group = '', needs = '', ...command] = row.split(/ +/);
+    return { name, group, needs: needs.split(','), command: command.join(' ') };
+  });
+}
+
+/** With `isLongRun`, a quick step leaves out the files that the long step runs, because that includes their quick cases. */
+export function jobsOf(step: Step, isLongRun: boolean): Job[] {
+  const { name, command } = step;
+  const [, suite, part] = /^npm run test:(\S+) -- --(quick|long)$/.exec(command) ?? [];
+  if (suite === undefined || (part === 'quick' && undividedSuites.includes(suite)))
+    return [{ name, step, command, files: /^npm run (drill|sim )/.test(command) ? [] : null }];
+
+  const repeated = isLongRun && part === 'quick' ? filesOf(suite, 'long') : [];
+  const wanted = filesOf(suite, part as Part).filter((file) => !repeated.includes(file));
+  return [...Map.groupBy(wanted, entryPointOf)].map(([entryPoint, files]) => ({
+    name: `${name} test/${entryPoint === files[0] ? entryPoint : `${dirname(entryPoint)}/`}`,
+    step,
+    command: [command, ...files.map((file) => `test/${file}`)].join(' '),
+    files,
+  }));
+}
+
+/** Returns the long files in an order that depends only on `seed`. A file stays out with a line `// No slice: REASON`. */
+export function sliceOf(steps: readonly Step[], seed: string): Job[] {
+  const rank = ({ name }: Job): string => hash('sha256', `${seed} ${name}`);
+  return steps
+    .filter(({ group }) => group === 'long')
+    .flatMap((step) => jobsOf(step, true))
+    .filter(({ files }) => files?.length && !files.some((file) => /^\/\/ No slice: /m.test(sourceOf(file))))
+    .sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
+}
