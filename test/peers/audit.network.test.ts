@@ -7,7 +7,7 @@ import { startCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { FakeSplunk, httpReceiver } from '../support/log-receivers.ts';
-import { atEnd, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
 enterOwnNetwork();
@@ -18,6 +18,7 @@ void test('audit records outlive their node and a lost quorum, and are shipped o
   const splunk = new FakeSplunk('hec-token');
   const cluster = await startCluster({
     nodes: 3,
+    shards: fewShards,
     directory: tempDir(t),
     proxies: false,
     sets: ['log.level=error', 'log.splunk.level=error', `log.splunk.url=${await httpReceiver(t, splunk.answer)}`],

@@ -15,7 +15,7 @@ import { until } from '../../drill/harness/wait.ts';
 import type { CertificateRow } from '../../runtime/node/certificates-port.ts';
 import { startFakeDns } from '../../drill/harness/fake-dns.ts';
 import { writeCertificate } from '../support/process-certificate.ts';
-import { atEnd, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { enterOwnNetwork } from './own-network.ts';
 import { startPebble } from './pebble.ts';
 
@@ -37,7 +37,7 @@ async function startWorld(t: TestContext) {
   }
   const tlsFiles = await writeCertificate(join(directory, 'pebble'), 'localhost');
   const sets = [`dns.servers=${dns.address}`, `acme.caFile=${tlsFiles[0]}`];
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false, sets, setsOf });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory, proxies: false, sets, setsOf });
   atEnd(t, () => cluster.close());
   const pebble = await startPebble(t, {
     directory,

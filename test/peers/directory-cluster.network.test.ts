@@ -9,7 +9,7 @@ import { requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { AuthClient } from '../support/auth-client.ts';
 import { filesWith } from '../support/directory-content.ts';
-import { atEnd, ownedBy, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, ownedBy, tempDir } from '../support/process-place.ts';
 import { openLdapCompany } from './directory-openldap.ts';
 import {
   accountsOf,
@@ -53,7 +53,7 @@ void test('a sync converges after a failure', requiresTool('slapd', 'ldapmodify'
   const keyOf = (id: string): string => join(directory, `${id}.key`);
   for (const id of ids) await say(['store', 'keygen', keyOf(id)]);
   const setsOf = Object.fromEntries(ids.map((id) => [id, [`store.keyFile=${keyOf(id)}`]]));
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false, setsOf });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory, proxies: false, setsOf });
   atEnd(t, () => cluster.close());
   let node = cluster.node('n1').life;
   await run(node, 'domain add example.org');

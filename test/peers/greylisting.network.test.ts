@@ -11,7 +11,7 @@ import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { startFakeDns } from '../../drill/harness/fake-dns.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
 enterOwnNetwork();
@@ -44,7 +44,13 @@ void test('greylisting, DNS lists and their traces in a cluster', requiresTool('
     .set('A 2.0.0.127.bl.example', ['127.0.0.2'])
     .set('A 66.0.18.198.bl.example', ['127.0.0.2']);
   const sets = [`dns.servers=${dns.address}`, 'log.level=info'];
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false, sets });
+  const cluster = await ProcessCluster.lay({
+    nodes: 3,
+    shards: fewShards,
+    directory: tempDir(t),
+    proxies: false,
+    sets,
+  });
   atEnd(t, () => cluster.close());
   const [n1, n2, n3] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   await cluster.form();

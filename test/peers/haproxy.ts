@@ -14,7 +14,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { findTool } from '../../drill/harness/tools.ts';
 import { pause } from '../../drill/harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 export const waitMsMax = 60_000;
 const furtherServices = ['submissions', 'imap', 'imaps', 'pop3', 'pop3s', 'managesieve', 'https'] as const;
@@ -39,6 +39,7 @@ export async function startBalanced(
   const common = ['smtp.threads=1', 'imap.allowClearAuth=true', `dns.servers=127.0.0.1:${await steadyPort()}`, ...sets];
   const cluster = await ProcessCluster.lay({
     nodes: 3,
+    shards: fewShards,
     directory,
     proxies: false,
     listeners: furtherServices,

@@ -13,7 +13,7 @@ import { until } from '../../drill/harness/wait.ts';
 import { dayMs, minuteMs } from '../../runtime/base/durations.ts';
 import { complaintAbout, dsnAbout } from '../support/bounce-reports.ts';
 import { Remote, type RemoteVerb } from '../support/courier-remote.ts';
-import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
 import { isLongRun } from '../support/long-run.ts';
 
 type Node = Pick<RingpostNode, 'cli' | 'httpPort' | 'smtpPort'>;
@@ -197,7 +197,7 @@ if (isLongRun) {
   void test('three nodes: the nodes of a pool send its mail, within its allowance, until they fail', async (t) => {
     const sink = await startSink(t);
     const setsOf = { n2: ['courier.sources=news=127.0.0.12'], n3: ['courier.sources=spare=127.0.0.13'] };
-    const cluster = await startCluster({ nodes: 3, directory: tempDir(t), proxies: false, setsOf });
+    const cluster = await startCluster({ nodes: 3, shards: fewShards, directory: tempDir(t), proxies: false, setsOf });
     atEnd(t, () => cluster.close());
     const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
     /** A running courier acts on a view of the pools that may be seconds old. */

@@ -7,7 +7,7 @@ import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import { requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { accepted, browserAt, locked, protocols, refused } from '../support/logins.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { personDn, personLdif, startSlapd } from '../../drill/harness/slapd.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
@@ -26,7 +26,13 @@ void test('every protocol checks the password by a bind', requiresTool('slapd', 
   atEnd(t, () => slapd.close());
   await slapd.modify(['ann', 'bob', 'cy'].map((name) => personLdif(name)).join('\n'));
   const listeners = ['imaps', 'pop3s', 'submissions', 'managesieve'];
-  const cluster = await ProcessCluster.lay({ nodes: 2, directory: tempDir(t), proxies: false, listeners });
+  const cluster = await ProcessCluster.lay({
+    nodes: 2,
+    shards: fewShards,
+    directory: tempDir(t),
+    proxies: false,
+    listeners,
+  });
   atEnd(t, () => cluster.close());
   const [n1, n2] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.form(2);

@@ -17,7 +17,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { until } from '../../drill/harness/wait.ts';
 import type { LogRecord } from '../../runtime/observe/logs/record.ts';
 import { startRemote } from '../support/courier-remote.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 interface Found {
   readonly lines: LogRecord[];
@@ -57,7 +57,7 @@ void test('logs of three nodes', async (t) => {
   const directory = tempDir(t);
   const socket = join(directory, 'sendmail.sock');
   const setsOf = { n1: [`sendmail.socket=${socket}`], n2: ['log.mailEventsToStderr=true'] };
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false, sets, setsOf });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory, proxies: false, sets, setsOf });
   atEnd(t, () => cluster.close());
   const [n1, n2, n3] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   // Each recipient has its own return path and so its own transaction, in any order.

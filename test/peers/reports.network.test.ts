@@ -15,7 +15,7 @@ import { requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { startRemote } from '../support/courier-remote.ts';
 import { startFakeDns } from '../../drill/harness/fake-dns.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { dmarcSample, reportMail } from '../support/report-samples.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
@@ -44,7 +44,13 @@ void test('reports in a cluster', requiresTool('ip'), async (t) => {
     dns.zone.set(`TXT ${domain}._report._dmarc.vendor.example`, 'SERVFAIL');
   }
   const sets = [`dns.servers=${dns.address}`];
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false, sets });
+  const cluster = await ProcessCluster.lay({
+    nodes: 3,
+    shards: fewShards,
+    directory: tempDir(t),
+    proxies: false,
+    sets,
+  });
   atEnd(t, () => cluster.close());
   await cluster.form(3);
   const living = (): ClusterNode => cluster.nodes.find((node) => node.isRunning) ?? assert.fail();

@@ -12,7 +12,7 @@ import { formatAnswer } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { startRemote } from '../support/courier-remote.ts';
-import { atEnd, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 const waitMsMax = 60_000;
 const at = (name: string): string => `${name}@example.org`;
@@ -32,7 +32,13 @@ void test('Sieve at delivery', async (t) => {
   const remote = await startRemote();
   atEnd(t, () => remote.stop());
   const sets = [`dns.servers=127.0.0.1:${await freePort()}`];
-  const cluster = await ProcessCluster.lay({ nodes: 2, directory: tempDir(t), proxies: false, sets });
+  const cluster = await ProcessCluster.lay({
+    nodes: 2,
+    shards: fewShards,
+    directory: tempDir(t),
+    proxies: false,
+    sets,
+  });
   atEnd(t, () => cluster.close());
   const [n1, n2] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.form(2);

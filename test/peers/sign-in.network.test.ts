@@ -10,7 +10,7 @@ import { expectDone } from '../../drill/harness/process-command.ts';
 import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
 import { requiresTool } from '../../drill/harness/tools.ts';
 import { AuthClient, tokenOfLink } from '../support/auth-client.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
 enterOwnNetwork();
@@ -27,7 +27,7 @@ async function withPassword(node: ClusterNode): Promise<AuthClient> {
 
 void test('sign-in on three nodes', requiresTool('oathtool'), async (t) => {
   const directory = tempDir(t);
-  const cluster = await ProcessCluster.lay({ nodes: 4, directory, proxies: false });
+  const cluster = await ProcessCluster.lay({ nodes: 4, shards: fewShards, directory, proxies: false });
   atEnd(t, () => cluster.close());
   const [n1, n2, n3, spare] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode, ClusterNode];
   await cluster.form(3);

@@ -15,7 +15,7 @@ import { until } from '../../drill/harness/wait.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import { startFakeDns } from '../../drill/harness/fake-dns.ts';
 import { ImapClient } from '../support/imap-client.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { mboxAbout, messageAbout } from '../support/spam-samples.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
@@ -23,7 +23,6 @@ enterOwnNetwork();
 
 const bob = 'bob@example.org';
 const outside = '192.0.2.1';
-const shardCount = 256;
 const [inboxId, junkId] = [1, 5];
 let sent = 0;
 
@@ -57,10 +56,17 @@ void test('spam learning', async (t) => {
   const dns = await startFakeDns(new Map([['TXT example.net', [`v=spf1 ip4:${outside} -all`]]]));
   const directory = tempDir(t);
   const sets = [`dns.servers=${dns.address}`];
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory, proxies: false, listeners: ['imaps'], sets });
+  const cluster = await ProcessCluster.lay({
+    nodes: 3,
+    shards: fewShards,
+    directory,
+    proxies: false,
+    listeners: ['imaps'],
+    sets,
+  });
   atEnd(t, () => cluster.close().then(() => dns.stop()));
   await cluster.form();
-  const shard = shardOf(spamLessons.kind, spamLessons.key, shardCount);
+  const shard = shardOf(spamLessons.kind, spamLessons.key, fewShards);
   const leader = cluster.node((await cluster.leaders()).find((row) => row.shard === shard)!.leader!);
   const [one, two] = cluster.nodes.filter((node) => node !== leader) as [ClusterNode, ClusterNode];
   const run = async (line: string) => expectDone(await one.cli(line.split(' ')), line).toString();

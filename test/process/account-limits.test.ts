@@ -7,7 +7,7 @@ import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 const bob = 'bob@example.org';
 const tls = { rejectUnauthorized: false };
@@ -23,7 +23,7 @@ const post = (node: ClusterNode, user: string, pass: string, to: readonly string
   });
 
 void test('account limits', async (t) => {
-  const cluster = await ProcessCluster.lay({ nodes: 2, directory: tempDir(t), proxies: false });
+  const cluster = await ProcessCluster.lay({ nodes: 2, shards: fewShards, directory: tempDir(t), proxies: false });
   atEnd(t, () => cluster.close());
   const [n1, n2] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.form(2);

@@ -14,7 +14,7 @@ import { expectDone } from '../../drill/harness/process-command.ts';
 import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { startRemote } from '../support/courier-remote.ts';
-import { ann, atEnd, nodeFor, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, nodeFor, tempDir } from '../support/process-place.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
 
 interface Posted {
@@ -98,7 +98,7 @@ void test('a node notifies by webhook and mail, and its canary leaves no trace',
 
 async function handOver(t: TestContext): Promise<void> {
   const { posts, posted, untilPosted, mailed, settings } = await receiversFor(t);
-  const cluster = await startCluster({ nodes: 3, directory: tempDir(t), proxies: false });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory: tempDir(t), proxies: false });
   atEnd(t, () => cluster.close());
   const { life } = cluster.node('n1');
   await set(life, { ...settings, 'alerts.fireAfter': '2s', 'alerts.noQuorumAfter': '4s', 'alerts.queueAge': '1s' });

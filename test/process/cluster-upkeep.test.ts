@@ -16,7 +16,7 @@ import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { type CliResult, expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { addAccount, listMailbox } from '../../drill/harness/process-mailboxes.ts';
 import { programPath } from '../../drill/harness/process-node.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
 import { features as mailFeatures } from '../../app/kinds.ts';
@@ -133,7 +133,7 @@ async function changeAuthority(t: TestContext, { nodes }: ProcessCluster, direct
 void test('upkeep under mail: nothing is lost, nothing doubled, and nobody hears a 5xx', async (t) => {
   const directory = tempDir(t);
   const program = canGoBack ? earlierProgram(join(directory, 'earlier')) : programPath;
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false, spec: { program } });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory, proxies: false, spec: { program } });
   atEnd(t, () => cluster.close());
   const { nodes } = cluster;
   const [n1, n2, n3] = nodes as [ClusterNode, ClusterNode, ClusterNode];

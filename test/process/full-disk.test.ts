@@ -21,7 +21,16 @@ import {
   untilListed,
 } from '../../drill/harness/process-mailboxes.ts';
 import type { RingpostNode } from '../../drill/harness/process-node.ts';
-import { ann, atEnd, nodeFor, ownedBy, requiresMount, smallDisk, tempDir } from '../support/process-place.ts';
+import {
+  ann,
+  atEnd,
+  fewShards,
+  nodeFor,
+  ownedBy,
+  requiresMount,
+  smallDisk,
+  tempDir,
+} from '../support/process-place.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { expectReply, formatAnswer, isReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
@@ -230,7 +239,13 @@ void test(
   async (t) => {
     const [directory, disk] = [tempDir(t), smallDisk(t, 2 * diskBytes)];
     symlinkSync(disk, join(directory, 'n2'));
-    const cluster = await startCluster({ nodes: 2, directory, proxies: false, sets: ['store.freeBytesMin=128MiB'] });
+    const cluster = await startCluster({
+      nodes: 2,
+      shards: fewShards,
+      directory,
+      proxies: false,
+      sets: ['store.freeBytesMin=128MiB'],
+    });
     atEnd(t, () => cluster.close());
     const n1 = cluster.node('n1');
     const ledByN2 = async (): Promise<number> => {

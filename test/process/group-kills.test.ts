@@ -13,10 +13,9 @@ import { untilQueuesAreEmpty } from '../../drill/outbound/outbound-reading.ts';
 import { Sink } from '../../drill/sink/sink.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import { startFakeDns } from '../../drill/harness/fake-dns.ts';
-import { atEnd, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 const list = 'all@example.org';
-const shardCount = 256;
 const waitMs = 300_000;
 const half = Number(process.env['GROUP_MEMBERS'] ?? 10_000) / 2;
 /** Local and outside members alternate in the order of the fan-out. */
@@ -46,7 +45,7 @@ void test('under kills each local member has the post once, and an outside dupli
   const dns = await startFakeDns();
   atEnd(t, () => dns.stop());
   const sets = [`dns.servers=${dns.address}`];
-  const cluster = await startCluster({ nodes: 3, directory: tempDir(t), proxies: false, sets });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory: tempDir(t), proxies: false, sets });
   atEnd(t, () => cluster.close());
   const first = cluster.node('n1');
   const note = (what: string): void => t.diagnostic(`${Math.round(process.uptime())} s: ${what}`);
@@ -64,7 +63,7 @@ void test('under kills each local member has the post once, and an outside dupli
     until(`member ${at} has the post`, async () => (await copiesOf(local[at]!)).length > 0, waitMs, 100);
   await untilReached(0);
   const [{ mailId }] = (await copiesOf(local[0]!)) as unknown as [{ readonly mailId: string }];
-  const shard = shardOf('fan-out', fanOutOf(mailId).key, shardCount);
+  const shard = shardOf('fan-out', fanOutOf(mailId).key, fewShards);
 
   const wasUnfinished: boolean[] = [];
   for (const share of [0.04, 0.3, 0.6]) {

@@ -12,7 +12,7 @@ import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import { addAccount } from '../../drill/harness/process-mailboxes.ts';
 import { issue } from '../support/certificate-authority.ts';
 import { startFakeDns } from '../../drill/harness/fake-dns.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { until } from '../support/smtp-until.ts';
 
 void test('JMAP push: one node sends, and another takes over after kill -9', async (t) => {
@@ -28,7 +28,14 @@ void test('JMAP push: one node sends, and another takes over after kill -9', asy
   const environment = { NODE_EXTRA_CA_CERTS: join(directory, 'ca.pem') };
   writeFileSync(environment.NODE_EXTRA_CA_CERTS, certificate);
   const sets = [`dns.servers=${dns.address}`];
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory, proxies: false, sets, spec: { environment } });
+  const cluster = await ProcessCluster.lay({
+    nodes: 3,
+    shards: fewShards,
+    directory,
+    proxies: false,
+    sets,
+    spec: { environment },
+  });
   atEnd(t, () => cluster.close());
   await cluster.form();
   let node = cluster.node('n1');

@@ -7,13 +7,19 @@ import { expectDone } from '../../drill/harness/process-command.ts';
 import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
 import { accepted, browserAt, locked, protocols, refused } from '../support/logins.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 const bob = 'bob@example.org';
 
 void test('lock-outs are the same on all protocols and nodes', onlyInLongRun, async (t) => {
   const listeners = ['imaps', 'pop3s', 'submissions', 'managesieve'];
-  const cluster = await ProcessCluster.lay({ nodes: 2, directory: tempDir(t), proxies: false, listeners });
+  const cluster = await ProcessCluster.lay({
+    nodes: 2,
+    shards: fewShards,
+    directory: tempDir(t),
+    proxies: false,
+    listeners,
+  });
   atEnd(t, () => cluster.close());
   const [n1, n2] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.form(2);

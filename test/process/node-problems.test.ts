@@ -13,7 +13,7 @@ import { programPath } from '../../drill/harness/process-node.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
 import { makeSelfSigned } from '../../runtime/lifecycle/self-signed.ts';
-import { atEnd, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 void test("status: a peer's expired certificate for another name is reported until it is replaced", async (t) => {
   const directory = tempDir(t);
@@ -25,7 +25,14 @@ void test("status: a peer's expired certificate for another name is reported unt
   };
   await install('other.example.org', Date.UTC(2001, 0));
   const sets = [`tls.certificate=${certificate}`, `tls.key=${key}`, 'hostname=mx2.example.org'];
-  const cluster = await startCluster({ nodes: 2, formed: 1, directory, proxies: false, setsOf: { n2: sets } });
+  const cluster = await startCluster({
+    nodes: 2,
+    shards: fewShards,
+    formed: 1,
+    directory,
+    proxies: false,
+    setsOf: { n2: sets },
+  });
   atEnd(t, () => cluster.close());
   const [n1, n2] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.join(n2, n1);

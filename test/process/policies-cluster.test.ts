@@ -11,7 +11,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { say } from '../actors/admin/admin-world.ts';
 import { contentsOf, filesWith } from '../support/directory-content.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 const [held, kept] = ['held@example.org', 'kept@example.org'];
 const ids = ['n1', 'n2', 'n3'];
@@ -60,7 +60,7 @@ void test('policies hold on every node and across failovers, and show no text on
   const keyOf = (id: string): string => join(directory, `${id}.key`);
   for (const id of ids) await say(['store', 'keygen', keyOf(id)]);
   const setsOf = Object.fromEntries(ids.map((id) => [id, [`store.keyFile=${keyOf(id)}`]]));
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false, setsOf });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory, proxies: false, setsOf });
   atEnd(t, () => cluster.close());
   const { nodes } = cluster;
   const first = cluster.node('n1');

@@ -1,8 +1,6 @@
 /** Three of five nodes are gone for good: neither of the two that are left has all shards, and some shards nobody has. */
 // Tier: long
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
 import type { PromotionPlan } from '../../cluster/admin/quorum-recovery/plan.ts';
@@ -25,8 +23,6 @@ const shardCount = 32;
 async function form(cluster: ProcessCluster): Promise<void> {
   const [first, ...others] = cluster.nodes as [ClusterNode, ...ClusterNode[]];
   await first.make(['init']);
-  const header = join(first.dir, 'ringpost-data.json');
-  writeFileSync(header, JSON.stringify({ ...(JSON.parse(readFileSync(header, 'utf8')) as object), shardCount }));
   await first.start();
   await Promise.all(others.map((node) => cluster.join(node, first)));
   await cluster.waitServed({ isAtGoal: true, timeoutMs: 5 * msMax });
@@ -46,7 +42,7 @@ async function send({ smtpPort }: ClusterNode, to: string[], subject: string): P
 }
 
 void test('promote: two of five go on with all mail that either has, though both are killed amid it', async (t) => {
-  const cluster = await ProcessCluster.lay({ nodes: 5, directory: tempDir(t), proxies: false });
+  const cluster = await ProcessCluster.lay({ nodes: 5, shards: shardCount, directory: tempDir(t), proxies: false });
   atEnd(t, () => cluster.close());
   await form(cluster);
   // The replica sets depend on the order in which the nodes joined, so three fixed nodes may have no shard in common.

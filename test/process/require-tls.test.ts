@@ -10,7 +10,7 @@ import { until } from '../../drill/harness/wait.ts';
 import { issue } from '../support/certificate-authority.ts';
 import { startRemote } from '../support/courier-remote.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 const waitMs = 120_000;
 const run = (node: ClusterNode, line: string): Promise<any> => node.ask(line.split(' '));
@@ -38,7 +38,7 @@ void test('REQUIRETLS survives forwards, Sieve, scheduling, a failover and a res
   );
   const cleartext = await startRemote();
   for (const remote of [good, cleartext]) atEnd(t, () => remote.stop());
-  const cluster = await ProcessCluster.lay({ nodes: 4, directory: tempDir(t), proxies: false });
+  const cluster = await ProcessCluster.lay({ nodes: 4, shards: fewShards, directory: tempDir(t), proxies: false });
   atEnd(t, () => cluster.close());
   await cluster.form(3);
   const [n1, n2, n3, spare] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode, ClusterNode];

@@ -9,7 +9,7 @@ import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { startCluster } from '../../drill/harness/process-cluster.ts';
 import { addAccount, listMailbox } from '../../drill/harness/process-mailboxes.ts';
 import { until } from '../../drill/harness/wait.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 import { sendUntilAccepted, names } from '../support/process-senders.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { programPath } from '../../drill/harness/process-node.ts';
@@ -22,6 +22,7 @@ void test('mail that a reverted disk has cost is reported, kept and salvaged', a
   expectDone(await runCommand(process.execPath, [programPath, 'store', 'keygen', keyFile]), 'store keygen');
   const cluster = await startCluster({
     nodes: 3,
+    shards: fewShards,
     directory,
     proxies: false,
     setsOf: { n1: [`store.keyFile=${keyFile}`] },
@@ -62,7 +63,7 @@ void test('mail that a reverted disk has cost is reported, kept and salvaged', a
   assert.deepEqual([problems[0]?.code, problems[0]?.nodes], ['commitsLost', ['n1']]);
 
   assert.match(await refusalOf(n2), /\[dataDirectoryInUse\]/);
-  assert.equal((await n1.ask<{ shards: number }>(['backup', 'salvage', '--to', target])).shards, 256);
+  assert.equal((await n1.ask<{ shards: number }>(['backup', 'salvage', '--to', target])).shards, fewShards);
   assert.match(await refusalOf(n1), /\[backupTargetInUse\]/);
   await n3.ask(['backup', 'verify', '--from', target, '--scratch', directory]);
   await n3.ask(['mailbox', 'restore', ann, '--from', target]);

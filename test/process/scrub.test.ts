@@ -12,7 +12,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { until } from '../../drill/harness/wait.ts';
 import type { KeyPart } from '../../runtime/store/keys.ts';
 import { say } from '../actors/admin/admin-world.ts';
-import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
 import { flipRows } from '../support/process-values.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
 
@@ -75,7 +75,13 @@ void test('scrub: two of three encrypted nodes with flipped bits are repaired', 
   const directory = tempDir(t);
   const keyFile = join(directory, 'store.key');
   equal((await say(['store', 'keygen', keyFile])).status, 0);
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false, sets: [`store.keyFile=${keyFile}`] });
+  const cluster = await startCluster({
+    nodes: 3,
+    shards: fewShards,
+    directory,
+    proxies: false,
+    sets: [`store.keyFile=${keyFile}`],
+  });
   atEnd(t, () => cluster.close());
   const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((id) => cluster.node(id));
   await run(n1!.life, 'domain add example.org');

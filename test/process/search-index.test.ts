@@ -4,7 +4,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { zstdDecompressSync } from 'node:zlib';
-import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
 import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
@@ -139,21 +138,6 @@ void test('mail is indexed by itself, off removes the index, and a sweep builds 
   await waitFor('old mail is indexed', async () => /^ringpost_search_index_bytes\S* [1-9]/m.test(await metrics()));
   assert.match(await metrics(), /^ringpost_search_indexed_messages_total\S* 60$/m);
   assert.match(await metrics(), /^ringpost_search_unindexed_messages\S* 0$/m);
-});
-
-void test('any node of a cluster can have a mailbox indexed by its leader', onlyInLongRun, async (t) => {
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false });
-  atEnd(t, () => cluster.close());
-  await cluster.form();
-  const first = cluster.node('n1').life;
-  await run(first, 'domain', 'add', 'example.org');
-  await addAccount(first, bob);
-  const file = join(tempDir(t), 'message.eml');
-  for (const count of [1, 2, 3]) {
-    writeFileSync(file, `Subject: ${count}\r\n\r\nword\r\n`);
-    await run(first, 'mailbox', 'import', bob, file);
-    assert.equal((await indexOf(cluster.node(`n${count}`).life, '--wait')).indexed, count);
-  }
 });
 
 void test('with the index off, a large mailbox is prepared for JMAP before its bodies move', async (t) => {

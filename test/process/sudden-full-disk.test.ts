@@ -15,7 +15,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { ImapClient } from '../support/imap-client.ts';
-import { atEnd, requiresMount, smallDisk, tempDir } from '../support/process-place.ts';
+import { atEnd, fewShards, requiresMount, smallDisk, tempDir } from '../support/process-place.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
 
 const mebibyte = 1024 * 1024;
@@ -32,7 +32,14 @@ async function clusterOnSmallDisks(t: TestContext, nodes: number, accounts = use
     disks.set(`n${number}`, disk);
     symlinkSync(disk, join(directory, `n${number}`));
   }
-  const spec = { nodes, directory, proxies: false, listeners: ['imap'], ...(witness === undefined ? {} : { witness }) };
+  const spec = {
+    nodes,
+    shards: fewShards,
+    directory,
+    proxies: false,
+    listeners: ['imap'],
+    ...(witness === undefined ? {} : { witness }),
+  };
   const cluster = await startCluster(spec);
   atEnd(t, () => cluster.close());
   const n1 = cluster.node('n1');

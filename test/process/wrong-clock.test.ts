@@ -10,11 +10,17 @@ import { dayMs, hourMs } from '../../runtime/base/durations.ts';
 import { timeOfId } from '../../runtime/base/ids.ts';
 import type { ClockStatus } from '../../runtime/node/clock-status.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
 async function start(t: TestContext, nodes: number) {
   const { environment, setOffsets } = wrongClocks(tempDir(t));
-  const cluster = await startCluster({ nodes, directory: tempDir(t), proxies: false, spec: { environment } });
+  const cluster = await startCluster({
+    nodes,
+    shards: fewShards,
+    directory: tempDir(t),
+    proxies: false,
+    spec: { environment },
+  });
   atEnd(t, () => cluster.close());
   const node = cluster.node('n1');
   await node.ask(['domain', 'add', 'example.org']);

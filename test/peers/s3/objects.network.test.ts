@@ -12,7 +12,7 @@ import { deliver } from '../../../drill/harness/smtp-delivery.ts';
 import { until } from '../../../drill/harness/wait.ts';
 import { openObjectStore } from '../../../runtime/objects/open.ts';
 import { ImapClient } from '../../support/imap-client.ts';
-import { ann, atEnd, tempDir } from '../../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../../support/process-place.ts';
 import { startFaultProxy, type StoreFault } from './fault-proxy.ts';
 import { isLongRun } from '../../support/long-run.ts';
 
@@ -33,6 +33,7 @@ async function startWorld(t: TestContext) {
   const directory = tempDir(t);
   const spec = {
     nodes: isLongRun ? 3 : 1,
+    shards: fewShards,
     directory,
     proxies: false,
     listeners: ['imap'],

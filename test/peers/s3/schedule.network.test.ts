@@ -14,7 +14,7 @@ import { until } from '../../../drill/harness/wait.ts';
 import { formatKeyFile, generateKey } from '../../../runtime/backup/repository/key-file.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import type { BackupOverview } from '../../../runtime/node/backup-port.ts';
-import { ann, atEnd, tempDir } from '../../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../../support/process-place.ts';
 
 function isJob(pid: number): boolean {
   try {
@@ -36,7 +36,7 @@ void test('the schedule reports a failure, recovers, and survives the loss of th
   const directory = tempDir(t);
   const minio = await startMinio(join(directory, 'minio'));
   atEnd(t, () => minio.kill());
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false });
+  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory, proxies: false });
   atEnd(t, () => cluster.close());
   const first = cluster.node('n1');
   const set = (name: string, value: string): Promise<unknown> => first.ask(['set', `backup.${name}`, value]);

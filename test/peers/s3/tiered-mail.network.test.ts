@@ -19,7 +19,7 @@ import { addAccount, testPassword } from '../../../drill/harness/process-mailbox
 import { until } from '../../../drill/harness/wait.ts';
 import { packedStructureOf } from '../../../actors/mail/mime/packed.ts';
 import { ImapClient } from '../../support/imap-client.ts';
-import { ann, atEnd, tempDir } from '../../support/process-place.ts';
+import { ann, atEnd, fewShards, tempDir } from '../../support/process-place.ts';
 import { isLongRun } from '../../support/long-run.ts';
 import { say } from '../../actors/admin/admin-world.ts';
 
@@ -40,7 +40,14 @@ const waitFor = (what: string, isTrue: () => boolean | Promise<boolean>): Promis
 async function layCluster(t: TestContext, directory: string, nodes: number): Promise<ProcessCluster> {
   mkdirSync(directory, { recursive: true });
   const sets = ['imap.allowClearAuth=true'];
-  const cluster = await ProcessCluster.lay({ nodes, directory, proxies: false, listeners: ['imap'], sets });
+  const cluster = await ProcessCluster.lay({
+    nodes,
+    shards: fewShards,
+    directory,
+    proxies: false,
+    listeners: ['imap'],
+    sets,
+  });
   atEnd(t, () => cluster.close());
   return cluster;
 }

@@ -1,18 +1,19 @@
 /** On three nodes: nothing that was set up with a user's password survives `account secure`, and kill -9 interrupts no command permanently. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
-import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
-import { addAccount, listMailbox, testPassword } from '../../drill/harness/process-mailboxes.ts';
-import { until } from '../../drill/harness/wait.ts';
-import { AuthWorld } from '../actors/edge/http/auth/auth-world.ts';
-import { Authenticator } from '../actors/edge/http/auth/authenticator.ts';
-import { ok } from '../actors/edge/imap/sharing/team.ts';
-import { AuthClient } from '../support/auth-client.ts';
-import { startRemote } from '../support/courier-remote.ts';
-import { ImapClient } from '../support/imap-client.ts';
-import { onlyInLongRun } from '../support/long-run.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import type { ProcessCluster } from '../../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
+import { addAccount, listMailbox, testPassword } from '../../../drill/harness/process-mailboxes.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import { AuthWorld } from '../../actors/edge/http/auth/auth-world.ts';
+import { Authenticator } from '../../actors/edge/http/auth/authenticator.ts';
+import { ok } from '../../actors/edge/imap/sharing/team.ts';
+import { AuthClient } from '../../support/auth-client.ts';
+import { startRemote } from '../../support/courier-remote.ts';
+import { ImapClient } from '../../support/imap-client.ts';
+import { onlyInLongRun } from '../../support/long-run.ts';
+import { ann, atEnd, tempDir } from '../../support/process-place.ts';
+import { sharedCluster } from './cluster.ts';
 
 type Nodes = readonly [ClusterNode, ClusterNode, ClusterNode];
 
@@ -206,14 +207,12 @@ async function killEachCommand(t: TestContext, cluster: ProcessCluster): Promise
   assert.deepEqual([state, aliases.length], ['active', 61]);
 }
 
-void test('the life cycle of an account on three nodes', onlyInLongRun, async (t) => {
-  const listeners = ['imaps', 'pop3s', 'submissions', 'managesieve'];
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false, listeners });
-  atEnd(t, () => cluster.close());
-  await cluster.form();
+void test('the life cycle of an account on three nodes', async (t) => {
+  const cluster = await sharedCluster('example.org');
   const nodes = cluster.nodes as Nodes;
-  await run(nodes[0], 'domain add example.org');
   for (const address of [ann, bob]) await addAccount(nodes[0].life, address);
   await t.test('account secure ends all that a password can set up', (inner) => breakIn(inner, nodes));
-  await t.test('a second run completes each command after kill -9', (inner) => killEachCommand(inner, cluster));
+  await t.test('a second run completes each command after kill -9', onlyInLongRun, (inner) =>
+    killEachCommand(inner, cluster),
+  );
 });

@@ -1,22 +1,19 @@
 /** JMAP of the real program, with a client library that is not ours: any node serves any request, also after a failover. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JamClient } from 'jmap-jam';
-import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
-import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
-import { addAccount } from '../../drill/harness/process-mailboxes.ts';
-import { shardOf } from '../../runtime/actor/shard.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
+import { addAccount } from '../../../drill/harness/process-mailboxes.ts';
+import { shardOf } from '../../../runtime/actor/shard.ts';
+import { sharedCluster } from './cluster.ts';
 
+const ann = 'ann@jmap.example';
 const message = `From: cy@example.net\r\nTo: ${ann}\r\nSubject: Walrus\r\n\r\nHello.\r\n`;
 
-void test('JMAP: uploads, blob ids and states hold on other nodes, and after kill -9 of the leader', async (t) => {
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false });
-  atEnd(t, () => cluster.close());
-  await cluster.form();
+void test('JMAP: uploads, blob ids and states hold on other nodes, and after kill -9 of the leader', async () => {
+  const cluster = await sharedCluster('jmap.example');
+  const loggedBefore = new Map(cluster.nodes.map(({ id, life }) => [id, life.log.length]));
   const first = cluster.node('n1');
-  await first.ask(['domain', 'add', 'example.org']);
   await addAccount(first.life, ann);
   const { token } = await first.ask<{ token: string }>(['token', 'create', ann, '--scope', 'mail']);
   const { mailboxId } = await first.ask<{ mailboxId: string }>(['account', 'show', ann]);
@@ -50,6 +47,6 @@ void test('JMAP: uploads, blob ids and states hold on other nodes, and after kil
     const blob = await third.downloadBlob({ accountId, blobId: each, mimeType: 'message/rfc822', fileName: 'a.eml' });
     assert.equal(await blob.text(), message);
   }
-  for (const { life } of cluster.nodes.filter((node) => node.id !== leader))
-    assert.doesNotMatch(life.log, /"level":"error"/);
+  for (const node of cluster.nodes.filter((each) => each.id !== leader))
+    assert.doesNotMatch(node.life.log.slice(loggedBefore.get(node.id)), /"level":"error"/);
 });

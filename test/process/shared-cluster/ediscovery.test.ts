@@ -1,20 +1,20 @@
 /** Exports from real nodes that lose a member or their bucket, read by other programs. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
-import { addAccount } from '../../drill/harness/process-mailboxes.ts';
-import type { RingpostNode } from '../../drill/harness/process-node.ts';
-import { requiresTool } from '../../drill/harness/tools.ts';
-import { until } from '../../drill/harness/wait.ts';
-import { AdminClient } from '../../runtime/cli/admin-client.ts';
-import { say } from '../actors/admin/admin-world.ts';
-import { allEndpoints } from '../support/endpoints.ts';
-import { FakeS3 } from '../support/fake-s3.ts';
-import { atEnd, nodeFor, tempDir } from '../support/process-place.ts';
+import { addAccount } from '../../../drill/harness/process-mailboxes.ts';
+import type { RingpostNode } from '../../../drill/harness/process-node.ts';
+import { requiresTool } from '../../../drill/harness/tools.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import { AdminClient } from '../../../runtime/cli/admin-client.ts';
+import { say } from '../../actors/admin/admin-world.ts';
+import { allEndpoints } from '../../support/endpoints.ts';
+import { FakeS3 } from '../../support/fake-s3.ts';
+import { onlyInLongRun } from '../../support/long-run.ts';
+import { atEnd, nodeFor, tempDir } from '../../support/process-place.ts';
+import { sharedCluster } from './cluster.ts';
 
 const python = (script: string, path: string): string =>
   execFileSync('python3', ['-c', `import sys, glob, mailbox, zipfile\n${script}`, path], { encoding: 'utf8' }).trim();
@@ -36,19 +36,16 @@ async function fill(node: RingpostNode, directory: string, address: string, text
 
 void test('an export is complete across a failover', requiresTool('python3'), async (t) => {
   const directory = tempDir(t);
-  const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false });
-  atEnd(t, () => cluster.close());
-  await cluster.form();
+  const cluster = await sharedCluster('export.example');
   const node = cluster.node('n1').life;
-  await run(node, 'domain', 'add', 'example.org');
   for (const name of ['u1', 'u2', 'u3', 'u4', 'u5', 'u6']) {
     const texts = Array.from({ length: 50 }, (_, at) => `${name} ${at} walrus`);
-    await fill(node, directory, `${name}@example.org`, texts);
+    await fill(node, directory, `${name}@export.example`, texts);
   }
   await cluster.waitSettled();
 
   const path = join(directory, 'case');
-  const exporting = run(node, 'ediscovery', 'export', path, 'walrus', '--format', 'mbox');
+  const exporting = run(node, 'ediscovery', 'export', path, 'walrus', '--domain', 'export.example', '--format', 'mbox');
   await cluster.node('n2').life.kill();
   assert.match(await exporting, /^Wrote 300 messages .* from 6 mailboxes/);
   checkSums(path);
@@ -59,13 +56,16 @@ void test('an export is complete across a failover', requiresTool('python3'), as
   const download = allEndpoints.find(({ name }) => name === 'ediscovery-download') as Parameters<
     AdminClient['download']
   >[0];
-  writeFileSync(`${path}.zip`, Buffer.concat(await Array.fromAsync(client.download(download, {}))));
+  writeFileSync(
+    `${path}.zip`,
+    Buffer.concat(await Array.fromAsync(client.download(download, { domains: ['export.example'] }))),
+  );
   const unzip = "z = zipfile.ZipFile(sys.argv[1] + '.zip'); z.extractall(sys.argv[1] + '-zip')";
   assert.equal(python(`${unzip}; print(len(z.namelist()), z.comment.decode())`, path), '303 export: complete');
   checkSums(`${path}-zip`);
 });
 
-void test('an export reads from object storage, and fails while that is down', async (t) => {
+void test('an export reads from object storage, and fails while that is down', onlyInLongRun, async (t) => {
   const [directory, node, bucket] = [tempDir(t), await nodeFor(t), await FakeS3.start(t)];
   await fill(node, directory, 'bob@example.org', ['small', 'heron\n'.repeat(400)]);
   const access = { endpoint: bucket.endpoint, accessKeyId: 'id', secretAccessKey: 'secret' };
