@@ -3,7 +3,8 @@
  * copy leaves for another server or enters another hosted domain.
  */
 import type { PostEvent } from '../../mail/post-events.ts';
-import { type Forwarder, ruleOnward } from '../routing/apply-rules.ts';
+import { ruleOnward } from '../routing/apply-rules.ts';
+import type { Forwarder } from '../routing/rule-routes.ts';
 import { type RuledBranch, untreated } from '../routing/ruling.ts';
 import type { RoutedRecipient } from '../routing/copies.ts';
 import { type OnwardExtras, onwardExtras } from '../routing/onward-rules.ts';

@@ -13,7 +13,7 @@ import { headerFacts } from '../../mail/header-facts.ts';
 import { archiveReport } from '../../mail/rule-edits.ts';
 import { tlsRequestOfReply } from '../../mail/tls-request.ts';
 import type { Branch } from '../spool/protocol.ts';
-import { routeOfRule } from './apply-rules.ts';
+import { routeOfRule } from './rule-routes.ts';
 import type { Archive, RulableMail, RulingContext } from './ruling.ts';
 import { headerLines, localCopies, remoteShares } from './copies.ts';
 

@@ -8,37 +8,29 @@
  * - Sequence numbers change only when the client is notified.
  * - Nothing is sent after an incomplete response, and an ended session has no connection.
  *
- * `commands/` implements the commands, `syntax/command-stream.ts` splits the input, and `../listener/connection.ts` does the
- * I/O.
+ * `command-runner.ts` runs each command of `commands/`, `syntax/command-stream.ts` splits the input, and
+ * `../listener/connection.ts` does the I/O.
  */
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import type { Connection, ConnectionHost } from '../listener/connection.ts';
 import { capabilitiesOf } from './capabilities.ts';
-import { commands } from './command-table.ts';
-import { appendMail } from './commands/append.ts';
-import { reportExpunges } from './commands/expunge.ts';
-import { replacing } from './commands/replace.ts';
+import { type CommandHost, CommandRunner } from './command-runner.ts';
 import {
   type Account,
-  type Command,
-  type Dialogue,
   type Extension,
   type ImapEdge,
   type UpdateOptions,
   type Selection,
   SessionOver,
 } from './dialogue.ts';
-import { failureText } from './failures.ts';
 import type { Notifier } from './notify/notifier.ts';
 import { highestModSeqCode, updateLines } from './update-lines.ts';
 import { updateRecent } from './recent-messages.ts';
-import { confirmRights, confirmRightsOrLeave, rightsAgeMsMax } from './sharing/selection-rights.ts';
-import { countFailure, countIn } from './stats.ts';
-import { ArgumentReader } from './syntax/argument-reader.ts';
+import { confirmRightsOrLeave, rightsAgeMsMax } from './sharing/selection-rights.ts';
 import { BadSyntax } from '../../mail/bad-syntax.ts';
-import { type Command as SentCommand, CommandStream, type Input } from './syntax/command-stream.ts';
+import { CommandStream, type Input } from './syntax/command-stream.ts';
 
 export interface SessionFacts {
   readonly edge: ImapEdge;
@@ -56,7 +48,7 @@ const turnMsMax = 10;
 /** Of news, between two looks at the client and at the time. */
 const restEachCharacters = 32 * 1024;
 
-export class ImapSession implements Dialogue, ConnectionHost {
+export class ImapSession implements CommandHost, ConnectionHost {
   readonly edge: ImapEdge;
   account: Account | null = null;
   tag = '*';
@@ -66,18 +58,17 @@ export class ImapSession implements Dialogue, ConnectionHost {
   readonly #facts: SessionFacts;
   readonly #connection: Connection;
   readonly #stream = new CommandStream();
+  readonly #runner: CommandRunner = new CommandRunner(this, this.#stream);
   /** Since when it is the client's turn; null while it is ours. */
   #waitsSinceMs: number | null = null;
   /** That came since all input was taken last. */
   #inputBytes = 0;
   #wake = (): void => undefined;
   #restedMs = 0;
-  #mistakes = 0;
   #hasInputEnded = false;
   #isLeaving = false;
   /** The node is drained or stopping, and closes this session after the running command. */
   #isDismissed = false;
-  #isUploading = false;
   #isOver = false;
   /** What is written now is read as part of an answer that has begun. */
   #isWithinAnswer = false;
@@ -93,7 +84,11 @@ export class ImapSession implements Dialogue, ConnectionHost {
   async serve(): Promise<void> {
     this.untagged(`OK [CAPABILITY ${capabilitiesOf(this)}] ${this.edge.hostname} Ringpost`);
     try {
-      for (;;) await this.#deal(await this.#next('command'));
+      for (;;) {
+        await this.#runner.deal(await this.#next('command'));
+        await this.rest();
+        if (this.edge.isStopping || this.#isDismissed) this.leave(shuttingDown);
+      }
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       if (error instanceof SessionOver) return;
@@ -269,6 +264,23 @@ export class ImapSession implements Dialogue, ConnectionHost {
     };
   }
 
+  // ---- for the command runner (CommandHost) ----------------------------------------------------------------------
+
+  nextUpload(): Promise<Input> {
+    return this.#next('upload');
+  }
+
+  async complete(tag: string, answer: string): Promise<void> {
+    // RFC 7162 §3.2.10, §6: without this, the client resumes from the highest MODSEQ it has seen and misses a withheld expunge.
+    if (this.enabled.has('CONDSTORE') && this.#selection?.folder.hasUnreportedChanges === true && !this.#isLeaving)
+      this.#tellHighestModSeq();
+    this.send(`${tag} ${answer}\r\n`);
+    const after = this.#afterAnswer;
+    this.#afterAnswer = null;
+    await after?.();
+    if (this.#isLeaving) this.#end();
+  }
+
   // ---- what the connection brings (ConnectionHost) ---------------------------------------------------------------
 
   take(bytes: Buffer): void {
@@ -301,7 +313,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   /** Closes the session now if it is idle, and otherwise after the running command. Only a shutdown interrupts an APPEND. */
   letGo(): void {
     this.#isDismissed = true;
-    if (this.#waitsSinceMs !== null && (this.edge.isStopping || !this.#isUploading)) this.leave(shuttingDown);
+    if (this.#waitsSinceMs !== null && (this.edge.isStopping || !this.#runner.isUploading)) this.leave(shuttingDown);
   }
 
   cutOff(): void {
@@ -330,7 +342,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
         this.#end();
         continue;
       }
-      if (this.#isDismissed && !this.#isUploading) {
+      if (this.#isDismissed && !this.#runner.isUploading) {
         // IDLE may have started after `letGo`, and would keep the session for half an hour.
         this.leave(shuttingDown);
         continue;
@@ -350,94 +362,6 @@ export class ImapSession implements Dialogue, ConnectionHost {
     }
   }
 
-  async #deal(input: Input): Promise<void> {
-    switch (input.kind) {
-      case 'command':
-        await this.#run(input.command);
-        break;
-      case 'upload': {
-        const { tag, name, isUid } = input.command;
-        this.#isUploading = true;
-        await this.#answer(tag, name, async () => {
-          const steps = name === 'REPLACE' ? replacing(this, isUid) : undefined;
-          const said = await appendMail(this, input, this.#stream, () => this.#next('upload'), steps);
-          await confirmRightsOrLeave(this);
-          if (steps !== undefined && this.#selection !== null)
-            return await reportExpunges(this, this.#selection, isUid, said);
-          await this.sendUpdates({ mayExpunge: true });
-          return said;
-        });
-        this.#isUploading = false;
-        break;
-      }
-      case 'continue':
-        this.send('+ Ready for literal data\r\n');
-        break;
-      case 'bad':
-        this.#mistake(input.tag, `BAD ${input.text}`);
-        break;
-      default:
-        // A line, or a piece of a mail, that nobody waits for any more.
-        break;
-    }
-    await this.rest();
-    if (this.edge.isStopping || this.#isDismissed) this.leave(shuttingDown);
-  }
-
-  async #run({ tag, name, isUid, arguments: text }: SentCommand): Promise<void> {
-    const row = commands.get(name);
-    if (row === undefined || (isUid && row.hasUidForm !== true)) {
-      this.#mistake(tag, `BAD Unknown command ${isUid ? 'UID ' : ''}${name}`);
-      return;
-    }
-    countIn(this.edge.stats.commands, name);
-    const problem = this.#stateProblem(row);
-    if (problem !== null) {
-      this.#mistake(tag, `BAD ${problem}`);
-      return;
-    }
-    await this.#answer(tag, isUid ? `UID ${name}` : name, async () => {
-      const reader = new ArgumentReader(text, this.hasUtf8);
-      const args = row.parse?.(reader, isUid);
-      reader.end();
-      const { updates = 'all' } = row;
-      if (this.#selection?.rightsReadMs != null && (row.needs === 'selection' || updates !== 'none'))
-        await confirmRights(this);
-      const said = await row.run(this, args, isUid);
-      await this.rest();
-      if (updates !== 'none') await this.sendUpdates({ mayExpunge: updates === 'all' || isUid, withUid: isUid });
-      return said;
-    });
-  }
-
-  /** Says how it ended, and does what was to be done after that. */
-  async #answer(tag: string, name: string, run: () => Promise<string | void>): Promise<void> {
-    this.tag = tag;
-    let answer: string;
-    try {
-      answer = `OK ${(await run()) ?? `${name} completed`}`;
-      this.#mistakes = 0;
-    } catch (error) {
-      if (error instanceof SessionOver || error instanceof InvariantError) throw error;
-      const failure = failureText(error);
-      if (failure === null) this.edge.log.error({ err: error, command: name }, 'IMAP command failed');
-      answer = failure ?? 'NO [SERVERBUG] Internal error, see the server log; try again later';
-      countFailure(this.edge.stats, answer);
-      if (answer.startsWith('BAD')) {
-        this.#mistake(tag, answer);
-        return;
-      }
-    }
-    // RFC 7162 §3.2.10, §6: without this, the client resumes from the highest MODSEQ it has seen and misses a withheld expunge.
-    if (this.enabled.has('CONDSTORE') && this.#selection?.folder.hasUnreportedChanges === true && !this.#isLeaving)
-      this.#tellHighestModSeq();
-    this.send(`${tag} ${answer}\r\n`);
-    const after = this.#afterAnswer;
-    this.#afterAnswer = null;
-    await after?.();
-    if (this.#isLeaving) this.#end();
-  }
-
   #hasStaleRights(): boolean {
     const readMs = this.#selection?.rightsReadMs ?? null;
     return readMs !== null && this.edge.clock.monotonicMs() - readMs > rightsAgeMsMax;
@@ -445,17 +369,6 @@ export class ImapSession implements Dialogue, ConnectionHost {
 
   #tellHighestModSeq(): void {
     if (this.#selection !== null) this.untagged(`OK ${highestModSeqCode(this.#selection)} Highest mod-sequence`);
-  }
-
-  #stateProblem({ needs }: Command): string | null {
-    if (needs === 'noLogin') return this.account === null ? null : 'Already logged in';
-    if (needs !== 'nothing' && this.account === null) return 'Log in first';
-    return needs === 'selection' && this.#selection === null ? 'Select a folder first' : null;
-  }
-
-  #mistake(tag: string, answer: string): void {
-    this.send(`${tag} ${answer}\r\n`);
-    if (++this.#mistakes > this.edge.limits.mistakesMax) this.leave('Too many invalid commands');
   }
 
   #end(): void {

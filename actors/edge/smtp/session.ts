@@ -8,19 +8,19 @@
  * - Input is paused while the client does not read its replies.
  * - The bytes of a BDAT chunk never run as commands, and a message with a refused chunk is never committed.
  *
- * `session-state.ts` holds what is known about the client. `verbs.ts` implements the commands. `timeouts.ts` disconnects slow clients.
+ * `session-state.ts` holds what is known about the client, and `message-intake.ts` the message on its way in. `verbs.ts` implements
+ * the commands. `timeouts.ts` disconnects slow clients.
  */
 import type { Socket } from 'node:net';
 import { bearerLineBytesMax, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { BodyCollector } from './body-collector.ts';
 import { isHttpRequest, parseCommandLine, verbOf } from './command-line.ts';
-import { DataScan } from './data-scan.ts';
-import { endProblem } from './data.ts';
 import type { DataProblem, Dialogue } from './dialogue.ts';
 import { greeting } from './greeting.ts';
 import { openInspection } from './inspection.ts';
 import { type LineHost, LineReader } from './line-reader.ts';
 import type { SmtpListenerServer } from './listener.ts';
+import { MessageIntake, type Receiving } from './message-intake.ts';
 import { isMailCommand, logRefusedCommand, logRefusedConnection, type MailCommand } from './refusal-lines.ts';
 import { type Reply, replies, replyText } from './replies.ts';
 import { type ReplyListener, ReplyQueue } from './reply-queue.ts';
@@ -28,35 +28,19 @@ import { SessionState } from './session-state.ts';
 import { countIn } from './stats.ts';
 import { verbs } from './verbs.ts';
 
-/** A message on its way in. It lasts across BDAT chunks, so that the limits on size, rate and memory cover all of it. */
-interface Receiving {
-  readonly collector: BodyCollector;
-  readonly scan: DataScan;
-  /** Takes the complete message. After a refusal it is the reply to each further chunk, so that a 4xx stays temporary. */
-  outcome: ((problem: DataProblem | null) => void) | Reply;
-  part: 'data' | 'chunk' | 'lastChunk';
-}
-
-/** Input is read and discarded up to this multiple of the size limit, so that the client gets 552 instead of a reset. */
-const oversizeFactorMax = 2;
 /** How long a client that keeps sending has to read the last reply before the connection is reset. */
 const lingerMs = 1_000;
 
 export class SmtpSession extends SessionState implements Dialogue, LineHost, ReplyListener {
-  /** The time of the client's last progress. The next two fields mark the start of the current DATA rate measurement. */
+  /** The time of the client's last progress. */
   progressMs = this.edge.clock.monotonicMs();
-  dataMeasuredMs = 0;
-  dataMeasuredBytes = 0;
-  /** The message size at the last check by `timeouts.ts`, and the growth since the check before it. */
-  lookedBytes = 0;
-  recentBytes = 0;
+  readonly intake: MessageIntake = new MessageIntake(this);
   #out = '';
   readonly #replies = new ReplyQueue(this);
   /** A command that waits until all pending replies are resolved. */
   #heldLine: string | null = null;
   /** Receives the next line instead of the command parser, during an AUTH exchange. */
   #awaitsLine: ((line: string) => void) | null = null;
-  #receiving: Receiving | null = null;
   #isEnding = false;
   #refusals = 0;
   /** The command that the next reply answers, if it is one whose refusal is a mail event. */
@@ -68,7 +52,7 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
     this.#logIfRefused(this.#takeCommand(), reply);
     this.tracing?.takeReplyHandler()?.(reply);
     // An error between chunks may be content that the client miscounted, so the message would be incomplete.
-    if (reply.code >= 400) this.#refuseChunks(replies.chunksInterrupted);
+    if (reply.code >= 400) this.intake.refuseChunks(replies.chunksInterrupted);
     this.#replies.reply(reply);
   }
 
@@ -93,21 +77,20 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
   }
 
   receiveData(collector: BodyCollector, whenReceived: (problem: DataProblem | null) => void): void {
-    const scan = this.#beginMessage(collector, whenReceived, 'data');
+    const scan = this.intake.beginMessage(collector, whenReceived, 'data');
     this.#reader?.startData(scan);
     this.say(replies.sendData);
   }
 
   beginChunks(collector: BodyCollector, outcome: Receiving['outcome']): void {
     if (typeof outcome !== 'function') collector.drop('unwanted');
-    this.#beginMessage(collector, outcome, 'chunk');
+    this.intake.beginMessage(collector, outcome, 'chunk');
   }
 
   receiveChunk(sizeBytes: number, isLast: boolean): void {
-    const receiving = this.#receiving as Receiving;
-    receiving.part = isLast ? 'lastChunk' : 'chunk';
-    if (sizeBytes === 0) this.#endPart(receiving);
-    else this.#reader?.startData(receiving.scan, sizeBytes);
+    const scan = this.intake.beginChunk(isLast);
+    if (sizeBytes === 0) this.intake.endPart();
+    else this.#reader?.startData(scan, sizeBytes);
   }
 
   clearRefusals(): void {
@@ -115,7 +98,7 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
   }
 
   startTls(): void {
-    this.#dropMessage();
+    this.intake.dropMessage();
     this.say(replies.startTls);
     this.#flush();
     const retired = this.#reader;
@@ -158,21 +141,13 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
   }
 
   takeDataProgress(): void {
-    const receiving = this.#receiving;
-    if (receiving === null) return;
-    const { collector, scan } = receiving;
-    if (scan.isRefused) collector.drop('unwanted');
-    const { messageBytesMax } = this.edge.limits;
-    if (collector.sizeBytes > messageBytesMax * oversizeFactorMax || scan.openLineBytes > messageBytesMax) {
-      this.#endFlood(replies.tooBig);
-    }
+    if (!this.intake.checkProgress()) this.#endFlood(replies.tooBig);
   }
 
   takeDataEnd(): boolean {
-    const receiving = this.#receiving;
-    if (receiving === null || this._closing) return false;
+    if (!this.isReceiving || this._closing) return false;
     this.progressMs = this.edge.clock.monotonicMs();
-    this.#endPart(receiving);
+    this.intake.endPart();
     return this.#mayReadOn();
   }
 
@@ -227,22 +202,16 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
   }
 
   get isReceiving(): boolean {
-    return this.#receiving !== null;
+    return this.intake.isReceiving;
   }
 
-  /** Bytes received of the current message. */
-  get receivedBytes(): number {
-    return this.#receiving?.collector.sizeBytes ?? 0;
-  }
-
-  /** Bytes of the current message that are held in memory. */
-  get heldBytes(): number {
-    return this.#receiving?.collector.heldBytes ?? 0;
+  get isClosing(): boolean {
+    return this._closing;
   }
 
   /** Closes an idle session at shutdown. A busy session closes itself after its pending reply. */
   leave(): void {
-    if (this.#receiving === null && !this.#replies.isWaiting) this.end(replies.shuttingDown);
+    if (!this.isReceiving && !this.#replies.isWaiting) this.end(replies.shuttingDown);
   }
 
   end(reply: Reply): void {
@@ -296,7 +265,7 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
   }
 
   override _onClose(): void {
-    this.#dropMessage();
+    this.intake.dropMessage();
     this.transaction = null;
     this.inspection?.close();
     this.tracing?.closed();
@@ -331,69 +300,19 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
       else this.reply(replies.unknownCommand);
       return;
     }
-    const receiving = this.#receiving;
+    const { isReceiving, isRefused } = this.intake;
     // The log has one refusal for a message, however many chunks follow it.
-    const isRefused = receiving !== null && typeof receiving.outcome !== 'function';
     const phase = name === 'BDAT' && !isRefused ? 'DATA' : name;
     this.#command = isMailCommand(phase) ? { name: phase, argument, transaction: this.transaction } : null;
-    if (this.edge.isStopping && name !== 'QUIT' && (name !== 'BDAT' || receiving === null)) {
+    if (this.edge.isStopping && name !== 'QUIT' && (name !== 'BDAT' || !isReceiving)) {
       this.#end(replies.shuttingDown);
       return;
     }
     if (verb.needs === 'transaction' && this.transaction === null) return this.reply(replies.needMail);
-    if (verb.needs === 'transaction' && receiving !== null) return this.reply(replies.chunksInterrupted);
+    if (verb.needs === 'transaction' && isReceiving) return this.reply(replies.chunksInterrupted);
     this.tracing?.command(name, argument);
     verb.run(this, argument);
-    if (receiving !== null && this.transaction === null) this.#dropMessage();
-  }
-
-  #beginMessage(collector: BodyCollector, outcome: Receiving['outcome'], part: Receiving['part']): DataScan {
-    // Read once: a message is handled under one value of the setting from start to end.
-    const scan = new DataScan(collector, this.edge.settings.bareLineEnds === 'normalise', part === 'data');
-    this.#receiving = { collector, scan, outcome, part };
-    this.tracing?.dataStarted();
-    this.dataMeasuredMs = this.progressMs;
-    this.dataMeasuredBytes = 0;
-    this.lookedBytes = 0;
-    this.recentBytes = Infinity;
-    return scan;
-  }
-
-  /** Answers the final dot or the end of a chunk. */
-  #endPart({ collector, scan, outcome, part }: Receiving): void {
-    if (part === 'lastChunk') scan.endLastLine();
-    // Finding memory for that line end may have ended this session.
-    if (this._closing) return;
-    const problem = scan.isRefused ? 'bareLineEnds' : null;
-    if (typeof outcome !== 'function') {
-      if (part === 'lastChunk' || this.transaction === null) this.#dropMessage();
-      this.reply(outcome);
-    } else if (part === 'chunk') {
-      const refusal = endProblem(collector, problem);
-      if (refusal === null) return this.say(replies.ok);
-      this.tracing?.dataEnded(collector.sizeBytes);
-      this.#refuseChunks(refusal);
-      this.reply(refusal);
-    } else {
-      this.#receiving = null;
-      this.tracing?.dataEnded(collector.sizeBytes);
-      outcome(problem);
-    }
-    if (this.edge.isStopping && !this.#replies.isWaiting) this.#end(replies.shuttingDown);
-  }
-
-  #refuseChunks(refusal: Reply): void {
-    if (this.#receiving === null || typeof this.#receiving.outcome !== 'function') return;
-    this.#receiving.outcome = refusal;
-    this.#receiving.collector.drop('unwanted');
-  }
-
-  /** Also ends the transaction, so that a later chunk cannot pass for the start of its message. */
-  #dropMessage(): void {
-    if (this.#receiving === null) return;
-    this.#receiving.collector.drop('unwanted');
-    this.#receiving = null;
-    this.transaction = null;
+    if (isReceiving && this.transaction === null) this.intake.dropMessage();
   }
 
   #takeCommand(): MailCommand | null {
@@ -421,7 +340,7 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
     this.tracing?.closed(reply);
     this.#replies.drop();
     this.#heldLine = null;
-    this.#dropMessage();
+    this.intake.dropMessage();
     countIn(this.edge.stats.refused, `${reply.code} ${reply.enhanced}`);
     this.#out += replyText(reply);
     // A client that is not reading will not read this reply either, and would pin the buffered output.

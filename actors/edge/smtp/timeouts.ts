@@ -33,9 +33,10 @@ export function watchSessions(edge: Edge, sessions: () => Iterable<SmtpSession>)
     const timeouts = timeoutsOf(edge);
     hoarders = null;
     for (const session of sessions()) {
+      const { intake } = session;
       // One that has just begun has not been looked at: nothing is known of its pace.
-      session.recentBytes = session.lookedBytes === 0 ? Infinity : session.receivedBytes - session.lookedBytes;
-      session.lookedBytes = session.receivedBytes;
+      intake.recentBytes = intake.lookedBytes === 0 ? Infinity : intake.receivedBytes - intake.lookedBytes;
+      intake.lookedBytes = intake.receivedBytes;
       if (hasTimedOut(session, edge, timeouts, nowMs)) session.cutOff(replies.tooSlow);
     }
     cancel = edge.clock.after(everyMs, look);
@@ -45,7 +46,7 @@ export function watchSessions(edge: Edge, sessions: () => Iterable<SmtpSession>)
     hoarders ??= [...sessions()].filter(isHoarding).sort(byHoarding);
     const usedBytesMax = edge.memory.usedBytes - bytes;
     while (edge.memory.usedBytes > usedBytesMax) {
-      const index = hoarders.findLastIndex(({ heldBytes }) => heldBytes >= heldBytesMin);
+      const index = hoarders.findLastIndex(({ intake }) => intake.heldBytes >= heldBytesMin);
       if (index < 0) return;
       const session = hoarders.splice(index, 1)[0]!;
       if (isHoarding(session)) session.end(replies.slowestOfAll);
@@ -58,11 +59,11 @@ export function watchSessions(edge: Edge, sessions: () => Iterable<SmtpSession>)
  * It would need longer than `paceWindowMs` to send again what it holds. Others stay when no memory is left: a newcomer who is told to
  * come again costs less than a mail that is thrown away half-way.
  */
-const isHoarding = ({ heldBytes, recentBytes }: SmtpSession): boolean => heldBytes > recentBytes * looksPerSilence;
+const isHoarding = ({ intake }: SmtpSession): boolean => intake.heldBytes > intake.recentBytes * looksPerSilence;
 
 /** Who needs the longest comes last. */
 const byHoarding = (a: SmtpSession, b: SmtpSession): number =>
-  a.heldBytes / (a.recentBytes + 1) - b.heldBytes / (b.recentBytes + 1);
+  a.intake.heldBytes / (a.intake.recentBytes + 1) - b.intake.heldBytes / (b.intake.recentBytes + 1);
 
 function timeoutsOf({ limits, stats }: Edge): Timeouts {
   const { silenceMsMax, connectionsMax } = limits;
@@ -74,10 +75,10 @@ function hasTimedOut(session: SmtpSession, { limits }: Edge, timeouts: Timeouts,
   // While it is we who keep the client waiting, it owes nothing.
   if (session.isWaiting) return false;
   if (!session.isReceiving) return nowMs - session.progressMs >= timeouts.commandMs;
-  const measuredMs = nowMs - session.dataMeasuredMs;
+  const measuredMs = nowMs - session.intake.dataMeasuredMs;
   if (measuredMs < timeouts.dataMs) return false;
-  const bytes = session.receivedBytes - session.dataMeasuredBytes;
-  session.dataMeasuredMs = nowMs;
-  session.dataMeasuredBytes = session.receivedBytes;
+  const bytes = session.intake.receivedBytes - session.intake.dataMeasuredBytes;
+  session.intake.dataMeasuredMs = nowMs;
+  session.intake.dataMeasuredBytes = session.intake.receivedBytes;
   return bytes < (limits.dataBytesPerSecondMin * measuredMs) / 1000;
 }

@@ -1,0 +1,93 @@
+/** The part of a mailbox's protocol for deleted mail that is kept, and for mail that returns from a backup. */
+import type { BodyRef } from '../../../runtime/actor/actor.ts';
+import type { Message } from './message-protocol.ts';
+import type { FolderId, ModSeq, Uid } from './protocol.ts';
+
+/** Identifies a deleted message that is kept. */
+export type KeptId = readonly [deletedMs: number, folderId: FolderId, uid: Uid];
+
+export interface KeptMessage {
+  readonly id: KeptId;
+  readonly folderName: string;
+  /** True if it was removed by the deletion of its folder. */
+  readonly withFolder: boolean;
+  readonly emailId: string;
+  readonly sizeBytes: number;
+}
+
+/** A kept message as its owner sees it. */
+export interface DeletedEmail extends Pick<KeptMessage, 'id' | 'folderName' | 'sizeBytes'> {
+  /** The same for the copies of an email, and for the versions of a draft that keep its Message-ID. */
+  readonly key: string;
+  readonly from: string;
+  readonly subject: string;
+  readonly receivedMs: number;
+}
+
+/** A message in a folder, or a kept one with the folder that it left. */
+export interface StoredMessage {
+  readonly message: Message;
+  readonly folderName: string;
+  readonly specialUse: string | null;
+  readonly deletedMs: number | null;
+}
+
+/** What is needed to recognize a message in any folder. */
+export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'modSeq' | 'emailId'> {
+  /** Equal for messages with the same bytes and the same date. */
+  readonly contentKey: string;
+}
+
+export type RecoveryCommand =
+  /** Applies a changed `mailbox.keepDeleted` to the messages that are already kept. */
+  | { readonly kind: 'setRetention'; readonly keepMs: number }
+  | { readonly kind: 'purgeKept'; readonly progress?: RecoveryAnswers['purgeKept'] & { readonly after: KeptId } }
+  /** Brings a kept message back, into its own folder if `into` is null. Refused with `overQuota`. */
+  | { readonly kind: 'undelete'; readonly id: KeptId; readonly into: string | null }
+  /** Like `undelete`, but it adds no second copy, and mail from the trash goes to the inbox. For a prepared mailbox. */
+  | { readonly kind: 'recoverEmail'; readonly id: KeptId }
+  /** Creates the folder if it is missing. An existing one keeps a special use or a subscription state that it has. */
+  | {
+      readonly kind: 'restoreFolder';
+      readonly name: string;
+      readonly specialUse: string | null;
+      readonly isSubscribed: boolean;
+    }
+  /** Stores the attached body on the replicas, in place of its object. It changes no message. Needs the level 0.2.0. */
+  | { readonly kind: 'repairBody'; readonly body: BodyRef }
+  /** Adds a message of a backup with its ids, and creates the folder if needed. Refused with `overQuota`. */
+  | {
+      readonly kind: 'restore';
+      readonly folder: string;
+      readonly message: Omit<Message, 'uid' | 'folderId' | 'modSeq' | 'sizeBytes'>;
+      readonly fingerprint: string;
+    };
+
+export type RecoveryQuery =
+  /** In the order of deletion. An empty page is the last. */
+  | { readonly kind: 'keptMessages'; readonly after: KeptId; readonly limit: number }
+  /** The kept drafts or other messages that a prepared mailbox lacks, last deletion first. A page can be empty and have a `next`. */
+  | { readonly kind: 'deletedEmails'; readonly after: KeptId | null; readonly areDrafts: boolean }
+  /** All messages by MODSEQ, including those of a folder that is being deleted. An empty page is the last. */
+  | { readonly kind: 'identities'; readonly since: ModSeq; readonly limit: number }
+  /** The messages that changed after `since`, then the kept ones. Needs the level 0.2.0. */
+  | { readonly kind: 'storedMessages'; readonly since: ModSeq; readonly keptAfter: KeptId; readonly limit: number };
+
+export interface RecoveryAnswers {
+  setRetention: Record<string, never>;
+  purgeKept: { readonly messages: number; readonly sizeBytes: number };
+  undelete: { readonly isAdded: boolean };
+  /** `folderName` is null if nothing was added. */
+  recoverEmail: { readonly wasKept: boolean; readonly folderName: string | null };
+  restoreFolder: { readonly isAdded: boolean };
+  restore: { readonly isAdded: boolean };
+  repairBody: Record<string, never>;
+  /** `isDeletingFolder`: more messages are about to be kept. */
+  keptMessages: { readonly messages: readonly KeptMessage[]; readonly isDeletingFolder: boolean };
+  deletedEmails: { readonly emails: readonly DeletedEmail[]; readonly next: KeptId | null };
+  identities: readonly MessageIdentity[];
+  storedMessages: {
+    readonly messages: readonly StoredMessage[];
+    readonly next: { readonly since: ModSeq; readonly keptAfter: KeptId } | null;
+  };
+}
