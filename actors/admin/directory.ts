@@ -1,8 +1,9 @@
 /** Lookups shared by the subcommands: local domains, the target of an address, and the owner of a mailbox. */
 import { z } from 'zod';
 import type { ActorRef, AnswerTo, Protocol } from '../../runtime/actor/actor.ts';
-import { errorData, refused } from '../../runtime/base/errors.ts';
+import { errorData, fallback, refused } from '../../runtime/base/errors.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
+import { pagesOf } from '../../runtime/base/pages.ts';
 import { accounts } from '../directory/account/protocol.ts';
 import { type AddressTarget, addresses } from '../directory/address/protocol.ts';
 import { type DomainAddress, type DomainPolicy, localDomains } from '../directory/local-domain/protocol.ts';
@@ -217,12 +218,7 @@ export async function* domainEntries(
   context: AdminContext,
   domain: string,
 ): AsyncGenerator<DomainAddress, void, undefined> {
-  let after: string | null = null;
-  do {
-    const page: Awaited<ReturnType<typeof domainPage>> = await domainPage(context, domain, after);
-    yield* page.addresses;
-    after = page.next;
-  } while (after !== null);
+  for await (const page of pagesOf((after: string | null) => domainPage(context, domain, after))) yield* page.addresses;
 }
 
 /** The entry of one address in its domain's list; null when it has none. Unlike `reserve` it makes none. */
@@ -234,6 +230,4 @@ export async function findEntry(context: AdminContext, address: Address): Promis
 }
 
 /** Of an inspection that only a cluster answers: a core without one, as in tests, knows it not. */
-export function ifUnknown(error: unknown): undefined {
-  if (errorData(error).code !== 'unknownTopic') throw error;
-}
+export const ifUnknown: (error: unknown) => undefined = fallback(undefined, 'unknownTopic');

@@ -41,9 +41,9 @@ export default {
     return setupApp({ core, hostname, services: clientServices, bug });
   },
   async service({ clock, random, log, map }) {
-    const { QuotaWarnings } = await import('../../actors/user-data/mailbox/quota-service.ts');
+    const { quotaWarningService } = await import('../../actors/user-data/mailbox/quota-service.ts');
     const { isOn } = await import('../../cluster/membership/metadata/features.ts');
-    return new QuotaWarnings({ clock, random, log, isSupported: () => isOn(map(), '0.2.0') });
+    return quotaWarningService({ clock, random, log, isSupported: () => isOn(map(), '0.2.0') });
   },
   lifeCycle: async () => [
     (await import('../../actors/admin/mailbox/mail-holding.ts')).mailHolding,

@@ -70,3 +70,15 @@ export function errorData(error: unknown): ErrorData {
   if (error instanceof OperationError) return error.data;
   return { code: 'internal', transient: true, text: 'Internal error. See the log of the node.' };
 }
+
+/**
+ * Returns a handler for `.catch` that turns an operating error with one of `codes` into `value`, and throws any other error again.
+ * Without codes it takes every operating error, so name them wherever "cannot be read" must not pass for "there is none".
+ * `.catch` does not see an error that is thrown before the promise exists.
+ */
+export function fallback<const Value>(value: Value, ...codes: readonly string[]): (error: unknown) => Value {
+  return (error) => {
+    if (error instanceof OperationError && (codes.length === 0 || codes.includes(error.code))) return value;
+    throw error;
+  };
+}

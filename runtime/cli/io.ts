@@ -74,9 +74,17 @@ export async function readSecret(io: CliIo, bytesMax = 4_096): Promise<string> {
   return decodeText(Buffer.concat(chunks), 'standard input').replace(/^[\r\n]+|[\r\n]+$/g, '');
 }
 
-/** Asks a person for a word, when there is one to ask. True when it was given, or when nobody is there. */
-export async function isConfirmed(io: CliIo, question: string, word: string): Promise<boolean> {
-  if (!io.isInTerminal) return true;
+export interface Confirmation {
+  readonly question: string;
+  /** The text that the person must type. */
+  readonly word: string;
+  /** New commands refuse, so that a script needs `--yes`. `proceed` is for released commands, which scripts run without it. */
+  readonly withoutTerminal: 'refuse' | 'proceed';
+}
+
+/** Asks a person to type a word, and returns true if the command may go on. Without a terminal, it reads no input. */
+export async function confirm(io: CliIo, { question, word, withoutTerminal }: Confirmation): Promise<boolean> {
+  if (!io.isInTerminal) return withoutTerminal === 'proceed';
   io.err(`${question} `);
   for await (const chunk of io.stdin) return Buffer.from(chunk).toString('utf8').trim() === word;
   return false;

@@ -3,6 +3,7 @@
  *
  * The policy of these pages forbids the browser's HTML parser. No markup is passed on: the page and the HTML are built from the runs.
  */
+import { escapeHtml } from '../common/safe-text.ts';
 
 export interface Run {
   /** It may have line breaks. */
@@ -18,8 +19,6 @@ const decoded = (html: string): string =>
   html.replace(/&(?:#(\d{1,6})|#x([\da-f]{1,5})|(\w{2,4}));/gi, (all, decimal?: string, hex?: string, name?: string) =>
     name ? (entities.get(name) ?? all) : String.fromCodePoint(decimal ? Number(decimal) : Number.parseInt(hex!, 16)),
   );
-
-const escaped = (text: string): string => text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
 
 /** Returns null unless it is a web, email or phone link. */
 export function linkOf(text: string): string | null {
@@ -51,10 +50,10 @@ export function runsOfHtml(html: string): Run[] {
 export function htmlOfRuns(runs: readonly Run[]): string {
   if (!runs.some(({ isBold, isItalic, href }) => isBold || isItalic || href)) return '';
   const parts = runs.map(({ text, isBold, isItalic, href }) => {
-    let html = escaped(text).replaceAll('\n', '<br>');
+    let html = escapeHtml(text).replaceAll('\n', '<br>');
     if (isBold) html = `<b>${html}</b>`;
     if (isItalic) html = `<i>${html}</i>`;
-    return href ? `<a href="${escaped(href)}">${html}</a>` : html;
+    return href ? `<a href="${escapeHtml(href)}">${html}</a>` : html;
   });
   return parts.join('');
 }

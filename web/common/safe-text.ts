@@ -32,3 +32,6 @@ function cleanAllText(clean: (text: string) => string, attributes: readonly stri
 export const escapeAllText = (): void => cleanAllText(escaped, []);
 
 export const removeAllControls = (): void => cleanAllText(withoutControls, ['title', 'aria-label', 'alt', 'download']);
+
+/** The result is safe between tags, and in an attribute in double quotes. */
+export const escapeHtml = (text: string): string => text.replace(/[&<>"]/g, (found) => `&#${found.charCodeAt(0)};`);

@@ -4,7 +4,7 @@ import { sizeQuantity } from '../../../runtime/base/quantities.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { isConfirmed, readSecret } from '../../../runtime/cli/io.ts';
+import { confirm, readSecret } from '../../../runtime/cli/io.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { noteRemains } from '../life-cycle/report.ts';
@@ -213,7 +213,7 @@ const remove: CliRow = {
 export async function confirmRemoval(cli: Cli, input: Input): Promise<void> {
   const text = input.argument('address');
   const question = `This permanently deletes ${text} and all its mail. Type the address to confirm:`;
-  if (input.flag('yes') || (await isConfirmed(cli.io, question, text))) return;
+  if (input.flag('yes') || (await confirm(cli.io, { question, word: text, withoutTerminal: 'proceed' }))) return;
   throw refused('notConfirmed', {
     problem: 'The removal was not confirmed, so nothing was removed.',
     fix: 'type the address at the prompt, or use --yes.',

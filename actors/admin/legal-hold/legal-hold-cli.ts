@@ -2,8 +2,9 @@
 import { refused } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { commandFor } from '../../../runtime/cli/endpoint-calls.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { isConfirmed } from '../../../runtime/cli/io.ts';
+import { confirm } from '../../../runtime/cli/io.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { legalHoldAdd, legalHoldList, legalHoldRemove } from './legal-hold-admin.ts';
 
@@ -16,22 +17,17 @@ const mailbox = { flags: '--mailbox <id>', summary: 'choose among accounts that 
 const namedBy = (input: Input) => ({ address: input.argument('address'), mailboxId: input.option('mailbox') });
 const dayOf = (ms: number | null | undefined): string => (ms == null ? '-' : formatTime(ms).slice(0, 10));
 
-const add: CliRow = {
+const add: CliRow = commandFor(legalHoldAdd, {
   name: 'legal-hold add',
-  permission: legalHoldAdd.permission,
-  summary: legalHoldAdd.summary,
   details:
     'The mail survives every deletion, and the removal of the account or its domain. The user sees no difference.\n' +
     '"ringpost ediscovery" finds and exports it. Repeat the command to change the note.',
   args: [address],
   options: [{ flags: '--note <text>', summary: 'the reason, such as a case number' }, mailbox],
   examples: ['ringpost legal-hold add ann@example.org --note "Case 2026-17"'],
-  needs: 'node',
-  async run(cli, input) {
-    const answer = await cli.node.call(legalHoldAdd, { ...namedBy(input), note: input.option('note') });
-    await cli.print(answer, (done) => `${done.address} is ${done.isNew ? 'now' : 'already'} under a legal hold.`);
-  },
-};
+  request: (input) => ({ ...namedBy(input), note: input.option('note') }),
+  text: (done) => `${done.address} is ${done.isNew ? 'now' : 'already'} under a legal hold.`,
+});
 
 const list: CliRow = {
   name: 'legal-hold list',
@@ -93,7 +89,7 @@ const remove: CliRow = {
       const effect = `Ending the hold on ${plan.address} ${effectOf(plan)}`;
       if (input.flag('dry-run')) return await cli.print(plan, () => effect);
       const question = `${effect} Type the address to confirm:`;
-      if (!cli.io.isInTerminal || !(await isConfirmed(cli.io, question, named.address))) {
+      if (!(await confirm(cli.io, { question, word: named.address, withoutTerminal: 'refuse' }))) {
         throw refused('notConfirmed', {
           problem: `${effect} That was not confirmed, so the hold stays.`,
           fix: 'type the address at the prompt, or use --yes.',

@@ -3,7 +3,7 @@ import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { isConfirmed } from '../../../runtime/cli/io.ts';
+import { confirm } from '../../../runtime/cli/io.ts';
 import { givenPassword, mustChangeOption, passwordOptions } from '../account/account-cli.ts';
 import { accountShow } from '../account/account-search.ts';
 import { accountOffboard, accountSecure } from './life-cycle-admin.ts';
@@ -31,7 +31,7 @@ async function runSteps(cli: Cli, input: Input, call: (dryRun: boolean) => Promi
   if (!isDryRun && !input.flag('yes') && cli.io.isInTerminal) {
     const plan = await call(true);
     cli.note(changesText(plan), plan);
-    if (!(await isConfirmed(cli.io, 'Type yes to continue:', 'yes'))) {
+    if (!(await confirm(cli.io, { question: 'Type yes to continue:', word: 'yes', withoutTerminal: 'proceed' }))) {
       throw refused('notConfirmed', {
         problem: 'The steps were not confirmed, so nothing was changed.',
         fix: 'type yes at the prompt, or use --yes.',

@@ -19,7 +19,7 @@ import {
   objectsRepair,
 } from './objects-admin.ts';
 import { fromOptions, openTarget, secondOption } from '../backup/target-options.ts';
-import { isConfirmed } from '../../../runtime/cli/io.ts';
+import { confirm } from '../../../runtime/cli/io.ts';
 
 const progressOption = { flags: '--progress', summary: 'show progress even if standard error is not a terminal' };
 
@@ -80,7 +80,7 @@ export const objectsCli: readonly CliRow[] = [
 
 async function claim(cli: Cli, input: Input): Promise<void> {
   const question = 'Objects that only another copy of this cluster needs will be deleted. Type "claim" to confirm:';
-  if (!input.flag('yes') && !(await isConfirmed(cli.io, question, 'claim'))) {
+  if (!input.flag('yes') && !(await confirm(cli.io, { question, word: 'claim', withoutTerminal: 'proceed' }))) {
     throw refused('notConfirmed', {
       problem: 'The claim was not confirmed, so nothing was changed.',
       fix: 'type "claim" at the prompt, or use --yes.',

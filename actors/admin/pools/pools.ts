@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { z } from 'zod';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import { commandFor } from '../../../runtime/cli/endpoint-calls.ts';
 import { type Input, wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
 import { clusterWide } from '../access/access.ts';
@@ -142,22 +143,14 @@ export const poolCli: readonly CliRow[] = [
         cli.note(`warning: no node has reported an address named ${pool.name} in courier.sources.`);
     },
   },
-  {
+  commandFor(poolReset, {
     name: 'pool reset',
-    permission: poolReset.permission,
-    summary: poolReset.summary,
     details: 'The addresses keep their warm-up progress.',
     args: [poolArgument],
     examples: ['ringpost pool reset news'],
-    needs: 'node',
-    async run(cli, input) {
-      const answer = await cli.node.call(poolReset, { pool: input.argument('pool') });
-      await cli.print(
-        answer,
-        ({ pool, changed }) => `The pool ${pool} ${changed ? 'now' : 'already'} has the default policy.`,
-      );
-    },
-  },
+    request: (input) => ({ pool: input.argument('pool') }),
+    text: ({ pool, changed }) => `The pool ${pool} ${changed ? 'now' : 'already'} has the default policy.`,
+  }),
   {
     name: 'pool warm-up',
     permission: poolWarmUp.permission,

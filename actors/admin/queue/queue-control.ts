@@ -4,7 +4,7 @@ import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { isConfirmed } from '../../../runtime/cli/io.ts';
+import { confirm } from '../../../runtime/cli/io.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { DomainView } from '../access/domain-view.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
@@ -239,8 +239,12 @@ async function runControl(cli: Cli, input: Input, action: QueueAction): Promise<
 
 async function isAgreed(cli: Cli, planned: Outcome): Promise<boolean> {
   // Nobody is asked in a script: it gets the count, and how to go on.
-  if (!cli.io.isInTerminal || cli.isJson) return false;
-  return await isConfirmed(cli.io, `${countLine(planned)}. Type yes to confirm:`, 'yes');
+  if (cli.isJson) return false;
+  return await confirm(cli.io, {
+    question: `${countLine(planned)}. Type yes to confirm:`,
+    word: 'yes',
+    withoutTerminal: 'refuse',
+  });
 }
 
 type ControlArgs = QueueSelection & {

@@ -4,8 +4,9 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import { pages } from '../../../runtime/cli/endpoint-calls.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { isConfirmed } from '../../../runtime/cli/io.ts';
+import { confirm } from '../../../runtime/cli/io.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { pauseTexts, type PolicyFolder, policyFolders } from '../../operations/retention/protocol.ts';
@@ -56,16 +57,10 @@ function periodOf(flag: string, text: string): number | null {
 async function count(cli: Cli, input: Input, args: PreviewArgs): Promise<Counts> {
   const total = { messages: 0, sizeBytes: 0, laterMessages: 0, mailboxes: 0, shortenedMinimums: 0 };
   const progress = startProgress(cli.io, cli.clock, 'mailboxes counted', input.flag('progress'));
-  let after: PreviewArgs['after'] = null;
-  do {
-    const page: Awaited<ReturnType<(typeof retentionPreview)['run']>> = await cli.node.call(retentionPreview, {
-      ...args,
-      after,
-    });
+  for await (const page of pages(cli, retentionPreview, args)) {
     for (const name of Object.keys(total) as (keyof Counts)[]) total[name] += page[name];
     progress.report(total.mailboxes, null);
-    after = page.next;
-  } while (after !== null);
+  }
   progress.end();
   return total;
 }
@@ -103,7 +98,8 @@ async function mayProceed(cli: Cli, input: Input, args: PreviewArgs): Promise<bo
   }
   if (counts.messages + counts.laterMessages + counts.shortenedMinimums === 0) return true;
   cli.note(countsText(counts));
-  if (cli.io.isInTerminal && (await isConfirmed(cli.io, 'Type "delete" to confirm:', 'delete'))) return true;
+  if (await confirm(cli.io, { question: 'Type "delete" to confirm:', word: 'delete', withoutTerminal: 'refuse' }))
+    return true;
   throw refused('notConfirmed', {
     problem: 'The change would delete mail and was not confirmed, so nothing has changed.',
     fix: 'type "delete" at the prompt, or use --yes.',
@@ -114,15 +110,9 @@ async function mayProceed(cli: Cli, input: Input, args: PreviewArgs): Promise<bo
 async function applyToScope(cli: Cli, input: Input): Promise<number> {
   const progress = startProgress(cli.io, cli.clock, 'mailboxes updated', input.flag('progress'));
   let mailboxes = 0;
-  let after: NonNullable<(typeof retentionApply)['input']>['after'] = null;
-  do {
-    const page: Awaited<ReturnType<(typeof retentionApply)['run']>> = await cli.node.call(retentionApply, {
-      ...scopeOf(input),
-      after,
-    });
+  for await (const page of pages(cli, retentionApply, scopeOf(input))) {
     progress.report((mailboxes += page.mailboxes), null);
-    after = page.next;
-  } while (after !== null);
+  }
   progress.end();
   return mailboxes;
 }
@@ -136,15 +126,7 @@ const periodText = (ms: number | 'never' | null): string =>
   typeof ms === 'number' ? durationInSymbols(ms) : (ms ?? '-');
 
 async function* allPolicies(cli: Cli, input: Input): AsyncGenerator<PolicyRow> {
-  let after: string | null = null;
-  do {
-    const page: Awaited<ReturnType<(typeof retentionList)['run']>> = await cli.node.call(retentionList, {
-      ...scopeOf(input),
-      after,
-    });
-    yield* page.policies;
-    after = page.next;
-  } while (after !== null);
+  for await (const page of pages(cli, retentionList, scopeOf(input))) yield* page.policies;
 }
 
 export const retentionCli: readonly CliRow[] = [

@@ -4,7 +4,7 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { isConfirmed } from '../../../runtime/cli/io.ts';
+import { confirm } from '../../../runtime/cli/io.ts';
 import { clusterWide } from '../access/access.ts';
 import { cancelScheduled } from '../../delivery/routing/cancel-scheduled.ts';
 import {
@@ -161,9 +161,12 @@ async function runControl(cli: Cli, input: Input, action: ScheduleAction): Promi
     `${formatPlural(count, 'scheduled message', 'scheduled messages')} ${verb} ${result}.`;
   const planned = await cli.node.call(scheduledControl, { account, action, preview: true });
   const isAgreed = async (): Promise<boolean> =>
-    cli.io.isInTerminal &&
     !cli.isJson &&
-    (await isConfirmed(cli.io, `${line(planned.count, 'would be')} Type yes to confirm:`, 'yes'));
+    (await confirm(cli.io, {
+      question: `${line(planned.count, 'would be')} Type yes to confirm:`,
+      word: 'yes',
+      withoutTerminal: 'refuse',
+    }));
   const isMeant = planned.count > 0 && (input.flag('yes') || (await isAgreed()));
   const outcome = isMeant ? await cli.node.call(scheduledControl, { account, action, preview: false }) : planned;
   await cli.print(outcome, ({ done, count }) => {

@@ -1,5 +1,6 @@
 /** Tells users of their quarantined spam. A digest is plain text, and its link only opens the page on which the user signs in. */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
+import { pagesOf } from '../../../runtime/base/pages.ts';
 import { formatDuration, formatPlural, formatTime, visibleText } from '../../../runtime/cli/units.ts';
 import type { DueDigest, HeldMailProtocol, HeldMessage } from './protocol.ts';
 import { type NoticeContext, storeInInbox } from '../routing/server-notice.ts';
@@ -24,13 +25,10 @@ export async function sendDigests(
 ): Promise<unknown[]> {
   const { core, principal } = context;
   const failures: unknown[] = [];
-  let after: string | null = null;
-  do {
-    const page: HeldMailProtocol['answers']['digests'] = await core.ask(
-      partition,
-      { kind: 'digests', gapMs, after },
-      { principal },
-    );
+  const pages = pagesOf((after: string | null) =>
+    core.ask(partition, { kind: 'digests', gapMs, after }, { principal }),
+  );
+  for await (const page of pages) {
     for (const due of page.due) {
       await sendDigest(context, partition, due, wording)
         .then(() =>
@@ -38,8 +36,7 @@ export async function sendDigests(
         )
         .catch((error: unknown) => failures.push(error));
     }
-    after = page.next;
-  } while (after !== null);
+  }
   return failures;
 }
 

@@ -1,4 +1,5 @@
 /** Tends the partitions of the held mail that this node leads, when they ask for it. Without held mail, it loads and runs nothing. */
+import { runAnnounced } from '../../../runtime/actor/announced-work.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -36,11 +37,9 @@ export function heldMailService({ clock, random, log }: ServiceParts): Service {
   let node: Core;
   let api: CoreApi;
   let unwatch: (() => void) | undefined;
-  let work: Promise<void> = Promise.resolve();
-  const [announced, waiting] = [new Set<string>(), new Set<string>()];
+  const announced = new Set<string>();
 
   const tend = async (key: string): Promise<void> => {
-    if (!waiting.delete(key)) return;
     const { tendHeldMail } = await import('./tend.ts');
     await tendHeldMail({ core: api, clock, random, principal }, heldMail.ref(key));
   };
@@ -49,19 +48,17 @@ export function heldMailService({ clock, random, log }: ServiceParts): Service {
     attach: (core) => void (node = core),
     start(core) {
       api = core;
-      const onAnnounced = (key: string): void => {
-        announced.add(key);
-        waiting.add(key);
-        work = work
-          .then(() => tend(key))
-          .catch((err: unknown) => log.warn({ err }, 'could not expire held mail or notify its reviewers; will retry'));
-      };
-      // A timer that is due exactly at the end of the period would be missed.
-      unwatch = node.engine.watchAnnounced(heldMail.kind, onAnnounced, 2 * tendEveryMs);
+      unwatch = runAnnounced(node.engine, {
+        kind: heldMail.kind,
+        // A timer that is due exactly at the end of the period would be missed.
+        repeatMsMax: 2 * tendEveryMs,
+        announced: (key) => void announced.add(key),
+        run: tend,
+        failed: (err) => log.warn({ err }, 'could not expire held mail or notify its reviewers; will retry'),
+      });
     },
     stop() {
       unwatch?.();
-      waiting.clear();
       return Promise.resolve();
     },
     async readings(): Promise<ReadingsOf<typeof heldMailMetrics>> {

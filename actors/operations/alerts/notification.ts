@@ -1,4 +1,5 @@
 /** The forms of a notification: the webhook body, the alert for Alertmanager, and the mail. `docs/monitor/alerts.md` documents them. */
+import { escapeHtml } from '../../../runtime/base/html.ts';
 import { formatDuration, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { Episode } from './ledger.ts';
 
@@ -32,8 +33,7 @@ export function linesOf({ episode, status }: Notification): string[] {
 }
 
 /** Slack reads these three as markup, so `<!channel>` in the reply of a remote server would notify everyone. */
-const escapedForSlack = (text: string): string =>
-  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+const escapedForSlack = (text: string): string => escapeHtml(text, 'betweenTags');
 
 /** With `/slack` at its end, the URL takes the usual body. */
 const discordUrl = /^https:\/\/(?:\w+\.)?discord(?:app)?\.com\/api\/(?:v\d+\/)?webhooks\/\d+\/[\w-]+\/?(?:\?|$)/i;

@@ -1,6 +1,6 @@
 /** Reads the facts of the alerts SenderPaused, PreservedMailLarge and ArchiveUnreachable from their actors. */
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { ruleTargets } from '../../delivery/rules/live-rules.ts';
@@ -13,23 +13,14 @@ const options = { principal: { kind: 'node', id: 'alerts' }, timeoutMs: 1_500 } 
 /** Returns null if they cannot be read now. An operator's own pause needs no alert. */
 export async function pausedSenders(core: CoreApi, feature: FeatureCheck): Promise<readonly SenderState[] | null> {
   if (!(await feature.isOn())) return null;
-  try {
-    const page = await core.query(senders, { kind: 'list', after: null, limit: 1_000, isPausedOnly: true }, options);
-    return page.senders.filter(({ pause }) => pause?.cause !== 'operator');
-  } catch (error) {
-    if (error instanceof OperationError) return null;
-    throw error;
-  }
+  const query = { kind: 'list', after: null, limit: 1_000, isPausedOnly: true } as const;
+  const page = await core.query(senders, query, options).catch(fallback(null));
+  return page?.senders.filter(({ pause }) => pause?.cause !== 'operator') ?? null;
 }
 
 /** Returns null if it cannot be read now. */
 export async function preservedBytes(core: CoreApi): Promise<number | null> {
-  try {
-    return await core.query(legalHolds, { kind: 'largestBytes' }, options);
-  } catch (error) {
-    if (error instanceof OperationError) return null;
-    throw error;
-  }
+  return await core.query(legalHolds, { kind: 'largestBytes' }, options).catch(fallback(null));
 }
 
 /** Returns the archive addresses of enforced rules that lead nowhere, or null if that cannot be read now. */

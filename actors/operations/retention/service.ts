@@ -1,4 +1,5 @@
 /** Runs the sweep on the node that leads the retention actor, when that announces work. Without policies, it loads and runs nothing. */
+import { runAnnounced } from '../../../runtime/actor/announced-work.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Core } from '../../../runtime/node/core.ts';
@@ -29,15 +30,12 @@ export function retentionService({ log }: { readonly log: Pick<Logger, 'info' | 
   let node: Core;
   let core: CoreApi;
   let unwatch: (() => void) | undefined;
-  let work: Promise<void> = Promise.resolve();
-  let isWaiting = false;
   let pausedBy: PauseReason | null = null;
 
   const isRunning = (): boolean =>
     unwatch !== undefined && node.log.serves(shardOf(retention.kind, retention.key, core.shardCount));
 
   const run = async (): Promise<void> => {
-    isWaiting = false;
     if (!isRunning()) return;
     ({ pausedBy } = await core.query(retention, { kind: 'status' }, { principal }));
     const { sweep } = await import('./sweep.ts');
@@ -62,12 +60,12 @@ export function retentionService({ log }: { readonly log: Pick<Logger, 'info' | 
     attach: (given) => void (node = given),
     start(api) {
       core = api;
-      const announced = (): void => {
-        if (isWaiting) return;
-        isWaiting = true;
-        work = work.then(run).catch((err: unknown) => log.warn({ err }, 'the retention sweep failed; will retry'));
-      };
-      unwatch = node.engine.watchAnnounced(retention.kind, announced, 2 * checkEveryMs);
+      unwatch = runAnnounced(node.engine, {
+        kind: retention.kind,
+        repeatMsMax: 2 * checkEveryMs,
+        run,
+        failed: (err) => log.warn({ err }, 'the retention sweep failed; will retry'),
+      });
     },
     stop() {
       unwatch?.();

@@ -4,7 +4,7 @@
  * It is only an index. Each mailbox enforces its own hold, and reports here.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
-import { errorData } from '../../../runtime/base/errors.ts';
+import { fallback } from '../../../runtime/base/errors.ts';
 import type { Preservation } from '../mailbox/protocol.ts';
 
 /** The counts are those of the last report, and lag by up to an eighth. */
@@ -75,7 +75,4 @@ export async function listedMailboxes(
   }
 }
 
-export function noneIfUnknown(error: unknown): readonly never[] {
-  if (errorData(error).code !== 'unknownActorKind') throw error;
-  return [];
-}
+export const noneIfUnknown: (error: unknown) => readonly never[] = fallback([], 'unknownActorKind');

@@ -4,7 +4,7 @@
  * This file has those of the mailbox as a whole, and joins the parts in the `*-protocol.ts` files.
  */
 import { defineActor } from '../../../runtime/actor/actor.ts';
-import { errorData } from '../../../runtime/base/errors.ts';
+import { fallback } from '../../../runtime/base/errors.ts';
 import type { SharedStore } from '../../mail/filter-plan.ts';
 import type { IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { EmailFolderAnswers, EmailFolderCommand, EmailFolderQuery } from './email-folder-protocol.ts';
@@ -247,7 +247,4 @@ export const messagesBehind = (folderId: FolderId, afterUid: Uid, limit: number)
 export const updatesTopicOf = (mailboxId: string): string => `row ${mailboxes.kind} ${mailboxId} h`;
 
 /** Returns null in place of the answer if an older node leads the mailbox. Such a cluster has no shares or included scripts. */
-export function nullIfUnsupported(error: unknown): null {
-  if (errorData(error).code !== 'unknownCommand') throw error;
-  return null;
-}
+export const nullIfUnsupported: (error: unknown) => null = fallback(null, 'unknownCommand');

@@ -4,6 +4,7 @@
  * A turn cannot create a body, so the mailbox announces the need and this service writes the message. The mailbox takes it only once.
  * After a failure or a failover, the next delivery announces it again.
  */
+import { runAnnounced } from '../../../runtime/actor/announced-work.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
@@ -24,46 +25,24 @@ interface Options {
 }
 
 const options = { principal: { kind: 'node', id: 'quota-warning' }, timeoutMs: 10_000 } as const;
-const waitingMax = 10_000;
 
-export class QuotaWarnings implements Service {
-  readonly #o: Options;
-  /** The first one is being warned. */
-  readonly #waiting = new Set<string>();
-  #engine: Pick<Core['engine'], 'watchAnnounced'> | undefined;
-  #unwatch: (() => void) | undefined;
-
-  constructor(given: Options) {
-    this.#o = given;
-  }
-
-  attach({ engine }: Core): void {
-    this.#engine = engine;
-  }
-
-  start(core: CoreApi): void {
-    const announced = (mailboxId: string): void => {
-      if (!this.#o.isSupported() || this.#waiting.size >= waitingMax) return;
-      const isIdle = this.#waiting.size === 0;
-      this.#waiting.add(mailboxId);
-      if (isIdle) void this.#warnAll(core);
-    };
-    this.#unwatch = this.#engine?.watchAnnounced(mailboxes.kind, announced, 0);
-  }
-
-  async stop(): Promise<void> {
-    this.#unwatch?.();
-    this.#waiting.clear();
-  }
-
-  async #warnAll(core: CoreApi): Promise<void> {
-    for (const mailboxId of this.#waiting) {
-      await warnOfQuota(core, this.#o, mailboxId).catch((err: unknown) =>
-        this.#o.log.warn({ err, mailboxId }, 'could not store a quota warning'),
-      );
-      this.#waiting.delete(mailboxId);
-    }
-  }
+export function quotaWarningService(parts: Options): Service {
+  let node: Core;
+  let unwatch: (() => void) | undefined;
+  return {
+    attach: (given) => void (node = given),
+    start(core) {
+      unwatch = runAnnounced(node.engine, {
+        kind: mailboxes.kind,
+        repeatMsMax: 0,
+        async run(mailboxId) {
+          if (parts.isSupported()) await warnOfQuota(core, parts, mailboxId);
+        },
+        failed: (err, mailboxId) => parts.log.warn({ err, mailboxId }, 'could not store a quota warning'),
+      });
+    },
+    stop: async () => unwatch?.(),
+  };
 }
 
 export async function warnOfQuota(

@@ -6,7 +6,7 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { clusterPromote, clusterReport } from '../endpoints.ts';
 import { wholeNumber } from '../../../runtime/cli/input.ts';
-import { isConfirmed } from '../../../runtime/cli/io.ts';
+import { confirm } from '../../../runtime/cli/io.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
@@ -137,7 +137,7 @@ async function requireConsent({ io }: Cli, { node }: PromotionPlan, isGiven: boo
       'Cannot ask for confirmation without a terminal. Add --yes if the other nodes are permanently lost.',
     );
   const question = `To confirm that the other nodes are permanently lost and will never start again, type the name of this node (${node}):`;
-  if (!(await isConfirmed(io, question, node)))
+  if (!(await confirm(io, { question, word: node, withoutTerminal: 'refuse' })))
     throw wrongUsage('The promotion was not confirmed. Nothing was changed.');
 }
 

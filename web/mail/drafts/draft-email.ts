@@ -3,6 +3,7 @@
  *
  * Another client may send a saved draft as it is. Its own header field therefore holds no address and no text of the user.
  */
+import { escapeHtml } from '../../common/safe-text.ts';
 import type { Address, BodyPart, Identity, Message } from '../data/objects.ts';
 import { type AddressField, type Attachment, type Draft, newDraft } from './draft.ts';
 
@@ -30,8 +31,8 @@ export const draftProperties = [
 const quoteStart = '<div class="ringpost-quote">';
 const quoteEnd = '</div>';
 const withLineFeeds = (text: string): string => text.replace(/\r\n?/g, '\n');
-const escaped = (text: string): string => text.replace(/[&<>"]/g, (char) => `&#${char.charCodeAt(0)};`);
-const htmlOf = (text: string): string => `<div>${escaped(text).replaceAll('\n', '<br>')}</div>`;
+
+const htmlOf = (text: string): string => `<div>${escapeHtml(text).replaceAll('\n', '<br>')}</div>`;
 const isMessageId = (id: string): boolean => /^[^\s<>\p{C}]{1,300}$/u.test(id);
 
 /** Whether the address survives a header field unchanged. The server decides whether it can be sent to. */
@@ -134,7 +135,7 @@ function bodyOf(
   const valueOf = ({ partId }: BodyPart): string => withLineFeeds(bodyValues[partId ?? '']?.value ?? '');
   const shown = (part: BodyPart): string => {
     if (isText(part)) return part.type === 'text/html' ? valueOf(part) : htmlOf(valueOf(part));
-    return part.type.startsWith('image/') ? `<img src="cid:${escaped(cidOf(part))}">` : '';
+    return part.type.startsWith('image/') ? `<img src="cid:${escapeHtml(cidOf(part))}">` : '';
   };
   const text = textBody
     .filter(({ type }) => type === 'text/plain')

@@ -1,8 +1,7 @@
 /** Converts between the HTML and the plain text of a message. */
+import { escapeHtml } from '../../common/safe-text.ts';
 import type { Identity } from '../data/objects.ts';
 import { linesOf, spansOf } from '../html/text.ts';
-
-export const escapeHtml = (text: string): string => text.replace(/[&<>"]/g, (found) => `&#${found.charCodeAt(0)};`);
 
 /** Many clients give a quote no bar of their own. */
 export const quoteStyle = 'margin:0 0 0 .8ex;border-left:2px solid #c4c9d2;padding-left:1ex';

@@ -1,5 +1,6 @@
 /** The attachments of a draft: taking files from a drop or a paste, and listing them. */
 import { h, type VNode } from 'preact';
+import { escapeHtml } from '../../common/safe-text.ts';
 import { toast } from '../../common/toast.ts';
 import { attempt, IconButton } from '../controls.ts';
 import { store } from '../data/store.ts';
@@ -7,7 +8,6 @@ import type { Attachment, Draft, DraftKeeper } from '../drafts/draft.ts';
 import { formatSize } from '../format.ts';
 import { MailIcon } from '../icons.ts';
 import { words } from '../words.ts';
-import { escapeHtml } from './convert.ts';
 
 /** Returns null if the transfer is text. Word and Excel add a picture of the text that was copied. */
 export function filesOf(transfer: DataTransfer | null): File[] | null {

@@ -4,6 +4,7 @@
  * The recipient gets the quote in one document with the user's own words. So its style sheet is moved into the elements that it
  * selects, and every style that could reach beyond the quote is dropped.
  */
+import { escapeHtml } from '../../common/safe-text.ts';
 import type { Address, BodyPart, Message } from '../data/objects.ts';
 import { type Draft, randomId } from '../drafts/draft.ts';
 import { addressText } from '../format.ts';
@@ -11,7 +12,7 @@ import { sanitiseForQuote } from '../html/sanitise.ts';
 import { textOfPart } from '../html/text.ts';
 import { isPicture } from '../read/files.ts';
 import { words } from '../words.ts';
-import { escapeHtml, htmlOfText, quotedLine, quoteStyle, textOfNodes } from './convert.ts';
+import { htmlOfText, quotedLine, quoteStyle, textOfNodes } from './convert.ts';
 
 export type Quote = NonNullable<Draft['quote']>;
 

@@ -1,5 +1,6 @@
 /** `SearchSnippet/get` (RFC 8621 §5). */
 import { z } from 'zod';
+import { escapeHtml } from '../../../../runtime/base/html.ts';
 import { soughtTexts } from '../../../user-data/search/conditions.ts';
 import { MailboxSearch } from '../../../user-data/search/mailbox-search.ts';
 import { type Snippet, withMatches } from '../../../user-data/search/snippet.ts';
@@ -15,7 +16,6 @@ const previewBytesMax = 255;
 /** The most that the text before the first match takes of a preview. */
 const leadShare = 1 / 3;
 const emailsAtOnce = 100;
-const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
 export async function searchSnippets(call: Call, given: Arguments): Promise<object> {
   const args = parseArguments(snippetArguments, given);
@@ -54,7 +54,7 @@ function markedUp(snippet: Snippet | undefined, bytesMax = Infinity): string | n
   if (snippet === undefined || snippet.matches.length === 0) return null;
   const { text, matches } = snippet;
   const escaped = (from: number, to?: number): string[] =>
-    Array.from(text.slice(from, to), (each) => entities[each] ?? each);
+    Array.from(text.slice(from, to), (each) => escapeHtml(each, 'betweenTags'));
   const lead = escaped(0, matches[0]!.from);
   while (Buffer.byteLength(lead.join('')) > bytesMax * leadShare) lead.shift();
   let html = lead.join('');

@@ -1,4 +1,5 @@
 /** Compiles and renders the subject, text and HTML of an SES template. Values stay text in the subject and in HTML. */
+import { escapeHtml } from '../../../../../../runtime/base/html.ts';
 import { sesQuotas, type TemplateContent } from '../../../../../tracking/ses-resources/protocol.ts';
 import { parseTemplate } from './parse.ts';
 import { newRenderBudget, renderProgram } from './render.ts';
@@ -92,16 +93,3 @@ export function renderTemplate(
     html: html && render(html, escapeHtml),
   };
 }
-
-/** The characters that Handlebars escapes. With `=` and the backtick, a value cannot add an attribute either. */
-const entities: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  "'": '&#x27;',
-  '`': '&#x60;',
-  '=': '&#x3D;',
-};
-
-const escapeHtml = (text: string): string => text.replace(/[&<>"'`=]/g, (character) => entities[character]!);
