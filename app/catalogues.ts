@@ -7,6 +7,7 @@ import { collect, featureList, merged } from './features.ts';
 export const settingCatalogue: SettingCatalogue = new SettingCatalogue(
   merged(await collect(({ settings }) => settings?.())),
   await collect(({ settingPatterns }) => settingPatterns?.()),
+  merged(featureList.map(({ settingSections = {} }) => settingSections)),
 );
 
 export const permissionCatalogue: PermissionCatalogue = new PermissionCatalogue(

@@ -8,11 +8,15 @@ import type { PermissionTable } from '../actors/admin/access/permissions.ts';
 import type { Holding } from '../actors/admin/life-cycle/holding.ts';
 import type { ProgramFacts } from '../actors/admin/startup/start-commands.ts';
 import type { SettingPattern, SettingTable } from '../actors/base/setting-kinds.ts';
+import type { SettingSection } from '../actors/base/settings/lookup.ts';
 import type { SettingsAnswers } from '../actors/base/settings/protocol.ts';
 import type { RouteContext, Routes } from '../actors/edge/http/pages.ts';
+import type { MethodTable } from '../actors/edge/jmap/call.ts';
 import type { RuleTable } from '../actors/operations/alerts/rules.ts';
+import type { MailboxOwner } from '../actors/user-data/mailbox/restore-rebuild.ts';
 import type { ClusterMap } from '../cluster/membership/metadata/protocol.ts';
 import type { ActorKind } from '../runtime/actor/actor.ts';
+import type { ActorRestore } from '../runtime/backup/restore/protocol.ts';
 import type { Clock } from '../runtime/base/clock.ts';
 import type { Random } from '../runtime/base/random.ts';
 import type { AdminRow } from '../runtime/admin/admin-row.ts';
@@ -31,10 +35,17 @@ export interface Feature {
   readonly kinds?: () => Promise<readonly ActorKind[]>;
   /** Row keys are not encrypted, so each of its kinds declares what they reveal. The reference prints this. */
   readonly rowKeys?: Readonly<Record<string, RowKeyFacts>>;
+  /**
+   * Required for each of its kinds: the step that adjusts its rows at a restore, or a sentence that says why it needs none. A kind
+   * needs a step if it holds bodies, issues numbers that clients remember, or acts on the outside world.
+   */
+  readonly restore?: Readonly<Record<string, string | ((context: RestoreContext) => Promise<ActorRestore>)>>;
   /** The kinds whose changes every node is told about, because its topics follow them. */
   readonly hintedKinds?: readonly string[];
   readonly settings?: () => Promise<readonly SettingTable[]>;
   readonly settingPatterns?: () => Promise<readonly SettingPattern[]>;
+  /** Where the console shows settings, by the first word of their keys. One feature declares each word. */
+  readonly settingSections?: Readonly<Record<string, SettingSection>>;
   readonly metrics?: () => Promise<readonly MetricTable[]>;
   readonly permissions?: PermissionTable;
   readonly alerts?: () => Promise<RuleTable>;
@@ -47,6 +58,8 @@ export interface Feature {
   readonly endpoints?: () => Promise<readonly AdminRow[]>;
   /** Further routes of the HTTP listeners. */
   readonly routes?: (context: RouteContext) => Promise<Routes | readonly Routes[]>;
+  /** Its JMAP methods, by name. Only the JMAP thread loads them. */
+  readonly jmapMethods?: () => Promise<MethodTable>;
   /** The values that the core publishes to workers and services, by name. */
   readonly topics?: () => Promise<Readonly<Record<string, TopicMaker>>>;
   /** Creates its background work on the core thread. Returns null if the configuration turns it off. */
@@ -61,6 +74,12 @@ export interface RowKeyFacts {
   readonly hashes?: string;
   /** The text parameters of the functions that build its keys, sorted. A test asks for a new review when they change. */
   readonly parameters?: string;
+}
+
+/** The steps of one restore share it. */
+export interface RestoreContext {
+  /** By mailbox id. The step of the accounts fills it, so it is complete when the step of a later feature runs. */
+  readonly mailboxOwners: Map<string, MailboxOwner>;
 }
 
 /** The headings of `ringpost --help`, in their order. */

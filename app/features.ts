@@ -1,4 +1,4 @@
-/** The list of features. Help and the reference show commands, settings and metrics in this order. */
+/** The list of features. Help and the reference show commands, settings and metrics in this order, and a restore follows it. */
 import { invariant } from '../runtime/base/invariant.ts';
 import type { Feature } from './feature.ts';
 

@@ -17,12 +17,23 @@ export default {
       parameters: 'accountId place source',
     },
   },
+  restore: {
+    account: async ({ mailboxOwners }) =>
+      (await import('../../actors/directory/account/restore.ts')).accountRestore(mailboxOwners),
+    address: 'It only says where the mail of an address goes.',
+    'login-failures': 'Its counts and lock-outs expire by themselves.',
+    'send-limit': async () => (await import('../../actors/directory/send-limit/send-limit.ts')).sendLimitRestore,
+  },
   hintedKinds: ['account', 'address'],
   settings: async () => [
     (await import('../../actors/directory/account/settings.ts')).accountSettings,
     (await import('../../actors/directory/send-limit/settings.ts')).sendLimitSettings,
     (await import('../../actors/delivery/routing/settings.ts')).forwardSettings,
   ],
+  settingSections: {
+    forward: { topic: 'people', title: 'Forwarding', order: 30 },
+    sending: { topic: 'outgoing', title: 'Sending limits', order: 10 },
+  },
   metrics: async () => [(await import('../../actors/directory/account/metrics.ts')).accountMetrics],
   permissions: {
     'account.read': { summary: 'See accounts, their quota, limits and tokens', roles: 'all' },

@@ -5,7 +5,9 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/operations/backup/schedule.ts')).schedule],
   rowKeys: { 'backup-schedule': {} },
+  restore: { 'backup-schedule': 'Its timetable detects a restored cluster, and delays the first job.' },
   settings: async () => [(await import('../../actors/operations/backup/settings.ts')).backupSettings],
+  settingSections: { backup: { topic: 'storage', title: 'Backups', order: 10 } },
   metrics: async () => [(await import('../../actors/operations/backup/metrics.ts')).backupMetrics],
   permissions: {
     'backup.read': { summary: 'See the state of backups', roles: ['observer'] },

@@ -6,8 +6,10 @@ export default {
   rowKeys: {
     certificates: { text: 'host names, node names, the URL of the ACME directory', parameters: 'directory name node' },
   },
+  restore: { certificates: 'Certificates stay valid, and their list has an id in place of a counter.' },
   hintedKinds: ['certificates'],
   settings: async () => [(await import('../../actors/operations/certificates/settings.ts')).acmeSettings],
+  settingSections: { acme: { topic: 'security', title: 'Certificates', order: 30 } },
   metrics: async () => [(await import('../../actors/operations/certificates/metrics.ts')).acmeMetrics],
   permissions: {
     'certificate.read': { summary: 'See ACME certificates', roles: ['observer'] },

@@ -10,7 +10,9 @@ export default {
       parameters: 'authority node secretHash',
     },
   },
+  restore: { cluster: 'The cluster map is not restored: the node founds the cluster again.' },
   settings: async () => [(await import('../../actors/base/settings/replication.ts')).replicationSettings],
+  settingSections: { copies: { topic: 'storage', title: 'Replicas', order: 30 } },
   metrics: async () => [(await import('../../cluster/node/metrics.ts')).clusterMetrics],
   permissions: {
     'cluster.read': { summary: 'See nodes, shards and leaders', roles: ['observer'] },

@@ -4,10 +4,12 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/operations/directory-sync/schedule.ts')).directorySyncKind],
   rowKeys: { 'directory-sync': {} },
+  restore: { 'directory-sync': 'An old request expires, and the next run reads the directory again.' },
   settings: async () => [
     (await import('../../actors/directory/ldap/settings.ts')).ldapSettings,
     (await import('../../actors/operations/directory-sync/service.ts')).syncSettings,
   ],
+  settingSections: { ldap: { topic: 'directory', title: 'LDAP and Active Directory', order: 10 } },
   metrics: async () => [(await import('../../actors/operations/directory-sync/service.ts')).syncMetrics],
   permissions: {
     'directory.read': { summary: 'See the state and the reports of the LDAP sync', roles: ['observer'] },

@@ -9,6 +9,7 @@ export default {
       parameters: 'address local selector',
     },
   },
+  restore: { 'local-domain': 'It holds only the configuration and the address list of a domain.' },
   hintedKinds: ['local-domain'],
   permissions: {
     'domain.read': { summary: 'See domains and their DMARC and TLS reports', roles: 'all' },

@@ -9,6 +9,7 @@ export default {
       parameters: 'destination groupId mailId runId',
     },
   },
+  restore: { 'fan-out': async () => (await import('../../actors/delivery/fan-out/restore.ts')).fanOutRestore },
   metrics: async () => [(await import('../../actors/delivery/fan-out/service.ts')).fanOutMetrics],
   async topics() {
     const { announcedKeys } = await import('../topics.ts');

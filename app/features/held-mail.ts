@@ -10,10 +10,15 @@ export default {
       parameters: 'address id mailboxId scope',
     },
   },
+  restore: { 'held-mail': async () => (await import('../../actors/delivery/held-mail/restore.ts')).heldMailRestore },
   settings: async () => [
     (await import('../../actors/delivery/routing/held-bounds.ts')).heldMailSettings,
     (await import('../../actors/delivery/routing/quarantine.ts')).quarantineSettings,
   ],
+  settingSections: {
+    heldMail: { topic: 'people', title: 'Held mail', order: 20 },
+    quarantine: { topic: 'incoming', title: 'Quarantine', order: 20 },
+  },
   metrics: async () => [(await import('../../actors/delivery/held-mail/service.ts')).heldMailMetrics],
   permissions: {
     'held.read': { summary: 'See the senders and recipients of held and quarantined messages', roles: 'all' },

@@ -6,6 +6,9 @@ export default {
     (await import('../../actors/user-data/push-subscriptions/push-subscriptions.ts')).pushSubscriptionsKind,
   ],
   rowKeys: { 'push-subscriptions': {} },
+  restore: {
+    'push-subscriptions': 'Subscriptions expire by themselves, and a push only makes a client look for changes.',
+  },
   hintedKinds: ['push-subscriptions'],
   settings: async () => [(await import('../../actors/edge/jmap/push/settings.ts')).pushSettings],
   metrics: async () => [(await import('../../actors/edge/jmap/push/settings.ts')).pushMetrics],
@@ -27,5 +30,6 @@ export default {
     const worker = { node: config.node.id, hostname: config.hostname, logLevel: config.log.level };
     return pushService(clock, log, { ...worker, dnsServers: dnsServersOf(config) });
   },
+  jmapMethods: async () => (await import('../../actors/edge/jmap/push/subscription.ts')).pushMethods,
   lifeCycle: async () => [(await import('../../actors/admin/push/holdings.ts')).pushHolding],
 } satisfies Feature;

@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   settings: async () => [(await import('../../actors/edge/jmap/tables.ts')).jmapSettings],
+  settingSections: { jmap: { topic: 'people', title: 'JMAP', order: 80 } },
   metrics: async () => [(await import('../../actors/edge/jmap/tables.ts')).jmapMetrics],
   async routes(context) {
     const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
@@ -13,8 +14,10 @@ export default {
   async service({ clock, log, config }) {
     const { jmapService } = await import('../../actors/edge/jmap/service.ts');
     const { dnsServersOf } = await import('../../runtime/config/host-ports.ts');
-    return jmapService(clock, log, config.log.level, dnsServersOf(config));
+    const entry = new URL('../jmap-worker.ts', import.meta.url);
+    return jmapService(entry, clock, log, config.log.level, dnsServersOf(config));
   },
   runsInRehearsal: true,
+  jmapMethods: async () => (await import('../../actors/edge/jmap/methods.ts')).mailMethods,
   lifeCycle: async () => [(await import('../../actors/admin/account/identity-holding.ts')).identityHolding],
 } satisfies Feature;

@@ -6,6 +6,7 @@ export default {
   rowKeys: {
     'legal-holds': { text: 'which mailboxes are held, and how much mail they preserve', parameters: 'mailboxId' },
   },
+  restore: { 'legal-holds': 'The step of each mailbox makes it report to this list again.' },
   hintedKinds: ['legal-holds'],
   permissions: {
     'legalHold.read': { summary: 'See which accounts are under a legal hold' },

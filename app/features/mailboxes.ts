@@ -12,10 +12,18 @@ export default {
         'accountId address emailId fingerprint foldedName id idKey key link mailboxId name nameDigest segmentId threadId use',
     },
   },
+  restore: {
+    mailbox: async ({ mailboxOwners }) =>
+      (await import('../../actors/user-data/mailbox/restore.ts')).mailboxRestore((id) => mailboxOwners.get(id)),
+  },
   settings: async () => [
     (await import('../../actors/user-data/mailbox/settings.ts')).mailboxSettings,
     (await import('../../actors/edge/http/client-setup/settings.ts')).clientSettings,
   ],
+  settingSections: {
+    mailbox: { topic: 'people', title: 'Mailboxes', order: 10 },
+    clients: { topic: 'people', title: 'Mail clients', order: 70 },
+  },
   permissions: {
     'mail.read': { summary: 'Read messages, their subjects and folder names', exposes: 'content' },
     'mail.write': { summary: 'Import, restore, delete and send messages', exposes: 'content' },

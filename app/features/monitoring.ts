@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   settings: async () => [(await import('../../actors/operations/alerts/settings.ts')).alertSettings],
+  settingSections: { alerts: { topic: 'storage', title: 'Alerts', order: 40 } },
   permissions: {
     'status.read': { summary: 'See node health, alerts and KPIs', roles: ['support', 'observer'] },
     'alerts.write': { summary: 'Silence and test alerts' },

@@ -7,7 +7,12 @@ export default {
     (await import('../../actors/operations/object-storage/object-owner.ts')).objectOwnerKind,
   ],
   rowKeys: { 'object-keys': {}, 'object-owner': { text: 'node names' } },
+  restore: {
+    'object-keys': 'Its keys stay valid.',
+    'object-owner': 'A restored cluster has all bodies on its disk, and uploads them into a new folder.',
+  },
   settings: async () => [(await import('../../actors/operations/object-storage/settings.ts')).objectSettings],
+  settingSections: { objects: { topic: 'storage', title: 'Object storage', order: 20 } },
   metrics: async () => [(await import('../../actors/operations/object-storage/metrics.ts')).objectMetrics],
   words: { objects: { task: 'storage', summary: 'Manage the mail in object storage' } },
   commands: async () => (await import('../../actors/admin/objects/objects-cli.ts')).objectsCli,

@@ -10,7 +10,12 @@ export default {
     operators: { text: 'names of operators and roles', parameters: 'id name operatorId' },
     'audit-log': { parameters: 'id' },
   },
+  restore: {
+    operators: 'Operators, roles and tokens apply as they were at the backup.',
+    'audit-log': 'Its records are history, and their ids come from the time.',
+  },
   settings: async () => [(await import('../../actors/operations/audit-log/settings.ts')).auditSettings],
+  settingSections: { audit: { topic: 'security', title: 'Audit log', order: 40 } },
   permissions: {
     'self.read': { summary: 'See your own name and rights; every operator has it' },
     'self.write': { summary: 'Change your own password; every operator has it' },

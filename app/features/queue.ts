@@ -10,10 +10,20 @@ export default {
       parameters: 'borrower dialogue entryId fingerprint reportId sender',
     },
   },
+  restore: {
+    'delivery-domain': async () => (await import('../../actors/delivery/delivery-domain/restore.ts')).queueRestore,
+  },
   settings: async () => [
     (await import('../../actors/delivery/courier/settings.ts')).relaySettings,
     (await import('../../actors/delivery/delivery-domain/settings.ts')).queueSettings,
   ],
+  settingSections: {
+    queue: { topic: 'outgoing', title: 'Queue and retries', order: 20 },
+    relay: { topic: 'outgoing', title: 'Relay host', order: 30 },
+    routes: { topic: 'outgoing', title: 'Routes', order: 40 },
+    domains: { topic: 'outgoing', title: 'Single destinations', order: 50 },
+    providers: { topic: 'bulk', title: 'Providers', order: 50 },
+  },
   metrics: async () => [
     (await import('../../actors/delivery/courier/metrics.ts')).courierMetrics,
     (await import('../../actors/delivery/delivery-domain/metrics.ts')).queueMetrics,

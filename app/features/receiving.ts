@@ -12,12 +12,26 @@ export default {
     greylist: { hashes: 'client networks, senders and recipients' },
     'refusal-log': {},
   },
+  restore: {
+    spool: async () => (await import('../../actors/delivery/spool/restore.ts')).spoolRestore,
+    greylist: 'Its entries expire by themselves.',
+    'refusal-log': 'Its records are history.',
+  },
   settings: async () => [
     (await import('../../actors/edge/smtp/settings.ts')).smtpSettings,
     (await import('../../actors/inbound/inspect/settings.ts')).inspectionSettings,
     (await import('../../actors/inbound/inspect/authentication/settings.ts')).authenticationSettings,
     (await import('../../actors/inbound/inspect/scanners/settings.ts')).scannerSettings,
   ],
+  settingSections: {
+    inbound: { topic: 'incoming', title: 'Checks and limits for incoming mail', order: 30 },
+    greylist: { topic: 'incoming', title: 'Greylisting', order: 40 },
+    smtp: { topic: 'incoming', title: 'SMTP', order: 50 },
+    rspamd: { topic: 'incoming', title: 'Rspamd', order: 60 },
+    clamav: { topic: 'incoming', title: 'Virus scanning', order: 70 },
+    milter: { topic: 'incoming', title: 'Milters', order: 80 },
+    sendmail: { topic: 'outgoing', title: 'The sendmail command', order: 60 },
+  },
   metrics: async () => [
     (await import('../../actors/edge/metrics.ts')).edgeMetrics,
     (await import('../../actors/inbound/inspect/metrics.ts')).inspectionMetrics,

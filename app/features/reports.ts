@@ -10,7 +10,12 @@ export default {
     'report-archive': { text: 'hosted domains', hashes: 'report IDs', parameters: 'id' },
     'report-outbox': { text: 'remote domains', hashes: 'report rows' },
   },
+  restore: {
+    'report-archive': 'Received reports are history.',
+    'report-outbox': 'At worst, a report that was sent after the backup is sent again.',
+  },
   settings: async () => [(await import('../../actors/delivery/reports/settings.ts')).reportSettings],
+  settingSections: { reports: { topic: 'incoming', title: 'DMARC and TLS reports', order: 100 } },
   metrics: async () => [(await import('../../actors/delivery/reports/metrics.ts')).reportMetrics],
   permissions: {
     'reports.write': { summary: 'Import DMARC and TLS reports' },

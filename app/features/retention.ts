@@ -4,6 +4,7 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/operations/retention/retention.ts')).retentionKind],
   rowKeys: { retention: { text: 'the domains that have a policy' } },
+  restore: { retention: async () => (await import('../../actors/operations/retention/retention.ts')).retentionRestore },
   metrics: async () => [(await import('../../actors/operations/retention/service.ts')).retentionMetrics],
   permissions: {
     'retention.read': { summary: 'See the retention policies', roles: 'all' },

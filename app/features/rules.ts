@@ -4,6 +4,7 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/delivery/rules/mail-rules.ts')).mailRulesKind],
   rowKeys: { 'mail-rules': { text: 'the domains that have rules', parameters: 'scope' } },
+  restore: { 'mail-rules': 'It only stores the rules.' },
   hintedKinds: ['mail-rules'],
   async topics() {
     const { followedQuery } = await import('../topics.ts');

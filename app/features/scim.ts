@@ -6,6 +6,7 @@ export default {
   rowKeys: {
     scim: { hashes: 'the names, addresses and external ids of SCIM users and groups', parameters: 'hash id' },
   },
+  restore: { scim: 'It only stores what the identity provider has sent.' },
   permissions: {
     'scim.write': {
       summary: 'Create, change and offboard accounts and groups through SCIM',

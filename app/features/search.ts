@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   settings: async () => [(await import('../../actors/operations/search-index/tables.ts')).searchSettings],
+  settingSections: { search: { topic: 'people', title: 'Search in mailboxes', order: 90 } },
   metrics: async () => [(await import('../../actors/operations/search-index/tables.ts')).searchMetrics],
   extendsWords: ['mailbox'],
   commands: async () => (await import('../../actors/admin/mailbox/mailbox-index.ts')).mailboxIndexCli,

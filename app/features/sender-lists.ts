@@ -10,6 +10,7 @@ export default {
       parameters: 'scope',
     },
   },
+  restore: { 'sender-lists': 'It only stores blocked and allowed senders.' },
   hintedKinds: ['sender-lists'],
   permissions: {
     'senderLists.read': { summary: 'See and export the block and allow lists', roles: 'all' },

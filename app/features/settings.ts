@@ -17,6 +17,7 @@ export default {
     return [settingsKind((await import('../catalogues.ts')).settingCatalogue)];
   },
   rowKeys: { settings: { text: 'names of settings, hosted domains', parameters: 'domain key' } },
+  restore: { settings: 'The settings apply as they were at the backup.' },
   async commands() {
     const { settingsCli } = await import('../../actors/admin/settings/settings.ts');
     return settingsCli((await import('../catalogues.ts')).settingCatalogue);

@@ -6,6 +6,7 @@ export default {
     (await import('../../actors/directory/shared-directory/shared-directory.ts')).sharedDirectoryKind,
   ],
   rowKeys: { 'shared-directory': { parameters: 'accountId' } },
+  restore: { 'shared-directory': 'It only lists the shared mailboxes, which hold the rights themselves.' },
   words: { shared: { task: 'mailboxes', summary: 'Manage shared mailboxes and rights' } },
   commands: async () => (await import('../../actors/admin/shared/shared-cli.ts')).sharedCli,
   endpoints: async () => (await import('../../actors/admin/shared/shared-admin.ts')).sharedAdmin,

@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   settings: async () => [(await import('../../actors/delivery/filter/settings.ts')).filterSettings],
+  settingSections: { sieve: { topic: 'people', title: 'Filters', order: 40 } },
   permissions: {
     'sieve.read': { summary: 'Read the Sieve scripts of accounts', exposes: 'content' },
     'sieve.write': { summary: 'Change the Sieve scripts of accounts', exposes: 'accounts' },
@@ -18,5 +19,6 @@ export default {
     ...(await import('../../actors/admin/sieve/sieve-admin.ts')).sieveAdmin,
     (await import('../../actors/admin/sieve/forward-list.ts')).forwardList,
   ],
+  jmapMethods: async () => (await import('../../actors/edge/jmap/sending/sieve.ts')).sieveMethods,
   lifeCycle: async () => [...(await import('../../actors/admin/sieve/holdings.ts')).sieveHoldings],
 } satisfies Feature;

@@ -10,11 +10,20 @@ export default {
     'sign-in': { hashes: 'random secrets of sessions and links', parameters: 'linkHash secretHash' },
     'provider-logout': { hashes: 'ids of users and sessions at the identity provider' },
   },
+  restore: {
+    'sign-in': async () => (await import('../../actors/directory/sign-in/restore.ts')).signInRestore,
+    'provider-logout': 'It only serves to end sessions, which `sign-in` holds.',
+  },
   settings: async () => [
     (await import('../../actors/directory/sign-in/settings.ts')).signInSettings,
     (await import('../../actors/directory/oidc/settings.ts')).oidcSettings,
     (await import('../../actors/edge/http/self-service/settings.ts')).selfServiceSettings,
   ],
+  settingSections: {
+    selfService: { topic: 'people', title: 'Account pages', order: 50 },
+    auth: { topic: 'security', title: 'Sign-in', order: 10 },
+    oidc: { topic: 'security', title: 'Identity provider', order: 20 },
+  },
   permissions: {
     'signIn.write': {
       summary: 'Change the settings of sign-in and OpenID Connect; only admin has it',

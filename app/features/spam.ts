@@ -12,7 +12,13 @@ export default {
     'spam-model': { hashes: 'messages, the complete set of words of a sample', parameters: 'digest teacher' },
     correspondents: { hashes: 'addresses that a mailbox has written to', parameters: 'digest' },
   },
+  restore: {
+    'spam-lessons': 'A lesson names the body of a message, but only the mailbox holds it.',
+    'spam-model': 'An older model still classifies mail.',
+    correspondents: 'An older list only lacks the newest correspondents.',
+  },
   settings: async () => [(await import('../../actors/inbound/inspect/bayes/settings.ts')).bayesSettings],
+  settingSections: { spam: { topic: 'incoming', title: 'Spam', order: 10 } },
   metrics: async () => [(await import('../../actors/inbound/inspect/learning/metrics.ts')).learningMetrics],
   permissions: {
     'spam.read': { summary: 'See the state of the spam classifier', roles: ['observer'] },

@@ -4,7 +4,12 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/tracking/suppression/suppression.ts')).suppressionKind],
   rowKeys: { suppression: { hashes: 'suppressed addresses', parameters: 'accountId address' } },
+  restore: { suppression: 'The lists apply as they were at the backup.' },
   settings: async () => [(await import('../../actors/tracking/suppression/settings.ts')).suppressionSettings],
+  settingSections: {
+    suppression: { topic: 'bulk', title: 'Suppressions', order: 20 },
+    unsubscribe: { topic: 'bulk', title: 'Unsubscribe links', order: 30 },
+  },
   metrics: async () => [(await import('../../actors/tracking/suppression/metrics.ts')).suppressionMetrics],
   permissions: {
     'suppression.read': { summary: 'See and export suppressed addresses', roles: 'all' },

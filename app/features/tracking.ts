@@ -13,10 +13,20 @@ export default {
     senders: { text: 'client addresses of senders without an account', parameters: 'sender' },
     'scheduled-mail': { hashes: 'delivery fingerprints', parameters: 'accountId mailId spoolKey' },
   },
+  restore: {
+    'event-log': async () => (await import('../../actors/tracking/event-log/restore.ts')).eventLogRestore,
+    senders: 'Counts and pauses apply as they were at the backup.',
+    'scheduled-mail': async () =>
+      (await import('../../actors/delivery/scheduled-mail/restore.ts')).scheduledMailRestore,
+  },
   settings: async () => [
     (await import('../../actors/tracking/event-log/settings.ts')).eventSettings,
     (await import('../../actors/tracking/return-path/settings.ts')).returnPathSettings,
   ],
+  settingSections: {
+    bounces: { topic: 'bulk', title: 'Bounces', order: 10 },
+    events: { topic: 'bulk', title: 'Delivery events', order: 40 },
+  },
   metrics: async () => [
     (await import('../../actors/tracking/return-path/metrics.ts')).returnPathMetrics,
     (await import('../../actors/tracking/event-log/metrics.ts')).eventMetrics,

@@ -7,6 +7,10 @@ export default {
     (await import('../../actors/tracking/webhooks/progress.ts')).webhookProgressKind,
   ],
   rowKeys: { webhooks: { parameters: 'id' }, 'webhook-progress': {} },
+  restore: {
+    webhooks: 'It holds the configuration of the webhooks.',
+    'webhook-progress': 'The step of the event log keeps its cursors valid, and receivers must expect repeated events.',
+  },
   hintedKinds: ['webhooks'],
   metrics: async () => [(await import('../../actors/tracking/webhooks/metrics.ts')).webhookMetrics],
   permissions: {

@@ -3,6 +3,8 @@ import type { Feature } from '../feature.ts';
 
 export default {
   settings: async () => [(await import('../../actors/base/webmail-settings.ts')).webmailSettings],
+  settingSections: { webmail: { topic: 'people', title: 'Webmail', order: 60 } },
   routes: async ({ core }) => (await import('../../actors/edge/http/web/webmail-app.ts')).webmailApp(core),
+  jmapMethods: async () => (await import('../../actors/edge/jmap/webmail/methods.ts')).webmailMethods,
   lifeCycle: async () => [(await import('../../actors/admin/account/webmail-holding.ts')).webmailHolding],
 } satisfies Feature;

@@ -75,6 +75,7 @@ export const memberOrder = adminRow({
       z.strictObject({ kind: z.literal('move'), shard: z.int().min(0).transform(shardId), from: node, to: node }),
     ]),
   }),
+  auditFields: ['by'],
   run: ({ core }, args) => clusterApi.orderMembers.call(core, args),
 });
 

@@ -34,6 +34,7 @@ export interface AdminRow<Input = unknown, Answer = unknown, Context extends End
   readonly input?: Input;
   /** The schema of the arguments. */
   readonly schema: ZodType;
+  readonly auditFields: readonly string[];
   /** Validates the arguments. @throws {OperationError} `badArguments` */
   parse(args: unknown): unknown;
   /** Runs the endpoint with the result of `parse`. */
@@ -51,13 +52,18 @@ export interface EndpointDefinition<Schema extends ZodType, Answer, Context> {
   readonly summary: string;
   readonly transfer?: Transfer;
   readonly args: Schema;
+  /**
+   * The arguments, at any depth, whose text the audit log may show. It always shows the common fields that name the object of a
+   * request, such as `id` and `name`, and redacts all other text.
+   */
+  readonly auditFields?: readonly string[];
   run(context: Context, args: OutputOf<Schema>, upload: Uint8Array): Promise<Answer>;
 }
 
 export function adminRow<Schema extends ZodType, Answer, Context extends EndpointContext = EndpointContext>(
   definition: EndpointDefinition<Schema, Answer, Context>,
 ): AdminRow<InputOf<Schema>, Answer, Context> {
-  const { name, permission, summary, transfer = 'json', args: schema } = definition;
+  const { name, permission, summary, transfer = 'json', args: schema, auditFields = [] } = definition;
   const parse = (args: unknown): OutputOf<Schema> => {
     const parsed = schema.safeParse(args);
     if (parsed.success) return parsed.data;
@@ -71,6 +77,7 @@ export function adminRow<Schema extends ZodType, Answer, Context extends Endpoin
     summary,
     transfer,
     schema,
+    auditFields,
     parse,
     run: (context, parsed, upload) => definition.run(context, parsed as OutputOf<Schema>, upload),
     // `async`, so that invalid arguments cause a rejection like any other error.

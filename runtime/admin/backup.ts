@@ -37,6 +37,7 @@ export const backupBegin = adminRow({
   permission: backupPermission,
   summary: 'Make a consistent cut of all shards',
   args: z.strictObject({ cutId, replaces: cutId.optional() }),
+  auditFields: ['cutId'],
   run: async (context, args) => (await sourceOf(context)).begin(args.cutId, args.replaces),
 });
 
@@ -45,6 +46,7 @@ export const backupRenew = adminRow({
   permission: backupPermission,
   summary: 'Keep a cut from expiring',
   args: z.strictObject({ cutId }),
+  auditFields: ['cutId'],
   run: async (context, args) => (await sourceOf(context)).renew(args.cutId),
 });
 
@@ -54,6 +56,7 @@ export const backupRows = adminRow({
   summary: 'Read a page of rows from a cut',
   transfer: 'download',
   args: z.strictObject({ cutId, shard, section: z.enum(['rows', 'references']), cursor: z.string().nullable() }),
+  auditFields: ['cutId', 'section'],
   run: async (context, args) => {
     const page = await (await sourceOf(context)).readRows(args.cutId, args.shard, args.section, args.cursor);
     return single(pack(page));
@@ -65,6 +68,7 @@ export const backupRelease = adminRow({
   permission: backupPermission,
   summary: 'End a cut for one shard',
   args: z.strictObject({ cutId, shard }),
+  auditFields: ['cutId'],
   run: async (context, args) => (await sourceOf(context)).release(args.cutId, args.shard),
 });
 
@@ -73,6 +77,7 @@ export const backupEnd = adminRow({
   permission: backupPermission,
   summary: 'End a cut',
   args: z.strictObject({ cutId }),
+  auditFields: ['cutId'],
   run: async (context, args) => (await sourceOf(context)).end(args.cutId),
 });
 

@@ -4,10 +4,12 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { permissionCatalogue } from '../../app/catalogues.ts';
+import { toJSONSchema } from 'zod';
+import { permissionCatalogue, settingCatalogue } from '../../app/catalogues.ts';
 import { commandsFor } from '../../app/commands.ts';
 import { featureList, merged } from '../../app/features.ts';
 import { httpTables } from '../../app/http.ts';
+import { restoreStepsOf } from '../../app/restore-store.ts';
 import { allEndpoints } from '../support/endpoints.ts';
 import { hintedKinds, kinds } from '../../app/kinds.ts';
 import { repositoryRoot } from '../../drill/harness/child.ts';
@@ -43,6 +45,34 @@ void test('every permission and every alert setting that the code names is decla
   for (const { permission } of allEndpoints) permissions.add(permission);
   for (const name of permissions) assert.ok(permissionCatalogue.isKnown(name), name);
   for (const key of thresholds) assert.ok(key in settingsTable, key);
+});
+
+void test('each kind has a restore step or a reason, and accounts are restored before mailboxes', async () => {
+  const declared = merged(featureList.map(({ restore = {} }) => restore));
+  assert.deepEqual(new Set(Object.keys(declared)), new Set(kinds.keys()));
+
+  const order = [...(await restoreStepsOf(featureList)).keys()];
+  assert.deepEqual(
+    order.filter((kind) => ['account', 'mailbox'].includes(kind)),
+    ['account', 'mailbox'],
+  );
+
+  const undecided = { lifeCycle: 'Nothing.', kinds: async () => [kinds.get('spool')!] };
+  await assert.rejects(restoreStepsOf([undecided]), /spool has a restore step/);
+});
+
+void test('each setting has a section in the console, and each section has a setting', () => {
+  const sections = settingCatalogue.describeSections();
+  const words = new Set(settingCatalogue.names.map((key) => key.split('.')[0]));
+  assert.deepEqual(new Set(sections.map(({ word }) => word)), words);
+  assert.deepEqual(sections[0], { word: 'mailbox', topic: 'People and groups', title: 'Mailboxes' });
+});
+
+void test('an endpoint declares only its own arguments for the audit log', () => {
+  for (const { name, schema, auditFields } of allEndpoints.filter((row) => row.auditFields.length > 0)) {
+    const described = JSON.stringify(toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }));
+    for (const field of auditFields) assert.ok(described.includes(`"${field}":{`), `${name} has no argument ${field}`);
+  }
 });
 
 void test('two features cannot declare the same name', () => {

@@ -3,6 +3,7 @@
  * `\u….`, as the command line does. The webmail removes them, because real Hebrew and Arabic mail is full of them.
  *
  * Isolating elements would not be enough, because a name is often part of a sentence. The values of fields stay as they are.
+ * `escapeHtml` is for the HTML that a page writes as a string, such as that of a message.
  */
 import { type ComponentChildren, options } from 'preact';
 

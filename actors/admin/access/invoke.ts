@@ -25,7 +25,7 @@ export async function invoke(
 ): Promise<unknown> {
   const context: AdminContext = { ...node, caller, principal: principalOf(caller) };
   // Unless a request names its domains, its record belongs to those of the caller.
-  const act = { actor: caller, action: row.name, args, domains: caller.domains ?? [] };
+  const act = { actor: caller, action: row.name, args, auditFields: row.auditFields, domains: caller.domains ?? [] };
   if (caller.kind === 'local') {
     // The socket makes no lookup here, because it must work without a quorum.
     const parsed = row.parse(args);

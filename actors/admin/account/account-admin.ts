@@ -42,6 +42,7 @@ export const accountAdd = adminRow({
     quotaBytes: z.int().min(0).nullable(),
     keepsOldMail: z.boolean().optional(),
   }),
+  auditFields: ['displayName'],
   async run(context, args) {
     const address = parseAddress(args.address);
     await requireDomain(context, address.domain);
@@ -220,6 +221,7 @@ export const accountImport = adminRow({
   args: z.strictObject({
     accounts: z.array(importedAccount).min(1).max(1_000),
   }),
+  auditFields: ['displayName'],
   async run(context, args): Promise<ImportOutcome> {
     const hashes = args.accounts.map(({ passwordHash }) => passwordHash);
     for (const feature of featuresOfHashes(hashes)) await requireFeature(context, feature);

@@ -31,6 +31,7 @@ export const accountRename = adminRow({
   permission: 'account.write',
   summary: 'Change the primary address of an account',
   args: z.strictObject({ address: z.string(), newAddress: z.string() }),
+  auditFields: ['newAddress'],
   async run(context, args) {
     const [from, to] = [parseAddress(args.address), parseAddress(args.newAddress)];
     const owner = await ownerOf(context, from);

@@ -24,6 +24,7 @@ export const accountSendAs = adminRow({
   permission: 'account.write',
   summary: 'List, grant or revoke the other addresses that an account may send as',
   args: z.strictObject({ address: z.string(), grant: senders, revoke: senders }),
+  auditFields: ['grant', 'revoke'],
   async run(context, args) {
     const { accountId } = await accountOf(context, args.address);
     const ref = accounts.ref(accountId);

@@ -29,6 +29,7 @@ export const accountSet = adminRow({
   permission: 'account.write',
   summary: 'Change the options of an account',
   args: changes,
+  auditFields: ['displayName'],
   async run(context, { address: text, savesSent, displayName, forward }) {
     const { accountId, address } = await accountOf(context, text);
     const ref = accounts.ref(accountId);

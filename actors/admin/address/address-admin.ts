@@ -62,6 +62,7 @@ export const addressAdd = adminRow({
   permission: 'address.write',
   summary: 'Add an alias, a forward, or an address that discards mail',
   args: newAddress,
+  auditFields: ['type', 'keep'],
   async run(context, args) {
     const address = parseAddress(args.address);
     await requireDomain(context, address.domain);

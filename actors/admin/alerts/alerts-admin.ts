@@ -42,6 +42,7 @@ export const alertsSilence = adminRow({
     reason: z.string().max(200),
     forMs: z.int().min(0).max(silenceMsMax),
   }),
+  auditFields: ['alert', 'reason'],
   async run(context, args) {
     const { monitor } = serviceOf(context);
     const { rules } = serviceOf(context);

@@ -88,6 +88,7 @@ export const directorySyncStart = adminRow({
     takeOver: z.union([z.literal('all'), z.array(z.string()).max(100)]).default([]),
     confirm: z.int().min(0).default(0),
   }),
+  auditFields: ['takeOver'],
   access: clusterWide,
   async run(context, args): Promise<{ readonly id: string }> {
     refuseInRehearsal('contact the directory');

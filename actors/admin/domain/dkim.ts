@@ -68,6 +68,7 @@ const stateRow = (name: 'dkim-activate' | 'dkim-retire', state: DkimKeyState, su
     permission: 'dkim.write',
     summary,
     args: keyArgs,
+    auditFields: ['selector'],
     async run(context, args) {
       const domain = await knownDomain(context, args.domain);
       const changed: string[] = [];
@@ -94,6 +95,7 @@ export const dkimRemove = adminRow({
   permission: 'dkim.write',
   summary: 'Delete an inactive DKIM key',
   args: keyArgs,
+  auditFields: ['selector'],
   async run(context, args) {
     const domain = await knownDomain(context, args.domain);
     const removed: string[] = [];

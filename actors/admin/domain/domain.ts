@@ -50,6 +50,7 @@ export const domainAdd = adminRow({
   permission: 'domain.write',
   summary: 'Add a domain and accept mail for it',
   args: z.strictObject({ domain: z.string(), policy: policySchema }),
+  auditFields: ['catchAll', 'postmaster', 'detailSeparator', 'aliasOf', 'relayTo', 'relayVerify', 'newAccounts'],
   run: (context, { domain, policy }) => addDomain(context, domain, policy),
 });
 
@@ -90,6 +91,7 @@ export const domainSet = adminRow({
   permission: 'domain.write',
   summary: 'Change the catch-all, postmaster, detail separator, relay host or main domain',
   args: z.strictObject({ domain: z.string(), policy: policySchema, force: z.boolean().optional() }),
+  auditFields: ['catchAll', 'postmaster', 'detailSeparator', 'aliasOf', 'relayTo', 'relayVerify', 'newAccounts'],
   async run(context, args) {
     const domain = parseDomain(args.domain);
     const { relay = null, aliasOf = null } = await requireDomain(context, domain);

@@ -19,6 +19,7 @@ export const ediscoverySearch = adminRow({
   access: byRequest,
   summary: 'Search across mailboxes, with deleted, preserved and quarantined mail',
   args: pageArgs,
+  auditFields: ['addresses', 'timeZone'],
   async run(context, { cursor, limit, ...request }): Promise<PageEnd & { readonly messages: readonly Hit[] }> {
     const { findPage } = await import('./pages.ts');
     const { found, ...end } = await findPage(context, request, cursor, limit);
@@ -36,6 +37,7 @@ export const ediscoveryExport = adminRow({
   summary: 'Export one page of a search across mailboxes',
   transfer: 'download',
   args: pageArgs,
+  auditFields: ['addresses', 'timeZone'],
   async run(context, { cursor, limit, ...request }): Promise<AsyncIterable<Uint8Array>> {
     const { findPage } = await import('./pages.ts');
     const { found, ...end } = await findPage(context, request, cursor, limit);
@@ -65,6 +67,7 @@ const ediscoveryDownload = adminRow({
   summary: 'Download the result of a search across mailboxes as a ZIP file',
   transfer: 'download',
   args: requestArgs,
+  auditFields: ['addresses', 'timeZone'],
   run: async (context, request) => await (await import('./zip-export.ts')).zipExport(context, request),
 });
 

@@ -86,6 +86,17 @@ export const groupCreate = adminRow({
   permission: 'address.write',
   summary: 'Create a group or a mailing list, or make an alias one',
   args: settingArgs.extend({ members: z.array(z.string()).max(membersAtOnce).default([]) }),
+  auditFields: [
+    'posting',
+    'others',
+    'addOwners',
+    'removeOwners',
+    'replyTo',
+    'joining',
+    'archive',
+    'sharedMailbox',
+    'members',
+  ],
   access: {
     ...settingAccess,
     notices: async (args, context) => [
@@ -169,6 +180,7 @@ export const groupSet = adminRow({
   permission: 'address.write',
   summary: 'Change the settings and owners of a group',
   args: settingArgs.extend({ isLocal: z.literal(true).optional() }),
+  auditFields: ['posting', 'others', 'addOwners', 'removeOwners', 'replyTo', 'joining', 'archive', 'sharedMailbox'],
   access: {
     ...settingAccess,
     notices: async (args, context) => [

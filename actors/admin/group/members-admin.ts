@@ -93,6 +93,7 @@ export const groupImport = adminRow({
     remove: texts,
     dryRun: flag,
   }),
+  auditFields: ['status'],
   access: {
     ...byAccount,
     notices: ({ address: group, add, remove, dryRun }, context) =>

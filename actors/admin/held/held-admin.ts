@@ -134,6 +134,7 @@ export const heldList = adminRow({
     after: heldPosition.nullable().default(null),
     limit: z.int().min(1).max(listedMax).default(listedMax),
   }),
+  auditFields: ['reason'],
   async run(context, { address: given, quarantine, reason, ...page }): Promise<HeldPage> {
     const address = given === null ? null : parseAddress(given).normalised;
     const scopes =

@@ -47,7 +47,7 @@ export async function endItem(
       label: item.label,
       [field]: pieces.splice(0, piecesPerRecord),
     };
-    await recordAudit(context, { actor: context.caller, action: 'undo-note', args }, 'ok');
+    await recordAudit(context, { actor: context.caller, action: 'undo-note', args, auditFields: [field] }, 'ok');
   }
   await holding.end?.(context, account, item.id);
   return changeOf(context, holding, item);

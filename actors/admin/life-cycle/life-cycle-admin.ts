@@ -139,6 +139,7 @@ export const accountOffboard = adminRow({
   permission: 'account.write',
   summary: 'Secure and disable the account of a user who leaves, and take it off lists',
   args: offboardArgs,
+  auditFields: ['handTo'],
   access: {
     scope: 'named',
     domains: async ({ address, handTo }, context) => [

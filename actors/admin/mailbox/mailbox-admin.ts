@@ -114,6 +114,7 @@ export const mailboxSearch = adminRow({
     cursor: z.string().nullable().default(null),
     limit: z.int().min(1).max(500).default(50),
   }),
+  auditFields: ['timeZone'],
   async run(context, { address: text, ...request }) {
     const { mailboxId, address } = await mailboxOf(context, text);
     const folders = await foldersOf(context, mailboxId);

@@ -64,6 +64,7 @@ export const operatorAdd = adminRow({
       (args) => !args.withoutPassword || args.password === null,
       'password and withoutPassword cannot be combined',
     ),
+  auditFields: ['roles'],
   access: clusterWide,
   async run(context, args): Promise<ChangedOperator> {
     const rights = { roles: distinct(args.roles), domains: normalised(args.domains) };
@@ -105,6 +106,7 @@ export const operatorSet = adminRow({
       (args) => !args.generatePassword || args.password === undefined,
       'password and generatePassword cannot be combined',
     ),
+  auditFields: ['roles'],
   access: clusterWide,
   async run(context, args): Promise<ChangedOperator> {
     const { operator } = await managedOperator(context, args.name);

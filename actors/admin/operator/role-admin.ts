@@ -99,6 +99,7 @@ export const roleAdd = adminRow({
   permission: 'operator.write',
   summary: 'Add a custom role',
   args: z.strictObject({ name: roleName, permissions: permissionNames.min(1), description: description.default('') }),
+  auditFields: ['permissions'],
   access: clusterWide,
   async run(context, args) {
     requireCustomName(args.name);
@@ -118,6 +119,7 @@ export const roleSet = adminRow({
     revoke: permissionNames.default([]),
     description: description.optional(),
   }),
+  auditFields: ['permissions', 'grant', 'revoke'],
   access: clusterWide,
   async run(context, args) {
     const roles = await customRolesOf(context);

@@ -71,6 +71,7 @@ export const operatorTokenCreate = adminRow({
         `Null means never. The default is ${tokenDaysDefault} days, or less if the caller's token expires sooner`,
       ),
   }),
+  auditFields: ['scopes'],
   access: clusterWide,
   async run(context, args) {
     const access = await managedOperator(context, args.name);

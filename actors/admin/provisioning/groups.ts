@@ -388,7 +388,11 @@ export class GroupProvisioner {
     { add, remove }: MemberChange,
   ): Promise<void> {
     const args = { address, provisionedBy: source, id, changes, add: add.map((one) => one.address), remove };
-    await recordAudit(this.#context, { actor: this.#context.caller, action, args, domains: [address] }, 'ok');
+    await recordAudit(
+      this.#context,
+      { actor: this.#context.caller, action, args, auditFields: ['provisionedBy'], domains: [address] },
+      'ok',
+    );
   }
 }
 

@@ -161,6 +161,7 @@ async function audit(
     actor: context.caller,
     action: 'provision-person',
     args: { address, provisionedBy: source, id, steps },
+    auditFields: ['provisionedBy'],
     domains,
   };
   try {

@@ -31,6 +31,7 @@ export const queueChange = adminRow({
     action: z.enum(['retry', 'hold', 'release', 'drop', 'undrop']),
     entries: z.array(entry).min(1).max(200),
   }),
+  auditFields: ['itemId'],
   access: { scope: 'filtered' },
   async run(context, { action, entries }) {
     const view = await DomainView.of(context);

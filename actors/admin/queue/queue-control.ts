@@ -42,6 +42,7 @@ const queueControl = adminRow({
     /** The last domain of the call before. */
     after: z.string().nullable(),
   }),
+  auditFields: ['route'],
   async run(context, { action, route, preview, after, ...selection }) {
     await requireRouteSupport(context, route);
     const account = await selectAccount(context, selection.account);

@@ -24,6 +24,7 @@ export const listReports = adminRow({
   permission: 'domain.read',
   summary: 'List the DMARC and TLS reports that were received',
   args: z.strictObject({ ...selection, type: z.enum(reportTypes).nullable() }),
+  auditFields: ['type'],
   async run(context, { domain, withinMs, limit, type }) {
     await requireFeature(context, reportsFeature);
     let reports: ReportFacts[] = [];

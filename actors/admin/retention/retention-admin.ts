@@ -167,6 +167,7 @@ export const retentionSet = adminRow({
     ],
   },
   args: z.strictObject({ ...changeArgs, use }),
+  auditFields: ['deleteAfterMs', 'use'],
   async run(context, args) {
     const { scope, owner } = await resolve(context, args);
     return await change(context, changeOf(scope, args), owner);
@@ -179,6 +180,7 @@ export const retentionRemove = adminRow({
   summary: 'Remove a retention policy',
   access: byScope,
   args: z.strictObject({ ...scopeArgs, use }),
+  auditFields: ['use'],
   async run(context, args) {
     const { scope, owner } = await resolve(context, args);
     return await change(context, { scope, folder: args.use, deleteAfterMs: null, keepAtLeastMs: null }, owner);
@@ -239,6 +241,7 @@ export const retentionPreview = adminRow({
     use: use.nullable().default(null),
     after: previewCursor.nullable().default(null),
   }),
+  auditFields: ['deleteAfterMs', 'use'],
   async run(context, args) {
     const { page = null, within = null } = args.after ?? {};
     const { scope, owners, next } = await ownersOf(context, args, page);

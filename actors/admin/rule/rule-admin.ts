@@ -206,6 +206,7 @@ export const ruleAdd = adminRow({
     stops: ruleParts.stops.default(false),
     position,
   }),
+  auditFields: ['directions', 'mode'],
   access: byScope,
   async run(context, { position: place = Infinity, ...given }): Promise<ChangedRule> {
     await requireFeature(context, rulesSince);
@@ -230,6 +231,7 @@ export const ruleSet = adminRow({
     position,
     revision: z.int().optional(),
   }),
+  auditFields: ['directions', 'mode', 'newName'],
   access: byScope,
   async run(context, args): Promise<ChangedRule> {
     await requireFeature(context, rulesSince);

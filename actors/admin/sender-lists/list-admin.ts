@@ -238,6 +238,7 @@ const rowsOf = (list: ListName, verb: string) => ({
           .max(listLimits.perCommandMax),
       })
       .refine(...hasOneOwner),
+    auditFields: ['network'],
     async run(context, request) {
       await requireFeature(context, '0.2.0');
       const entries = request.entries.map((entry) => checkedEntry(list, request, entry));
@@ -257,6 +258,7 @@ const rowsOf = (list: ListName, verb: string) => ({
     args: z
       .strictObject({ ...owner, entries: z.array(z.strictObject(entryName)).min(1).max(listLimits.perCommandMax) })
       .refine(...hasOneOwner),
+    auditFields: ['network'],
     async run(context, request) {
       await requireFeature(context, '0.2.0');
       const entries = request.entries.map((entry) => checkedEntry(list, request, entry));

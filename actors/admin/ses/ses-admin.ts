@@ -21,6 +21,7 @@ export const sesResourceList = adminRow({
       .nullish(),
     limit: z.int().min(1).max(1_000).optional(),
   }),
+  auditFields: ['type'],
   async run(context, { address, type, after, limit = 100 }) {
     await requireFeature(context, 'sendingAtScale');
     const ref = sesResources.ref((await accountOf(context, address)).accountId);

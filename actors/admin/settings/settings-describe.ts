@@ -36,6 +36,7 @@ export const settingsDescribe = adminRow({
       const text = context.settingCatalogue.formatSetting(key, visibleSetting(context, key, value));
       return { key, text, isDefault, ...(context.settingCatalogue.describeSetting(key) ?? ofLaterVersion) };
     });
-    return { settings: settings.sort((a, b) => (a.key < b.key ? -1 : 1)), patterns };
+    const sections = context.settingCatalogue.describeSections();
+    return { settings: settings.sort((a, b) => (a.key < b.key ? -1 : 1)), patterns, sections };
   },
 });

@@ -72,7 +72,7 @@ export async function createAccountOf(
   try {
     await audited(
       context,
-      { actor, action: 'account-add', args: { address: text, provisionedBy: 'oidc' } },
+      { actor, action: 'account-add', args: { address: text, provisionedBy: 'oidc' }, auditFields: ['provisionedBy'] },
       async () => {
         // Bound first, so that no other user can sign in to it, or finish its creation.
         await ask(context, signIn, { kind: 'bindIdentity', issuer, user });

@@ -35,6 +35,7 @@ export const accountInvite = adminRow({
       .max(invitationMsMax)
       .default(7 * dayMs),
   }),
+  auditFields: ['sendTo'],
   // As for `account-passwd` on an account without a password: no failing password would tell its owner.
   access: {
     ...byAccount,

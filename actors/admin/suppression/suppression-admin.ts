@@ -81,6 +81,7 @@ export const suppressionList = adminRow({
     after: z.string().nullable().default(null),
     limit: z.int().min(1).max(5_000).default(100),
   }),
+  auditFields: ['reason'],
   async run(context, { sender, address, reason: only, sinceMs, after, limit }) {
     await requireFeature(context, 'sendingAtScale');
     const filter: SuppressionFilter = {
@@ -114,6 +115,7 @@ export const suppressionAdd = adminRow({
       )
       .max(entriesPerCallMax),
   }),
+  auditFields: ['reason'],
   async run(context, { sender, entries }) {
     await requireFeature(context, 'sendingAtScale');
     const accountId = await listOwner(context, sender);
@@ -129,6 +131,7 @@ export const suppressionRemove = adminRow({
   summary: 'Allow mail to a suppressed address again',
   access: bySender,
   args: z.strictObject({ sender: z.string().default(globalSender), address: z.string(), reason: reason.optional() }),
+  auditFields: ['reason'],
   async run(context, { sender, address, reason: only }) {
     await requireFeature(context, 'sendingAtScale');
     const which = { address, accountId: await listOwner(context, sender), reasons: only && [only] };

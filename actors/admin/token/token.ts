@@ -35,6 +35,7 @@ const tokenCreate = adminRow({
     /** Null: never. */
     expiresInMs: z.int().min(1).max(expiresMsMax).nullable(),
   }),
+  auditFields: ['scope'],
   async run(context, { address: text, scope, label, expiresInMs }) {
     const { accountId, address } = await accountOf(context, text);
     const isSes = scope === 'ses';

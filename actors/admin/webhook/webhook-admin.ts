@@ -223,6 +223,7 @@ export const webhookTest = adminRow({
   permission: 'webhook.write',
   summary: 'Send a sample event to a webhook',
   args: z.strictObject({ id, type: z.enum(eventTypes).optional() }),
+  auditFields: ['type'],
   access: byWebhook,
   async run(context, args) {
     const { core, clock, random, dnsServers: servers } = context;

@@ -19,6 +19,25 @@ export interface SettingDescription {
   readonly isSecret: boolean;
 }
 
+/** The tabs of the console's settings page, in their order. */
+const topicTitles = {
+  people: 'People and groups',
+  incoming: 'Incoming mail and spam',
+  outgoing: 'Outgoing mail',
+  bulk: 'Bulk sending',
+  security: 'Sign-in and security',
+  directory: 'Directory',
+  storage: 'Storage and monitoring',
+} as const;
+
+/** A card on that page. It has the settings whose keys start with the same word. */
+export interface SettingSection {
+  readonly topic: keyof typeof topicTitles;
+  readonly title: string;
+  /** Within a topic, lower numbers come first. */
+  readonly order: number;
+}
+
 /** Removes stray blanks, and the final dot of a domain inside the key. */
 export const tidySettingKey = (typed: string): string => typed.trim().replace(/\.(?=\.|$)/, '');
 
@@ -29,8 +48,14 @@ export class SettingCatalogue {
   readonly names: readonly string[];
   /** These apply to settings that the leader of the settings actor does not report because it runs an older version. */
   readonly defaults: SettingsAnswers['all'];
+  readonly #sections: Readonly<Record<string, SettingSection>>;
 
-  constructor(table: SettingTable, patterns: readonly SettingPattern[]) {
+  constructor(
+    table: SettingTable,
+    patterns: readonly SettingPattern[],
+    sections: Readonly<Record<string, SettingSection>>,
+  ) {
+    this.#sections = sections;
     this.table = table;
     this.patterns = patterns;
     this.names = [...Object.keys(table), ...patterns.map(({ name }) => name)];
@@ -104,6 +129,14 @@ export class SettingCatalogue {
       defaultText: known.pattern === null ? this.formatSetting(key, known.byDefault) : null,
       isSecret: known.is.isSecret === true,
     };
+  }
+
+  /** Returns the sections in the order of the console, each with the title of its topic. */
+  describeSections(): { readonly word: string; readonly topic: string; readonly title: string }[] {
+    const ordered = Object.entries(this.#sections).sort(([, a], [, b]) => a.order - b.order);
+    return Object.entries(topicTitles).flatMap(([name, topic]) =>
+      ordered.filter(([, section]) => section.topic === name).map(([word, { title }]) => ({ word, topic, title })),
+    );
   }
 
   /** A node of a later version may report settings that this version does not know. */

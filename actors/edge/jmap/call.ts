@@ -29,6 +29,8 @@ export const limits = {
 
 /** The parts that all requests of a thread share. */
 export interface JmapServices extends SubmitContext {
+  /** The methods of all features. */
+  readonly methods: MethodTable;
   /** The largest message, and the largest upload. */
   readonly messageBytesMax: number;
   /** Receives the refusals of messages. */

@@ -1,4 +1,4 @@
-/** The table of all JMAP methods. */
+/** The methods of RFC 8620 and 8621, and the quota. Other features add theirs with `jmapMethods` in their descriptors. */
 import { blobMethods } from './blobs.ts';
 import { capability, type MethodTable } from './call.ts';
 import { emailChangeMethods } from './mail/email-changes.ts';
@@ -7,14 +7,11 @@ import { emailGetMethods } from './mail/email-get.ts';
 import { emailQueryMethods } from './mail/email-query.ts';
 import { emailSetMethods } from './mail/email-set.ts';
 import { mailboxMethods } from './mail/mailbox.ts';
-import { pushMethods } from './push/subscription.ts';
 import { sendingMethods } from './sending/methods.ts';
-import { webmailMethods } from './webmail/methods.ts';
 
-export const methods: MethodTable = {
+export const mailMethods: MethodTable = {
   'Core/echo': { capability: capability.core, run: (_call, args) => Promise.resolve(args) },
   ...blobMethods,
-  ...pushMethods,
   ...mailboxMethods,
   ...emailGetMethods,
   ...emailChangeMethods,
@@ -22,5 +19,4 @@ export const methods: MethodTable = {
   ...emailSetMethods,
   ...emailCreateMethods,
   ...sendingMethods,
-  ...webmailMethods,
 };

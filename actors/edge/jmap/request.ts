@@ -10,9 +10,9 @@ import {
   capability,
   JmapError,
   type JmapServices,
+  type Method,
 } from './call.ts';
 import { MemoryBusyError, RequestMemory, responseBytesMax } from './memory.ts';
-import { methods } from './methods.ts';
 import { requestMsMax } from './protocol.ts';
 import { ResultReferences, type SerialisedResponse } from './result-references.ts';
 
@@ -107,7 +107,7 @@ class RequestRun {
     const call = this.newCall((next, args) => void following.push([next, args, callId]));
     let mayHaveChanged = false;
     try {
-      const { run } = methodOf(name, isImplicit ? null : this.#using);
+      const { run } = methodOf(this.#services, name, isImplicit ? null : this.#using);
       core.count('ringpost_jmap_method_calls_total', { method: name }, 1);
       if (!isImplicit) {
         call.spend(0);
@@ -185,7 +185,7 @@ class RequestRun {
   }
 }
 
-function methodOf(name: string, using: ReadonlySet<string> | null): (typeof methods)[string] {
+function methodOf({ methods }: JmapServices, name: string, using: ReadonlySet<string> | null): Method {
   const method = Object.hasOwn(methods, name) ? methods[name] : undefined;
   if (method === undefined) throw new JmapError('unknownMethod', 'This method does not exist.');
   if (using === null || using.has(method.capability)) return method;

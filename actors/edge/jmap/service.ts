@@ -9,9 +9,14 @@ import { connectJmap, type JmapThreadConfig, jmapThreadName } from './protocol.t
 
 const heapMegabytes = { min: 256, max: 1_024 } as const;
 
-export function jmapService(clock: Clock, log: Logger, logLevel: string, dnsServers: readonly string[]): Service {
+export function jmapService(
+  entry: URL,
+  clock: Clock,
+  log: Logger,
+  logLevel: string,
+  dnsServers: readonly string[],
+): Service {
   const target = Promise.withResolvers<CoreTarget>();
-  const entry = new URL('./worker.ts', import.meta.url);
   const heapMegabytesMax = Math.max(heapMegabytes.min, scaledToMemory(heapMegabytes.max));
   let host: SideThreadHost | undefined;
   const connect = async (config: JmapThreadConfig): Promise<Port> => {

@@ -1,30 +1,34 @@
-/** The entry file of the JMAP thread, which parses requests, runs methods and decodes blobs, so that probes and alerts never wait. */
+/** The JMAP thread, which parses requests, runs methods and decodes blobs, so that probes and alerts never wait. */
 import { systemClock as clock } from '../../../runtime/base/clock.ts';
 import { systemRandom as random } from '../../../runtime/base/random.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
 import { runSideThread } from '../../../runtime/threads/side-thread.ts';
 import type { Resolver } from '../../base/dns/resolver.ts';
 import { sendingParts } from '../sending-parts.ts';
+import type { MethodTable } from './call.ts';
 import { jobHandler } from './jobs.ts';
 import type { JmapThreadConfig, Job, JobReply } from './protocol.ts';
 
 type Config = JmapThreadConfig & { readonly logLevel: string; readonly dnsServers: readonly string[] };
 
-runSideThread<Config, Job, JobReply>((core, config, name) => {
-  const { hostname, messageBytesMax, ownOrigin, logLevel, dnsServers } = config;
-  const log = threadLogger(name, logLevel);
-  const common = { core, clock, random, hostname };
-  let resolver: Resolver | undefined;
-  const resolve = async (host: string): Promise<readonly string[]> => {
-    resolver ??= (await import('../../base/dns/resolver.ts')).dnsResolver({ servers: dnsServers, clock });
-    const answers = await Promise.all([resolver.addresses(host, 4), resolver.addresses(host, 6)]);
-    return answers.flatMap((answer) => (answer.status === 'found' ? answer.records : []));
-  };
-  return jobHandler({
-    ...common,
-    ...sendingParts(common, log, name, ownOrigin),
-    messageBytesMax,
-    outbound: { resolve },
-    bug: (what, error) => log.error({ err: error }, what),
+export function runJmapThread(methods: MethodTable): void {
+  runSideThread<Config, Job, JobReply>((core, config, name) => {
+    const { hostname, messageBytesMax, ownOrigin, logLevel, dnsServers } = config;
+    const log = threadLogger(name, logLevel);
+    const common = { core, clock, random, hostname };
+    let resolver: Resolver | undefined;
+    const resolve = async (host: string): Promise<readonly string[]> => {
+      resolver ??= (await import('../../base/dns/resolver.ts')).dnsResolver({ servers: dnsServers, clock });
+      const answers = await Promise.all([resolver.addresses(host, 4), resolver.addresses(host, 6)]);
+      return answers.flatMap((answer) => (answer.status === 'found' ? answer.records : []));
+    };
+    return jobHandler({
+      ...common,
+      ...sendingParts(common, log, name, ownOrigin),
+      methods,
+      messageBytesMax,
+      outbound: { resolve },
+      bug: (what, error) => log.error({ err: error }, what),
+    });
   });
-});
+}

@@ -33,6 +33,8 @@ export interface AuditedAct {
   readonly action: string;
   /** The arguments as they were given. `redact.ts` decides what is kept. */
   readonly args?: unknown;
+  /** The fields of `args` whose text may be shown, beside the common ones. */
+  readonly auditFields?: readonly string[];
   /** Default: the address, domain, key, name or id in `args`. */
   readonly target?: string;
   /** The local domains that are concerned, or addresses in them. Default: those of the addresses in `args`. */
@@ -103,7 +105,10 @@ export async function recordAudit(
   await finish(recorderOf(context), { ...newRecord(context, act), outcome, errorCode }, false);
 }
 
-function newRecord(context: AuditContext, { actor, action, args, target, domains }: AuditedAct): AuditRecord {
+function newRecord(
+  context: AuditContext,
+  { actor, action, args, auditFields, target, domains }: AuditedAct,
+): AuditRecord {
   const recorder = recorderOf(context);
   // Ids of the same millisecond would sort at random.
   const nowMs = timeRangeOf(context.clock).latestMs;
@@ -118,7 +123,7 @@ function newRecord(context: AuditContext, { actor, action, args, target, domains
     action,
     target: target === undefined ? targetOf(args) : harmlessText(target),
     domains: domainsOf(args, domains ?? (kind === 'account' ? [name] : [])),
-    details: redactDetails(args, context.settingCatalogue),
+    details: redactDetails(args, context.settingCatalogue, auditFields),
     outcome: 'started',
     errorCode: null,
     count: 1,

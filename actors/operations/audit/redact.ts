@@ -10,14 +10,11 @@ import type { SettingCatalogue } from '../../base/settings/protocol.ts';
 
 export const redacted = '[redacted]';
 
-const harmlessFields: ReadonlySet<string> = new Set(
-  [
-    'account address addresses newAddress displayName domain domains from to target targets forward forwardTo',
-    'catchAll postmaster keep relayTo relayVerify newAccounts detailSeparator aliasOf aliases sendAs sendTo handTo undo fullUndo',
-    'grant revoke add remove owner user identifier rights folder into name label key selector itemId id ids',
-    'sender network members addOwners removeOwners posting others joining replyTo sharedMailbox archive status provisionedBy',
-    'kind type action method methods factor scope scopes role roles permissions alert node by route relay reason cutId section mode directions newName use deleteAfterMs timeZone takeOver',
-  ].flatMap((line) => line.split(' ')),
+/** These name the object of a request in every feature. An endpoint declares its other harmless fields in `auditFields`. */
+const commonFields: ReadonlySet<string> = new Set(
+  'account address domain domains sender from to target targets add remove id ids key name label folder node kind action'.split(
+    ' ',
+  ),
 );
 /** Hides a number or a whole object in these fields too, such as a TOTP code. */
 const secretField = /password|passphrase|secret|hash|token|code$/i;
@@ -44,12 +41,21 @@ export function harmlessText(text: string): string {
 export const isFields = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Without `settings`, the value of every setting counts as a secret. */
-export function redactDetails(args: unknown, settings?: SettingCatalogue): AuditRecord['details'] {
+interface Policy {
+  readonly settings: SettingCatalogue | undefined;
+  readonly auditFields: readonly string[];
+}
+
+/** Without `settings`, the value of every setting counts as a secret. `auditFields` cannot reveal a field that is named like a secret. */
+export function redactDetails(
+  args: unknown,
+  settings?: SettingCatalogue,
+  auditFields: readonly string[] = [],
+): AuditRecord['details'] {
   if (!isFields(args)) return {};
   const details: Record<string, AuditValue> = {};
   let leftCharacters = detailCharactersMax;
-  for (const [name, value] of Object.entries(redactFields(args, 0, settings))) {
+  for (const [name, value] of Object.entries(redactFields(args, 0, { settings, auditFields }))) {
     const kept = JSON.stringify(value).length <= leftCharacters ? value : summaryOf(args[name]);
     details[name] = kept;
     leftCharacters -= name.length + JSON.stringify(kept).length;
@@ -76,8 +82,9 @@ const summaryOf = (value: unknown): string => (Array.isArray(value) ? `[${value.
 function redactFields(
   fields: Readonly<Record<string, unknown>>,
   depth: number,
-  settings?: SettingCatalogue,
+  policy: Policy,
 ): Record<string, AuditValue> {
+  const { settings, auditFields } = policy;
   const entries = Object.entries(fields).filter(([name, value]) => value !== undefined && fieldShape.test(name));
   return Object.fromEntries(
     entries.slice(0, itemsMax).map(([name, value]): [string, AuditValue] => {
@@ -86,7 +93,10 @@ function redactFields(
       // The query of a search across mailboxes is the point of its record, so it stays whole.
       if (name === 'matching' && typeof value === 'string')
         return [name, value.replaceAll(invisible, ' ').toWellFormed()];
-      const isHarmless = name === 'value' ? isOpenSetting(fields['key'], settings) : harmlessFields.has(name);
+      const isHarmless =
+        name === 'value'
+          ? isOpenSetting(fields['key'], settings)
+          : commonFields.has(name) || auditFields.includes(name);
       if (name === 'value' && !isHarmless && !isEmpty) return [name, redacted];
       const isSetting = name === 'value' && typeof value === 'string';
       return [
@@ -95,19 +105,19 @@ function redactFields(
           isSetting ? settings?.redactSetting(String(fields['key']), value) : value,
           isHarmless,
           depth,
-          settings,
+          policy,
         ),
       ];
     }),
   );
 }
 
-function redactValue(value: unknown, isHarmless: boolean, depth: number, settings?: SettingCatalogue): AuditValue {
+function redactValue(value: unknown, isHarmless: boolean, depth: number, policy: Policy): AuditValue {
   if (value === null || typeof value === 'boolean' || typeof value === 'number') return value;
   if (typeof value === 'string') return isHarmless ? harmlessText(value) : redacted;
   if (depth >= depthMax) return redacted;
-  if (!Array.isArray(value)) return isFields(value) ? redactFields(value, depth + 1, settings) : redacted;
-  const items = value.slice(0, itemsMax).map((item) => redactValue(item, isHarmless, depth + 1, settings));
+  if (!Array.isArray(value)) return isFields(value) ? redactFields(value, depth + 1, policy) : redacted;
+  const items = value.slice(0, itemsMax).map((item) => redactValue(item, isHarmless, depth + 1, policy));
   return value.length > itemsMax ? [...items, `[${value.length - itemsMax} more]`] : items;
 }
 

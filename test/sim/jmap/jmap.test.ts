@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accountIdOf } from '../../../actors/edge/jmap/accounts.ts';
 import { type Caller, capability, type JmapServices } from '../../../actors/edge/jmap/call.ts';
+import { mailMethods } from '../../../actors/edge/jmap/methods.ts';
 import { runRequest } from '../../../actors/edge/jmap/request.ts';
 import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { Dice } from '../../../library/simulator/random.ts';
@@ -45,6 +46,7 @@ class JmapRun {
         Promise.resolve(this.#bodies.get(hash)!.slice(range?.offset, range && range.offset + range.length)),
     } as Partial<JmapServices['core']> as JmapServices['core'];
     this.#services = {
+      methods: mailMethods,
       core,
       clock: world.stillClock,
       random: dice,

@@ -140,6 +140,7 @@ export const mailboxRestoreBegin = adminRow({
     /** The domains of its aliases and send-as permissions. */
     domains: z.array(z.string()).max(1_000),
   }),
+  auditFields: ['displayName'],
   access,
   async run(context, args) {
     const account = await newAccount(context, args);
@@ -197,6 +198,7 @@ export const mailboxRestoreAccount = adminRow({
   permission: 'account.write',
   summary: 'Create a removed account again',
   args: restoredAccount,
+  auditFields: ['displayName', 'sendAs', 'aliases'],
   async run(context, args): Promise<{ readonly aliases: readonly string[] }> {
     const address = parseAddress(args.address);
     const { relay } = await requireDomain(context, address.domain);

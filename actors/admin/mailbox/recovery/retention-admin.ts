@@ -52,6 +52,7 @@ export const mailboxUndelete = adminRow({
     ids: z.array(keptId).max(undeleteBatchMax),
     into: z.string().nullable(),
   }),
+  auditFields: ['into'],
   async run(context, { address, ids, into }) {
     const mailbox = mailboxes.ref((await mailboxOf(context, address)).mailboxId);
     return await mapBounded(ids, commandsAtOnceMax, (id) =>

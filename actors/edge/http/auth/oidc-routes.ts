@@ -137,7 +137,11 @@ async function operatorOf(request: AuthRequest, identity: Identity): Promise<Use
   const { id, name, roles, domains } = operator;
   if (isChanged) {
     const actor = { kind: 'operator', name, via: 'session', clientAddress: request.c.env.client.address } as const;
-    await recordAudit(request, { actor, action: 'operator-sync', args: { name, roles, domains } }, 'ok');
+    await recordAudit(
+      request,
+      { actor, action: 'operator-sync', args: { name, roles, domains }, auditFields: ['roles'] },
+      'ok',
+    );
   }
   const user = roles.length === 0 ? null : await userOf(request, { realm: 'operator', id });
   if (user === null) throw oidcNoRole(roles.length === 0 ? noRole : 'the operator is disabled');

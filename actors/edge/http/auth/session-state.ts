@@ -70,7 +70,7 @@ export async function adoptSession(request: AuthRequest, current: Current): Prom
 }
 
 export function actOf({ c }: AuthRequest, current: Current, action: string, args: object = {}): AuditedAct {
-  return { actor: callerOf(c, current), action, args, target: current.user.name };
+  return { actor: callerOf(c, current), action, args, auditFields: ['methods', 'factor'], target: current.user.name };
 }
 
 export async function signedIn(request: AuthRequest, { user, session, token }: Current): Promise<SignedIn> {

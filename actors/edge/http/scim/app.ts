@@ -146,6 +146,7 @@ async function route(request: ScimRequest, body: () => Attributes): Promise<Resp
     actor: context.caller,
     action: `scim-${type.toLowerCase()}-${verb}`,
     args: { provisionedBy: 'scim', id },
+    auditFields: ['provisionedBy'],
     target: String(target),
     domains: domains ?? context.caller.domains ?? [],
   });

@@ -100,7 +100,13 @@ export async function mapGroup(context: AdminContext, given: Attributes, before:
       count: unknownIds.length,
       ids: unknownIds.slice(0, 20).map((id) => id.slice(0, 64)),
     };
-    const act = { actor: context.caller, action: 'scim-group-skip-members', target: given.displayName as string, args };
+    const act = {
+      actor: context.caller,
+      action: 'scim-group-skip-members',
+      target: given.displayName as string,
+      args,
+      auditFields: ['provisionedBy'],
+    };
     await recordAudit(context, { ...act, domains: context.caller.domains ?? [] }, 'ok');
   }
   const members = listOf(given.members).filter((member) => known.delete(String(valueIn(member, 'value'))));

@@ -25,7 +25,7 @@ export interface OwnEndpoint<Input = unknown, Answer = unknown, Args = any> {
   readonly args: ZodType<Args, Input>;
   /** A `change` is audited. A `sensitive` change also needs a recent sign-in. */
   readonly effect: 'read' | 'change' | 'sensitive';
-  /** The details of the audit record. They must hold no secrets and no private text. */
+  /** The details of the audit record. They must hold no secrets and no private text. Text shows only in the common fields of `redact.ts`. */
   audited?(args: Args): Readonly<Record<string, unknown>>;
   run(context: OwnContext, args: Args): Promise<Answer>;
 }

@@ -2,7 +2,7 @@
 import { type Caller, capability, type JmapServices, type MethodTable } from '../call.ts';
 import { identityMethods } from './identity.ts';
 import { quotaMethods } from './quota.ts';
-import { sieveCapability, sieveMethods } from './sieve.ts';
+import { sieveCapability } from './sieve.ts';
 import { submissionCapability } from './submission-envelope.ts';
 import { submissionMethods } from './submission.ts';
 import { vacationMethods } from './vacation.ts';
@@ -12,7 +12,6 @@ export const sendingMethods: MethodTable = {
   ...submissionMethods,
   ...vacationMethods,
   ...quotaMethods,
-  ...sieveMethods,
 };
 
 /** The capability objects of the session and of the user's own account, by URN. */

@@ -211,6 +211,17 @@ void describe('content and notices', () => {
     );
   });
 
+  void test('the audit log shows a field only for the endpoints that declare it', async () => {
+    const caller = { ...operator('observer'), name: 'declarer' };
+    const args = { address: 'ann@a.example', newAddress: 'anna@a.example' };
+    for (const name of ['account-passwd', 'account-rename']) await world.outcome(caller, name, args);
+    const { records } = await local('audit', { actor: 'declarer' });
+    assert.deepEqual(
+      records.map(({ details }: AuditRecord) => details['newAddress']),
+      ['anna@a.example', '[redacted]'],
+    );
+  });
+
   void test('the audit log shows folder names only to those who may read mail', async () => {
     const [address, admin] = ['folders@a.example', operator('admin')];
     await local('account-add', newAccount(address));

@@ -8,8 +8,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { mailboxIdOf } from '../../../../actors/edge/jmap/accounts.ts';
 import { readBlob, uploadBlob } from '../../../../actors/edge/jmap/blobs.ts';
-import { methods } from '../../../../actors/edge/jmap/methods.ts';
 import { singleCall } from '../../../../actors/edge/jmap/request.ts';
+import { loadJmapMethods } from '../../../../app/jmap-methods.ts';
 import { type JmapUser, type JmapWorld, jmapWorld, sampleMessage } from './jmap-world.ts';
 
 const secret = 'topsecret';
@@ -184,7 +184,7 @@ async function answers(user: JmapUser, accountId: string, ids: Ids): Promise<Rec
   const calls = callsWith(ids, accountId, accountId === user.accountId ? world.ann.accountId : user.accountId);
   const named = Object.entries(ids).sort((a, b) => b[1].length - a[1].length);
   const all: Record<string, string> = {};
-  for (const name of Object.keys(methods)) {
+  for (const name of Object.keys(await loadJmapMethods())) {
     assert.ok(calls[name], `${name} is not covered`);
     for (const [at, args] of calls[name].entries()) {
       const text = JSON.stringify(await user.request([name, JSON.parse(JSON.stringify({ accountId, ...args })), 'c']));

@@ -13,6 +13,7 @@ import { headerFacts } from '../../../../actors/mail/header-facts.ts';
 import { packedStructureOf } from '../../../../actors/mail/mime/packed.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { changeRights } from '../../../../actors/user-data/mailbox/sharing.ts';
+import { loadJmapMethods } from '../../../../app/jmap-methods.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
@@ -112,6 +113,7 @@ export async function jmapWorld() {
   const { core } = admin.context;
   const bugs: unknown[] = [];
   const services: JmapServices = {
+    methods: await loadJmapMethods(),
     core,
     clock: systemClock,
     random: systemRandom,

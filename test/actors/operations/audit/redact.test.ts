@@ -16,6 +16,17 @@ void test('text is redacted unless its field is known to be harmless', () => {
   assert.deepEqual(redactDetails({ code: 123_456, password: { name: 'x' } }), { code: redacted, password: redacted });
 });
 
+void test('a declared field is shown at any depth, unless it is named like a secret', () => {
+  const args = { colour: 'red', rooms: [{ colour: 'blue', note: 'private' }], password: 'x', value: 'x' };
+  assert.deepEqual(redactDetails(args, settingCatalogue, ['colour', 'password', 'value']), {
+    colour: 'red',
+    rooms: [{ colour: 'blue', note: redacted }],
+    password: redacted,
+    value: redacted,
+  });
+  assert.equal(redactDetails(args)['colour'], redacted);
+});
+
 void test('the value of a setting is kept only if the setting is known and not secret', () => {
   const valueOf = (key: unknown, value: unknown) => redactDetails({ key, value }, settingCatalogue)['value'];
   assert.equal(redactDetails({ key: 'relay', value: 'a.test:25' })['value'], redacted, 'without the catalogue');

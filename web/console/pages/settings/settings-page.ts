@@ -10,54 +10,7 @@ import { type Answer, call, useMay } from '../endpoints.ts';
 import { askForm } from '../parts.ts';
 import { type Setting, settingTable } from './setting-table.ts';
 
-/** The titles of the cards of each topic, by the first word of a key. Any other word is listed under `other`. */
-const topics: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'People and groups': {
-    mailbox: 'Mailboxes',
-    groups: 'Groups',
-    lists: 'Mailing lists',
-    heldMail: 'Held mail',
-    forward: 'Forwarding',
-    sieve: 'Filters',
-    selfService: 'Account pages',
-    webmail: 'Webmail',
-    clients: 'Mail clients',
-    jmap: 'JMAP',
-    search: 'Search in mailboxes',
-  },
-  'Incoming mail and spam': {
-    spam: 'Spam',
-    quarantine: 'Quarantine',
-    inbound: 'Checks and limits for incoming mail',
-    greylist: 'Greylisting',
-    smtp: 'SMTP',
-    rspamd: 'Rspamd',
-    clamav: 'Virus scanning',
-    milter: 'Milters',
-    mtaSts: 'MTA-STS',
-    reports: 'DMARC and TLS reports',
-  },
-  'Outgoing mail': {
-    sending: 'Sending limits',
-    queue: 'Queue and retries',
-    relay: 'Relay host',
-    routes: 'Routes',
-    domains: 'Single destinations',
-    sendmail: 'The sendmail command',
-  },
-  'Bulk sending': {
-    bounces: 'Bounces',
-    suppression: 'Suppressions',
-    unsubscribe: 'Unsubscribe links',
-    events: 'Delivery events',
-    providers: 'Providers',
-    pools: 'IP pools',
-    ses: 'SES API',
-  },
-  'Sign-in and security': { auth: 'Sign-in', oidc: 'Identity provider', acme: 'Certificates', audit: 'Audit log' },
-  Directory: { ldap: 'LDAP and Active Directory', scim: 'SCIM' },
-  'Storage and monitoring': { backup: 'Backups', objects: 'Object storage', copies: 'Replicas', alerts: 'Alerts' },
-};
+/** The topic of the settings of a later version. */
 const other = 'Other';
 
 interface Section {
@@ -67,11 +20,8 @@ interface Section {
   readonly rows: readonly Setting[];
 }
 
-function sectionsOf(settings: readonly Setting[]): Section[] {
+function sectionsOf(settings: readonly Setting[], known: Answer<'settings-describe'>['sections']): Section[] {
   const byWord = Map.groupBy(settings, ({ key }) => key.split('.')[0] ?? key);
-  const known = Object.entries(topics).flatMap(([topic, titles]) =>
-    Object.entries(titles).map(([word, title]) => ({ word, topic, title })),
-  );
   const unknown = [...byWord.keys()].filter((word) => !known.some((each) => each.word === word));
   return [...known, ...unknown.map((word) => ({ word, topic: other, title: word }))]
     .map((section) => ({ ...section, rows: byWord.get(section.word) ?? [] }))
@@ -110,7 +60,8 @@ export function SettingsPage(): VNode<any> {
   const words = text.toLowerCase().split(/\s+/);
   const isWanted = ({ key, does, isDefault }: Setting, title: string): boolean =>
     (view !== 'changed' || !isDefault) && words.every((word) => `${title} ${key} ${does}`.toLowerCase().includes(word));
-  const sections = sectionsOf(load.value?.settings ?? []);
+  // During an upgrade, an older node may answer. It sends no sections.
+  const sections = sectionsOf(load.value?.settings ?? [], load.value?.sections ?? []);
   const names = [...new Set(sections.map(({ topic }) => topic))];
   // A search and the list of changes cover all topics.
   const isNarrowed = text.trim() !== '' || view === 'changed';
