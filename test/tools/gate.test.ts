@@ -53,7 +53,11 @@ function checkoutFor(t: TestContext) {
   function start(words: readonly string[], variables = {}) {
     writeFileSync(join(outside, 'ran'), '');
     const env = { PATH: process.env['PATH'], HOME: outside, npm_config_update_notifier: 'false', ...variables };
-    const child = spawn('.ci/run', [...words, 'heavy-long'], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn(join(cwd, '.ci/run'), [...words, 'heavy-long'], {
+      cwd,
+      env,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
     const ended = Promise.all([once(child, 'exit'), text(child.stdout)]).then(([[status], output]) => ({
       status,
       output,
