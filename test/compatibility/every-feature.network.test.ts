@@ -1,6 +1,6 @@
 /**
  * A release stores data of every feature. The current program reads the same from its data directory and from its backup.
- * `stored-data.network.test.ts` covers the features of the first release.
+ * `stored-data.network.test.ts` covers the features of the first release, and `samples.ts` those from 0.2.0 on.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { addAccount, untilListed } from '../../drill/harness/process-mailboxes.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
-import { until } from '../../drill/harness/wait.ts';
+import { requiresTool } from '../../drill/harness/tools.ts';
 import { type SesKeys, sesClient } from '../actors/edge/http/ses/ses-world.ts';
 import { AuthClient, tokenOfLink } from '../support/auth-client.ts';
 import { FakeS3 } from '../support/fake-s3.ts';
@@ -20,15 +20,23 @@ import { onlyInLongRun } from '../support/long-run.ts';
 import { ann } from '../support/process-place.ts';
 import { dmarcSample, tlsSample } from '../support/report-samples.ts';
 import { mboxAbout } from '../support/spam-samples.ts';
+import { type Listings, run, set, untilShown, waitMsMax } from './commands.ts';
 import { assertIncludes, readMailbox } from './contents.ts';
 import type { OfflineResult } from './offline-actors.ts';
-import { currentProgram, isLatest, releasedPath, releasedProgram, releases } from './releases.ts';
+import {
+  currentProgram,
+  isAtLeast,
+  isLatest,
+  type Release,
+  releasedPath,
+  releasedProgram,
+  releases,
+} from './releases.ts';
+import { type Origin, writeSamples } from './samples.ts';
 import { messageOf, sendByHttp, sendBySmtp, startSite, withImap } from './site.ts';
-import { runInProcess } from './surface/command-line.ts';
 import { compareNames, readListedNames } from './surface/names.ts';
 
 const cy = 'cy@example.org';
-const waitMsMax = 120_000;
 const tomorrowMs = Date.now() + 86_400_000;
 const sessionList = `session list --account ${ann}`;
 const template = { TemplateName: 'welcome', TemplateContent: { Subject: 'Hello {{name}}', Text: 'Welcome' } };
@@ -49,8 +57,7 @@ const writes: readonly (readonly [line: string, input?: string])[] = [
   ['reports import -', tlsSample()],
 ];
 
-/** Commands that read the data back, each with a text that shows that its output is not empty. */
-const listings: Readonly<Record<string, string>> = {
+const listings: Listings = {
   'role list': 'helpdesk',
   'operator list': 'hal',
   [`app-password list ${ann}`]: 'phone',
@@ -73,33 +80,6 @@ const listings: Readonly<Record<string, string>> = {
   'objects verify': '"objects":1',
   [`mailbox undelete ${ann} --dry-run`]: '"restored":1',
 };
-
-/** Fields that retries and restarts change. */
-const changing = new Set(['nextAttemptAt', 'lastFailureAt', 'lastError', 'failure', 'failed', 'node', 'addresses']);
-
-/** Runs a command with the version of the node, and returns its compact JSON. */
-async function run(node: ClusterNode, line: string, input = ''): Promise<string> {
-  const words = [...line.split(' '), '--json'];
-  const isCurrent = node.program === currentProgram;
-  const result = await (isCurrent ? runInProcess([...words, '--data', node.dir], input) : node.cli(words, input));
-  return JSON.stringify(JSON.parse(expectDone(result, line).toString()), (key, value: unknown) =>
-    changing.has(key) ? undefined : value,
-  );
-}
-
-/** Waits for background work, such as an upload to the bucket, and returns the output. */
-async function untilShown(node: ClusterNode, line: string, text: string): Promise<string> {
-  let output = '';
-  const isShown = async (): Promise<boolean> => (output = await run(node, line)).includes(text);
-  await until(`"${line}" shows ${text}`, isShown, waitMsMax, 500).catch((cause: unknown) => {
-    throw new Error(`The last output of "${line}" was ${output}`, { cause });
-  });
-  return output;
-}
-
-async function set(node: ClusterNode, settings: Readonly<Record<string, string>>): Promise<void> {
-  for (const [key, value] of Object.entries(settings)) await node.life.admin('settings-set', { key, value });
-}
 
 async function writeDirectory(node: ClusterNode, bucket: FakeS3): Promise<void> {
   const closed = `127.0.0.1:${await steadyPort()}`;
@@ -149,9 +129,9 @@ async function writeMail(node: ClusterNode): Promise<void> {
   await untilShown(node, 'certificate list', 'failed');
 }
 
-async function readAll(node: ClusterNode, keys: SesKeys, lines: readonly string[]): Promise<Record<string, unknown>> {
+async function readAll(node: ClusterNode, keys: SesKeys, texts: Listings): Promise<Record<string, unknown>> {
   const outputs: Record<string, unknown> = {};
-  for (const line of lines) outputs[line] = JSON.parse(await untilShown(node, line, listings[line]!));
+  for (const [line, text] of Object.entries(texts)) outputs[line] = JSON.parse(await untilShown(node, line, text));
   const { TemplateContent } = await sesClient(node.httpPort, keys).send(new GetEmailTemplateCommand(template));
   assert.deepEqual(TemplateContent, template.TemplateContent);
   return outputs;
@@ -166,7 +146,8 @@ async function callOffline(node: ClusterNode, app: string, mode: 'write' | 'read
   return JSON.parse(expectDone(await runCommand(nodeProgram(), words), 'offline-actors').toString()) as OfflineResult;
 }
 
-async function readEveryFeature(t: TestContext, commit: string, appFolder: string): Promise<void> {
+async function readEveryFeature(t: TestContext, release: Release, appFolder: string): Promise<void> {
+  const { commit } = release;
   const sets = ['courier.sources=news=127.0.0.9', `acme.listen=127.0.0.1:${await steadyPort()}`];
   const node = (await startSite(t, commit, 1, { sets })).cluster.node('n1');
   const backups = `${node.dir}.backups`;
@@ -174,6 +155,7 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
   await writeMail(node);
   const keys = await node.ask<SesKeys>(['token', 'create', ann, '--scope', 'ses']);
   await sesClient(node.httpPort, keys).send(new CreateEmailTemplateCommand(template));
+  const samples = await writeSamples(t, node, release);
   await set(node, { 'backup.verifyEvery': 'none', 'backup.target': `${node.dir}.scheduled` });
   await untilShown(node, 'status', '"lastBackup":{');
 
@@ -184,18 +166,23 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
     assert.deepEqual(withoutRows.sort(), ['cluster', 'refusal-log']),
   );
   await node.start();
-  const outputs = await readAll(node, keys, Object.keys(listings));
+  const outputs = await readAll(node, keys, listings);
+  await samples.record();
   const mailbox = await readMailbox(node, ann);
   await node.ask(['backup', 'create', '--to', backups]);
 
-  const assertSameData = async (expected: Record<string, unknown>): Promise<void> => {
-    const actual = await readAll(node, keys, Object.keys(expected));
+  const assertSameData = async (part: TestContext, origin: Origin): Promise<void> => {
+    // A restore ends all sessions.
+    const kept = Object.entries(listings).filter(([line]) => origin !== 'backup' || line !== sessionList);
+    const expected = Object.fromEntries(kept.map(([line]) => [line, outputs[line]]));
+    const actual = await readAll(node, keys, Object.fromEntries(kept));
     // New features add built-in roles, and permissions to the existing ones.
     const added = rolesIn(actual).findIndex(({ name }) => name === 'provisioner');
     if (!rolesIn(expected).some(({ name }) => name === 'provisioner')) rolesIn(actual).splice(added, 1);
     const known = new Set(rolesIn(expected).flatMap(({ permissions }) => permissions));
     for (const role of rolesIn(actual)) role.permissions = role.permissions.filter((name) => known.has(name));
     assertIncludes(actual, expected, 'output');
+    await samples.check(part, origin);
     assertIncludes((await callOffline(node, join(repositoryRoot, 'app'), 'read')).answers, answers, 'answer');
   };
   node.program = currentProgram;
@@ -205,11 +192,11 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
     const words = [releasedProgram(commit), 'restore', '--from', `${backups}.newer`, '--data', `${node.dir}.older`];
     assert.match((await runCommand(nodeProgram(), words)).stderr, /lacks: level-/);
   });
-  await t.test('the data directory opens', async () => {
+  await t.test('the data directory opens', async (part) => {
     assert.deepEqual(await readMailbox(node, ann), mailbox);
-    await assertSameData(outputs);
+    await assertSameData(part, 'directory');
   });
-  await t.test('the backup is restored', async () => {
+  await t.test('the backup is restored', async (part) => {
     await node.end();
     rmSync(node.dir, { recursive: true });
     await node.make(['restore', '--from', backups]);
@@ -224,9 +211,7 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
       );
       assert.ok(messages.every((message) => Number(message.modseq) < Number(modseq)));
     }
-    // A restore ends all sessions.
-    const { [sessionList]: _sessions, ...kept } = outputs;
-    await assertSameData(kept);
+    await assertSameData(part, 'backup');
   });
   await t.test('removed accounts come back from the backup', onlyInLongRun, async () => {
     await node.start();
@@ -240,11 +225,15 @@ async function readEveryFeature(t: TestContext, commit: string, appFolder: strin
   });
 }
 
-for (const { commit, appFolder } of releases) {
+for (const release of releases) {
+  const { commit, appFolder } = release;
   if (appFolder === null) continue;
   const name = commit.slice(0, 7);
-  void test(`data of every feature of ${name} is read back`, isLatest(commit) ? {} : onlyInLongRun, (t) =>
-    readEveryFeature(t, commit, appFolder),
+  const tools = isAtLeast(release, '0.2.0') ? requiresTool('slapd', 'ldapmodify') : {};
+  void test(
+    `data of every feature of ${name} is read back`,
+    { ...(!isLatest(commit) && onlyInLongRun), ...tools },
+    (t) => readEveryFeature(t, release, appFolder),
   );
 
   void test(`every public name of ${name} is still listed`, () => {

@@ -29,6 +29,7 @@ const refusal = {
   inspection: { verdict: 'refuse', enforced: true, by: 'spf', score: 0, client: '192.0.2.1', helo: 'x', reasons: '' },
   detail: { command: 'MAIL', from: 'bob@example.net', to: null, messageId: null, reply: '550 5.7.23 SPF failed' },
 };
+const logout = { tokenHash: 'token', issuedMs: 1_000, isOnlyWithoutSid: false };
 const client = '192.0.2.1';
 
 const calls: readonly (readonly [kind: string, key: string, command: Message, query?: Message])[] = [
@@ -38,6 +39,7 @@ const calls: readonly (readonly [kind: string, key: string, command: Message, qu
   ['login-failures', `client ${client}`, { kind: 'failed', client, windowMs: 3_600_000 }, { kind: 'facts', client }],
   ['correspondents', 'mailbox', { kind: 'remember', digests: ['digest'] }, { kind: 'has', digest: 'digest' }],
   ['refusal-log', '1', { kind: 'record', refusals: [refusal] }],
+  ['provider-logout', 'user', { kind: 'logOut', ...logout }, { kind: 'logouts' }],
 ];
 
 const { configSchema } = (await import(`${app}/config.ts`)) as typeof Config;
@@ -47,6 +49,7 @@ const { setupParts } = (await import(`${app}/offline-node.ts`)) as typeof Offlin
 async function callActors(core: CoreApi): Promise<void> {
   const { answers, actors }: OfflineResult = { answers: {}, actors: {} };
   for (const [kind, key, command, query] of calls) {
+    if (!kinds.has(kind)) continue;
     const ref: ActorRef = { kind, key };
     if (mode === 'write') await core.ask(ref, command, options);
     answers[kind] = await (query ? core.query(ref, query, options) : core.inspect('events', { subject: refusal.id }));

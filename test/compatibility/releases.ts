@@ -22,8 +22,13 @@ export const releases: readonly Release[] = [
     dataFormat: 3,
     appFolder: 'runtime/composition',
   },
+  { commit: 'cb1aaee3ca7a5dde89149fe96ec39e4b9e828fa8', version: '0.2.0', dataFormat: 3, appFolder: 'app' },
 ];
 
+export const isAtLeast = (release: Release, version: string): boolean =>
+  release.version.localeCompare(version, 'en', { numeric: true }) >= 0;
+
+/** Decides only whether a test is quick or long. Choose its checks with `isAtLeast`, so that the next release removes none. */
 export const isLatest = (commit: string): boolean => commit === releases.at(-1)?.commit;
 
 export const currentProgram: string = join(repositoryRoot, 'bin/ringpost.mjs');

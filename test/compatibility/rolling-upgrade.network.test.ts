@@ -1,13 +1,16 @@
 /**
  * Three nodes of each release are upgraded one at a time, and get a store key. At each step every node, old or new, serves every
- * mailbox. Until the last upgrade a node can go back, and stores of data format 2 are not converted. No mail is indexed before it,
- * and JMAP and the mail policies are refused. The long run adds the checks of `long-upgrade.ts`.
+ * mailbox. Until the last upgrade a node can go back, and stores of data format 2 are not converted. The index, JMAP and the mail
+ * policies work throughout if the release has them, and are otherwise refused until then.
+ * The long run adds the checks of `long-upgrade.ts`.
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
 import { nodeProgram } from '../../drill/harness/child.ts';
 import { mailboxes } from '../../actors/user-data/mailbox/protocol.ts';
+import { isOn } from '../../cluster/membership/metadata/features.ts';
+import { releaseLevels } from '../../runtime/node/feature-flags.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
@@ -26,8 +29,9 @@ import {
   useRelease,
 } from './encryption.ts';
 import { jmapClient } from '../support/jmap-client.ts';
+import { useReleasedFeatures } from './released-features.ts';
 import { assertPoliciesRefused, assertPoliciesWork } from './policies.ts';
-import { currentProgram, isLatest, type Release, releases } from './releases.ts';
+import { currentProgram, isAtLeast, isLatest, type Release, releases } from './releases.ts';
 import { assertNothingIndexed, assertSearches, makeIndexDue, untilIndexed } from './searches.ts';
 import {
   messageOf,
@@ -184,8 +188,17 @@ async function assertConverted(cluster: ProcessCluster, traffic: Traffic, releas
   await traffic.round('converted', others.slice(0, 1));
 }
 
+/** Asserts that each node has exactly the levels of the release on. */
+async function assertLevelsOf(release: Release, nodes: readonly ClusterNode[]): Promise<void> {
+  for (const node of nodes) {
+    const map = (await node.report())?.map ?? assert.fail(`${node.id} has no cluster map`);
+    for (const level of releaseLevels)
+      assert.equal(isOn(map, level), isAtLeast(release, level), `level ${level} on ${node.id}`);
+  }
+}
+
 async function upgrade(t: TestContext, release: Release): Promise<void> {
-  const site = await startSite(t, release.commit, 3);
+  const site = await startSite(t, release.commit, 3, isLongRun ? {} : { shards: 16 });
   const { cluster } = site;
   const { nodes } = cluster;
   await addAccount(cluster.node('n1').life, ann);
@@ -207,6 +220,7 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
   await traffic.round('before', nodes);
   await Promise.all(users.map((user) => makeIndexDue(cluster.node('n1'), user)));
   const oldMessages = traffic.inboxSize;
+  const assertStillOn = isAtLeast(release, '0.2.0') ? await useReleasedFeatures(nodes, users, tokens) : null;
   const long = isLongRun ? await startLongChecks(t, cluster, release, users) : null;
   for (const node of nodes) {
     if (node === nodes.at(-1)) await downgradeAndReturn(cluster, traffic, release);
@@ -226,10 +240,14 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
     }
     await traffic.round(`with-${node.id}`, nodes);
     if (node === nodes[0]) await traffic.search(nodes);
-    if (node !== nodes.at(-1)) await assertNothingIndexed(cluster.node('n1'), accounts.get('n1')!.address);
-    if (node !== nodes.at(-1)) assert.match(await (await jmapAt(node).send('/.well-known/jmap')).text(), /featureOff/);
-    if (node !== nodes.at(-1))
+    if (node !== nodes.at(-1)) await assertLevelsOf(release, nodes);
+    if (assertStillOn !== null) {
+      await t.test(`the features of the release work after the upgrade of ${node.id}`, () => assertStillOn(node));
+    } else if (node !== nodes.at(-1)) {
+      await assertNothingIndexed(cluster.node('n1'), accounts.get('n1')!.address);
+      assert.match(await (await jmapAt(node).send('/.well-known/jmap')).text(), /featureOff/);
       await t.test(`${node.id} refuses policies`, () => assertPoliciesRefused(node, nodes.at(-1)!));
+    }
     if (node === nodes[0] && !hasInboundChecks)
       assert.match((await node.cli(['set', 'inbound.enforce', 'true'])).stderr, /featureOff/);
   }

@@ -12,7 +12,7 @@ import { runInProcess } from './surface/command-line.ts';
 const uidsIn = (json: string): number[] =>
   ((JSON.parse(json) as { messages?: { uid: number }[] }).messages ?? assert.fail(json)).map(({ uid }) => uid);
 
-async function get(node: ClusterNode, path: string, headers = {}): Promise<string> {
+export async function get(node: ClusterNode, path: string, headers = {}): Promise<string> {
   const url = `http://127.0.0.1:${node.httpPort}${path}`;
   return await (await fetch(url, { headers: { ...headers, connection: 'close' } })).text();
 }

@@ -25,11 +25,11 @@ export async function startSite(
   t: TestContext,
   commit: string,
   nodes: number,
-  { sets = [], formed = nodes }: Pick<ClusterSpec, 'sets' | 'formed'> = {},
+  { sets = [], ...layout }: Pick<ClusterSpec, 'sets' | 'formed' | 'shards'> = {},
 ): Promise<Site> {
   const cluster = await startCluster({
     nodes,
-    formed,
+    ...layout,
     directory: tempDir(t),
     proxies: false,
     listeners: ['imap'],
