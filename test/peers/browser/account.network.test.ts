@@ -1,10 +1,10 @@
 /** The self-service pages in Chromium. What a user sets up there is checked with real mail and real logins. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ImapFlow } from 'imapflow';
 import type { Locator } from 'playwright-core';
 import { expectDone } from '../../../drill/harness/process-command.ts';
+import { untilListed } from '../../../drill/harness/process-mailboxes.ts';
 import type { RingpostNode } from '../../../drill/harness/process-node.ts';
 import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { SmtpClient } from '../../../drill/harness/smtp-client.ts';
@@ -144,6 +144,7 @@ async function forwarding(site: Site): Promise<void> {
   await deliver(site, 'zoe@far.example', 'Forward me');
   assert.match(await mailTo(site, 'bea@home.example'), /Subject: Forward me/);
   // The new password and the forward have each left a notice.
+  await untilListed(site.node, user, 3);
   assert.deepEqual(await imapStatus(site, firstPassword), [3, 3]);
 }
 
@@ -183,6 +184,7 @@ async function filters(site: Site): Promise<void> {
   await button(page, 'Use this script: my-rules').waitFor();
   await deliver(site, 'news@shop.example', `Today: ${awkwardText}`);
   await deliver(site, 'news@shop.example', 'Your receipt');
+  await untilListed(site.node, user, 6);
   assert.deepEqual(await imapStatus(site, firstPassword, 'Offers'), [1, 0]);
 }
 

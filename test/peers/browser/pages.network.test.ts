@@ -8,6 +8,7 @@ import { useAccounts, useAliasDomain, useDomains } from './pages/directory.ts';
 import { useLifeCycle } from './pages/life-cycle.ts';
 import { useQueue, useTrace } from './pages/mail.ts';
 import { useSending } from './pages/sending.ts';
+import { signInAsOperator } from './pages/sign-in.ts';
 import { checkBackups, scheduleBackups, useAudit, useSettings } from './pages/system.ts';
 import { open, shows, startWorld, type World } from './pages/world.ts';
 import { checkPage } from './support/browser.ts';
@@ -59,12 +60,14 @@ const steps: readonly (readonly [string, (world: World) => Promise<void>])[] = [
   ['each role gets only the pages and buttons that it may use', checkRoles],
   ['an account is secured and offboarded', useLifeCycle],
   ['an alias domain and an address that discards are added', useAliasDomain],
+  ['an operator adds a second factor, sees the overview and the cluster, and signs in again', signInAsOperator],
 ];
 
-/** The steps for domains, accounts and the queue. */
-const quickSteps = steps.slice(0, 6);
+/** The steps beyond the main path. No other step needs their data. */
+const longSteps = new Set([useSending, useOperators, checkRoles, useLifeCycle, useAliasDomain]);
+const quickSteps = steps.filter(([, step]) => !longSteps.has(step));
 
-void test('the pages of the console', requiresTool('chromium'), async (t) => {
+void test('the pages of the console', requiresTool('chromium', 'oathtool'), async (t) => {
   const world = await startWorld(t);
   for (const [title, step] of isLongRun ? steps : quickSteps) {
     let hasPassed = false;

@@ -18,8 +18,8 @@ const areas = {
   pages: () => import('./webmail/pages.ts'),
 };
 
-/** The parts that guard against scripts in mail, lost drafts and second copies. */
-const quickAreas = ['read', 'outbox'];
+/** The main paths, and the guards against scripts in mail, lost drafts and second copies. */
+const quickAreas = ['list', 'read', 'write', 'outbox'];
 
 void test('the webmail', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);

@@ -32,7 +32,8 @@ async function everyAction(t: TestContext, world: World): Promise<void> {
 }
 
 async function keys(t: TestContext, world: World): Promise<void> {
-  const user = await world.newUser(t, { mail: [...notes(6), { raw: 'Subject: Old\n\nText', folder: 'archive' }] });
+  const mail = [...notes(6), { raw: 'Subject: Old\n\nText', folder: 'archive' }];
+  const user = await world.newUser(t, { mail, isRouted: true });
   const { page } = user;
   const opens = (name: string) => page.getByRole('heading', { name }).waitFor();
   await rowOf(page, 0).waitFor();

@@ -8,7 +8,7 @@ import { checkView, type World } from './world.ts';
 
 export async function run(t: TestContext, world: World): Promise<void> {
   await t.test('a draft survives a reload with its upload, and Undo brings it back', async (t) => {
-    const { page, jmap, address } = await world.newUser(t);
+    const { page, jmap, address } = await world.newUser(t, { isRouted: true });
     await page.route('**/jmap/upload/**', () => {});
     await write(page, address, 'Plan', 'Before');
     await page
@@ -34,7 +34,7 @@ export async function run(t: TestContext, world: World): Promise<void> {
   });
 
   await t.test('a message that is sent offline waits, and a lost reply sends no second copy', async (t) => {
-    const { page, tab, jmap, address } = await world.newUser(t);
+    const { page, tab, jmap, address } = await world.newUser(t, { isRouted: true });
     await write(page, address, 'From the train', 'Offline');
     await page.context().setOffline(true);
     await press(page, 'Send');
@@ -53,7 +53,7 @@ export async function run(t: TestContext, world: World): Promise<void> {
   });
 
   await t.test('a request is repeated after another one has found the new session', async (t) => {
-    const { page, jmap, address, password, deliver } = await world.newUser(t);
+    const { page, jmap, address, password, deliver } = await world.newUser(t, { isRouted: true });
     const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     await page.route('**/jmap/api', async (route) => {
       if (route.request().postData()!.includes('keywords/$seen')) await (held.resolve(), released.promise);
@@ -72,7 +72,7 @@ export async function run(t: TestContext, world: World): Promise<void> {
   });
 
   await t.test('the account pages ask before a sign-out removes an unsaved draft', async (t) => {
-    const { page, address } = await world.newUser(t);
+    const { page, address } = await world.newUser(t, { isRouted: true });
     await page.locator('.new-message').waitFor();
     await page.route('**/jmap/api', (route) => route.abort());
     await write(page, address, 'Unsaved', 'Only here');

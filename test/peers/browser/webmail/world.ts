@@ -31,6 +31,11 @@ export interface UserOptions {
   /** The page to open, by default /mail. With null the tab is signed in but blank. */
   readonly path?: string | null;
   readonly context?: BrowserContextOptions;
+  /**
+   * For a test that calls `page.route` on a loaded page, where a request can otherwise pass the new route. Interception is then on from
+   * the start, and no service worker runs.
+   */
+  readonly isRouted?: boolean;
 }
 
 const password = 'correct horse battery staple';
@@ -107,9 +112,10 @@ export async function startWorld(t: TestContext, sets: readonly string[] = [], l
   }
 
   /** Opens a signed-in tab with its own cookies and storage, and closes it at the end of the test. */
-  async function signIn(test: TestContext, address: string, { path = '/mail', context }: UserOptions = {}) {
-    const tab = await openMailTab(browser, origin, context);
+  async function signIn(test: TestContext, address: string, { path = '/mail', context, isRouted }: UserOptions = {}) {
+    const tab = await openMailTab(browser, origin, isRouted ? { ...context, serviceWorkers: 'block' } : context);
     atEnd(test, () => tab.page.context().close());
+    if (isRouted) await tab.page.context().route('**/jmap/**', (route) => route.continue());
     const response = await tab.page.request.post(`${origin}/auth/account/password`, {
       data: { name: address, password },
     });

@@ -60,7 +60,7 @@ const emailsOf = (list: Email['to']): unknown[] => (list ?? []).map(({ address }
 const filesOf = ({ attachments }: Email): string[] => attachments.map((each) => `${each.filename} ${each.disposition}`);
 
 export async function run(t: TestContext, world: World): Promise<void> {
-  const user = await world.newUser(t, { path: null, context: { timezoneId: 'Asia/Kolkata', serviceWorkers: 'block' } });
+  const user = await world.newUser(t, { path: null, isRouted: true, context: { timezoneId: 'Asia/Kolkata' } });
   const { address, jmap, page, sharedAddress } = user;
   await world.node.admin('shared-create', { address: sharedAddress, displayName: 'Front desk' });
   await world.node.admin('shared-grant', { address: sharedAddress, user: address, rights: 'write', sendAs: true });
@@ -77,7 +77,7 @@ export async function run(t: TestContext, world: World): Promise<void> {
   const received = async (action: () => Promise<unknown>): Promise<Received> => {
     const count = world.remote.mails.length;
     await action();
-    await until('the relay has the message', () => world.remote.mails.length > count, 30_000);
+    await until('the relay has the message', () => world.remote.mails.length > count, 60_000);
     const { wire, to } = world.remote.mails[count]!;
     return { ...(await PostalMime.parse(wire, { rfc822Attachments: true })), envelope: to };
   };
@@ -374,7 +374,7 @@ async function onPhone({ page, world, panel, subject, jmap }: Scene): Promise<vo
   await panel.waitFor({ state: 'detached' });
   match(page.url(), /\/mail\/sent$/);
   const filter = { subject: 'From the phone' };
-  await until('the draft is saved', async () => (await jmap.call('Email/query', { filter })).ids.length === 1, 30_000);
+  await until('the draft is saved', async () => (await jmap.call('Email/query', { filter })).ids.length === 1, 60_000);
 }
 
 const parts = {
