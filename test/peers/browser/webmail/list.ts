@@ -116,7 +116,8 @@ async function search(t: TestContext, world: World): Promise<void> {
   equal(await page.evaluate('navigation.entries().length'), entries + 1);
 
   const refused = page.waitForResponse(async (response) => (await response.text()).includes('unsupportedFilter'));
-  await page.keyboard.type(' from:');
+  // One input, because a pause between two keys would search for "report fro" and empty the list.
+  await page.keyboard.insertText(' from:');
   await refused;
   await page.getByRole('option', { name: 'from:me' }).waitFor();
   await checkView(tab, 'list-suggestions');
