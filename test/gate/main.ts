@@ -17,6 +17,8 @@ import { Results } from './results.ts';
 
 /** The slice starts no file after this time. With the file that is running, it takes about five minutes. */
 const sliceMs = 240_000;
+/** Most files of these steps run one node and often wait for it, so two of them run side by side. */
+const pairedSteps = ['process', 'peers'];
 /** A server that a failed test left running may keep the output open. */
 const lastOutputMsMax = 5_000;
 
@@ -24,6 +26,7 @@ const [mode, ...names] = process.argv.slice(2);
 const steps = parseSteps(process.env['GATE_STEPS']!);
 const results = new Results(join(process.env['GATE_CACHE']!, 'results'));
 const isSlice = names.includes('slice');
+const laneCount = names.every((name) => pairedSteps.includes(name)) ? 2 : 1;
 let inputs = new Inputs();
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -34,7 +37,7 @@ async function execute(command: string): Promise<{ hasPassed: boolean; output: B
   const chunks: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => {
     chunks.push(chunk);
-    process.stdout.write(chunk);
+    if (laneCount === 1) process.stdout.write(chunk);
   });
   const closed = once(child, 'close');
   const [status] = await once(child, 'exit');
@@ -57,6 +60,7 @@ async function runJob(job: Job, position: string): Promise<boolean> {
   const beginMs = performance.now();
   const { hasPassed, output } = await execute(job.command);
   const seconds = Math.round((performance.now() - beginMs) / 1000);
+  if (laneCount > 1) process.stdout.write(output);
   print(`--- ${hasPassed ? 'passed' : 'FAILED'} in ${seconds} s: ${job.name}`);
 
   inputs = new Inputs();
@@ -68,11 +72,16 @@ async function runJob(job: Job, position: string): Promise<boolean> {
 
 async function runJobs(jobs: readonly Job[]): Promise<boolean> {
   const counts = { passed: 0, failed: 0 };
-  for (const [at, job] of jobs.entries()) {
-    if (isSlice && performance.now() > sliceMs) break;
-    const hasPassed = await runJob(job, `[${at + 1}/${jobs.length}]`);
-    counts[hasPassed ? 'passed' : 'failed']++;
-  }
+  const waiting = jobs.entries();
+  const runLane = async (): Promise<void> => {
+    for (const [at, job] of waiting) {
+      if (isSlice && performance.now() > sliceMs) break;
+      const hasPassed = await runJob(job, `[${at + 1}/${jobs.length}]`);
+      counts[hasPassed ? 'passed' : 'failed']++;
+    }
+  };
+  await Promise.all(Array.from({ length: laneCount }, runLane));
+
   print(`${names.join()}: ${counts.passed} passed, ${counts.failed} failed`);
   return counts.failed === 0;
 }
