@@ -206,6 +206,7 @@ async function writePreserved(node: ClusterNode, user: string, command: string, 
   return {
     listings: { [listing]: user, [search]: 'first' },
     async use() {
+      await expungeFirst(node, user);
       await run(node, `account remove ${user} --yes`);
       const hits = await ask<{ subject: string }[]>(node, `${search} Grüße`);
       assert.deepEqual(hits.map(({ subject }) => subject).sort(), ['first', 'second']);
