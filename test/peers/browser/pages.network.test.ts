@@ -58,9 +58,10 @@ const steps: readonly (readonly [string, (world: World) => Promise<void>])[] = [
   ['the audit log shows a change without its secret', useAudit],
   ['the scheduled backup and its test restore are listed', checkBackups],
   ['each role gets only the pages and buttons that it may use', checkRoles],
+  ['an operator adds a second factor, sees the overview and the cluster, and signs in again', signInAsOperator],
+  // Its wrong passwords lock this client out, so no later step can sign in with a password.
   ['an account is secured and offboarded', useLifeCycle],
   ['an alias domain and an address that discards are added', useAliasDomain],
-  ['an operator adds a second factor, sees the overview and the cluster, and signs in again', signInAsOperator],
 ];
 
 /** The steps beyond the main path. No other step needs their data. */
