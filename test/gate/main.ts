@@ -18,7 +18,7 @@ import { Results } from './results.ts';
 /** The slice starts no file after this time. With the file that is running, it takes about five minutes. */
 const sliceMs = 240_000;
 /** Most files of these steps run one node and often wait for it, so two of them run side by side. */
-const pairedSteps = ['process', 'peers'];
+const pairedSteps = ['process', 'peers', 'browser', 'compatibility'];
 /** A server that a failed test left running may keep the output open. */
 const lastOutputMsMax = 5_000;
 
