@@ -65,7 +65,11 @@ export function messageOf(subject: string, lines = 1): Buffer {
   return Buffer.from([...header, '', ...body, '.', ''].join('\r\n'));
 }
 
-export async function sendBySmtp(node: ClusterNode, to: readonly string[], message: Buffer): Promise<void> {
+export async function sendBySmtp(
+  node: Pick<ClusterNode, 'id' | 'smtpPort'>,
+  to: readonly string[],
+  message: Buffer,
+): Promise<void> {
   const client = new SmtpClient({ port: node.smtpPort });
   try {
     await client.hello();

@@ -22,6 +22,7 @@ import {
   runProgram,
 } from './json-output.ts';
 import { fieldPaths } from './names.ts';
+import { officeNames } from './office-output.ts';
 import { recordReports } from './report-output.ts';
 import { declaredNames, namesOfLibraryNode } from './tables.ts';
 import { recordWebhooks } from './webhook-output.ts';
@@ -33,6 +34,7 @@ export async function collectNames(): Promise<string[]> {
       ...declaredNames(),
       ...(await exitNames(scratch)),
       ...(await namesOfNode(scratch)),
+      ...(await officeNames(scratch)),
       ...(await namesOfLibraryNode()),
     ];
   } finally {
