@@ -36,6 +36,7 @@ const placeVariables = ['PATH', 'HOME', 'INIT_CWD', 'XDG_CACHE_HOME', ...Object.
 export class Inputs {
   readonly #files: { readonly path: string; readonly digest: string }[] = [];
   readonly #variables = new Set<string>();
+  readonly #machineNode = spawnSync('node', ['--version'], { encoding: 'utf8' }).stdout;
   readonly #packages = installedPackages();
 
   constructor() {
@@ -60,7 +61,9 @@ export class Inputs {
       .sort();
     const inputs = {
       command,
-      node: [process.version, process.arch],
+      node: [process.version, process.arch, this.#machineNode],
+      // The secret scanner reads only tracked files.
+      tracked: needs.includes('trivy') ? git('ls-files') : null,
       files: this.#files.filter(({ path }) => isRead(path)),
       variables: variables.map((name) => [name, process.env[name]]),
       packages: this.#packages.filter((line) => needs.includes(needOfPackage[line.split(' ')[0]!] ?? 'system')),

@@ -17,6 +17,8 @@ export interface Job {
   readonly command: string;
   /** The test files that it runs. Null if it may read any test file. */
   readonly files: readonly string[] | null;
+  /** The long step runs the same files, with their quick cases. */
+  readonly isPartOfLongJob?: boolean;
 }
 
 /** Their quick files share processes or run side by side. */
@@ -29,20 +31,22 @@ export function parseSteps(table: string): Step[] {
   });
 }
 
-/** With `isLongRun`, a quick step leaves out the files that the long step runs, because that includes their quick cases. */
-export function jobsOf(step: Step, isLongRun: boolean): Job[] {
+export function jobsOf(step: Step): Job[] {
   const { name, command } = step;
   const [, suite, part] = /^npm run test:(\S+) -- --(quick|long)$/.exec(command) ?? [];
   if (suite === undefined || (part === 'quick' && undividedSuites.includes(suite)))
     return [{ name, step, command, files: /^npm run (drill|sim )/.test(command) ? [] : null }];
 
-  const repeated = isLongRun && part === 'quick' ? filesOf(suite, 'long') : [];
-  const wanted = filesOf(suite, part as Part).filter((file) => !repeated.includes(file));
+  const repeated = part === 'quick' ? filesOf(suite, 'long') : [];
+  const wanted = filesOf(suite, part as Part);
+  if (wanted.length === 0) throw new Error(`The step ${name} has no test file. Fix: remove it from .ci/run.`);
+
   return [...Map.groupBy(wanted, entryPointOf)].map(([entryPoint, files]) => ({
     name: `${name} test/${entryPoint === files[0] ? entryPoint : `${dirname(entryPoint)}/`}`,
     step,
     command: [command, ...files.map((file) => `test/${file}`)].join(' '),
     files,
+    isPartOfLongJob: files.every((file) => repeated.includes(file)),
   }));
 }
 
@@ -51,7 +55,7 @@ export function sliceOf(steps: readonly Step[], seed: string): Job[] {
   const rank = ({ name }: Job): string => hash('sha256', `${seed} ${name}`);
   return steps
     .filter(({ group }) => group === 'long')
-    .flatMap((step) => jobsOf(step, true))
+    .flatMap(jobsOf)
     .filter(({ files }) => files?.length && !files.some((file) => /^\/\/ No slice: /m.test(sourceOf(file))))
     .sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
 }

@@ -12,7 +12,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { git, Inputs } from './inputs.ts';
-import { type Job, jobsOf, parseSteps, sliceOf } from './jobs.ts';
+import { type Job, jobsOf, parseSteps, sliceOf, type Step } from './jobs.ts';
 import { Results } from './results.ts';
 
 /** The slice starts no file after this time. With the file that is running, it takes about five minutes. */
@@ -50,7 +50,10 @@ async function execute(command: string): Promise<{ hasPassed: boolean; output: B
 async function runJob(job: Job, position: string): Promise<boolean> {
   const inputsHash = inputs.hashOf(job);
   const known = results.find(job, inputsHash);
-  if (known?.hasPassed === true && mode !== 'run') return true;
+  if (known?.hasPassed === true && mode !== 'run') {
+    print(`${job.name} passed in an earlier run.`);
+    return true;
+  }
   if (known !== undefined && mode === 'resume') {
     print(`${job.name} failed in an earlier run: see ${results.logOf(job)}. Add --retry to run it again.`);
     return false;
@@ -64,7 +67,8 @@ async function runJob(job: Job, position: string): Promise<boolean> {
   print(`--- ${hasPassed ? 'passed' : 'FAILED'} in ${seconds} s: ${job.name}`);
 
   inputs = new Inputs();
-  if (inputs.hashOf(job) !== inputsHash) print('The result is not kept, because its inputs changed while it ran.');
+  if (hasPassed && inputs.hashOf(job) !== inputsHash)
+    print('The result is not kept, because its inputs changed while it ran.');
   else if (known?.hasPassed !== false || mode === 'retry')
     results.record(job, { inputsHash, hasPassed, seconds }, output);
   return hasPassed;
@@ -103,9 +107,14 @@ function printStatus(jobs: readonly Job[]): boolean {
   return lines.passed.length === jobs.length;
 }
 
-// The tree, unlike the commit's own hash, stays the same when a message is reworded.
-const jobs = isSlice
-  ? sliceOf(steps, git('rev-parse', 'HEAD^{tree}'))
-  : steps.filter(({ name }) => names.includes(name)).flatMap((step) => jobsOf(step, Boolean(process.env['GATE_LONG'])));
+/** A long run does not repeat the quick cases of a file, unless they have failed. */
+function jobsToRun(step: Step): Job[] {
+  // The tree, unlike the commit's own hash, stays the same when a message is reworded.
+  if (step.name === 'slice') return sliceOf(steps, git('rev-parse', 'HEAD^{tree}'));
+  if (!process.env['GATE_LONG']) return jobsOf(step);
+  return jobsOf(step).filter((job) => !job.isPartOfLongJob || results.of(job)[0]?.hasPassed === false);
+}
+
+const jobs = steps.filter(({ name }) => names.includes(name)).flatMap(jobsToRun);
 const hasPassed = mode === 'status' ? printStatus(jobs) : await runJobs(jobs);
 process.exitCode = hasPassed ? 0 : 1;

@@ -52,9 +52,9 @@ void test('a mistyped or repeated tier is an error', () => {
 });
 
 void test('a long run has each file of a divided suite in exactly one job', () => {
-  const steps = parseSteps(gate('--list', '--long', 'process').stdout.trim());
-  const files = steps.flatMap((step) => jobsOf(step, true)).flatMap((job) => job.files ?? []);
-  assert.deepEqual(files.sort(), filesOf('process', 'all'));
+  const steps = parseSteps(gate('--list', '--long', 'peers').stdout.trim());
+  const files = steps.flatMap(jobsOf).flatMap((job) => (job.isPartOfLongJob ? [] : (job.files ?? [])));
+  assert.deepEqual(files.sort(), filesOf('peers', 'all'));
 });
 
 void test('the commit chooses the slice, among the long files whose tools the gate installs', () => {

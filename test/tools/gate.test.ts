@@ -119,7 +119,7 @@ void test('the long run', async (t) => {
   await t.test('runs all again after a change to the source, and keeps no result of a tree that changed', async () => {
     writeFileSync(join(cwd, 'source.ts'), 'second');
     writeFileSync(join(outside, 'edit-c'), '');
-    await expectRun(['--long'], 'abc', 0);
+    await expectRun(['--long'], 'abc', 1);
     writeFileSync(join(cwd, 'source.ts'), 'second');
     assert.match(await expectRun(['--status'], '', 1), /^2 passed, 0 failed, 1 not run/m);
   });
