@@ -1,5 +1,4 @@
 /** Real rspamd, clamd and milters give their verdicts through a real node, and each outage does what is configured. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';

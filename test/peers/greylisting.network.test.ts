@@ -1,5 +1,4 @@
 /** The checks of the client on three real nodes, with a local DNS server, while one node is killed. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';

@@ -1,5 +1,4 @@
 /** Signed return paths, warm-up and scheduled mail with real processes. The long run adds a restore and a run with three nodes. */
-// Tier: long
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';

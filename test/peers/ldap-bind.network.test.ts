@@ -1,5 +1,4 @@
 /** Logins of LDAP accounts over every protocol, on two nodes and a real OpenLDAP. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';

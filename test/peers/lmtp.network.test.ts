@@ -1,11 +1,11 @@
 /** A relay domain whose mailboxes are in a real Dovecot, reached over LMTP on loopback. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { answersTcp } from '../../bench/peers/bare.ts';
-import { Child, freePort } from '../../drill/harness/child.ts';
+import { Child } from '../../drill/harness/child.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { RingpostNode } from '../../drill/harness/process-node.ts';
 import { expectReply } from '../../drill/harness/smtp-answers.ts';
@@ -45,7 +45,7 @@ service lmtp {
 `;
 
 void test('Dovecot verifies recipients and answers for each of them', requiresTool('dovecot', 'lmtp'), async (t) => {
-  const [root, port] = [tempDir(t), await freePort()];
+  const [root, port] = [tempDir(t), await steadyPort()];
   chmodSync(root, 0o777);
   writeFileSync(join(root, 'dovecot.conf'), configOf(root, port));
   const users = [
@@ -57,7 +57,7 @@ void test('Dovecot verifies recipients and answers for each of them', requiresTo
   const dovecot = new Child(findTool('dovecot')!, ['-F', '-c', join(root, 'dovecot.conf')], join(root, 'log'));
   atEnd(t, () => dovecot.stop());
   await dovecot.ready('Dovecot is ready', () => answersTcp(port), waitMsMax);
-  const closedPort = `127.0.0.1:${await freePort()}`;
+  const closedPort = `127.0.0.1:${await steadyPort()}`;
   const options = { dataDir: join(tempDir(t), 'node'), sets: [`dns.servers=${closedPort}`] };
   const node = ownedBy(t, await RingpostNode.quickstart('admin@example.net', options));
   const run = async (line: string): Promise<any> =>

@@ -1,5 +1,4 @@
 /** The logs of a real node arrive at rsyslog, at Elastic's OTLP receiver, and at fakes of Elasticsearch and Splunk. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';

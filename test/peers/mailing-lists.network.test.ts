@@ -1,5 +1,4 @@
 /** A real node sends list mail through a relay, and the real rspamd checks it as a member's server would. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { createPrivateKey } from 'node:crypto';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /** The real sieve-connect manages the scripts of a real node, and the operator's tools know the listener. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

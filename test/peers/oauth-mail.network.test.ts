@@ -1,5 +1,4 @@
 /** curl, imapflow and nodemailer log in to a real node with access tokens that the real oidc-provider has issued. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';

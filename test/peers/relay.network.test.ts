@@ -1,5 +1,4 @@
 /** Relay domains with a real Postfix as the old server. Both listen on free loopback ports, and neither uses DNS. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,7 +6,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { answersTcp } from '../../bench/peers/bare.ts';
 import { mailboxesMap, mailGid, mailUid, mainCf, masterCf } from '../../bench/peers/postfix-config.ts';
-import { freePort } from '../../drill/harness/child.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { RingpostNode } from '../../drill/harness/process-node.ts';
 import { expectReply, formatAnswer } from '../../drill/harness/smtp-answers.ts';
@@ -25,7 +24,7 @@ const users = ['ann@example.org', 'old@example.org', 'olga@example.org', 'large@
  */
 async function startPostfix(t: TestContext, ringpostPort: number) {
   const root = tempDir(t);
-  const port = await freePort();
+  const port = await steadyPort();
   for (const name of ['etc', 'queue', 'data', 'mail']) mkdirSync(join(root, name));
   chmodSync(root, 0o755);
   chownSync(join(root, 'data'), Number(execFileSync('id', ['-u', 'postfix'], { encoding: 'utf8' })), 0);
@@ -89,7 +88,7 @@ async function send(port: number, to: string, id: string, more = ''): Promise<st
 }
 
 void test('a move in stages from Postfix, with an outage and with loops', requiresTool('postfix'), async (t) => {
-  const closedPort = `127.0.0.1:${await freePort()}`;
+  const closedPort = `127.0.0.1:${await steadyPort()}`;
   const sets = [`dns.servers=${closedPort}`];
   let node = ownedBy(
     t,

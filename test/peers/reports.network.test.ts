@@ -1,5 +1,4 @@
 /** DMARC and TLS reports on three real nodes. The other servers are at documentation addresses in the test's own network. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';

@@ -1,5 +1,4 @@
 /** Unmodified SES clients against a real cluster: the AWS SDK, nodemailer and Debian's awscli, on loopback with test keys. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';

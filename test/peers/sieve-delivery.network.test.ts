@@ -1,9 +1,8 @@
 /** Sieve on two real nodes with a relay on loopback: what leaves the cluster, and the most deeply nested plan there can be. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dkimVerify } from 'mailauth/lib/dkim/verify.js';
-import { freePort } from '../../drill/harness/child.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
@@ -31,7 +30,7 @@ async function send(node: ClusterNode, from: string, to: readonly string[], text
 void test('Sieve at delivery', async (t) => {
   const remote = await startRemote();
   atEnd(t, () => remote.stop());
-  const sets = [`dns.servers=127.0.0.1:${await freePort()}`];
+  const sets = [`dns.servers=127.0.0.1:${await steadyPort()}`];
   const cluster = await ProcessCluster.lay({
     nodes: 2,
     shards: fewShards,

@@ -1,5 +1,4 @@
 /** The classifier on three real nodes: training, learning from IMAP and HTTP, failover, and correspondents. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -1,5 +1,4 @@
 /** Sending limits and failed logins are counted across nodes and protocols. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTransport } from 'nodemailer';

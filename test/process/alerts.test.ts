@@ -1,5 +1,4 @@
 /** The built-in alerts of real nodes. The long run adds the hand-over in a cluster, which takes a minute. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';

@@ -1,5 +1,4 @@
 /** A held account on a real node: deletions by every protocol in a seeded order, with kills, object storage, compaction and a restore. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /** `mailbox undelete` and `mailbox restore` on a real node, as an IMAP client sees them. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';

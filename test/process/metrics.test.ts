@@ -1,5 +1,4 @@
 /** What Prometheus sees of mail that comes in and goes out: the counts of the threads, and the queues of the core. */
-// Tier: long
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';

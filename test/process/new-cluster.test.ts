@@ -1,5 +1,4 @@
 /** A new cluster enforces the inbound checks, and a later start does not change what the operator chose. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';

@@ -1,5 +1,4 @@
 /** Retention on a real node whose clock the test moves, and on nodes that are restored from its backup. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { renameSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,4 @@
 /** Every action of a rule against every way of sending, on one real node. Each rule matches the recipients that are named after it. */
-// Tier: long
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';

@@ -1,5 +1,4 @@
 /** The scrub on real nodes whose store file has flipped bits. The long run adds three encrypted nodes. */
-// Tier: long
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

@@ -1,5 +1,4 @@
 /** Several certificates on every listener of a real node. */
-// Tier: long
 import { deepEqual, equal } from 'node:assert/strict';
 import { once } from 'node:events';
 import { renameSync } from 'node:fs';

@@ -1,5 +1,4 @@
 /** Object storage on real nodes with a real S3 server. The long run uses three nodes instead of one, and adds the slow store. */
-// Tier: long
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
