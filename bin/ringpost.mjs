@@ -50,7 +50,7 @@ const mallocSettings = {
  * libuv's default of four threads can be filled by host name lookups and password hashes, and then commits wait for a thread.
  * `runtime/threads/pool-permits.ts` divides the pool. A value that is already in the environment takes precedence.
  */
-const poolSettings = { UV_THREADPOOL_SIZE: '16' };
+const poolSettings = { UV_THREADPOOL_SIZE: '24' };
 const nodeCommands = ['start', 'quickstart'];
 /** These create or open a data directory, so they need the storage engine. */
 const storageCommands = [...nodeCommands, 'init', 'setup', 'join', 'drill'];

@@ -2,7 +2,7 @@
 import { kindOf, readHead } from '../../cluster/replication/log/batch.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { below, keyspace, type RowKey, rowKey } from '../../runtime/store/keys.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from '../../runtime/store/store.ts';
+import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from '../../runtime/store/store.ts';
 
 /** One transaction. */
 export interface Commit {
@@ -55,8 +55,8 @@ export class WatchedStore implements Store {
     return this.#of.writeApart(ops);
   }
 
-  warm(keys: readonly RowKey[], done: () => void): void {
-    this.#of.warm(keys, done);
+  warm(reads: readonly StoreRead[], done: () => void, client?: string): void {
+    this.#of.warm(reads, done, client);
   }
 
   get(key: RowKey): Uint8Array | undefined {

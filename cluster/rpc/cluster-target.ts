@@ -37,9 +37,9 @@ export function clusterTarget(local: CoreTarget, { router, bodies, gathering, ne
     shardCount: local.shardCount,
     ask: (request, settle) => router.ask(request, counted(settle)),
     query: (request, settle) => router.query(request, counted(settle)),
-    async readBody(hash, range) {
+    async readBody(hash, range, client) {
       try {
-        return await local.readBody(hash, range);
+        return await local.readBody(hash, range, client);
       } catch (error) {
         if (!(error instanceof OperationError)) throw error;
         const isObjectLost = lostObject.has(error.code);

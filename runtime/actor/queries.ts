@@ -1,11 +1,12 @@
 /**
  * Runs queries on committed rows, after a majority has confirmed that this node is the leader (Raft ReadIndex). A single node
- * answers immediately.
+ * answers immediately, unless the rows must be loaded from the disk first. A local query is always answered synchronously.
  */
 import { type Clock, timeRangeOf } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';
 import { type ShardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
+import { DeferrableRead, deferred } from '../store/cold-reads.ts';
 import { statePrefix } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activations } from './activations.ts';
@@ -47,30 +48,40 @@ export class Queries {
       return;
     }
     const shard = shardOf(kind, key, shards.count);
+    const run = (): unknown => this.#run(actorKind, shard, request);
     // All that was committed by then is in the answer.
-    if (local === true) return this.#answer(actorKind, shard, request, settle, this.#o.log.appliedTimeMs(shard));
+    if (local === true) return this.#answer(request, run, settle, this.#o.log.appliedTimeMs(shard));
     const state = shards.find(shard);
     if (state === undefined) return settle(ledElsewhere);
+    const read = new DeferrableRead(key);
+    const attempt = (): void => this.#answer(request, () => read.attempt(run, retry), settle);
+    // The confirmation also covers a later state. But the rows of a shard that was lost meanwhile may be deleted or replaced.
+    const retry = (): void => (state.isServed ? attempt() : settle(ledElsewhere));
     state.confirm((isLeader) => {
-      if (isLeader) this.#answer(actorKind, shard, request, settle);
+      if (isLeader) attempt();
       else settle(ledElsewhere);
     });
   }
 
-  #answer(actorKind: ActorKind, shard: ShardId, request: QueryRequest, settle: Settle, asOfMs?: number): void {
-    const { store, clock, limits, reports, fatal } = this.#o;
-    const { kind, key, query, principal } = request;
+  #run(actorKind: ActorKind, shard: ShardId, { kind, key, query, principal }: QueryRequest): unknown {
+    const { store, clock, limits } = this.#o;
+    const view = new CommittedView({
+      kind: actorKind,
+      key,
+      prefix: statePrefix(shard, kind, key),
+      store,
+      time: timeRangeOf(clock),
+      principal,
+      rowsReadMax: limits.turnRowsReadMax,
+    });
+    return actorKind.query(view, query);
+  }
+
+  #answer({ kind, query }: QueryRequest, run: () => unknown, settle: Settle, asOfMs?: number): void {
+    const { reports, fatal } = this.#o;
     try {
-      const view = new CommittedView({
-        kind: actorKind,
-        key,
-        prefix: statePrefix(shard, kind, key),
-        store,
-        time: timeRangeOf(clock),
-        principal,
-        rowsReadMax: limits.turnRowsReadMax,
-      });
-      const answer = actorKind.query(view, query);
+      const answer = run();
+      if (answer === deferred) return;
       settle(asOfMs === undefined ? { ok: true, answer } : { ok: true, answer, asOfMs });
     } catch (error) {
       if (error instanceof InvariantError) return fatal(error);

@@ -8,13 +8,12 @@ import { findSubjects, eventsOf, manyEventsOf } from '../actor/history.ts';
 import { describeDeadLetters } from '../actor/dead-letters.ts';
 import { undeliveredNotices } from '../actor/outbox.ts';
 import type { Settle } from '../actor/request.ts';
-import { OperationError, refused } from '../base/errors.ts';
+import { refused } from '../base/errors.ts';
 import type { Clock } from '../base/clock.ts';
-import { CorruptRowError } from '../codec/row.ts';
 import { isKeyText } from '../store/keys.ts';
-import { bodyInfo, bodyKeysOf, bodyReadBytesMax, readBody } from '../store/body-rows.ts';
 import type { NodeCounts } from '../observe/metric-table.ts';
-import type { BodyRange, CoreTarget } from '../threads/core-target.ts';
+import type { CoreTarget } from '../threads/core-target.ts';
+import { readStoredOrTiered } from './body-reads.ts';
 import type { Core } from './core.ts';
 import type { RuntimeMetrics } from './metrics.ts';
 
@@ -44,7 +43,7 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
     shardCount: core.directory.header.shardCount,
     ask: (request, settle) => core.engine.ask(request, counted(settle)),
     query: (request, settle) => core.engine.query(request, counted(settle)),
-    readBody: async (hash, range) => await readStoredOrTiered(core, hash, range, options.clock),
+    readBody: (hash, range, client = '') => readStoredOrTiered(core, { hash, range, client }, options.clock),
     subscribe(topic, listener) {
       const found = topics.get(topic);
       if (found === undefined) throw refused('unknownTopic', `Cannot subscribe to the unknown topic "${topic}".`);
@@ -60,77 +59,6 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
     },
   };
 }
-
-/**
- * Prefers the local bytes. They may be freed or recalled during a read, so the location is looked up only after it has failed.
- * @throws {OperationError} `bodyMissing`, `bodyDamaged`, or an error of the object store
- */
-async function readStoredOrTiered(
-  core: Core,
-  hash: string,
-  range: BodyRange | undefined,
-  clock: Clock,
-): Promise<Uint8Array> {
-  try {
-    return await readInPieces(core, hash, range, clock);
-  } catch (error) {
-    if (!(error instanceof OperationError)) throw error;
-  }
-  try {
-    // Without a location, a recall may just have brought the bytes back. Otherwise the second read fails like the first.
-    return await (core.engine.tiering.read(hash, range) ?? readInPieces(core, hash, range, clock));
-  } catch (error) {
-    throw error instanceof CorruptRowError ? bodyDamaged(hash, error) : error;
-  }
-}
-
-/** From here on the loop would wait for the disk for milliseconds, if nobody has read it for long; another thread reads it first. */
-const warmedBytesMin = 128 * 1024;
-
-/**
- * In pieces of at most a megabyte, with room for others between them.
- * @throws {OperationError} `bodyMissing`, `bodyDamaged`
- */
-async function readInPieces(core: Core, hash: string, range: BodyRange | undefined, clock: Clock): Promise<Uint8Array> {
-  try {
-    const info = bodyInfo(core.store, hash);
-    if (info === undefined) throw refused('bodyMissing', `Message body ${hash} does not exist.`);
-    const start = Math.min(range?.offset ?? 0, info.sizeBytes);
-    const end = Math.min(info.sizeBytes, start + (range?.length ?? info.sizeBytes));
-    const pieceAt = async (offset: number, length: number): Promise<Uint8Array> => {
-      const keys = length < warmedBytesMin ? [] : bodyKeysOf(info, offset, length);
-      if (keys.length > 0) await new Promise<void>((done) => core.store.warm(keys, done));
-      const piece = readBody(core.store, hash, { offset, length }, info);
-      if (piece === undefined)
-        throw refused('bodyMissing', `Message body ${hash} was deleted while it was being read.`);
-      return piece;
-    };
-    // As it came from the store, which gives out bytes of the reader's own.
-    if (end - start <= bodyReadBytesMax) return await pieceAt(start, end - start);
-    const whole = new Uint8Array(end - start);
-    for (let offset = start; offset < end; ) {
-      const length = Math.min(bodyReadBytesMax, end - offset);
-      const piece = await pieceAt(offset, length);
-      whole.set(piece, offset - start);
-      offset += length;
-      if (offset < end) await new Promise<void>((resolve) => clock.soon(resolve));
-    }
-    return whole;
-  } catch (error) {
-    if (error instanceof CorruptRowError) throw bodyDamaged(hash, error);
-    throw error;
-  }
-}
-
-const bodyDamaged = (hash: string, cause: unknown): OperationError =>
-  refused(
-    'bodyDamaged',
-    {
-      problem: `Message body ${hash} failed its checksum and cannot be read. Other messages are not affected.`,
-      fix: 'check the disk. To get the message from a backup, run "ringpost restore" into a spare directory, and export it there.',
-    },
-    cause,
-  );
 
 const inspectedMax = 10_000;
 /** An older node that asks does not say how long it waits. */

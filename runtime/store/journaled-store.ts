@@ -39,7 +39,7 @@ import { LayeredStore } from './layered-store.ts';
 import { clearKeyId, type DataKeys } from './sealing/frame.ts';
 import { Slabs } from './slabs.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
+import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
 import { dataFileDamaged, dataMissing, storeClosed, storeFailed } from './store-errors.ts';
 import type { RowKey } from './keys.ts';
 
@@ -218,8 +218,8 @@ export class JournaledStore implements Store {
     return areOwn ? rows : rows.map(({ key, value }) => ({ key, value: new Uint8Array(value) }));
   }
 
-  warm(keys: readonly RowKey[], done: () => void): void {
-    this.#o.tree.warm(keys, done);
+  warm(reads: readonly StoreRead[], done: () => void, client?: string): void {
+    this.#o.tree.warm(reads, done, client);
   }
 
   write(ops: readonly StoreOp[]): Promise<void> {

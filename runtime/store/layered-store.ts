@@ -15,7 +15,7 @@
 import type { Random } from '../base/random.ts';
 import { after, type RowKey } from './keys.ts';
 import { Layer, type LayerRow } from './layer.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
+import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
 
 /** The read-only part of a store. */
 export type ReadableStore = Pick<Store, 'get' | 'has' | 'range' | 'warm' | 'stats'>;
@@ -57,8 +57,8 @@ export class LayeredStore implements ReadableStore {
   }
 
   /** Only the tree needs prefetching, because the layers are in memory. */
-  warm(keys: readonly RowKey[], done: () => void): void {
-    this.#tree.warm(keys, done);
+  warm(reads: readonly StoreRead[], done: () => void, client?: string): void {
+    this.#tree.warm(reads, done, client);
   }
 
   has(key: RowKey): boolean {

@@ -17,7 +17,9 @@ import { mapBytesPossible } from './address-space.ts';
 import { freeBytesAt } from './file-system.ts';
 import type { RowKey } from './keys.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
+import { PageFile } from './prefetch/page-file.ts';
+import { Prefetcher } from './prefetch/prefetcher.ts';
+import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
 import { storeClosed, storeFailed, storeNotOpened } from './store-errors.ts';
 
 export interface LmdbStoreOptions {
@@ -52,7 +54,7 @@ const freeSpace = { maxFreeSpaceToLoad: 10_000, maxFreeSpaceToRetain: 0 } as con
 
 /**
  * Returns the options for opening LMDB. `noReadAhead` is set because rows are scattered: once the file exceeds the page cache,
- * read-ahead would multiply the disk traffic. Reading a cold body is slower as a result, so `warm` does it off the event loop.
+ * read-ahead would multiply the disk traffic. `prefetch/` loads exactly the pages that a read needs.
  *
  * Never set `noSync`, `noMetaSync` or `mapAsync` (they lose data at a power loss), `useWritemap` (a full disk causes SIGBUS),
  * `encryptionKey` (a wrong key opens an empty database), `cache` or `compression`.
@@ -106,8 +108,7 @@ export class LmdbStore implements Store {
   /** The writes of the running transaction. Later writes wait for the next one. */
   #committing: readonly PendingWrite[] = [];
   readonly #waiting: PendingWrite[] = [];
-  /** Prefetches that are running on other threads. */
-  readonly #warming = new Set<Promise<void>>();
+  #prefetcher: Prefetcher;
   #state: 'open' | 'failed' | 'closed' = 'open';
   #hasFailed = false;
   #isReleased = false;
@@ -122,11 +123,12 @@ export class LmdbStore implements Store {
     this.#db = db;
     this.#options = options;
     this.#mapBytesMax = mapBytesMax;
+    this.#prefetcher = this.#newPrefetcher();
   }
 
   get(key: RowKey): Uint8Array | undefined {
     // The buffer belongs to lmdb, has an overridden `length`, and is overwritten by the next read.
-    const shared = this.#db.getBinaryFast(key);
+    const shared = this.#prefetcher.guard(key, () => this.#db.getBinaryFast(key));
     if (shared === undefined) return undefined;
     const row = Buffer.allocUnsafe(shared.length);
     row.set(shared.subarray(0, shared.length));
@@ -134,7 +136,7 @@ export class LmdbStore implements Store {
   }
 
   has(key: RowKey): boolean {
-    return this.#db.doesExist(key);
+    return this.#prefetcher.guard(key, () => this.#db.doesExist(key));
   }
 
   range(options: RangeOptions): StoredRow[] {
@@ -144,18 +146,15 @@ export class LmdbStore implements Store {
     const bounds = reverse
       ? { start: end, exclusiveStart: true, end: start, inclusiveEnd: true, reverse, limit }
       : { start, end, limit };
-    const rows: StoredRow[] = [];
-    for (const row of this.#db.getRange(bounds)) rows.push(row);
-    return rows;
+    return this.#prefetcher.guard(options, () => {
+      const rows: StoredRow[] = [];
+      for (const row of this.#db.getRange(bounds)) rows.push(row);
+      return rows;
+    });
   }
 
-  warm(keys: readonly RowKey[], done: () => void): void {
-    if (this.#state !== 'open' || keys.length === 0) return done();
-    const warmed = this.#db.prefetch([...keys]).then(() => {
-      this.#warming.delete(warmed);
-      done();
-    });
-    this.#warming.add(warmed);
+  warm(reads: readonly StoreRead[], done: () => void, client = ''): void {
+    this.#prefetcher.warm(reads, done, client);
   }
 
   write(ops: readonly StoreOp[]): Promise<void> {
@@ -224,7 +223,9 @@ export class LmdbStore implements Store {
   adopt(copy: LmdbStore): void {
     invariant(this.#isPaused && copy.#committing.length === 0, 'a file is replaced only between transactions');
     [this.#db, copy.#db] = [copy.#db, this.#db];
-    for (const warmed of this.#warming) copy.#warming.add(warmed);
+    void copy.#prefetcher.close();
+    copy.#prefetcher = this.#prefetcher;
+    this.#prefetcher = this.#newPrefetcher();
   }
 
   /** Stops the store and the node, because later writes might not survive a power loss. */
@@ -236,12 +237,20 @@ export class LmdbStore implements Store {
     if (this.#state === 'open') {
       this.#state = 'closed';
       await this.#lastWrite.catch(nothing);
-      await Promise.all(this.#warming);
     }
+    await this.#prefetcher.close();
     // After a failure the native side may still hold its locks, and the process is about to end anyway.
     if (this.#hasFailed || this.#isReleased) return;
     this.#isReleased = true;
     await this.#db.close();
+  }
+
+  #newPrefetcher(): Prefetcher {
+    const { path, clock } = this.#options;
+    return new Prefetcher(
+      () => new PageFile(path, (this.#db.getStats() as unknown as TreeStats).pageSize, clock),
+      clock,
+    );
   }
 
   #commitIfDue(): void {
@@ -266,6 +275,7 @@ export class LmdbStore implements Store {
     this.#transaction = committed.then(
       () => {
         this.#committing = [];
+        this.#prefetcher.noteCommit();
         for (const { ops, resolve } of writes) {
           this.#watcher?.(ops);
           resolve();

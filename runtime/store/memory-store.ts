@@ -9,7 +9,7 @@ import { systemClock } from '../base/clock.ts';
 import type { RowKey } from './keys.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
 import { SortedKeys } from './sorted-keys.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
+import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
 import { storeClosed, storeFailed } from './store-errors.ts';
 
 export interface MemoryStoreOptions {
@@ -63,7 +63,7 @@ export class MemoryStore implements Store {
     return this.disk.range(start, end, limit, reverse);
   }
 
-  warm(_keys: readonly RowKey[], done: () => void): void {
+  warm(_reads: readonly StoreRead[], done: () => void): void {
     done();
   }
 

@@ -11,7 +11,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { FileSpace } from './file-system.ts';
 import type { RowKey } from './keys.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
+import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
 import { storeClosed } from './store-errors.ts';
 
 const mebibyte = 1024 * 1024;
@@ -74,8 +74,8 @@ export class ReservingStore implements Store {
     return this.#o.tree.range(options);
   }
 
-  warm(keys: readonly RowKey[], done: () => void): void {
-    this.#o.tree.warm(keys, done);
+  warm(reads: readonly StoreRead[], done: () => void, client?: string): void {
+    this.#o.tree.warm(reads, done, client);
   }
 
   write(ops: readonly StoreOp[]): Promise<void> {

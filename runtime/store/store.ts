@@ -28,6 +28,9 @@ export interface RangeOptions {
   readonly reverse?: boolean;
 }
 
+/** The argument of a `get` or of a `range`. */
+export type StoreRead = RowKey | RangeOptions;
+
 export interface StoredRow {
   readonly key: RowKey;
   readonly value: Uint8Array;
@@ -83,9 +86,10 @@ export interface Store {
   range(options: RangeOptions): StoredRow[];
   /**
    * Prefetches rows off the event loop, so that reading them in `done` does not block on the disk. Missing rows are ignored.
-   * `done` is always called, possibly synchronously.
+   * `done` is always called, and synchronously if all rows are in memory. The reads of one call overlap, and share requests.
+   * @param client on whose behalf the rows are loaded. Clients share the disk in turn.
    */
-  warm(keys: readonly RowKey[], done: () => void): void;
+  warm(reads: readonly StoreRead[], done: () => void, client?: string): void;
   write(ops: readonly StoreOp[]): Promise<void>;
   /**
    * Like `write`, but not ordered with it: a power loss may keep either batch without the other. Use it for rows that can be
@@ -95,3 +99,6 @@ export interface Store {
   stats(): StoreStats;
   close(): Promise<void>;
 }
+
+export const warmed = (store: Pick<Store, 'warm'>, reads: readonly StoreRead[], client: string): Promise<void> =>
+  new Promise((done) => store.warm(reads, done, client));

@@ -8,13 +8,14 @@ import type { Actors } from '../actor/actor.ts';
 
 export interface CoreApi extends Actors {
   /**
-   * The bytes of a stored body, or of a part of it. A background read yields to other calls.
+   * The bytes of a stored body, or of a part of it.
+   * @param client on whose behalf it is read. Clients share the disk in turn, and `background` also yields to other calls.
    * @throws {OperationError} `bodyMissing` (not transient), `bodyDamaged`
    */
   readBody(
     hash: string,
     range?: { readonly offset: number; readonly length: number },
-    priority?: 'background',
+    client?: string,
   ): Promise<Uint8Array>;
   /** Number of shards, for `shardOf`. */
   readonly shardCount: number;

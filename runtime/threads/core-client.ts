@@ -106,7 +106,7 @@ export class CoreClient implements CoreApi {
     });
   }
 
-  readBody(hash: string, range?: BodyRange, priority?: 'background'): Promise<Uint8Array> {
+  readBody(hash: string, range?: BodyRange, client?: string): Promise<Uint8Array> {
     return promised((settle) => {
       const item: Item = [
         0,
@@ -114,7 +114,8 @@ export class CoreClient implements CoreApi {
         hash,
         range?.offset ?? null,
         range?.length ?? null,
-        priority === 'background',
+        client === 'background',
+        client ?? '',
       ];
       this.#port.call(item, limits.askTimeoutMs, (outcome) => {
         if (outcome.ok) countPassingBytes((outcome.answer as Uint8Array).byteLength);

@@ -105,7 +105,7 @@ export class CoreServer {
       case op.readBody: {
         const [, , hash, offset, length] = item as [number, number, string, number | null, number | null];
         const range: BodyRange | undefined = offset === null || length === null ? undefined : { offset, length };
-        this.#settleLater(this.#target.readBody(hash, range), settle, (bytes) => {
+        this.#settleLater(this.#target.readBody(hash, range, item[6] as string), settle, (bytes) => {
           // The rows that it was assembled from.
           countPassingBytes(bytes.byteLength);
           return this.#port.giveAway(bytes);

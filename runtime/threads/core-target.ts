@@ -12,7 +12,7 @@ export interface CoreTarget {
   ask(request: CommandRequest, settle: Settle): void;
   query(request: QueryRequest, settle: Settle): void;
   /** The bytes become the caller's: their buffer is transferred to its thread, so they must not be used here again. */
-  readBody(hash: string, range: BodyRange | undefined): Promise<Uint8Array>;
+  readBody(hash: string, range: BodyRange | undefined, client?: string): Promise<Uint8Array>;
   /** Calls `listener` with the value as it is now (at once or soon) and at every change; returns what ends that. */
   subscribe(topic: string, listener: (value: unknown) => void): () => void;
   inspect(topic: string, argument: unknown): Promise<unknown>;

@@ -70,8 +70,8 @@ export class LocalCore implements CoreApi {
     });
   }
 
-  readBody(hash: string, range?: BodyRange): Promise<Uint8Array> {
-    return this.#target.readBody(hash, range);
+  readBody(hash: string, range?: BodyRange, client?: string): Promise<Uint8Array> {
+    return this.#target.readBody(hash, range, client);
   }
 
   inspect(topic: string, argument?: unknown): Promise<unknown> {

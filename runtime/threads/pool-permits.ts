@@ -20,9 +20,14 @@ const poolThreadsDefault = 4;
  * rest stays free for the disk. They also leave one core to the other threads.
  */
 export function heavyJobsMax(cores: number, poolSizeSetting: string | undefined): number {
-  const poolThreads = poolSizeSetting === undefined ? poolThreadsDefault : Number.parseInt(poolSizeSetting, 10) || 1;
-  return Math.max(1, Math.min(cores - 1, Math.floor(poolThreads / 4)));
+  return Math.max(1, Math.min(cores - 1, Math.floor(poolThreads(poolSizeSetting) / 4)));
 }
+
+const poolThreads = (setting: string | undefined): number =>
+  setting === undefined ? poolThreadsDefault : Number.parseInt(setting, 10) || 1;
+
+/** How many requests may load pages of the store at once. It leaves threads of the disk's quarter to the journal and LMDB. */
+export const coldReadsMax: number = Math.max(1, Math.floor(poolThreads(process.env['UV_THREADPOOL_SIZE']) / 6));
 
 /** A worker replaces it with the core's. */
 let permits: Permits = new FairPermits(

@@ -87,6 +87,7 @@ export const allowances: readonly Allowance[] = [
     because: 'it creates and removes scratch directories',
   },
   { place: 'runtime/store/file-system.ts', effects: ['files'], because: 'it measures and reserves disk space' },
+  { place: 'runtime/store/prefetch/page-file.ts', effects: ['files'], because: 'it loads pages of the store' },
   { place: 'runtime/store/spare-file.ts', effects: ['files'], because: 'it keeps space for a start on a full disk' },
   { place: 'runtime/store/journal-file.ts', effects: ['files'], because: 'it writes the journal' },
   {

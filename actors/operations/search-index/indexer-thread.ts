@@ -142,7 +142,7 @@ export class IndexerThread {
           settle(outcome);
         }),
       query: (request, settle) => target.query(request, settle),
-      readBody: (hash, range) => target.readBody(hash, range),
+      readBody: (hash, range) => target.readBody(hash, range, 'indexer'),
       subscribe: (topic, listener) => target.subscribe(topic, listener),
       count: (metric, labels, by) => target.count(metric, labels, by),
       inspect: async (topic, argument) => {

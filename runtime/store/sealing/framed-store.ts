@@ -13,7 +13,7 @@ import { invariant } from '../../base/invariant.ts';
 import { requireValidOps, requireValidRange } from '../check-ops.ts';
 import { after, type RowKey } from '../keys.ts';
 import { storeFailed } from '../store-errors.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from '../store.ts';
+import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from '../store.ts';
 import { type FrameState, frameStateKey, frameStateRow, holdsFrame } from './frame-state.ts';
 import { clearKeyId, type DataKeys, decodeFrame, encodeFrame, type FrameContent, keyIdOf } from './frame.ts';
 
@@ -96,8 +96,8 @@ export class FramedStore implements Store {
     return rows.map(({ key, value }) => ({ key, value: this.#decode(key, value) ?? Buffer.from(damagedValue) }));
   }
 
-  warm(keys: readonly RowKey[], done: () => void): void {
-    this.#o.tree.warm(keys, done);
+  warm(reads: readonly StoreRead[], done: () => void, client?: string): void {
+    this.#o.tree.warm(reads, done, client);
   }
 
   write(ops: readonly StoreOp[]): Promise<void> {

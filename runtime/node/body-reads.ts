@@ -1,0 +1,81 @@
+/** Reads bodies for the edges, from the store or the object store. The core thread does not wait for the disk. */
+import type { Clock } from '../base/clock.ts';
+import { OperationError, refused } from '../base/errors.ts';
+import { CorruptRowError } from '../codec/row.ts';
+import { bodyInfo, bodyKeysOf, bodyReadBytesMax, readBody } from '../store/body-rows.ts';
+import { readWithoutBlocking } from '../store/cold-reads.ts';
+import { warmed } from '../store/store.ts';
+import type { BodyRange } from '../threads/core-target.ts';
+import type { Core } from './core.ts';
+
+interface BodyRead {
+  readonly hash: string;
+  readonly range: BodyRange | undefined;
+  readonly client: string;
+}
+
+/**
+ * Prefers the local bytes. They may be freed or recalled during a read, so the location is looked up only after it has failed.
+ * @throws {OperationError} `bodyMissing`, `bodyDamaged`, or an error of the object store
+ */
+export async function readStoredOrTiered(core: Core, read: BodyRead, clock: Clock): Promise<Uint8Array> {
+  const { hash, range } = read;
+  try {
+    return await readInPieces(core, read, clock);
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+  }
+  try {
+    // Without a location, a recall may just have brought the bytes back. Otherwise the second read fails like the first.
+    return await (core.engine.tiering.read(hash, range) ?? readInPieces(core, read, clock));
+  } catch (error) {
+    throw error instanceof CorruptRowError ? bodyDamaged(hash, error) : error;
+  }
+}
+
+/**
+ * In pieces of at most a megabyte, with room for others between them.
+ * @throws {OperationError} `bodyMissing`, `bodyDamaged`
+ */
+async function readInPieces(core: Core, { hash, range, client }: BodyRead, clock: Clock): Promise<Uint8Array> {
+  try {
+    const info = await readWithoutBlocking(client, () => bodyInfo(core.store, hash));
+    if (info === undefined) throw refused('bodyMissing', `Message body ${hash} does not exist.`);
+    const start = Math.min(range?.offset ?? 0, info.sizeBytes);
+    const end = Math.min(info.sizeBytes, start + (range?.length ?? info.sizeBytes));
+    const pieceAt = async (offset: number, length: number): Promise<Uint8Array> => {
+      await warmed(core.store, bodyKeysOf(info, offset, length), client);
+      // The disk loads the next piece while this one is decoded.
+      const nextBytes = Math.min(bodyReadBytesMax, end - offset - length);
+      if (nextBytes > 0) void warmed(core.store, bodyKeysOf(info, offset + length, nextBytes), client);
+      const piece = readBody(core.store, hash, { offset, length }, info);
+      if (piece === undefined)
+        throw refused('bodyMissing', `Message body ${hash} was deleted while it was being read.`);
+      return piece;
+    };
+    // As it came from the store, which gives out bytes of the reader's own.
+    if (end - start <= bodyReadBytesMax) return await pieceAt(start, end - start);
+    const whole = new Uint8Array(end - start);
+    for (let offset = start; offset < end; ) {
+      const length = Math.min(bodyReadBytesMax, end - offset);
+      const piece = await pieceAt(offset, length);
+      whole.set(piece, offset - start);
+      offset += length;
+      if (offset < end) await new Promise<void>((resolve) => clock.soon(resolve));
+    }
+    return whole;
+  } catch (error) {
+    if (error instanceof CorruptRowError) throw bodyDamaged(hash, error);
+    throw error;
+  }
+}
+
+const bodyDamaged = (hash: string, cause: unknown): OperationError =>
+  refused(
+    'bodyDamaged',
+    {
+      problem: `Message body ${hash} failed its checksum and cannot be read. Other messages are not affected.`,
+      fix: 'check the disk. To get the message from a backup, run "ringpost restore" into a spare directory, and export it there.',
+    },
+    cause,
+  );

@@ -1,0 +1,77 @@
+/**
+ * Runs synchronous reads of the store without making the event loop wait for the disk.
+ *
+ * The store abandons such a read by an exception when it needs a page that is not in memory. The page is loaded on another
+ * thread, and the read starts again. A read must therefore have no side effects. It may catch the exception: its result is
+ * discarded in any case. Reads that are known beforehand are faster with `Store.warm`, which overlaps them.
+ */
+
+/** Loads the pages that a read lacked, and calls `done` in a later turn of the event loop. */
+export type PageLoad = (client: string, done: () => void) => void;
+
+export const deferred: unique symbol = Symbol('deferred');
+
+/** If pages are evicted faster than a read collects them, it waits for the disk in the end. */
+const attemptsMax = 2_000;
+/** Created once, because no one reads its stack. */
+const abandoned = new Error('The read was abandoned until its rows are in memory.');
+
+interface Attempt {
+  /** From 1. */
+  readonly number: number;
+  load: PageLoad | undefined;
+}
+
+let running: Attempt | undefined;
+
+export class DeferrableRead {
+  readonly #client: string;
+  #attempts = 0;
+
+  /** @param client on whose behalf pages are loaded. Clients share the disk in turn. */
+  constructor(client: string) {
+    this.#client = client;
+  }
+
+  /** Returns the result of `read`, or returns `deferred` and calls `retry` when another attempt will get further. */
+  attempt<Result>(read: () => Result, retry: () => void): Result | typeof deferred {
+    const outer = running;
+    const attempt: Attempt = { number: ++this.#attempts, load: undefined };
+    running = attempt.number > attemptsMax ? undefined : attempt;
+    try {
+      const result = read();
+      if (attempt.load === undefined) return result;
+    } catch (error) {
+      if (attempt.load === undefined) throw error;
+    } finally {
+      running = outer;
+    }
+
+    attempt.load(this.#client, retry);
+    return deferred;
+  }
+}
+
+export function readWithoutBlocking<Result>(client: string, read: () => Result): Promise<Result> {
+  const deferrable = new DeferrableRead(client);
+  return new Promise((resolve, reject) => {
+    const attempt = (): void => {
+      try {
+        const result = deferrable.attempt(read, attempt);
+        if (result !== deferred) resolve(result);
+      } catch (error) {
+        reject(error);
+      }
+    };
+    attempt();
+  });
+}
+
+/** For stores: the number of the running attempt, or 0 if the running code cannot be abandoned. */
+export const runningAttempt = (): number => running?.number ?? 0;
+
+/** For stores: ends the running attempt. */
+export function abandonAttempt(load: PageLoad): never {
+  running!.load ??= load;
+  throw abandoned;
+}

@@ -1,0 +1,128 @@
+/**
+ * Loads the pages of LMDB's file before the event loop reads them, for `Store.warm` and `../cold-reads.ts`.
+ *
+ * Neighbouring pages are loaded by one request. A few requests run at once, and clients take turns. The rest of the thread pool
+ * stays free for the journal, and a read that does block finds a short queue at the disk.
+ */
+import type { Clock } from '../../base/clock.ts';
+import { FairPermits } from '../../threads/fair-permits.ts';
+import { coldReadsMax } from '../../threads/pool-permits.ts';
+import { abandonAttempt, runningAttempt } from '../cold-reads.ts';
+import type { PageRun } from '../lmdb-pages.ts';
+import type { StoreRead } from '../store.ts';
+import { type PageFile, requestBytesMax } from './page-file.ts';
+import { type MissingPages, missingPages } from './page-search.ts';
+
+/** Reading this much more takes less time than a second request. */
+const gapBytesMax = 32 * 1024;
+/** Each round gets one level deeper into the tree, or further along a range. */
+const roundsMax = 32;
+/** A check doubles the cost of a small read, so small reads are checked only after a load or a slow read. */
+const checks = { smallRows: 16, slowMs: 0.08, perSlowMs: 20, afterLoadMs: 5_000 } as const;
+/** A read that has been abandoned this often is probably reading many rows, one by one. */
+const readAheadFromAttempt = 4;
+
+export class Prefetcher {
+  readonly #open: () => PageFile;
+  readonly #clock: Clock;
+  readonly #permits = new FairPermits(coldReadsMax, Number.POSITIVE_INFINITY);
+  #file: PageFile | undefined;
+  #checksUntilMs = Number.NEGATIVE_INFINITY;
+  #requests = 0;
+  #onIdle: (() => void) | undefined;
+  #closing: Promise<void> | undefined;
+
+  /** @param open called at the first use */
+  constructor(open: () => PageFile, clock: Clock) {
+    this.#open = open;
+    this.#clock = clock;
+  }
+
+  warm(reads: readonly StoreRead[], done: () => void, client: string, round = 0): void {
+    const missing = round < roundsMax ? this.#missing(reads, false) : undefined;
+    if (missing === undefined) done();
+    else this.#load(missing.runs, client, () => this.warm(missing.unfinished, done, client, round + 1));
+  }
+
+  /** Runs `act`, which performs `read`. Abandons the running attempt instead if `act` would wait for the disk. */
+  guard<Result>(read: StoreRead, act: () => Result): Result {
+    const attempt = runningAttempt();
+    if (attempt === 0) return act();
+
+    const startedMs = this.#clock.monotonicMs();
+    if (startedMs < this.#checksUntilMs || (typeof read !== 'string' && read.limit > checks.smallRows)) {
+      const missing = this.#missing([read], attempt >= readAheadFromAttempt);
+      if (missing === undefined) return act();
+      abandonAttempt((client, done) =>
+        this.#load(missing.runs, client, () => this.warm(missing.unfinished, done, client)),
+      );
+    }
+
+    const result = act();
+    const tookMs = this.#clock.monotonicMs() - startedMs;
+    if (tookMs > checks.slowMs) this.#checksUntilMs = startedMs + checks.perSlowMs * tookMs;
+    return result;
+  }
+
+  noteCommit(): void {
+    this.#file?.forgetTree();
+  }
+
+  /** Waits for the running requests. Those that have not started are skipped, and their callers continue. */
+  close(): Promise<void> {
+    this.#closing ??= new Promise<void>((resolve) => {
+      this.#onIdle = resolve;
+      if (this.#requests === 0) resolve();
+    }).then(() => this.#file?.close());
+    return this.#closing;
+  }
+
+  #missing(reads: readonly StoreRead[], readsAhead: boolean): MissingPages | undefined {
+    if (reads.length === 0 || this.#closing !== undefined) return undefined;
+
+    try {
+      this.#file ??= this.#open();
+    } catch {
+      // Without a free file descriptor, reads still work through LMDB's map.
+      return undefined;
+    }
+    const missing = missingPages(this.#file, reads, readsAhead);
+    return missing.runs.length === 0 ? undefined : missing;
+  }
+
+  #load(runs: readonly PageRun[], client: string, done: () => void): void {
+    const file = this.#file!;
+    const requests = mergeRuns(runs, file.pageBytes);
+    let left = requests.length;
+    this.#requests += left;
+    for (const request of requests) {
+      this.#permits.request(client, (release) => {
+        const finish = (): void => {
+          this.#checksUntilMs = this.#clock.monotonicMs() + checks.afterLoadMs;
+          release?.();
+          if (--this.#requests === 0) this.#onIdle?.();
+          if (--left === 0) done();
+        };
+        if (this.#closing === undefined) file.load(request, finish);
+        else finish();
+      });
+    }
+  }
+}
+
+/** Returns requests of at most `requestBytesMax` that cover all runs, in the order of the file. */
+export function mergeRuns(runs: readonly PageRun[], pageBytes: number): PageRun[] {
+  const pagesMax = requestBytesMax / pageBytes;
+  const spans: { first: number; end: number }[] = [];
+  for (const { first, count } of runs.toSorted((one, other) => one.first - other.first)) {
+    const last = spans.at(-1);
+    if (last === undefined || (first - last.end) * pageBytes > gapBytesMax) spans.push({ first, end: first + count });
+    else last.end = Math.max(last.end, first + count);
+  }
+
+  const requests: PageRun[] = [];
+  for (const { first, end } of spans) {
+    for (let at = first; at < end; at += pagesMax) requests.push({ first: at, count: Math.min(pagesMax, end - at) });
+  }
+  return requests;
+}
