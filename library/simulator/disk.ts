@@ -5,6 +5,7 @@
  * for good, and *told* when the process hears of that. What is told is kept whatever happens; so is what is done. Of what is
  * not done a kill or a power loss keeps a prefix of each lane.
  */
+import type { PageLoad } from '../../runtime/store/cold-reads.ts';
 import { MemoryDisk, MemoryStore, type WriteLane, writeLanes } from '../../runtime/store/memory-store.ts';
 import type { StoreOp } from '../../runtime/store/store.ts';
 import type { RowKey } from '../../runtime/store/keys.ts';
@@ -14,8 +15,11 @@ import type { Owner, Timeline } from './timeline.ts';
 export interface DiskSettings {
   readonly commitMsMin: number;
   readonly commitMsMax: number;
+  /** The share of reads that wait for the disk, as long as a commit. Default: none. */
+  readonly coldShare?: number;
 }
 
+const coldAttemptsMax = 3;
 const bytesMaxUsual = 2 ** 40;
 
 export interface Flip {
@@ -52,6 +56,7 @@ export class SimDisk {
     const store = new MemoryStore({
       disk: this.rows,
       fatal,
+      coldLoad: (attempt) => this.#coldLoad(owner, attempt),
       settle: (apply, lane) => this.#begin(store, owner, this.#lanes[lane], apply),
     });
     this.#store = store;
@@ -103,6 +108,14 @@ export class SimDisk {
     const op: StoreOp = { key, value: was };
     this.rows.apply([op]);
     return true;
+  }
+
+  #coldLoad(owner: Owner, attempt: number): PageLoad | undefined {
+    const { coldShare = 0, commitMsMin, commitMsMax } = this.#settings;
+    if (coldShare === 0 || attempt > coldAttemptsMax || !this.#dice.chance(coldShare)) return undefined;
+
+    const doneMs = Math.max(this.#timeline.nowMs, this.stalledUntilMs) + this.#dice.spread(commitMsMin, commitMsMax);
+    return (_client, done) => void this.#timeline.at(doneMs, owner, done);
   }
 
   #begin(store: MemoryStore, owner: Owner, lane: Lane, apply: () => void): void {

@@ -31,6 +31,8 @@ export class Activation {
   readonly backlog: (() => void)[] = [];
   /** In the dispatcher's ready list. */
   isReady = false;
+  /** The first command of the backlog waits for rows from the disk. */
+  awaitsDisk = false;
   /** Entries of this activation that are not committed yet. */
   uncommittedEntries = 0;
   lastUsedMs: number;

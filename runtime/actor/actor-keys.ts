@@ -5,6 +5,7 @@
  * between. Keys are sorted across all shards. Concurrent changes may or may not be visible.
  */
 import { type ShardId, shardId } from '../base/ids.ts';
+import { readWithoutBlocking } from '../store/cold-reads.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 
@@ -38,7 +39,7 @@ export async function actorKeys(
   let looks = 0;
   const nextIn = async (shard: ShardId, behind: string | null): Promise<Candidate | undefined> => {
     if (++looks % looksAtOnce === 0) await pause();
-    return firstActor(store, shard, kind, behind);
+    return await readWithoutBlocking('admin', () => firstActor(store, shard, kind, behind));
   };
   const heads: Candidate[] = [];
   for (let shard = 0; shard < shardCount; shard++) {

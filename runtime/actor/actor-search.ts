@@ -5,6 +5,7 @@
  * candidate too. Concurrent changes may or may not be visible.
  */
 import { CorruptRowError, openRow } from '../codec/row.ts';
+import { rangeWithoutBlocking } from '../store/cold-reads.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 
@@ -39,7 +40,7 @@ export async function searchActors(
     if (shards?.has(shard) === false) continue;
     const { start: first, end } = below(rowKey([keyspace.state, shard, kind]));
     for (let start: RowKey | null = first; start !== null; ) {
-      const rows = store.range({ start, end, limit: rowsAtOnce });
+      const rows = await rangeWithoutBlocking(store, { start, end, limit: rowsAtOnce }, 'admin');
       for (const { key, value } of rows) {
         if (key.endsWith(suffix) && mayMatch(value, patterns)) found.add(keyParts(key)[3] as string);
         if (found.size === limit) return [...found];

@@ -183,6 +183,11 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   bodyHeldSinceMs?(view: View, tag: string): number | undefined;
   /** Creates the in-memory state of a new activation. */
   activate?(): A;
+  /**
+   * Lets a command or a timer be abandoned and run again when it needs rows from the disk, so that other actors do not wait for
+   * them. Its handlers must change nothing but the turn.
+   */
+  readonly defersColdTurns?: boolean;
   /** Keeps an idle activation for at least this long, unless the node has too many. */
   readonly idleMsMin?: number;
   /** True for a row that must not stay in memory between turns. The cache limits only the number of rows. */

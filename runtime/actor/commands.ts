@@ -4,12 +4,15 @@
  * A turn that writes no entry answers from what it read, so a majority must first confirm that this node is still the leader.
  * When the shard is lost, waiting callers get `notLeader`. The outcome is then unknown, and a retry with the same ID at the
  * new leader resolves it.
+ *
+ * A turn that waits for the disk returns to the front of its backlog, so an actor's commands still run in order.
  */
 import type { Clock } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import type { LogIndex } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
 import { CorruptRowError } from '../codec/row.ts';
+import { DeferrableRead, deferred } from '../store/cold-reads.ts';
 import type { Activation } from './activation.ts';
 import type { Activations } from './activations.ts';
 import { Continue } from './actor.ts';
@@ -36,6 +39,11 @@ export interface CommandsOptions {
   readonly makeReady: (activation: Activation) => void;
   readonly reports: Pick<EngineReports, 'bug' | 'turn' | 'slow'>;
 }
+
+/** Runs a handler, or returns `deferred` if its turn was abandoned and will start again. */
+type Attempt = (handle: () => unknown) => unknown;
+
+const atOnce: Attempt = (handle) => handle();
 
 export class Commands {
   readonly #o: CommandsOptions;
@@ -66,7 +74,7 @@ export class Commands {
       return;
     }
     const deadlineMs = clock.monotonicMs() + request.timeoutMs;
-    this.#enqueue(activation, state, () => this.#begin(activation, state, request, deadlineMs, settle));
+    this.#enqueue(activation, state, (attempt) => this.#begin(activation, state, request, deadlineMs, settle, attempt));
   }
 
   /** Drains the backlog of an actor whose shard was lost. Each command detects the loss and settles with `notLeader`. */
@@ -74,14 +82,39 @@ export class Commands {
     for (const run of activation.backlog.splice(0)) run();
   }
 
-  #enqueue(activation: Activation, state: ShardState, run: () => void): void {
+  #enqueue(activation: Activation, state: ShardState, step: (attempt: Attempt) => void): void {
+    const run = (): void => step(attempt);
+    const attempt = activation.kind.defersColdTurns === true ? this.#deferrable(activation, state, run) : atOnce;
     state.backlogCommands++;
     activation.backlog.push(run);
     this.#o.makeReady(activation);
   }
 
+  #deferrable(activation: Activation, state: ShardState, run: () => void): Attempt {
+    const read = new DeferrableRead(activation.key);
+    return (handle) => {
+      const answer = read.attempt(handle, () => {
+        activation.awaitsDisk = false;
+        this.#o.makeReady(activation);
+      });
+      if (answer !== deferred) return answer;
+
+      activation.awaitsDisk = true;
+      state.backlogCommands++;
+      activation.backlog.unshift(run);
+      return deferred;
+    };
+  }
+
   /** Runs the first turn of a command, unless the command is already in progress or finished. */
-  #begin(activation: Activation, state: ShardState, request: CommandRequest, deadlineMs: number, settle: Settle): void {
+  #begin(
+    activation: Activation,
+    state: ShardState,
+    request: CommandRequest,
+    deadlineMs: number,
+    settle: Settle,
+    attempt: Attempt,
+  ): void {
     state.backlogCommands--;
     if (!state.isServed) return settle(ledElsewhere);
     const again = this.#chains.size === 0 ? undefined : this.#chains.get(chainName(request.id));
@@ -108,7 +141,7 @@ export class Commands {
       settle({ ok: false, error: commandSettled().data });
       return;
     }
-    this.#run(activation, state, request, request.command, settle);
+    this.#run(activation, state, request, request.command, settle, attempt);
   }
 
   /** @param chain in a continued turn, the callers that retried the command since it started */
@@ -118,12 +151,15 @@ export class Commands {
     request: CommandRequest,
     command: { readonly kind: string },
     settle: Settle,
+    attempt: Attempt,
     chain?: Settle[],
   ): void {
     const { log, clock, limits } = this.#o;
     const begunMs = clock.monotonicMs();
     try {
-      const { index, answer, isRecorded } = this.#turn(activation, state, request, command, chain !== undefined);
+      const result = this.#turn(activation, state, request, command, chain !== undefined, attempt);
+      if (result === undefined) return;
+      const { index, answer, isRecorded } = result;
       if (answer instanceof Continue) this.#goOn(state, request, index, answer, settle, chain ?? []);
       else {
         if (chain !== undefined) this.#chains.delete(chainName(request.id));
@@ -163,10 +199,10 @@ export class Commands {
       if (!isCommitted) return failAsLost();
       // The earlier activation may have been evicted while it was idle.
       const activation = this.#o.activations.of(kind, key);
-      this.#enqueue(activation, state, () => {
+      this.#enqueue(activation, state, (attempt) => {
         state.backlogCommands--;
         if (!state.isServed) return failAsLost();
-        this.#run(activation, state, request, command as { readonly kind: string }, settle, chain);
+        this.#run(activation, state, request, command as { readonly kind: string }, settle, attempt, chain);
       });
     });
   }
@@ -177,11 +213,17 @@ export class Commands {
     request: CommandRequest,
     command: { readonly kind: string },
     isContinued: boolean,
+    attempt: Attempt,
   ) {
     const { runner } = this.#o;
     const { id, settledBelow, bodies } = request;
     const turn = runner.begin(activation, request.principal, request.trace, id);
-    const answer = activation.kind.command(turn, command, activation.volatile);
+    const answer = attempt(() => {
+      const result = activation.kind.command(turn, command, activation.volatile);
+      runner.requireBodyHeads(turn);
+      return result;
+    });
+    if (answer === deferred) return undefined;
     // Only a command that had an effect needs a dedup record. Repeating any other command is harmless.
     const isRecorded = !(answer instanceof Continue) && (isContinued || turn.hasChanges);
     try {

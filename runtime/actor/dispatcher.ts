@@ -43,7 +43,7 @@ export class Dispatcher {
   }
 
   makeReady(activation: Activation): void {
-    if (activation.isReady) return;
+    if (activation.isReady || activation.awaitsDisk) return;
     activation.isReady = true;
     this.#ready.push(activation);
     this.wake();
@@ -94,7 +94,7 @@ export class Dispatcher {
       // Empty when its shard was lost.
       activation.backlog.shift()?.();
       // Requeue at the end, so that a busy actor does not starve the others.
-      if (activation.backlog.length > 0) ready.push(activation);
+      if (activation.backlog.length > 0 && !activation.awaitsDisk) ready.push(activation);
       else activation.isReady = false;
     }
     this.#ready = next >= ready.length ? [] : ready.slice(next);

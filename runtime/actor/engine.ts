@@ -397,6 +397,7 @@ export class Engine {
   #newInbox(): Inbox {
     const { log, limits, hasBody, reports, durability } = this.#o;
     return new Inbox({
+      clock: this.#o.clock,
       log,
       durability,
       shards: this.#shards,

@@ -1,5 +1,6 @@
 /** Reads the recorded events of a subject from all shards. */
 import { timeText } from '../base/ids.ts';
+import { rangeWithoutBlocking, requireInMemory } from '../store/cold-reads.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { searchUnfinished } from './codes.ts';
@@ -46,10 +47,14 @@ export function eventsOf(
   shards?: ReadonlySet<number>,
 ): HistoryLine[] {
   const lines: HistoryLine[] = [];
-  for (let shard = 0; shard < shardCount; shard++) {
-    if (shards?.has(shard) === false) continue;
-    const range = below(rowKey([keyspace.event, shard, subject]));
-    for (const row of store.range({ ...range, limit: linesPerShardMax })) {
+  const wanted = [...Array(shardCount).keys()].filter((shard) => shards?.has(shard) !== false);
+  const ranges = wanted.map((shard) => ({
+    ...below(rowKey([keyspace.event, shard, subject])),
+    limit: linesPerShardMax,
+  }));
+  requireInMemory(store, ranges);
+  for (const [at, shard] of wanted.entries()) {
+    for (const row of store.range(ranges[at]!)) {
       const stored = decodeIfIntact<StoredEvents>(row.value, () => undefined);
       lines.push(...linesOf(subject, shard, stored ?? { ...damaged, atMs: lines.at(-1)?.atMs ?? 0 }));
     }
@@ -94,7 +99,7 @@ export async function manyEventsOf(
     if (shards?.has(shard) === false) continue;
     const all = below(rowKey([keyspace.event, shard, subject]));
     for (let start: RowKey | null = all.start; start !== null; ) {
-      const rows = store.range({ start, end: all.end, limit: searchSliceRows });
+      const rows = await rangeWithoutBlocking(store, { start, end: all.end, limit: searchSliceRows }, 'admin');
       for (const row of rows) {
         const stored = decodeIfIntact<StoredEvents>(row.value, () => undefined);
         for (const line of linesOf(subject, shard, stored ?? { ...damaged, atMs: lines.at(-1)?.atMs ?? 0 })) add(line);
@@ -155,7 +160,7 @@ export async function findSubjects(
       const end = to === null ? all.end : rowKey([keyspace.event, shard, to]);
       let start: RowKey | null = from === null ? all.start : rowKey([keyspace.event, shard, from]);
       while (start !== null) {
-        const rows = store.range({ start, end, limit: searchSliceRows });
+        const rows = await rangeWithoutBlocking(store, { start, end, limit: searchSliceRows }, 'admin');
         for (const { key, value } of rows) if (hasDetail(value, search)) found.add(keyParts(key)[2] as string);
         if (found.size >= search.limit) return [...found].slice(0, search.limit);
         start = rows.length < searchSliceRows ? null : after(rows.at(-1)!.key);

@@ -8,6 +8,7 @@
  * Two nodes may both believe that they lead the source. That is harmless: only committed notices are sent, so both send the
  * same notice under a given sequence number.
  */
+import type { Clock } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';
 import type { LogIndex, ShardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
@@ -20,6 +21,7 @@ import { isKindNotReady, isRowDamaged, noNotices, noticeDamaged, wrongShard } fr
 import { damagedNoticeKind } from './damaged-rows.ts';
 import { deadLetterEntry } from './dead-letters.ts';
 import { confirmNotice, type DurabilityGate } from './durability.ts';
+import { sliceMsMax } from './dispatcher.ts';
 import type { ShardLog } from './log.ts';
 import type { ReceivedNotice } from './notice-route.ts';
 import type { StoredNotice } from './outbox.ts';
@@ -36,6 +38,7 @@ const outdatedCodes = new Set(['handlerMissing', 'rowTooNew']);
 const outdatedAttemptsMax = 37;
 
 export interface InboxOptions {
+  readonly clock: Clock;
   readonly log: ShardLog;
   readonly durability: DurabilityGate | undefined;
   readonly shards: ShardTable;
@@ -73,7 +76,12 @@ export class Inbox {
 
   /** One loop turn. */
   run(): void {
-    for (const received of this.#received.splice(0, burstMax)) this.#receive(received);
+    const { clock } = this.#o;
+    const untilMs = clock.monotonicMs() + sliceMsMax;
+    for (let left = Math.min(burstMax, this.#received.length); left > 0; left--) {
+      this.#receive(this.#received.shift()!);
+      if (clock.monotonicMs() > untilMs) break;
+    }
   }
 
   /**

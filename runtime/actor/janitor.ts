@@ -6,7 +6,7 @@ import type { Clock } from '../base/clock.ts';
 import { type ShardId, shardId } from '../base/ids.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
-import type { StoreOp } from '../store/store.ts';
+import type { RangeOptions, StoreOp } from '../store/store.ts';
 import { decodeIfIntact } from './damaged-rows.ts';
 import type { StoredDedup } from './dedup.ts';
 import type { ShardLog } from './log.ts';
@@ -65,7 +65,11 @@ export class Janitor {
     this.#cancel = this.#o.clock.after(delayMs, () => {
       const shard = shardId(this.#next);
       this.#next = (shard + 1) % this.#o.shards.count;
-      this.#o.enqueue(() => this.#sweep(shard));
+      const sweep = (): void => {
+        if (!this.#isStopped) this.#o.enqueue(() => this.#sweep(shard));
+      };
+      const isServed = this.#o.shards.find(shard) !== undefined;
+      this.#o.store.warm(isServed ? [this.#nextEvents(shard), this.#nextDedup(shard)] : [], sweep, 'janitor');
       this.#sweepIn(strideMs);
     });
   }
@@ -81,14 +85,22 @@ export class Janitor {
     this.#sweepIn(againMs);
   }
 
+  #nextEvents(shard: ShardId): RangeOptions {
+    const { start, end } = below(rowKey([keyspace.event, shard]));
+    return { start: this.#eventsFrom[shard] ?? start, end, limit: rowsMax };
+  }
+
+  #nextDedup(shard: ShardId): RangeOptions {
+    const { start, end } = below(rowKey([keyspace.dedup, shard]));
+    return { start: this.#dedupFrom[shard] ?? start, end, limit: rowsMax };
+  }
+
   /** Subjects sort by their time, so the oldest stand in front. */
   #oldEvents(shard: ShardId, time: TimeRange): StoreOp[] {
     const ops: StoreOp[] = [];
     /** They are as old as the next one that can be read. */
     let rotten: StoreOp[] = [];
-    const all = below(rowKey([keyspace.event, shard]));
-    const start = this.#eventsFrom[shard] ?? all.start;
-    const rows = this.#o.store.range({ start, end: all.end, limit: rowsMax });
+    const rows = this.#o.store.range(this.#nextEvents(shard));
     this.#eventsFrom[shard] = undefined;
     for (const row of rows) {
       const op = { key: row.key, value: null };
@@ -106,9 +118,7 @@ export class Janitor {
 
   #oldDedup(shard: ShardId, nowMs: number): StoreOp[] {
     const ops: StoreOp[] = [];
-    const all = below(rowKey([keyspace.dedup, shard]));
-    const start = this.#dedupFrom[shard] ?? all.start;
-    const rows = this.#o.store.range({ start, end: all.end, limit: rowsMax });
+    const rows = this.#o.store.range(this.#nextDedup(shard));
     for (const row of rows) {
       // One that has rotted here may be young, and sound on other nodes. It stays: one row.
       const stored = decodeIfIntact<StoredDedup>(row.value, () => undefined);

@@ -15,6 +15,7 @@ import type { LogIndex, ShardId } from '../base/ids.ts';
 import { backoffMs } from '../base/waiting.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
+import { sliceMsMax } from './dispatcher.ts';
 import { confirmNotice, type DurabilityGate } from './durability.ts';
 import { NoticeChannel, queuedMax } from './notice-channel.ts';
 import type { Damage, ShardLog } from './log.ts';
@@ -127,8 +128,10 @@ export class NoticeChannels {
     const ready = this.#ready;
     this.#ready = [];
     this.#left = turnMax;
+    const untilMs = this.#o.clock.monotonicMs() + sliceMsMax;
     let next = 0;
     for (; next < ready.length && this.#left > 0; next++) {
+      if (next > 0 && this.#o.clock.monotonicMs() > untilMs) break;
       const channel = ready[next]!;
       channel.isReady = false;
       this.#drain(channel);

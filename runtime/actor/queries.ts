@@ -6,7 +6,7 @@ import { type Clock, timeRangeOf } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';
 import { type ShardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
-import { DeferrableRead, deferred } from '../store/cold-reads.ts';
+import { DeferrableRead, deferred, isAbandonment } from '../store/cold-reads.ts';
 import { statePrefix } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activations } from './activations.ts';
@@ -84,6 +84,8 @@ export class Queries {
       if (answer === deferred) return;
       settle(asOfMs === undefined ? { ok: true, answer } : { ok: true, answer, asOfMs });
     } catch (error) {
+      // A local query can be part of another read.
+      if (isAbandonment(error)) throw error;
       if (error instanceof InvariantError) return fatal(error);
       const data = errorData(error);
       if (data.code === 'internal') reports.bug(`${kind} ${query.kind}`, error);

@@ -9,12 +9,14 @@ import { OperationError } from '../base/errors.ts';
 import type { ShardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
 import { encodeRow } from '../codec/row.ts';
+import { DeferrableRead, deferred } from '../store/cold-reads.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
 import { isKindNotReady, isRowDamaged } from './codes.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardTable } from './shard-state.ts';
+import { sliceMsMax } from './dispatcher.ts';
 import { runtimeRowVersion, type TimedActor, timerKeys } from './turn.ts';
 import type { TurnRunner } from './turn-runner.ts';
 
@@ -64,6 +66,8 @@ export class Timers {
   #isAhead = false;
   /** Rows of timers that are being put off. */
   readonly #postponed = new Set<RowKey>();
+  /** Actors whose timer was abandoned for rows on the disk. It stays due, and fires when they are loaded. */
+  readonly #cold = new WeakMap<Activation, { readonly read: DeferrableRead; isLoading: boolean }>();
 
   constructor(options: TimersOptions) {
     this.#o = options;
@@ -129,11 +133,12 @@ export class Timers {
       served.findIndex(({ shard }) => shard >= this.#nextShard),
     );
     let left = burstMax;
+    const untilMs = clock.monotonicMs() + sliceMsMax;
     for (const state of [...served.slice(from), ...served.slice(0, from)]) {
       const { nowMs } = state.time();
       if (nowMs > wallMs + aheadAlarmMsMax) this.#isAhead = true;
       if (this.#nextDueMs[state.shard]! > nowMs) continue;
-      if (left === 0) {
+      if (left === 0 || (left < burstMax && clock.monotonicMs() > untilMs)) {
         this.#nextShard = state.shard;
         this.#o.enqueue(() => this.#fireDue());
         return;
@@ -166,6 +171,7 @@ export class Timers {
       this.#postpone({ shard, kind: { kind }, key }, name, dueMs, error, postponeMs);
       return;
     }
+    if (this.#cold.get(activation)?.isLoading === true) return;
     const runner = this.#o.runner();
     const trace = `timer:${name.slice(0, tracedNameLengthMax).toWellFormed()}`;
     const begin = () => runner.begin(activation, { kind: 'node', id: 'timer' }, trace);
@@ -181,8 +187,8 @@ export class Timers {
     }
     turn.clearTimer(name);
     try {
-      activation.kind.timer?.(turn, name, activation.volatile);
-      runner.seal(activation, turn);
+      const handle = (): void => activation.kind.timer?.(turn, name, activation.volatile);
+      if (this.#attempt(activation, dueMs, handle) !== deferred) runner.seal(activation, turn);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       activation.resetVolatile();
@@ -194,6 +200,20 @@ export class Timers {
       again.setTimer(name, again.nowMs + (isWaiting ? deploymentRetryMs : retryMs));
       runner.seal(activation, again);
     }
+  }
+
+  #attempt(activation: Activation, dueMs: number, handle: () => void): void | typeof deferred {
+    if (activation.kind.defersColdTurns !== true) return handle();
+
+    const { key, shard } = activation;
+    const cold = { read: this.#cold.get(activation)?.read ?? new DeferrableRead(key), isLoading: true };
+    this.#cold.delete(activation);
+    const result = cold.read.attempt(handle, () => {
+      cold.isLoading = false;
+      if (this.#o.shards.find(shard) !== undefined) this.committed(shard, [dueMs]);
+    });
+    if (result === deferred) this.#cold.set(activation, cold);
+    return result;
   }
 
   /** It may be of a newer program: it is kept, and out of the way of those behind it. */

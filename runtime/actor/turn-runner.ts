@@ -10,6 +10,8 @@ import { type LogIndex, logIndex, type ShardId, timeOrderedId } from '../base/id
 import type { Random } from '../base/random.ts';
 import { encodeRow } from '../codec/row.ts';
 import { isCoveredKind } from '../store/body-locations.ts';
+import { bodyHeadKey } from '../store/body-rows.ts';
+import { requireInMemory } from '../store/cold-reads.ts';
 import { keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { keyBytesMax } from '../store/check-ops.ts';
@@ -109,6 +111,11 @@ export class TurnRunner {
       newId: () => timeOrderedId(Math.floor(time.entryMs), random),
       rowsReadMax: limits.turnRowsReadMax,
     });
+  }
+
+  /** Within a deferrable read, waits for the rows that `seal` looks up for a turn with several bodies. */
+  requireBodyHeads({ bodiesNeeded }: ActorTurn): void {
+    if (bodiesNeeded.size > 1) requireInMemory(this.#o.store, Array.from(bodiesNeeded, bodyHeadKey));
   }
 
   /** Returns the next entry time, which strictly increases within a shard even if the wall clock does not. */

@@ -10,6 +10,7 @@ import { undeliveredNotices } from '../actor/outbox.ts';
 import type { Settle } from '../actor/request.ts';
 import { refused } from '../base/errors.ts';
 import type { Clock } from '../base/clock.ts';
+import { readWithoutBlocking } from '../store/cold-reads.ts';
 import { isKeyText } from '../store/keys.ts';
 import type { NodeCounts } from '../observe/metric-table.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
@@ -95,7 +96,9 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
       'events',
       (argument) => {
         const [subject, place] = [keyTextIn(argument, 'subject'), shardsIn(argument)];
-        if (fieldOf(argument, 'bulk') === undefined) return eventsOf(store, shardCount, subject, place.shards);
+        if (fieldOf(argument, 'bulk') === undefined) {
+          return readWithoutBlocking('admin', () => eventsOf(store, shardCount, subject, place.shards));
+        }
         const [fields = [], texts = []] = textListsIn(argument, 'bulk');
         return manyEventsOf(store, shardCount, { subject, bulk: { fields, texts }, ...place }, pause);
       },

@@ -37,6 +37,8 @@ const markRow = encodeRow(1, null);
 const candidatesMax = 10_000;
 /** Candidates read at once when none is in memory. */
 const scanRowsMax = 256;
+/** The head of a body and its first references. */
+const decidingRows = 4;
 const allCandidates = below(rowKey([keyspace.bodyGarbage]));
 
 /** The changes to one body that are not durable yet. */
@@ -69,6 +71,10 @@ export class BodyTracker {
   /** The sizes of the bodies in `#entries` that are known to have lost all their reference rows. */
   readonly #heldOnlyByLog = new Map<string, number>();
   readonly #candidates = new Set<string>();
+  /** The candidates that are next, once their rows are in memory. */
+  #next: readonly string[] = [];
+  #isLoading = false;
+  #onLoaded: () => void = () => undefined;
   /** Set if the store may have candidates that are not in memory. They are read once this many batches are written. */
   #scanWhenWritten: number | undefined = 0;
   #scanFrom: RowKey = allCandidates.start;
@@ -183,7 +189,17 @@ export class BodyTracker {
   /** True if `sweep` has bodies to check. */
   hasCandidates(): boolean {
     if (this.#candidates.size === 0) this.#scan();
-    return this.#candidates.size > 0;
+    return this.#candidates.size > 0 || this.#next.length > 0;
+  }
+
+  /** True while `sweep` can check nothing, because the rows of its next candidates are being loaded. */
+  get isLoading(): boolean {
+    return this.#isLoading;
+  }
+
+  /** Sets the callback for the end of `isLoading`. */
+  watchLoads(onLoaded: () => void): void {
+    this.#onLoaded = onLoaded;
   }
 
   /** False if every stored body is known to be in use. */
@@ -226,7 +242,7 @@ export class BodyTracker {
     }
     this.#unheld.clear();
     if (this.#candidates.size === 0) this.#scan();
-    for (const hash of this.#nextCandidates(limit)) {
+    for (const hash of this.#loadedCandidates(limit)) {
       // A change to this body is not durable yet. Requeue it at the end, so that it does not block others.
       if (this.#touched.has(hash)) this.#candidates.add(hash);
       else ops.push(...this.#decide(hash));
@@ -242,6 +258,35 @@ export class BodyTracker {
     for (const hash of this.#batches.shift() as string[]) {
       if (this.#touched.get(hash)?.batch === batch) this.#touched.delete(hash);
     }
+  }
+
+  /** Returns none while their rows are on the disk. The rows of old bodies are scattered, so each would be one wait. */
+  #loadedCandidates(limit: number): readonly string[] {
+    if (this.#next.length === 0) this.#load(this.#nextCandidates(limit));
+    if (this.#isLoading) return [];
+
+    const hashes = this.#next;
+    this.#next = [];
+    return hashes;
+  }
+
+  #load(hashes: readonly string[]): void {
+    if (hashes.length === 0) return;
+
+    let hasReturned = false;
+    const loaded = (): void => {
+      this.#isLoading = false;
+      if (hasReturned) this.#onLoaded();
+    };
+    this.#next = hashes;
+    this.#isLoading = true;
+    const heads = hashes.map(bodyHeadKey);
+    this.#store.warm(
+      heads.map((start) => ({ start, end: below(start).end, limit: decidingRows })),
+      loaded,
+      'sweep',
+    );
+    hasReturned = true;
   }
 
   /** Removes up to `limit` candidates from the queue and returns them. */

@@ -5,6 +5,7 @@
  * thread, and the read starts again. A read must therefore have no side effects. It may catch the exception: its result is
  * discarded in any case. Reads that are known beforehand are faster with `Store.warm`, which overlaps them.
  */
+import type { RangeOptions, Store, StoredRow, StoreRead } from './store.ts';
 
 /** Loads the pages that a read lacked, and calls `done` in a later turn of the event loop. */
 export type PageLoad = (client: string, done: () => void) => void;
@@ -16,9 +17,12 @@ const attemptsMax = 2_000;
 /** Created once, because no one reads its stack. */
 const abandoned = new Error('The read was abandoned until its rows are in memory.');
 
+export const isAbandonment = (error: unknown): boolean => error === abandoned;
+
 interface Attempt {
   /** From 1. */
   readonly number: number;
+  readonly client: string;
   load: PageLoad | undefined;
 }
 
@@ -36,7 +40,7 @@ export class DeferrableRead {
   /** Returns the result of `read`, or returns `deferred` and calls `retry` when another attempt will get further. */
   attempt<Result>(read: () => Result, retry: () => void): Result | typeof deferred {
     const outer = running;
-    const attempt: Attempt = { number: ++this.#attempts, load: undefined };
+    const attempt: Attempt = { number: ++this.#attempts, client: this.#client, load: undefined };
     running = attempt.number > attemptsMax ? undefined : attempt;
     try {
       const result = read();
@@ -64,6 +68,28 @@ export function readWithoutBlocking<Result>(client: string, read: () => Result):
       }
     };
     attempt();
+  });
+}
+
+export const rangeWithoutBlocking = (
+  store: Pick<Store, 'range'>,
+  range: RangeOptions,
+  client: string,
+): Promise<StoredRow[]> => readWithoutBlocking(client, () => store.range(range));
+
+/** Abandons the running attempt, if there is one, unless all these rows are in memory. They are loaded together. */
+export function requireInMemory(store: Pick<Store, 'warm'>, reads: readonly StoreRead[]): void {
+  if (running === undefined) return;
+
+  let isLoaded = false;
+  let onLoaded = (): void => {
+    isLoaded = true;
+  };
+  store.warm(reads, () => onLoaded(), running.client);
+  if (isLoaded) return;
+
+  abandonAttempt((_client, done) => {
+    onLoaded = done;
   });
 }
 

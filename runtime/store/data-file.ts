@@ -9,6 +9,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import {
   childAt,
   entryCount,
+  freeRunsIn,
   hasFlag,
   type Meta,
   metaBytes,
@@ -16,6 +17,9 @@ import {
   noPage,
   overflowAt,
   pageFlag,
+  pageHeaderBytes,
+  type PageRun,
+  valueAt,
 } from './lmdb-pages.ts';
 import { dataFileDamaged, dataForeign, dataTooNew } from './store-errors.ts';
 
@@ -37,9 +41,11 @@ export function checkDataFile(path: string, mayBeEmpty: boolean): void {
     const meta = second.transaction > first.transaction ? second : first;
     const pages = Math.floor(sizeBytes / meta.pageBytes);
     // Pages at the end that were taken and given back within one transaction are never written, so a sound file may be
-    // shorter than its last page says. Only then is it worth the time to look at every page that is pointed to.
+    // shorter than its last page says. Walking the main tree takes as long as reading all rows, so it is the last resort.
     if (pages > meta.lastPage) return;
-    const missing = new TreeWalk(file, meta.pageBytes, pages).firstMissing([meta.freeRoot, meta.mainRoot]);
+    const walk = new TreeWalk(file, meta.pageBytes, pages);
+    if (walk.lacksOnlyFreePages(meta)) return;
+    const missing = walk.firstMissing([meta.freeRoot, meta.mainRoot]);
     if (missing === undefined) return;
     throw dataFileDamaged(path, `it is truncated (page ${missing} of ${meta.lastPage + 1n} is missing)`);
   } finally {
@@ -80,8 +86,27 @@ class TreeWalk {
     this.#pages = pages;
   }
 
+  lacksOnlyFreePages({ freeRoot, lastPage }: Meta): boolean {
+    const runs: PageRun[] = [];
+    const collect = (value: Buffer): void => {
+      for (const run of freeRunsIn(value)) if (run.first + run.count > this.#pages) runs.push(run);
+    };
+    try {
+      if (this.firstMissing([freeRoot], collect) !== undefined) return false;
+    } catch (error) {
+      if (error instanceof RangeError) return false;
+      throw error;
+    }
+
+    let freeUpTo = this.#pages;
+    for (const { first, count } of runs.sort((one, other) => one.first - other.first)) {
+      if (first <= freeUpTo) freeUpTo = Math.max(freeUpTo, first + count);
+    }
+    return freeUpTo > lastPage;
+  }
+
   /** The first page found that the file does not hold, or undefined when it holds them all. */
-  firstMissing(roots: readonly bigint[]): bigint | undefined {
+  firstMissing(roots: readonly bigint[], onValue?: (value: Buffer) => void): bigint | undefined {
     const waiting = roots.filter((root) => root !== noPage);
     for (;;) {
       const number = waiting.pop();
@@ -92,16 +117,22 @@ class TreeWalk {
       const isBranch = hasFlag(page, pageFlag.branch);
       if (!isBranch && !hasFlag(page, pageFlag.leaf)) continue;
       for (let index = 0; index < entryCount(page); index++) {
-        const run = isBranch ? undefined : overflowAt(page, index);
-        if (isBranch) waiting.push(BigInt(childAt(page, index)));
+        if (isBranch) {
+          waiting.push(BigInt(childAt(page, index)));
+          continue;
+        }
+        const run = overflowAt(page, index);
         if (run !== undefined && run.first + run.count > this.#pages) return BigInt(run.first + run.count - 1);
+        onValue?.(
+          run === undefined ? valueAt(page, index) : this.#read(run.first, run.count).subarray(pageHeaderBytes),
+        );
       }
     }
   }
 
-  #read(number: bigint): Buffer {
-    const page = Buffer.allocUnsafe(this.#pageBytes);
-    readSync(this.#file, page, 0, this.#pageBytes, Number(number) * this.#pageBytes);
+  #read(number: bigint | number, count = 1): Buffer {
+    const page = Buffer.allocUnsafe(count * this.#pageBytes);
+    readSync(this.#file, page, 0, page.length, Number(number) * this.#pageBytes);
     return page;
   }
 }

@@ -105,14 +105,15 @@ class FileCompaction {
 
   /** Writes one transaction to the copy. */
   async #copySome(): Promise<void> {
-    const { store, path, reserveBytes, signal, progress, transactionBytes = transactionBytesDefault } = this.#o;
+    const { store, path, clock, reserveBytes, signal, progress, transactionBytes = transactionBytesDefault } = this.#o;
     const ops: StoreOp[] = [];
     let bytes = 0;
     while (bytes < transactionBytes && ops.length < transactionRowsMax) {
       signal.throwIfAborted();
+      if (this.#isScanDue) await store.warmAfter(this.#scannedTo, readRowsMax);
       const keys = this.#nextKeys();
       if (keys.length === 0) break;
-      await new Promise<void>((resolve) => store.warm(keys, resolve));
+      await new Promise<void>((resolve) => store.warm(keys, () => clock.soon(resolve), 'rewrite'));
       for (const key of keys) {
         if (bytes >= transactionBytes) break;
         const value = store.get(key) ?? null;
@@ -129,9 +130,13 @@ class FileCompaction {
     progress(sizeBytes - reusableBytes);
   }
 
+  get #isScanDue(): boolean {
+    return !this.#isScanned && this.#pending.size < readRowsMax;
+  }
+
   /** Returns the oldest pending keys. The scan advances whenever few are left, so constant changes cannot starve it. */
   #nextKeys(): RowKey[] {
-    if (!this.#isScanned && this.#pending.size < readRowsMax) {
+    if (this.#isScanDue) {
       const found = this.#o.store.keysAfter(this.#scannedTo, readRowsMax);
       for (const key of found) this.#pending.add(key);
       this.#scannedTo = found.at(-1) ?? this.#scannedTo;

@@ -30,6 +30,7 @@ const preparedBytesDefault = 8 * 1024 * 1024;
 const zeros = Buffer.alloc(1024 * 1024);
 /** A record up to this size is written to the page cache synchronously, which is cheaper than waking a thread of the pool. */
 const writtenHereBytesMax = 256 * 1024;
+const pageBytes = firstRecordAt;
 const fullDiskRetryMs = 250;
 
 export type JournalPart = 0 | 1;
@@ -81,7 +82,7 @@ export class JournalFiles {
 
   /** Writes the file header. It survives a process crash immediately, and a power loss only after the next append to this file. */
   writeFront(part: JournalPart, bytes: Buffer): void {
-    writeSync(this.#files[part], bytes, 0, bytes.length, 0);
+    writeToPageEnd(this.#files[part], bytes, 0);
   }
 
   /** Overwrites all records of a file with zeros, durably. None of them may be needed, and no append to it may be running. */
@@ -169,10 +170,23 @@ export function openJournal(path: string, clock: Clock): JournalFiles {
   return new JournalFiles([openSync(first, 'r+'), openSync(second, 'r+')], clock);
 }
 
+let padded: Buffer | undefined;
+
+/**
+ * Fills the last page with zeros, where no record is needed any more. For a part of a page, the kernel would first read the rest,
+ * and the event loop would wait for the disk whenever other reads have evicted the journal.
+ */
+function writeToPageEnd(file: number, bytes: Buffer, at: number): number {
+  const length = Math.ceil((at + bytes.length) / pageBytes) * pageBytes - at;
+  padded ??= Buffer.allocUnsafeSlow(writtenHereBytesMax + pageBytes);
+  padded.set(bytes);
+  return writeSync(file, padded.fill(0, bytes.length, length), 0, length, at);
+}
+
 function writeHere(file: number, bytes: Buffer, at: number, done: (error: Error | null) => void): void {
   let written = 0;
   try {
-    written = writeSync(file, bytes, 0, bytes.length, at);
+    written = writeToPageEnd(file, bytes, at);
   } catch (error) {
     return done(error as Error);
   }

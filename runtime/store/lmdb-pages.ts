@@ -56,6 +56,26 @@ export function overflowAt(leaf: Buffer, index: number): PageRun | undefined {
   return { first: leaf.readUIntLE(data, 6), count: leaf.readUIntLE(data + 16, 6) };
 }
 
+/** Returns a value that lies in its leaf. */
+export function valueAt(leaf: Buffer, index: number): Buffer {
+  const node = nodeAt(leaf, index);
+  const data = node + nodeHeaderBytes + leaf.readUInt16LE(node + 6);
+  return leaf.subarray(data, data + leaf.readUInt32LE(node));
+}
+
+/**
+ * Reads a value of the tree of free pages. It is a count and that many 64-bit numbers: a page, 0 for none, or the negated length
+ * of the run that starts at the next number.
+ */
+export function* freeRunsIn(value: Buffer): Iterable<PageRun> {
+  const numberAt = (index: number): number => Number(value.readBigInt64LE(8 * index));
+  for (let index = 1; index <= numberAt(0); index++) {
+    const entry = numberAt(index);
+    if (entry > 0) yield { first: entry, count: 1 };
+    else if (entry < 0) yield { first: numberAt(++index), count: -entry };
+  }
+}
+
 /** Returns a negative number if the key of the entry sorts before `key`, and 0 if they are equal. */
 export function compareKeyAt(page: Buffer, index: number, key: string): number {
   const node = nodeAt(page, index);

@@ -19,7 +19,15 @@ import type { RowKey } from './keys.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
 import { PageFile } from './prefetch/page-file.ts';
 import { Prefetcher } from './prefetch/prefetcher.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
+import {
+  type RangeOptions,
+  type Store,
+  type StoredRow,
+  type StoreOp,
+  type StoreRead,
+  type StoreStats,
+  warmed,
+} from './store.ts';
 import { storeClosed, storeFailed, storeNotOpened } from './store-errors.ts';
 
 export interface LmdbStoreOptions {
@@ -39,6 +47,7 @@ export interface LmdbStoreOptions {
 }
 
 const firstKey = '\0' as RowKey;
+const lastKey = '\xff' as RowKey;
 const mapBytesDefault = 2 ** 40;
 /** How long to wait for the native side to report the cause of a failed commit. It normally does so immediately. */
 const causeMsMax = 1_000;
@@ -193,6 +202,11 @@ export class LmdbStore implements Store {
   /** Returns the first keys after `last`, or from the beginning, without reading their values. */
   keysAfter(last: RowKey | undefined, limit: number): RowKey[] {
     return [...this.#db.getKeys({ start: last ?? firstKey, exclusiveStart: last !== undefined, limit })];
+  }
+
+  /** Loads the first rows after `last`, or from the beginning. */
+  warmAfter(last: RowKey | undefined, limit: number): Promise<void> {
+    return warmed(this, [{ start: last ?? firstKey, end: lastKey, limit: limit + 1 }], 'rewrite');
   }
 
   /** Sets or removes the function that receives each write once it is readable, before the write resolves. */

@@ -8,6 +8,7 @@
 import { systemClock } from '../base/clock.ts';
 import type { RowKey } from './keys.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
+import { abandonAttempt, type PageLoad, runningAttempt } from './cold-reads.ts';
 import { SortedKeys } from './sorted-keys.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
 import { storeClosed, storeFailed } from './store-errors.ts';
@@ -20,6 +21,8 @@ export interface MemoryStoreOptions {
    * before `write` has returned. Default: at the next turn of the loop.
    */
   readonly settle?: (apply: () => void, lane: WriteLane) => void;
+  /** Simulates rows that are not in memory. Asked for each read that may wait; returns undefined if it need not. */
+  readonly coldLoad?: (attempt: number) => PageLoad | undefined;
   /** As `LmdbStoreOptions.fatal`. Only `MemoryStore.fail` leads to it. */
   readonly fatal?: (error: unknown) => void;
 }
@@ -38,6 +41,7 @@ export class MemoryStore implements Store {
   readonly disk: MemoryDisk;
   readonly #settle: (apply: () => void, lane: WriteLane) => void;
   readonly #fatal: (error: unknown) => void;
+  readonly #coldLoad: MemoryStoreOptions['coldLoad'];
   readonly #unsettled: Readonly<Record<WriteLane, UnsettledWrite[]>> = { write: [], writeApart: [] };
   readonly #last: Record<WriteLane, Promise<void>> = { write: Promise.resolve(), writeApart: Promise.resolve() };
   #refusal: Error | undefined;
@@ -45,26 +49,37 @@ export class MemoryStore implements Store {
   constructor(options: MemoryStoreOptions = {}) {
     this.disk = options.disk ?? new MemoryDisk();
     this.#settle = options.settle ?? ((apply) => systemClock.soon(apply));
+    this.#coldLoad = options.coldLoad;
     this.#fatal = options.fatal ?? (() => {});
   }
 
   get(key: RowKey): Uint8Array | undefined {
+    this.#abandonIfCold();
     const value = this.disk.get(key);
     return value && new Uint8Array(value);
   }
 
   has(key: RowKey): boolean {
+    this.#abandonIfCold();
     return this.disk.get(key) !== undefined;
   }
 
   range(options: RangeOptions): StoredRow[] {
     requireValidRange(options);
     const { start, end, limit, reverse = false } = options;
+    this.#abandonIfCold();
     return this.disk.range(start, end, limit, reverse);
   }
 
-  warm(_reads: readonly StoreRead[], done: () => void): void {
-    done();
+  warm(reads: readonly StoreRead[], done: () => void, client = ''): void {
+    const load = reads.length === 0 ? undefined : this.#coldLoad?.(runningAttempt());
+    if (load === undefined) done();
+    else load(client, done);
+  }
+
+  #abandonIfCold(): void {
+    const load = runningAttempt() === 0 ? undefined : this.#coldLoad?.(runningAttempt());
+    if (load !== undefined) abandonAttempt(load);
   }
 
   write(ops: readonly StoreOp[]): Promise<void> {

@@ -47,6 +47,7 @@ export class Planner {
     this.#change = tiering.begin();
   }
 
+  /** Changes no rows, so it may be abandoned. `write` must follow in the same turn. */
   plan(request: PlanRequest): Plan {
     const isScanning = this.#scan();
     const isChecking = this.#retireUnreferenced();
@@ -54,8 +55,11 @@ export class Planner {
     this.#repairTimes();
     const { candidates, next } = this.#candidates(request);
     const deletions = this.#deletions(request);
-    this.#tiering.write(this.#change);
     return { candidates, deletions, next, hasMore: isScanning || isChecking || next !== null };
+  }
+
+  write(): void {
+    this.#tiering.write(this.#change);
   }
 
   /** Queues the next existing bodies. Returns false if the scan was already complete. */

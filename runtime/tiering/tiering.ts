@@ -14,6 +14,7 @@ import type { ShardId } from '../base/ids.ts';
 import { CorruptRowError } from '../codec/row.ts';
 import { locationIn, locationsOf, tieringKey } from '../store/body-locations.ts';
 import { bodyHash } from '../store/body-hash.ts';
+import { DeferrableRead, deferred } from '../store/cold-reads.ts';
 import { below, isKeyText } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { BodyRange } from '../threads/core-target.ts';
@@ -122,12 +123,22 @@ export class Tiering implements TieringCalls {
     });
   }
 
-  plan(shard: number, request: PlanRequest): Promise<Plan> {
+  async plan(shard: number, request: PlanRequest): Promise<Plan> {
     const { store, kinds } = this.#o;
-    return this.#run(shard, (tiering) => {
-      if (!(request.limit >= 1 && request.limit <= pageMax)) throw badTieringCall('limit');
-      return new Planner(tiering, { store, kinds, index: this.#index, defer: this.#defer }).plan(request);
-    });
+    const read = new DeferrableRead('tiering');
+    for (;;) {
+      const loaded = Promise.withResolvers<void>();
+      const plan = await this.#run(shard, (tiering) => {
+        if (!(request.limit >= 1 && request.limit <= pageMax)) throw badTieringCall('limit');
+        const planner = new Planner(tiering, { store, kinds, index: this.#index, defer: this.#defer });
+        const planned = read.attempt(() => planner.plan(request), loaded.resolve);
+        if (planned === deferred) return undefined;
+        planner.write();
+        return planned;
+      });
+      if (plan !== undefined) return plan;
+      await loaded.promise;
+    }
   }
 
   beginUpload(shard: number, name: string): Promise<void> {

@@ -206,7 +206,9 @@ export function drawPlan(seed: number, given: Given): Plan {
     forming,
     isUpgraded,
     machines: Array.from({ length: count }, (_, i) => {
-      return { ...drawMachine(dice.split(`machine ${i}`), i, skews), isLate: late.has(i) };
+      const machine = drawMachine(dice.split(`machine ${i}`), i, skews);
+      const coldShare = dice.split('cold').pick([0, 0, 0.05, 0.3]);
+      return { ...machine, disk: { ...machine.disk, coldShare }, isLate: late.has(i) };
     }),
     replicas: count > 3 ? dice.split('replicas').pick([3, 3, 5]) : 3,
     repairAfterMs: dice.split('repair').pick([0, 2_000]),

@@ -101,7 +101,7 @@ class MessageWriter {
     this.#dialogue = dialogue;
     this.#selection = selection;
     this.#items = items;
-    this.#reader = new PieceReader(dialogue.edge.core);
+    this.#reader = new PieceReader(dialogue.edge.core, dialogue.options.principal.id);
     this.#needsStructure = items.some((item) =>
       isContent(item) ? needsStructure(item) : ['envelope', 'body', 'bodyStructure', 'preview'].includes(item.kind),
     );

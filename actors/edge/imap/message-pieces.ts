@@ -42,8 +42,11 @@ function withoutNul(bytes: Uint8Array): Uint8Array {
 
 export class PieceReader {
   readonly #core: Pick<CoreApi, 'readBody'>;
+  readonly #user: string | undefined;
 
-  constructor(core: Pick<CoreApi, 'readBody'>) {
+  /** @param user has one share of the disk, however many connections it opens */
+  constructor(core: Pick<CoreApi, 'readBody'>, user?: string) {
+    this.#user = user;
     this.#core = core;
   }
 
@@ -88,7 +91,7 @@ export class PieceReader {
     const length = to - before - offset;
     if (length === 0) return own;
     const isAll = offset === 0 && length === body.sizeBytes;
-    const bytes = await this.#core.readBody(body.hash, ...(isAll ? [] : [{ offset, length }]));
+    const bytes = await this.#core.readBody(body.hash, isAll ? undefined : { offset, length }, this.#user);
     return [...own, bytes];
   }
 

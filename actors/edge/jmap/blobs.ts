@@ -134,9 +134,14 @@ function blobOf(call: Call, sizeBytes: number, read: () => Promise<Uint8Array>):
   return { bytes, message: async () => openBytes(await bytes()) };
 }
 
+/** Reads bodies within the caller's share of the disk. */
+export const bodiesFor = ({ services, options }: Call): Parameters<typeof openStored>[0] => ({
+  readBody: (hash, range) => services.core.readBody(hash, range, options.principal.id),
+});
+
 export async function readMessage(call: Call, { prefix, body }: MessageFacts): Promise<Uint8Array> {
   await call.reserve(body.sizeBytes);
-  const bytes = await readAll(call.services.core, body);
+  const bytes = await readAll(bodiesFor(call), body);
   return prefix.length === 0 ? bytes : joined([prefix, bytes]);
 }
 
@@ -152,7 +157,7 @@ export async function openMessage(
   call: Call,
   account: Account,
   message: MessageFacts,
-  core: Parameters<typeof openStored>[0] = call.services.core,
+  core: Parameters<typeof openStored>[0] = bodiesFor(call),
 ): Promise<OpenMessage> {
   if (usableStructure(message) !== null) return await openStored(core, message);
   const outline = await readOutline(call, account, message);

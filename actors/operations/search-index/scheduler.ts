@@ -13,6 +13,7 @@ import { hourMs } from '../../../runtime/base/durations.ts';
 import { type ErrorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import { Sleeper } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
+import { readWithoutBlocking } from '../../../runtime/store/cold-reads.ts';
 import type { IndexState } from '../../user-data/mailbox/protocol.ts';
 import { Backlog, type BacklogOptions, type Entry, isFailing, purgeAfterMs } from './backlog.ts';
 import type { Pace } from './pace.ts';
@@ -218,18 +219,27 @@ export class Scheduler {
     for (const [shard, sweep] of this.#sweeps) {
       while (sweep.dueMs <= nowMs) {
         if (this.#isStopped || checks++ === checksPerTick) return true;
-        const mailboxId = (sweep.after = this.#o.mailboxes.after(shard, sweep.after) ?? null);
+        const { mailboxId, state } = await this.#checkNext(shard, sweep.after);
+        if (this.#isStopped) return true;
+        sweep.after = mailboxId;
         if (mailboxId === null) {
           Object.assign(sweep, { dueMs: nowMs + sweepEveryMs, bytes: sweep.sweptBytes, sweptBytes: 0 });
           break;
         }
-        const state = this.#check(mailboxId);
         if (state === null || state.version === '') continue;
         if (!this.#o.isOn || !this.#ensurePurge(mailboxId, state)) await this.#drop(mailboxId);
         else sweep.sweptBytes += segmentBytesOf(state);
       }
     }
     return false;
+  }
+
+  /** Most mailboxes of a sweep have not been read for hours. The check may be abandoned, because it reads before it notes. */
+  #checkNext(shard: number, after: string | null): Promise<{ mailboxId: string | null; state: IndexState | null }> {
+    return readWithoutBlocking('indexer', () => {
+      const mailboxId = this.#isStopped ? null : (this.#o.mailboxes.after(shard, after) ?? null);
+      return { mailboxId, state: mailboxId === null ? null : this.#check(mailboxId) };
+    });
   }
 
   /** Lets a purge pass a pause or a long queue. Returns false if only removing the index can still purge it in time. */

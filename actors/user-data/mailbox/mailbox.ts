@@ -272,6 +272,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'reportSubmissions',
     ].includes(command),
   leaps,
+  defersColdTurns: true,
   // The rows of the search index, records, and annotations, which are the only lists of tuples.
   isLargeRow: (value) =>
     value instanceof Uint8Array ||

@@ -51,6 +51,9 @@ export class Reclaimer {
   constructor(options: ReclaimerOptions, lastBatch: number) {
     this.#o = options;
     this.#lastBatch = lastBatch;
+    options.bodies.watchLoads(() => {
+      if (this.wantsBatch) options.wake();
+    });
   }
 
   /** True if a batch should be written even though there is nothing else to write. */
@@ -59,7 +62,7 @@ export class Reclaimer {
     if (this.#isStopped || checkpoints.isHurried) return false;
     if (compaction.hasExpired) return true;
     this.#isSweeping &&= bodies.hasCandidates();
-    return this.#isSweeping;
+    return this.#isSweeping && !bodies.isLoading;
   }
 
   batchMade(batch: number, deletesBody: boolean): void {
@@ -89,13 +92,13 @@ export class Reclaimer {
 
   /** Runs all steps without waiting for the timer. Resolves when the deletes have been passed to the store. */
   async reclaimNow(): Promise<void> {
-    const { checkpoints, compaction } = this.#o;
+    const { bodies, checkpoints, compaction } = this.#o;
     // The first pass sweeps what is known, the second what only the log holds, and the third checkpoints the deletes.
     for (let pass = 0; pass < 3 && !this.#isStopped; pass++) {
       const batch = this.#lastBatch;
       compaction.expireSurplus();
       const needsCheckpoint = this.#round(batch);
-      await this.#until(() => (!needsCheckpoint || checkpoints.covers(batch)) && !this.wantsBatch);
+      await this.#until(() => (!needsCheckpoint || checkpoints.covers(batch)) && !this.wantsBatch && !bodies.isLoading);
     }
   }
 

@@ -179,8 +179,7 @@ export class StoreConverter {
     if (guard.isLow()) return await this.#waitForSpace(null);
     this.#activity = { phase: 'rewritingRows' };
     const startedMs = clock.monotonicMs();
-    const keys = lmdb.keysAfter(cursor === '' ? undefined : cursor, this.#stepRows);
-    await new Promise<void>((resolve) => lmdb.warm(keys, resolve));
+    await lmdb.warmAfter(cursor === '' ? undefined : cursor, this.#stepRows);
     const { rows, bytes, damaged, isLast } = await framed.stepPass({ rowsMax: this.#stepRows, bytesMax: stepBytesMax });
     if (damaged.length > 0) {
       log.error({ rows: damaged.length }, 'corrupt rows were not converted. Fix: run "ringpost store verify".');

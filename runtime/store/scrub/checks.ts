@@ -5,13 +5,13 @@ import { needsBytes } from '../body-locations.ts';
 import { type BodyInfo, bodyHeadKey, bodyInfo, bodyKeysOf, chunkBytesMax, readBody } from '../body-rows.ts';
 import { keyspace, type RowKey } from '../keys.ts';
 import type { ReadableStore } from '../layered-store.ts';
-import type { StoredRow } from '../store.ts';
+import { type RangeOptions, type StoredRow, warmed } from '../store.ts';
 import type { Damage } from './damage.ts';
 import { type Pace, ScanStoppedError } from './pace.ts';
 
 /** Hashing this much takes less than a millisecond. */
 const pieceBytes = 4 * chunkBytesMax;
-/** Rows are read on the event loop, possibly from cold pages. */
+const client = 'scrub';
 const pageRows = 32;
 /** A row of the log holds a whole group commit. */
 const logPageRows = 1;
@@ -65,7 +65,7 @@ async function contentProblem(store: ReadableStore, hash: string, info: BodyInfo
   for (let offset = 0; offset < info.sizeBytes; offset += pieceBytes) {
     const length = Math.min(pieceBytes, info.sizeBytes - offset);
     // Another thread waits for the disk.
-    await new Promise<void>((done) => store.warm(bodyKeysOf(info, offset, length), done));
+    await warmed(store, bodyKeysOf(info, offset, length), client);
     await pace.spend(length);
     const piece = orCorrupt(() => readBody(store, hash, { offset, length }, info));
     if (piece instanceof CorruptRowError) return 'a chunk is missing or fails its checksum';
@@ -86,6 +86,29 @@ export async function problemOf(store: ReadableStore, damage: Damage, pace: Pace
   return value === undefined || isIntactRow(value) ? null : 'it fails its checksum';
 }
 
+const pageOf = (start: RowKey, end: RowKey): RangeOptions => ({
+  start,
+  end,
+  limit: start.startsWith(keyspace.log) ? logPageRows : pageRows,
+});
+
+export const loadPage = (store: ReadableStore, start: RowKey, end: RowKey): Promise<void> =>
+  warmed(store, [pageOf(start, end)], client);
+
+/** Loads the first piece of several bodies at once, because most bodies are small and lie far apart. */
+export function loadBodies(store: ReadableStore, hashes: readonly string[]): Promise<void> {
+  const keys = hashes.flatMap((hash) => {
+    try {
+      const info = bodyInfo(store, hash);
+      return info === undefined ? [] : bodyKeysOf(info, 0, chunkBytesMax);
+    } catch {
+      // `checkBody` reports it.
+      return [];
+    }
+  });
+  return warmed(store, keys, client);
+}
+
 /** Reads the next rows of the keyspace of `start`. */
 export function readPage(
   store: ReadableStore,
@@ -93,7 +116,7 @@ export function readPage(
   end = `${start.charAt(0)}\x01` as RowKey,
 ): StoredRow[] | { readonly problem: string } {
   try {
-    const rows = store.range({ start, end, limit: start.startsWith(keyspace.log) ? logPageRows : pageRows });
+    const rows = store.range(pageOf(start, end));
     // A corrupt key could send the scan backwards, and so keep it from ever ending.
     const last = rows.at(-1);
     return last !== undefined && last.key < start ? { problem: 'the keys of the database are out of order' } : rows;

@@ -6,7 +6,7 @@
  */
 import { after, below, keyParts, keyspace, type RowKey, rowKey, type KeyPart } from '../keys.ts';
 import type { ReadableStore } from '../layered-store.ts';
-import { checkBody, isIntactRow, readPage } from './checks.ts';
+import { checkBody, isIntactRow, loadBodies, loadPage, readPage } from './checks.ts';
 import type { Damage, Owner } from './damage.ts';
 import type { Pace } from './pace.ts';
 
@@ -51,6 +51,7 @@ export async function* scan(
   let lastHash: string | null = null;
   for (const { start, end } of ranges) {
     for (let from = start; ; ) {
+      await loadPage(store, from, end);
       await pace.spend(0);
       const page = readPage(store, from, end);
       if (!Array.isArray(page)) {
@@ -64,6 +65,10 @@ export async function* scan(
       const corrupt = rows.filter(({ key, value }) => !isIntactRow(value) && !isBodyHead(key));
       const damage = corrupt.map(({ key }): Damage => ({ kind: 'row', key }));
       const rowBytes = page.reduce((sum, { key, value }) => sum + key.length + value.byteLength, 0);
+      await loadBodies(
+        store,
+        rows.flatMap(({ key }) => (isBodyHead(key) ? [key.slice(hashStart)] : [])),
+      );
       await pace.spend(rowBytes);
       let [bodies, bytes] = [0, rowBytes];
       for (const { key } of rows) {

@@ -184,3 +184,26 @@ void test('bodies: holding what is not there is a bug', () => {
   assert.throws(() => bodies.hold(hash, ann), /every referenced body is present/);
   assert.throws(() => bodies.entryReleases(hash), /releases only a body that it holds/);
 });
+
+for (const isHeldAgain of [false, true]) {
+  test(`bodies: the sweep waits for cold rows, and then ${isHeldAgain ? 'keeps a body that was held meanwhile' : 'deletes the body'}`, async (t) => {
+    const writer = new Writer();
+    const { bodies } = writer;
+    writer.write(bodies.attach(hash, bytes), bodies.hold(hash, ann));
+    await writer.settle();
+    writer.write(bodies.release(hash, ann));
+    await writer.settle();
+
+    const warm = t.mock.method(writer.store, 'warm', () => undefined, { times: 1 });
+    const woken = t.mock.fn();
+    bodies.watchLoads(woken);
+    await writer.sweep();
+    assert.ok(writer.isStored && bodies.isLoading && bodies.mayHaveGarbage());
+
+    if (isHeldAgain) writer.write(bodies.hold(hash, ben));
+    warm.mock.calls[0].arguments[1]();
+    assert.equal(woken.mock.callCount(), 1);
+    await writer.sweep();
+    assert.equal(writer.isStored, isHeldAgain);
+  });
+}

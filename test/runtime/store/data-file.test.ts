@@ -102,6 +102,10 @@ void test('data file: one that is short of pages that hold nothing passes', asyn
     const lastPage = Math.max(...[0, pageBytes].map((page) => Number(bytes.readBigUInt64LE(page + 144))));
     if (lastPage >= bytes.byteLength / pageBytes) shortened++;
     assert.equal(refusal(path), 'none');
+    // The main tree may be hundreds of gigabytes. A root that does not exist shows that it is not walked.
+    for (const page of [0, pageBytes]) bytes.writeUInt32LE(2 ** 30, page + 136);
+    writeFileSync(`${path}.rootless`, bytes);
+    assert.equal(refusal(`${path}.rootless`), 'none');
   }
   await store.close();
   context.diagnostic(`${shortened} of ${shrinking.length} files were shorter than their last page says`);

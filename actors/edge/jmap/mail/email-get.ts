@@ -13,7 +13,7 @@ import { isMessage, noBytes } from '../../../mail/mime/open-message.ts';
 import { parseSummary } from '../../../mail/mime/summary.ts';
 import type { Email, EmailAnswers, Message } from '../../../user-data/mailbox/protocol.ts';
 import { mailboxIdOf } from '../accounts.ts';
-import { emailBlobId, findBlob, mayHaveParts, objectOrNull, openMessage, readOutline } from '../blobs.ts';
+import { bodiesFor, emailBlobId, findBlob, mayHaveParts, objectOrNull, openMessage, readOutline } from '../blobs.ts';
 import {
   type Account,
   type Arguments,
@@ -141,7 +141,8 @@ class BodyReader {
   #skipsObjects = false;
 
   constructor(call: Call, account: Account, wanted: Wanted, isList: boolean) {
-    const { core, clock } = call.services;
+    const { clock } = call.services;
+    const core = bodiesFor(call);
     const wantsText = wanted.fetchTextBodyValues || wanted.fetchHTMLBodyValues || wanted.fetchAllBodyValues;
     this.#call = call;
     this.#account = account;
