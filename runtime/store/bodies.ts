@@ -38,7 +38,7 @@ const candidatesMax = 10_000;
 /** Candidates read at once when none is in memory. */
 const scanRowsMax = 256;
 /** The head of a body and its first references. */
-const decidingRows = 4;
+const decidingRows = 8;
 const allCandidates = below(rowKey([keyspace.bodyGarbage]));
 
 /** The changes to one body that are not durable yet. */
@@ -74,6 +74,7 @@ export class BodyTracker {
   /** The candidates that are next, once their rows are in memory. */
   #next: readonly string[] = [];
   #isLoading = false;
+  #isLookingUp = false;
   #onLoaded: () => void = () => undefined;
   /** Set if the store may have candidates that are not in memory. They are read once this many batches are written. */
   #scanWhenWritten: number | undefined = 0;
@@ -209,20 +210,37 @@ export class BodyTracker {
 
   /**
    * Returns the size of the bodies that would be deleted if the log were compacted.
-   * @param limit the number of released bodies to look up; the others are counted by later calls
+   * @param limit the number of released bodies to look up; the others, and those whose rows are on the disk, are counted by later calls
    */
   bytesHeldOnlyByLog(limit: number): number {
-    let lookups = 0;
-    for (const hash of this.#released) {
-      if (this.#touched.has(hash)) continue;
-      if (++lookups > limit) break;
-      this.#released.delete(hash);
-      const size = needsBytes(this.#store, hash) ? 0 : readableSize(this.#store, hash);
-      if (size > 0) this.#heldOnlyByLog.set(hash, size);
-    }
+    if (!this.#isLookingUp) this.#lookUpReleased(limit);
     let bytes = 0;
     for (const size of this.#heldOnlyByLog.values()) bytes += size;
     return bytes;
+  }
+
+  /** True while rows are being loaded for `bytesHeldOnlyByLog`. */
+  get isLookingUp(): boolean {
+    return this.#isLookingUp;
+  }
+
+  #lookUpReleased(limit: number): void {
+    const isDue = (hash: string): boolean => this.#released.has(hash) && !this.#touched.has(hash);
+    const hashes = [...this.#released].filter(isDue).slice(0, limit);
+    this.#isLookingUp = true;
+    this.#warm(hashes, () => {
+      this.#isLookingUp = false;
+      for (const hash of hashes.filter(isDue)) {
+        this.#released.delete(hash);
+        const size = needsBytes(this.#store, hash) ? 0 : readableSize(this.#store, hash);
+        if (size > 0) this.#heldOnlyByLog.set(hash, size);
+      }
+    });
+  }
+
+  #warm(hashes: readonly string[], done: () => void): void {
+    const ranges = hashes.map(bodyHeadKey).map((start) => ({ start, end: below(start).end, limit: decidingRows }));
+    this.#store.warm(ranges, done, 'sweep');
   }
 
   /** True if `bytesHeldOnlyByLog` has counted the body. */
@@ -274,18 +292,12 @@ export class BodyTracker {
     if (hashes.length === 0) return;
 
     let hasReturned = false;
-    const loaded = (): void => {
-      this.#isLoading = false;
-      if (hasReturned) this.#onLoaded();
-    };
     this.#next = hashes;
     this.#isLoading = true;
-    const heads = hashes.map(bodyHeadKey);
-    this.#store.warm(
-      heads.map((start) => ({ start, end: below(start).end, limit: decidingRows })),
-      loaded,
-      'sweep',
-    );
+    this.#warm(hashes, () => {
+      this.#isLoading = false;
+      if (hasReturned) this.#onLoaded();
+    });
     hasReturned = true;
   }
 

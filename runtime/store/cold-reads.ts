@@ -7,8 +7,11 @@
  */
 import type { RangeOptions, Store, StoredRow, StoreRead } from './store.ts';
 
-/** Loads the pages that a read lacked, and calls `done` in a later turn of the event loop. */
-export type PageLoad = (client: string, done: () => void) => void;
+/**
+ * Loads the pages that a read lacked, and calls `done` in a later turn of the event loop.
+ * @param others further reads of the same attempt that lacked pages
+ */
+export type PageLoad = (client: string, done: () => void, others?: readonly StoreRead[]) => void;
 
 export const deferred: unique symbol = Symbol('deferred');
 
@@ -24,6 +27,8 @@ interface Attempt {
   readonly number: number;
   readonly client: string;
   load: PageLoad | undefined;
+  others?: StoreRead[];
+  undo?: (() => void)[];
 }
 
 let running: Attempt | undefined;
@@ -51,7 +56,8 @@ export class DeferrableRead {
       running = outer;
     }
 
-    attempt.load(this.#client, retry);
+    for (const undo of attempt.undo ?? []) undo();
+    attempt.load(this.#client, retry, attempt.others);
     return deferred;
   }
 }
@@ -93,11 +99,31 @@ export function requireInMemory(store: Pick<Store, 'warm'>, reads: readonly Stor
   });
 }
 
+/**
+ * Runs one of many similar steps, and returns undefined if it was abandoned. The attempt is then lost, but it continues with the
+ * other steps, so that all their pages are loaded together.
+ */
+export function skipIfCold<Result>(step: () => Result): Result | undefined {
+  try {
+    return step();
+  } catch (error) {
+    if (error === abandoned) return undefined;
+    throw error;
+  }
+}
+
+/** Reverts a side effect that a read cannot avoid. */
+export function undoIfAbandoned(undo: () => void): void {
+  if (running !== undefined) (running.undo ??= []).push(undo);
+}
+
 /** For stores: the number of the running attempt, or 0 if the running code cannot be abandoned. */
 export const runningAttempt = (): number => running?.number ?? 0;
 
 /** For stores: ends the running attempt. */
-export function abandonAttempt(load: PageLoad): never {
-  running!.load ??= load;
+export function abandonAttempt(load: PageLoad, read?: StoreRead): never {
+  const attempt = running!;
+  if (attempt.load === undefined) attempt.load = load;
+  else if (read !== undefined) (attempt.others ??= []).push(read);
   throw abandoned;
 }

@@ -157,7 +157,8 @@ export class LmdbStore implements Store {
       : { start, end, limit };
     return this.#prefetcher.guard(options, () => {
       const rows: StoredRow[] = [];
-      for (const row of this.#db.getRange(bounds)) rows.push(row);
+      // lmdb would read one more row, with its value, before it notices the limit.
+      for (const row of this.#db.getRange(bounds)) if (rows.push(row) === limit) break;
       return rows;
     });
   }

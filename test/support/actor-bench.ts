@@ -21,6 +21,7 @@ import type {
 } from '../../runtime/actor/actor.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
 import { pack, unpack } from '../../runtime/codec/codec.ts';
+import { abandonAttempt, DeferrableRead } from '../../runtime/store/cold-reads.ts';
 import { after, below, joinKey, type KeyPart, keyParts, type RowKey, rowKey } from '../../runtime/store/keys.ts';
 import type { RestoredActor } from '../../runtime/backup/restore/protocol.ts';
 
@@ -109,7 +110,7 @@ export class ActorBench<P extends Protocol> {
   }
 
   notify(notice: P['notice']): void {
-    this.#turn((turn) => this.kind.notice?.(turn, notice, this.#activation));
+    this.#attempt((turn) => this.kind.notice?.(turn, notice, this.#activation));
   }
 
   /** Lets time pass; timers fire in their order, each in a turn of its own. @returns how many did */
@@ -176,7 +177,24 @@ export class ActorBench<P extends Protocol> {
     return this.#view(Number.POSITIVE_INFINITY).range<T>({ prefix, limit: Number.POSITIVE_INFINITY });
   }
 
+  /** A kind that defers cold turns has each one abandoned once at its end, which must leave no trace. */
   #turn<T>(run: (turn: Turn) => T): T {
+    if (this.kind.defersColdTurns === true) {
+      const ids = this.#ids;
+      const abandoned = (turn: Turn): never => {
+        run(turn);
+        return abandonAttempt(() => undefined);
+      };
+      new DeferrableRead('bench').attempt(
+        () => this.#attempt(abandoned),
+        () => undefined,
+      );
+      this.#ids = ids;
+    }
+    return this.#attempt(run);
+  }
+
+  #attempt<T>(run: (turn: Turn) => T): T {
     const undo: (() => void)[] = [];
     const written = new Set<RowKey>();
     const kept: (() => void)[] = [];
@@ -253,7 +271,8 @@ export class ActorBench<P extends Protocol> {
       get: <T>(key: readonly KeyPart[]) => {
         spend(1);
         const bytes = this.#rows.get(joinKey(root, key));
-        return bytes === undefined ? undefined : (unpack(bytes) as T);
+        const value = bytes === undefined ? undefined : (unpack(bytes) as T);
+        return this.kind.defersColdTurns === true ? frozen(value) : value;
       },
       range: <T>(query: RangeQuery) => {
         const found = this.#range(query);
@@ -310,4 +329,12 @@ function lowerBound(sorted: readonly RowKey[], key: RowKey): number {
     else high = middle;
   }
   return low;
+}
+
+/** The engine caches the rows that a turn reads, so a change in place would outlast an abandoned turn. */
+function frozen<T>(value: T): T {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
+
+  for (const part of Object.values(value)) frozen(part);
+  return Object.freeze(value);
 }

@@ -6,6 +6,7 @@
  */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { skipIfCold } from '../../../runtime/store/cold-reads.ts';
 import { rowsAsked } from './bulk.ts';
 import { setSpecialUse } from './emails/folder-changes.ts';
 import { emailKey, type EmailRow, isVisible } from './emails/rows.ts';
@@ -194,7 +195,7 @@ export function deletedEmails(
 export function identities(view: View, { since, limit }: Query<'identities'>): MailboxAnswers['identities'] {
   const feed = view.range<FeedRow>({ prefix: ['c'], from: feedKey(since), limit: rowsAsked(limit) });
   return feed.flatMap(({ value: [folderId, uid] }) => {
-    const row = view.get<MessageRow>(messageKey(folderId, uid));
+    const row = skipIfCold(() => view.get<MessageRow>(messageKey(folderId, uid)));
     if (row === undefined) return [];
     return [{ folderId, uid, modSeq: row.modSeq, emailId: row.emailId, contentKey: contentKeyOf(row) }];
   });

@@ -4,6 +4,7 @@
  * Guarantees: a turn of bulk work does at least one item and stays inside the budget of reads and writes.
  */
 import type { Turn } from '../../../runtime/actor/actor.ts';
+import { skipIfCold, undoIfAbandoned } from '../../../runtime/store/cold-reads.ts';
 import type { Uid } from './protocol.ts';
 import type { MessageRow } from './rows.ts';
 
@@ -32,10 +33,21 @@ export function runBulk(turn: Turn, from: number, count: number, step: (item: nu
   let bytes = 0;
   let at = from;
   while (at < count) {
-    bytes += step(at++);
+    const item = at++;
+    bytes += skipIfCold(() => step(item)) ?? 0;
     if (at - from >= messagesPerTurnMax || bytes >= bytesPerTurnMax || turn.rowsLeft <= rowsKept) break;
   }
   return at;
+}
+
+/** The lists in the progress of a chain grow in place, because a copy in each turn would take quadratic time. */
+export function protectProgress(command: { readonly kind: string; readonly progress?: unknown }): void {
+  if (command.progress == null) return;
+
+  for (const list of Object.values(command.progress).filter((value) => Array.isArray(value))) {
+    const { length } = list;
+    undoIfAbandoned(() => void list.splice(length));
+  }
 }
 
 /** Bytes of a message's row, about and at most: facts of a header may be 998 characters of 4 bytes. */

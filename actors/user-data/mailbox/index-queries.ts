@@ -1,5 +1,6 @@
 /** Reads the rows of the search index. The engine returns null for a corrupt one (`isDerivedRow`), so none of these queries fails. */
 import type { View } from '../../../runtime/actor/actor.ts';
+import { skipIfCold } from '../../../runtime/store/cold-reads.ts';
 import { isKeyNumber } from '../../../runtime/store/keys.ts';
 import { rowsAsked } from './bulk.ts';
 import {
@@ -128,7 +129,7 @@ export function segmentBytes(view: View, { reads }: Query<'segmentBytes'>): Inde
   const chunks = new Map<string, IndexBytes>();
   const chunkAt = (segmentId: string, chunk: number): IndexBytes => {
     const name = `${segmentId} ${chunk}`;
-    if (!chunks.has(name)) chunks.set(name, view.get<IndexBytes>(chunkKey(segmentId, chunk)) ?? null);
+    if (!chunks.has(name)) chunks.set(name, skipIfCold(() => view.get<IndexBytes>(chunkKey(segmentId, chunk))) ?? null);
     return chunks.get(name)!;
   };
   const answers: IndexBytes[] = [];
@@ -163,7 +164,7 @@ export function keptTexts(view: View, { documentIds }: Query<'keptTexts'>): Inde
   const corruptIds: number[] = [];
   let bytes = 0;
   for (const id of documentIds.slice(0, itemsAnsweredMax)) {
-    const text = id < manifest.nextDocumentId ? view.get<IndexBytes>(textKey(id)) : undefined;
+    const text = id < manifest.nextDocumentId ? skipIfCold(() => view.get<IndexBytes>(textKey(id))) : undefined;
     if (text === null) corruptIds.push(id);
     texts.push(text ?? null);
     bytes += text?.length ?? 0;

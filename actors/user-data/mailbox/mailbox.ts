@@ -19,6 +19,7 @@ import {
   restoreFolder,
   undelete,
 } from './bring-back.ts';
+import { protectProgress } from './bulk.ts';
 import { copyIn, movedOut } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { addEmail, changeEmails, prepareEmails, prepareOn, prepareTimer, putSummaries } from './emails/commands.ts';
@@ -282,6 +283,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
   bodyHeldSinceMs,
   command(turn, command) {
     requireIds(command);
+    protectProgress(command);
     return runCommand(commands, turn, command);
   },
   query(view, query) {

@@ -1,5 +1,6 @@
 /** The queries of a mailbox. None reads more rows than it returns. */
 import type { ActorRow, View } from '../../../runtime/actor/actor.ts';
+import { skipIfCold } from '../../../runtime/store/cold-reads.ts';
 import { rowBytes, rowsAsked } from './bulk.ts';
 import { findFolder, fullNames } from './folder-names.ts';
 import type { Folder, FolderId, MailboxAnswers, MailboxQuery, Message, Uid } from './protocol.ts';
@@ -117,7 +118,7 @@ function single(view: View, folderId: FolderId, uid: Uid): readonly ActorRow<Mes
 export function recentMail(view: View, { limit }: Query<'recentMail'>): MailboxAnswers['recentMail'] {
   const feed = view.range<FeedRow>({ prefix: ['c'], limit: rowsAsked(limit), reverse: true });
   const mail = feed.flatMap(({ value: [folderId, uid] }) => {
-    const row = view.get<MessageRow>(messageKey(folderId, uid));
+    const row = skipIfCold(() => view.get<MessageRow>(messageKey(folderId, uid)));
     return row === undefined ? [] : [{ mailId: row.mailId, uid, folderId }];
   });
   return mail.sort((a, b) => (a.mailId < b.mailId ? 1 : -1));

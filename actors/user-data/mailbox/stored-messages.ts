@@ -6,6 +6,7 @@
  */
 import type { View } from '../../../runtime/actor/actor.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
+import { skipIfCold } from '../../../runtime/store/cold-reads.ts';
 import { rowsAsked } from './bulk.ts';
 import { fullNameOf } from './folder-names.ts';
 import type { FolderId, MailboxAnswers, MailboxQuery, StoredMessage } from './protocol.ts';
@@ -38,7 +39,7 @@ export function storedMessages(
   const folders = new Map<FolderId, Pick<StoredMessage, 'folderName' | 'specialUse'>>();
   const feed = view.range<FeedRow>({ prefix: ['c'], from: feedKey(since), limit });
   const live = feed.flatMap(({ value: [folderId, uid] }): StoredMessage[] => {
-    const row = view.get<MessageRow>(messageKey(folderId, uid));
+    const row = skipIfCold(() => view.get<MessageRow>(messageKey(folderId, uid)));
     if (row === undefined) return [];
     if (!folders.has(folderId)) folders.set(folderId, folderFacts(view, folderId));
     return [{ ...folders.get(folderId)!, deletedMs: null, message: messageOf(folderId, uid, row) }];

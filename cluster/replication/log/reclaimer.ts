@@ -95,6 +95,8 @@ export class Reclaimer {
     const { bodies, checkpoints, compaction } = this.#o;
     // The first pass sweeps what is known, the second what only the log holds, and the third checkpoints the deletes.
     for (let pass = 0; pass < 3 && !this.#isStopped; pass++) {
+      bodies.bytesHeldOnlyByLog(lookupsMax);
+      if (bodies.isLookingUp) await this.#until(() => !bodies.isLookingUp);
       const batch = this.#lastBatch;
       compaction.expireSurplus();
       const needsCheckpoint = this.#round(batch);

@@ -19,6 +19,12 @@ const protectionRead = 1;
 const mapShared = 1;
 const adviceRandom = 1;
 
+/** A number that grows whenever the process reads from a disk. */
+export function diskReads(): number {
+  const { majorPageFault, fsRead } = process.resourceUsage();
+  return majorPageFault + fsRead;
+}
+
 export class PageFile implements PageSource {
   readonly pageBytes: number;
   readonly #file: number;
@@ -84,25 +90,39 @@ export class PageFile implements PageSource {
     return true;
   }
 
-  /** Pages that fail to load count as loaded, so that LMDB meets the error itself. */
-  load({ first, count }: PageRun, done: () => void): void {
+  load(run: PageRun, done: () => void): void {
     // A corrupt page may name any number.
-    const offset = Math.min(first * this.pageBytes, 2 ** 52);
-    const length = count * this.pageBytes;
-    this.#scratch ??= Buffer.allocUnsafeSlow(requestBytesMax);
-    read(this.#file, this.#scratch, 0, length, offset, () => {
-      if (!this.#residency.has(offset, length)) {
-        this.#ageLoaded(this.#clock.monotonicMs());
-        for (let number = first; number < first + count; number++) this.#loaded.add(number);
-      }
+    const offset = Math.min(run.first * this.pageBytes, 2 ** 52);
+    const target = this.#scratchFor(run);
+    read(this.#file, target, 0, target.length, offset, () => {
+      this.#noteLoaded(run);
       done();
     });
+  }
+
+  /** Blocks. */
+  loadNow(run: PageRun): void {
+    this.#readInto(this.#scratchFor(run), run.first);
+    this.#noteLoaded(run);
   }
 
   /** No load may be running. */
   close(): void {
     this.#residency.unmap();
     closeSync(this.#file);
+  }
+
+  #scratchFor({ count }: PageRun): Buffer {
+    this.#scratch ??= Buffer.allocUnsafeSlow(requestBytesMax);
+    return this.#scratch.subarray(0, count * this.pageBytes);
+  }
+
+  /** Pages that failed to load count as loaded, so that LMDB meets the error itself. */
+  #noteLoaded({ first, count }: PageRun): void {
+    if (this.#residency.has(first * this.pageBytes, count * this.pageBytes)) return;
+
+    this.#ageLoaded(this.#clock.monotonicMs());
+    for (let number = first; number < first + count; number++) this.#loaded.add(number);
   }
 
   #readMeta(number: number): Meta {

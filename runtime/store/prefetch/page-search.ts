@@ -78,9 +78,9 @@ class PageSearch {
   range(root: number, range: RangeOptions): void {
     if (range.start >= range.end) return;
 
-    // A descending cursor first visits the row after the range, and every cursor reads one row more than its limit.
+    // A descending cursor first visits the row after the range.
     if (range.reverse === true) this.#scan(root, 0, { start: range.end, end: range.end, limit: 0 });
-    this.#rowsLeft = range.limit + 1;
+    this.#rowsLeft = range.limit;
     this.#scan(root, 0, range);
   }
 

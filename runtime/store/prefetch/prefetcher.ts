@@ -7,20 +7,25 @@
 import type { Clock } from '../../base/clock.ts';
 import { FairPermits } from '../../threads/fair-permits.ts';
 import { coldReadsMax } from '../../threads/pool-permits.ts';
-import { abandonAttempt, runningAttempt } from '../cold-reads.ts';
+import { abandonAttempt, type PageLoad, runningAttempt } from '../cold-reads.ts';
 import type { PageRun } from '../lmdb-pages.ts';
 import type { StoreRead } from '../store.ts';
-import { type PageFile, requestBytesMax } from './page-file.ts';
+import { diskReads, type PageFile, requestBytesMax } from './page-file.ts';
 import { type MissingPages, missingPages } from './page-search.ts';
 
 /** Reading this much more takes less time than a second request. */
 const gapBytesMax = 32 * 1024;
 /** Each round gets one level deeper into the tree, or further along a range. */
 const roundsMax = 32;
-/** A check doubles the cost of a small read, so small reads are checked only after a load or a slow read. */
-const checks = { smallRows: 16, slowMs: 0.08, perSlowMs: 20, afterLoadMs: 5_000 } as const;
+/** A check doubles the cost of a small read, so small reads are checked only for some time after the disk was needed. */
+const checks = { smallRows: 16, slowMs: 0.08, afterLoadMs: 5_000 } as const;
 /** A read that has been abandoned this often is probably reading many rows, one by one. */
 const readAheadFromAttempt = 4;
+/**
+ * Repeating such a read for each page takes quadratic time. On a fast disk, its later attempts therefore wait for some
+ * milliseconds in all. Each wait postpones the next by a multiple of its duration.
+ */
+const waits = { fromAttempt: 12, creditMs: 8, fastMs: 1, fastCost: 2, slowCost: 20 } as const;
 
 export class Prefetcher {
   readonly #open: () => PageFile;
@@ -28,6 +33,8 @@ export class Prefetcher {
   readonly #permits = new FairPermits(coldReadsMax, Number.POSITIVE_INFINITY);
   #file: PageFile | undefined;
   #checksUntilMs = Number.NEGATIVE_INFINITY;
+  #diskReads = diskReads();
+  #mayWaitAtMs = Number.NEGATIVE_INFINITY;
   #requests = 0;
   #onIdle: (() => void) | undefined;
   #closing: Promise<void> | undefined;
@@ -44,23 +51,31 @@ export class Prefetcher {
     else this.#load(missing.runs, client, () => this.warm(missing.unfinished, done, client, round + 1));
   }
 
-  /** Runs `act`, which performs `read`. Abandons the running attempt instead if `act` would wait for the disk. */
+  /**
+   * Runs `act`, which performs `read`. If that would wait for the disk, the running attempt is abandoned instead. Without one, the
+   * pages are loaded here, which takes fewer requests than LMDB would make.
+   */
   guard<Result>(read: StoreRead, act: () => Result): Result {
-    const attempt = runningAttempt();
-    if (attempt === 0) return act();
-
     const startedMs = this.#clock.monotonicMs();
-    if (startedMs < this.#checksUntilMs || (typeof read !== 'string' && read.limit > checks.smallRows)) {
+    const attempt = runningAttempt();
+    if (startedMs < this.#checksUntilMs || (attempt > 0 && typeof read !== 'string' && read.limit > checks.smallRows)) {
       const missing = this.#missing([read], attempt >= readAheadFromAttempt);
       if (missing === undefined) return act();
-      abandonAttempt((client, done) =>
-        this.#load(missing.runs, client, () => this.warm(missing.unfinished, done, client)),
+      const mayWait = attempt >= waits.fromAttempt && startedMs >= this.#mayWaitAtMs && typeof read === 'string';
+      if (attempt > 0 && !mayWait) abandonAttempt(this.#loadOf(missing), read);
+
+      this.#loadNow(missing);
+      const waitedMs = this.#clock.monotonicMs() - startedMs;
+      const costMs = waitedMs * (waitedMs < waits.fastMs ? waits.fastCost : waits.slowCost);
+      this.#mayWaitAtMs = Math.min(
+        Math.max(this.#mayWaitAtMs, startedMs - waits.creditMs) + costMs,
+        startedMs + checks.afterLoadMs,
       );
     }
 
     const result = act();
     const tookMs = this.#clock.monotonicMs() - startedMs;
-    if (tookMs > checks.slowMs) this.#checksUntilMs = startedMs + checks.perSlowMs * tookMs;
+    if (tookMs > checks.slowMs && this.#hasWaited()) this.#checksUntilMs = startedMs + tookMs + checks.afterLoadMs;
     return result;
   }
 
@@ -88,6 +103,26 @@ export class Prefetcher {
     }
     const missing = missingPages(this.#file, reads, readsAhead);
     return missing.runs.length === 0 ? undefined : missing;
+  }
+
+  /** A read is also slow when it is large, or when the thread has lost the CPU. */
+  #hasWaited(): boolean {
+    const before = this.#diskReads;
+    this.#diskReads = diskReads();
+    return this.#diskReads > before;
+  }
+
+  #loadOf({ runs, unfinished }: MissingPages): PageLoad {
+    return (client, done, others = []) =>
+      this.#load(runs, client, () => this.warm([...unfinished, ...others], done, client));
+  }
+
+  #loadNow(first: MissingPages): void {
+    let missing: MissingPages | undefined = first;
+    for (let round = 0; missing !== undefined && round < roundsMax; round++) {
+      for (const request of mergeRuns(missing.runs, this.#file!.pageBytes)) this.#file!.loadNow(request);
+      missing = this.#missing(missing.unfinished, false);
+    }
   }
 
   #load(runs: readonly PageRun[], client: string, done: () => void): void {

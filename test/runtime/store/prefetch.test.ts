@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { systemClock as clock } from '../../../runtime/base/clock.ts';
-import { DeferrableRead, deferred, readWithoutBlocking } from '../../../runtime/store/cold-reads.ts';
+import { DeferrableRead, deferred, readWithoutBlocking, skipIfCold } from '../../../runtime/store/cold-reads.ts';
 import { cFunction } from '../../../runtime/store/file-system.ts';
 import { rowKey } from '../../../runtime/store/keys.ts';
 import { openLmdbStore } from '../../../runtime/store/lmdb-store.ts';
@@ -165,7 +165,16 @@ test('a read of many rows in order needs far fewer attempts than it has leaves',
     attempts++;
     for (let n = 0; n < 1_000; n += 4) prefetcher.guard(keyOf(2 * n), () => n);
   });
-  assert.ok(attempts > 1 && attempts < 70, `${attempts} attempts`);
+  assert.ok(attempts > 1 && attempts < 20, `${attempts} attempts`);
+});
+
+test('the pages of all skipped steps are loaded before the second attempt', async (t) => {
+  const { prefetcher } = coldPrefetcher(t, await filled(t));
+  await warmed(prefetcher, [keyOf(0)], 'ann');
+  const numbers = Array.from({ length: 20 }, (_, n) => 300 * n);
+  const read = t.mock.fn(() => numbers.map((n) => skipIfCold(() => prefetcher.guard(keyOf(n), () => n))));
+  assert.deepEqual(await readWithoutBlocking('ann', read), numbers);
+  assert.equal(read.mock.callCount(), 2);
 });
 
 test('the result of a read that catches its interruption is discarded', async (t) => {

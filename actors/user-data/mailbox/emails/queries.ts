@@ -1,5 +1,6 @@
 /** Reads emails, threads and their changes for one viewer. */
 import type { View } from '../../../../runtime/actor/actor.ts';
+import { skipIfCold } from '../../../../runtime/store/cold-reads.ts';
 import { isKeyNumber } from '../../../../runtime/store/keys.ts';
 import { rowBytes, rowsAsked } from '../bulk.ts';
 import {
@@ -84,7 +85,7 @@ function ownState(view: View, head: HeadRow, withShares: boolean): EmailState['o
 }
 
 export const readEmailRow = (view: View, id: string): EmailRow | undefined =>
-  isRowId(id) ? view.get<EmailRow>(emailKey(id)) : undefined;
+  isRowId(id) ? skipIfCold(() => view.get<EmailRow>(emailKey(id))) : undefined;
 
 function entryOf(access: Access, id: string, row: EmailRow | undefined): EmailEntry | null {
   const places = access.copiesOf(row).map(([folderId, uid]) => [folderId, uid] as const);
@@ -112,9 +113,10 @@ export function emails(view: View, { viewer, ids, isBrief, withSummaries }: Quer
       found.push(null);
       continue;
     }
-    const copies = entry.places.map((place) => view.get<MessageRow>(messageKey(...place))!);
+    const copies = skipIfCold(() => entry.places.map((place) => view.get<MessageRow>(messageKey(...place))!));
+    if (copies === undefined) continue;
     const message = isBrief === true ? null : messageOf(...entry.places[0]!, copies[0]!);
-    const summary = withSummaries === true ? (view.get<string>(summaryKey(id)) ?? null) : null;
+    const summary = withSummaries === true ? (skipIfCold(() => view.get<string>(summaryKey(id))) ?? null) : null;
     for (const copy of copies) bytes += rowBytes(copy);
     bytes += summary?.length ?? 0;
     found.push({ ...entry, flags: mergedFlags(copies), sizeBytes: row![2], message, summary });
@@ -132,7 +134,8 @@ export function threadEmails(
   for (const threadId of threadIds) {
     if (rows >= rowsReadMax) break;
     const from = threads.length === 0 && after !== null ? { from: memberKey(threadId, validId(after)) } : null;
-    const members = isRowId(threadId) ? view.range({ prefix: ['em', threadId], ...from, limit: rowsReadMax }) : [];
+    const range = { prefix: ['em', threadId], ...from, limit: rowsReadMax };
+    const members = isRowId(threadId) ? (skipIfCold(() => view.range(range)) ?? []) : [];
     const ids = members.map(({ key }) => String(key[2]));
     if (members.length === rowsReadMax) next = ids.at(-1)!;
     if (from === null) ids.push(founderOf(threadId));
