@@ -338,6 +338,7 @@ export class Cluster implements CoreCluster {
       isRoomLow: (isNeeded) => !isWitness && (this.#isDiscarding || parts.isRoomLow?.(isNeeded) === true),
       hearsLeader: (shard) => this.liveness.hearsLeader(shard),
       linkTiming: this.liveness,
+      metadataShard: parts.shardCount,
       watch: {
         roleChanged: (shard, is) => {
           this.liveness.roleChanged(shard, is);

@@ -7,7 +7,7 @@ export interface MoverSettings {
   readonly stepMsMax: number;
   /** Of the time, for looks: one at 256 shards costs 1 to 3 ms, and while copies move something always wakes the mover. */
   readonly lookShareMax: number;
-  /** Copies that one leader's node gives to one other node at once: each costs both of them disk and network. */
+  /** Snapshots that one leader's node offers to one other node at once. It sends a few, and the rest keep it busy until the next check. */
   readonly copiesToNodeMax: number;
   /** The same for empty shards, counted apart. They cost only frames and disk flushes, which shards that move together share. */
   readonly emptyCopiesToNodeMax: number;
@@ -36,7 +36,7 @@ export const moverSettings: MoverSettings = {
   stepMsMin: 25,
   stepMsMax: 250,
   lookShareMax: 0.015,
-  copiesToNodeMax: 2,
+  copiesToNodeMax: 16,
   emptyCopiesToNodeMax: 64,
   transfersMax: 8,
   urgentTransfersMax: 24,

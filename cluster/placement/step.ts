@@ -5,7 +5,7 @@
  * number.
  *
  * This leader knows its own snapshots to a node. It sees those of other leaders only through local replicas, which may be
- * stale, so they halve its share but never block it.
+ * stale, so they reduce its share but never block it.
  *
  * Leaves to others: the action for one shard (`next-move.ts`), acting and timing (`mover.ts`).
  */

@@ -11,6 +11,8 @@ import { CatchUpThrottle } from './wire/catch-up-throttle.ts';
 import { Checkpoints } from './log/checkpoints.ts';
 import { Reclaimer } from './log/reclaimer.ts';
 import { Compaction } from './log/compaction.ts';
+import { BulkScheduler } from './snapshot/bulk-scheduler.ts';
+import { CommitGovernor } from './snapshot/commit-governor.ts';
 import { SnapshotThrottle } from './snapshot/snapshot-throttle.ts';
 import { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot/snapshot-sender.ts';
@@ -71,6 +73,8 @@ export class HostParts {
   readonly #o: HostOptions;
   readonly #calls: HostCalls;
   readonly cache: EntryCache;
+  readonly scheduler: BulkScheduler;
+  readonly #governor: CommitGovernor;
   readonly #pace: SnapshotThrottle;
   readonly #hashes: StateHashes;
   readonly quarantine: Quarantine;
@@ -78,13 +82,15 @@ export class HostParts {
 
   /** @throws {OperationError} `entryDamaged`, `logDamaged` */
   constructor(options: HostOptions, calls: HostCalls) {
-    const { self, tree, store, bodies, clock, transport, limits, different } = options;
+    const { self, tree, store, bodies, clock, transport, limits, different, copyBytesPerSecond, isRoomLow } = options;
     const { gathering } = this;
     this.#o = options;
     this.#calls = calls;
     this.checkpoints = new Checkpoints({ store, clock, rows: options.checkpointRows, wake: calls.wake });
     this.cache = new EntryCache(tree, scaledToMemory(cacheBytesMax));
-    this.#pace = new SnapshotThrottle(clock, options.copyBytesPerSecond ?? (() => 0), options.isRoomLow);
+    const governor = new CommitGovernor(clock);
+    this.#governor = governor;
+    this.#pace = new SnapshotThrottle({ clock, governor, bytesPerSecond: copyBytesPerSecond, isRoomLow });
     const recovered = this.#recover();
     const settings = settingsOf(options);
     const dropped: string[] = [];
@@ -104,7 +110,9 @@ export class HostParts {
     }
     const outgoing = new MessageSender(transport, clock, limits);
     this.outgoing = outgoing;
-    this.shardBodies = new ShardBodies({ store, gathering, clock, event: calls.event });
+    const scheduler = new BulkScheduler({ store, outgoing, governor, clock, event: calls.event });
+    this.scheduler = scheduler;
+    this.shardBodies = new ShardBodies({ store, gathering, clock, scheduler });
     bodies.watchHolds((hash, owner) => this.shardBodies.held(hash, owner));
     this.staging = new BodyStager({ tree, bodies, gathering, clock, wake: calls.wake });
     this.#hashes = new StateHashes(outgoing, (group, verdict) => {
@@ -114,6 +122,7 @@ export class HostParts {
     this.applying = this.#newApplying();
     this.stepping = this.#newStepping();
     this.#catchingUp = new CatchUpThrottle({
+      tree,
       outgoing,
       clock,
       event: calls.event,
@@ -124,6 +133,7 @@ export class HostParts {
     this.intake = this.#newIntake();
     this.fetching = this.#newFetching();
     this.bodyGiving = new BodyProvider({
+      scheduler,
       store,
       outgoing,
       groups: this.groups,
@@ -131,17 +141,8 @@ export class HostParts {
       damaged: (hash) => this.stepping.bodyDamaged(this.groups, hash),
     });
     this.copying = this.#newCopying();
-    this.giving = new SnapshotSender({
-      store,
-      shardBodies: this.shardBodies,
-      outgoing,
-      clock,
-      rotten: (group, key) => {
-        const isGivenUp = this.quarantine.rotten(group);
-        options.rotten?.(group.shard, JSON.stringify(keyParts(key)), isGivenUp);
-        return isGivenUp;
-      },
-    });
+    bodies.pauseSweepWhile(() => this.copying.keepsBodies);
+    this.giving = this.#newGiving();
     const { applying, roles, reads, copying } = this;
     this.quarantine = new Quarantine({
       settings,
@@ -155,6 +156,8 @@ export class HostParts {
       watch: options.watch,
     });
     this.purging = new ReplicaPurger({
+      scheduler,
+      checkpoints: this.checkpoints,
       store,
       shardBodies: this.shardBodies,
       bodies,
@@ -203,7 +206,7 @@ export class HostParts {
         gathering.giveUp(group, installing.base);
         gathering.marked(group);
       }
-      if (!group.isPurged) copying.begin(group, installing.from);
+      if (!group.isPurged) copying.begin(group, installing.from, true);
       else if (!installing.isCleared) purging.begin(group);
     }
   }
@@ -239,6 +242,7 @@ export class HostParts {
         this.roles.applied(group, upTo);
         this.reads.applied(group);
         this.copying.applied(group);
+        this.#governor.applied(group);
         this.#o.watch?.applied?.(group.shard);
       },
     });
@@ -247,6 +251,7 @@ export class HostParts {
   #newStepping(): RaftDriver {
     const { clock, bodies, limits } = this.#o;
     return new RaftDriver({
+      governor: this.#governor,
       watch: this.#o.watch,
       mayTrail: this.#o.mayTrail,
       clock,
@@ -295,6 +300,7 @@ export class HostParts {
       clock,
       pace: this.#pace,
       isLinked: (node) => this.#o.transport.isLinked(node),
+      isLacking: (hash) => this.copying.lacks(hash),
       arrived: (hash, isHere) => {
         this.intake.arrived(hash, isHere);
         this.copying.arrived(hash, isHere);
@@ -303,9 +309,28 @@ export class HostParts {
     });
   }
 
+  #newGiving(): SnapshotSender {
+    const { store, clock, metadataShard, rotten } = this.#o;
+    return new SnapshotSender({
+      store,
+      shardBodies: this.shardBodies,
+      scheduler: this.scheduler,
+      outgoing: this.outgoing,
+      clock,
+      metadataShard,
+      rotten: (group, key) => {
+        const isGivenUp = this.quarantine.rotten(group);
+        rotten?.(group.shard, JSON.stringify(keyParts(key)), isGivenUp);
+        return isGivenUp;
+      },
+    });
+  }
+
   #newCopying(): SnapshotReceiver {
     const { store, bodies, clock } = this.#o;
     return new SnapshotReceiver({
+      scheduler: this.scheduler,
+      checkpoints: this.checkpoints,
       store,
       shardBodies: this.shardBodies,
       bodies,
@@ -360,6 +385,7 @@ export class HostParts {
       durable: (entries, order) => {
         settlePersisted(entries, { stepping, applying, cache: this.cache });
         outgoing.durable(order);
+        this.#governor.written();
       },
       compacted: (upTo) => {
         for (const [group, index] of upTo) stepping.step(group, { kind: 'compacted', upTo: index });

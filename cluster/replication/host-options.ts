@@ -24,6 +24,8 @@ export interface HostOptions {
   readonly store: LayeredStore;
   readonly bodies: BodyTracker;
   readonly shardCount: number;
+  /** The shard whose snapshots go before all others. */
+  readonly metadataShard?: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly transport: Transport;

@@ -204,6 +204,7 @@ export class GroupHost implements ShardLog {
     this.#parts.writer.stop();
     this.#parts.fetching.stop();
     this.#parts.copying.stop();
+    this.#parts.scheduler.stop();
     this.#parts.staging.stop();
     this.#parts.shardBodies.stop();
     this.regionGate.stop();

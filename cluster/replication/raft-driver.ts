@@ -32,6 +32,7 @@ import type { MessageSender } from './wire/message-sender.ts';
 import { Payload } from './log/payload.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { RoleNotifier } from './role-notifier.ts';
+import type { CommitGovernor } from './snapshot/commit-governor.ts';
 import type { WakeScheduler } from './wake-scheduler.ts';
 import { encodeRaft } from './wire/wire.ts';
 
@@ -60,6 +61,7 @@ export interface RaftDriverOptions {
   readonly outgoing: MessageSender;
   readonly applying: EntryApplier;
   readonly cache: EntryCache;
+  readonly governor: CommitGovernor;
   readonly roles: RoleNotifier;
   readonly reads: () => ReadRounds;
   readonly wakes: () => WakeScheduler;
@@ -197,6 +199,7 @@ export class RaftDriver {
     for (const hash of kept.hashes) bodies.entryHolds(hash);
     group.push(kept);
     gathering.append(group, kept);
+    if (kind === 'data') this.#o.governor.appended(group, index);
   }
 
   /** Restarts the log after `base`. The core has kept the entries after `base` if its log matched there. */
@@ -222,7 +225,9 @@ export class RaftDriver {
     const { outgoing, gathering, mayTrail } = this.#o;
     let packed: PackedEntries = noEntries;
     if (message.kind === 'append' && message.entries.length > 0) {
-      if (this.#o.catchingUp().mustWait(group, to, this.#isOnDiskAlone(group, to, message.entries[0]!))) return;
+      const throttle = this.#o.catchingUp();
+      const isOld = this.#isOnDiskAlone(group, to, message.entries[0]!);
+      if (throttle.mustWait(group, to, isOld) || (isOld && throttle.mustLoad(group, to, message.entries))) return;
       const found = this.#pack(group, to, message);
       // The entries cannot be read here. `flush` drops them from the log where a snapshot can replace them.
       if (found === null) return;

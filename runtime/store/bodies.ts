@@ -80,6 +80,7 @@ export class BodyTracker {
   #scanWhenWritten: number | undefined = 0;
   #scanFrom: RowKey = allCandidates.start;
   #watchHold: (hash: string, owner: readonly KeyPart[]) => void = () => undefined;
+  #isSweepPaused: () => boolean = () => false;
 
   constructor(store: ReadableStore) {
     this.#store = store;
@@ -128,6 +129,17 @@ export class BodyTracker {
     return [bodyHeadRow(hash, number, size, sums)];
   }
 
+  /** Deletes a corrupt body. The caller attaches the intact one in the same batch. */
+  discard(hash: string): StoreOp[] {
+    this.#touch(hash, false);
+    return bodyDeletes(this.#store, hash);
+  }
+
+  /** While `isPaused` returns true, candidates accumulate and no body is deleted. */
+  pauseSweepWhile(isPaused: () => boolean): void {
+    this.#isSweepPaused = isPaused;
+  }
+
   /** Sets a callback for each new reference. It runs before the reference row is stored. */
   watchHolds(watch: (hash: string, owner: readonly KeyPart[]) => void): void {
     this.#watchHold = watch;
@@ -149,6 +161,12 @@ export class BodyTracker {
     }
     this.#watchHold(hash, owner);
     return referenceOps(hash, owner, true);
+  }
+
+  /** Like `hold`, for a body that is probably a candidate. It saves the sweep from looking the body up. */
+  holdAgain(hash: string, owner: readonly KeyPart[]): StoreOp[] {
+    this.#candidates.delete(hash);
+    return [...this.hold(hash, owner), { key: candidateKey(hash), value: null }];
   }
 
   release(hash: string, owner: readonly KeyPart[]): StoreOp[] {
@@ -190,7 +208,7 @@ export class BodyTracker {
   /** True if `sweep` has bodies to check. */
   hasCandidates(): boolean {
     if (this.#candidates.size === 0) this.#scan();
-    return this.#candidates.size > 0 || this.#next.length > 0;
+    return (this.#candidates.size > 0 || this.#next.length > 0) && !this.#isSweepPaused();
   }
 
   /** True while `sweep` can check nothing, because the rows of its next candidates are being loaded. */
@@ -259,8 +277,7 @@ export class BodyTracker {
       else ops.push(this.#becomeCandidate(hash));
     }
     this.#unheld.clear();
-    if (this.#candidates.size === 0) this.#scan();
-    for (const hash of this.#loadedCandidates(limit)) {
+    for (const hash of this.hasCandidates() ? this.#loadedCandidates(limit) : []) {
       // A change to this body is not durable yet. Requeue it at the end, so that it does not block others.
       if (this.#touched.has(hash)) this.#candidates.add(hash);
       else ops.push(...this.#decide(hash));

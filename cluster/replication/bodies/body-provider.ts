@@ -1,13 +1,12 @@
 /**
- * Answers requests for bodies with about 256 KiB of small ones, or one chunk of a large one.
+ * Answers requests for bodies. A request for entries gets one immediate answer, with about 256 KiB of small bodies or one piece of a
+ * large one. A request for a snapshot gets a series of small answers, which yield to other work.
  *
  * The bytes are read off the event loop. A new node asks for cold data, and LMDB would block delivery while it pages that in.
  *
  * Leaves to others: requesting and pacing (`body-fetcher.ts`).
  */
-import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
-import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import {
   bodyHeadKey,
   bodyInfo,
@@ -18,20 +17,22 @@ import {
 } from '../../../runtime/store/body-rows.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
+import type { BulkScheduler } from '../snapshot/bulk-scheduler.ts';
+import { requestBytesMax } from '../snapshot/snapshot-throttle.ts';
+import { bytesIn, infoOrNone, isDamage, noPiece, readChunks } from './body-chunks.ts';
 import { pieceBytesMax } from './body-stager.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import type { MessageSender } from '../wire/message-sender.ts';
-import { type BodyPiece, damagedHere, encodeHost, notHere } from '../wire/wire.ts';
+import { type BodyPiece, damagedHere, encodeHost, notHere, type WantedBodies } from '../wire/wire.ts';
 
 /** Of several bodies in one answer. A large one alone may take more; mail waits behind what both ends do with it. */
 const togetherBytesMax = 256 * 1024;
-/** Heads that are looked up for one answer. Of bodies smaller than 2 KiB more may fit into it, and are read in the loop. */
-const headsMax = 128;
-
-type Wanted = readonly (readonly [hash: string, offset: number])[];
+/** The bodies of one request that are answered. */
+export const requestBodiesMax = 128;
 
 export interface BodyProviderOptions {
   readonly store: ReadableStore;
+  readonly scheduler: BulkScheduler;
   readonly outgoing: MessageSender;
   /** Their entries may bring what is not in the tree yet. */
   readonly groups: readonly HostedGroup[];
@@ -48,21 +49,41 @@ export class BodyProvider {
     this.#o = options;
   }
 
-  wanted(from: NodeId, wanted: Wanted): void {
+  wanted(to: NodeId, all: WantedBodies, id = 0, bytesMax = 0): void {
     const { store, event } = this.#o;
-    const first = wanted.slice(0, headsMax);
-    const heads = first.map(([hash]) => bodyHeadKey(hash));
-    store.warm(heads, () => event(() => store.warm(this.#rowsOf(first), () => event(() => this.#give(from, wanted)))));
+    const wanted = all.slice(0, requestBodiesMax);
+    if (bytesMax > 0) {
+      return readChunks(this.#o, { wanted, bytesMax: Math.min(bytesMax, requestBytesMax), to }, (pieces, hasMore) =>
+        this.#send(
+          to,
+          pieces.map((piece) => this.#orFromEntry(piece, wanted)),
+          id,
+          hasMore,
+        ),
+      );
+    }
+
+    const heads = wanted.map(([hash]) => bodyHeadKey(hash));
+    const give = (): void => event(() => this.#send(to, this.#piecesFor(wanted), id, false));
+    store.warm(heads, () => event(() => store.warm(this.#rowsOf(wanted), give, 'log')), 'log');
   }
 
-  #give(to: NodeId, wanted: Wanted): void {
-    const pieces = this.#piecesFor(wanted);
-    const bytes = pieces.reduce((sum, piece) => sum + piece.bytes.byteLength, 0);
-    this.#o.outgoing.send(to, 'bulk', encodeHost(0, { kind: 'bodies', pieces }), bytes);
+  #send(to: NodeId, pieces: readonly BodyPiece[], id: number, hasMore: boolean): void {
+    this.#o.outgoing.send(to, 'bulk', encodeHost(0, { kind: 'bodies', pieces, id, hasMore }), bytesIn(pieces));
+  }
+
+  /** A body that cannot be read from the store may still be on its way there. */
+  #orFromEntry(piece: BodyPiece, wanted: WantedBodies): BodyPiece {
+    if (piece.size !== notHere) return piece;
+    const { hash } = piece;
+    if (broughtBody(this.#o.groups, hash) !== undefined)
+      return this.#piece(hash, new Map(wanted).get(hash)!, chunkBytesMax);
+    if (piece.offset === damagedHere) this.#o.damaged(hash);
+    return piece;
   }
 
   /** Of what will go into the answer. */
-  #rowsOf(wanted: Wanted): RowKey[] {
+  #rowsOf(wanted: WantedBodies): RowKey[] {
     const keys: RowKey[] = [];
     let bytes = 0;
     for (const [hash, offset] of wanted) {
@@ -77,7 +98,7 @@ export class BodyProvider {
   }
 
   /** As far as it fits into one frame. */
-  #piecesFor(wanted: Wanted): readonly BodyPiece[] {
+  #piecesFor(wanted: WantedBodies): readonly BodyPiece[] {
     const pieces: BodyPiece[] = [];
     let room = pieceBytesMax;
     for (const [hash, offset] of wanted) {
@@ -109,25 +130,6 @@ export class BodyProvider {
   }
 }
 
-const isDamage = (error: unknown): boolean => error instanceof CorruptRowError || error instanceof OperationError;
-
-/** What is damaged is told of when it is given. */
-function infoOrNone(store: ReadableStore, hash: string): ReturnType<typeof bodyInfo> {
-  try {
-    return bodyInfo(store, hash);
-  } catch (error) {
-    if (isDamage(error)) return undefined;
-    throw error;
-  }
-}
-
-const noPiece = (hash: string, offset: number): BodyPiece => ({
-  hash,
-  size: notHere,
-  offset,
-  bytes: new Uint8Array(0),
-});
-
 /** @throws {CorruptRowError} */
 function storedPiece(store: ReadableStore, hash: string, offset: number, room: number): BodyPiece | undefined {
   const info = bodyInfo(store, hash);
@@ -150,6 +152,7 @@ function pieceLength(rest: number, room: number): number {
 /** Of an entry that is not applied yet. Rare: a follower lacks a large body that has just come. */
 function broughtBody(groups: readonly HostedGroup[], hash: string): Uint8Array | undefined {
   for (const group of groups) {
+    if (group.applied.index >= group.last) continue;
     for (const { payload } of group.notApplied) {
       const body = payload?.bodies.find((of) => of.hash === hash);
       if (body !== undefined) return body.bytes;

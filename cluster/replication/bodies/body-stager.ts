@@ -4,8 +4,7 @@
  * The bytes go to the store immediately, so claiming a body later writes only its head row. `['u', hash]` marks them as
  * unclaimed; they are deleted after a restart or a timeout.
  *
- * Guarantees: a body can be claimed only when it is complete and matches its hash. Each chunk is durable before the next is
- * requested.
+ * Guarantees: a body can be claimed only when it is complete and matches its hash.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -13,7 +12,7 @@ import { crc32 } from '../../../runtime/codec/checksum.ts';
 import { encodeRow, decodeRow } from '../../../runtime/codec/row.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import { bodyKey, chunkBytesMax } from '../../../runtime/store/body-rows.ts';
-import { below, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
+import { after, below, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import type { PendingBatch } from '../log/pending-batch.ts';
@@ -47,6 +46,8 @@ export interface BodyStagerOptions {
 }
 
 export class BodyStager {
+  /** Stored bodies that have failed a check. Claiming one replaces it. */
+  readonly corrupt = new Set<string>();
   readonly #o: BodyStagerOptions;
   readonly #staged = new Map<string, Staged>();
   #cancel: (() => void) | undefined;
@@ -112,13 +113,16 @@ export class BodyStager {
     const staged = this.#staged.get(hash);
     if (staged === undefined || !staged.isWhole) return [];
     const { bodies } = this.#o;
-    if (bodies.has(hash)) {
+    const isStored = bodies.has(hash);
+    const isCorrupt = this.corrupt.delete(hash);
+    if (isStored && !isCorrupt) {
       this.#drop(hash, staged);
       return [];
     }
     this.#staged.delete(hash);
     const { number, size, sums } = staged;
-    return [{ key: stagedKey(hash), value: null }, ...bodies.attachReserved(hash, number, size, sums)];
+    const deletes = isStored ? bodies.discard(hash) : [];
+    return [{ key: stagedKey(hash), value: null }, ...deletes, ...bodies.attachReserved(hash, number, size, sums)];
   }
 
   stop(): void {
@@ -143,10 +147,16 @@ export class BodyStager {
   /** What an earlier life left goes: who needs it asks again. */
   recover(): void {
     const { tree, gathering } = this.#o;
-    for (const { key, value } of tree.range({ ...below(rowKey([keyspace.staged])), limit: 10_000 })) {
-      const [number, size] = decodeRow(value).value as [number, number];
-      gathering.direct({ key, value: null });
-      this.#deleteRows(number, size);
+    const all = below(rowKey([keyspace.staged]));
+    for (let { start } = all; ; ) {
+      const rows = tree.range({ start, end: all.end, limit: 10_000 });
+      if (rows.length === 0) return;
+      for (const { key, value } of rows) {
+        const [number, size] = decodeRow(value).value as [number, number];
+        gathering.direct({ key, value: null });
+        this.#deleteRows(number, size);
+        start = after(key);
+      }
     }
   }
 

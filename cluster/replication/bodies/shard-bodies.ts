@@ -15,30 +15,34 @@ import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { PendingBatch } from '../log/pending-batch.ts';
+import type { BulkScheduler } from '../snapshot/bulk-scheduler.ts';
 
 export interface ShardBodiesOptions {
   readonly store: Pick<LayeredStore, 'knownKeys'>;
   readonly gathering: Pick<PendingBatch, 'whenDurable'>;
   readonly clock: Clock;
-  /** Runs something as one event of the host. */
-  readonly event: (act: () => void) => void;
+  readonly scheduler: Pick<BulkScheduler, 'read' | 'spend'>;
 }
 
 interface Places {
   /** Ascending. */
-  sorted: Float64Array;
+  sorted: number[];
   added: number[];
+  /** False until the first read. A snapshot that outlives an index resumes in the middle of the next one. */
+  isMerged: boolean;
 }
 
 const all = below(rowKey([keyspace.bodyReference]));
-/** In one turn: some milliseconds. */
-const readAtOnce = 1_000;
-const keptMs = 60_000;
+const readAtOnce = 200;
+const keptMsMin = 60_000;
+/** The index is kept for this multiple of the time that its scan took, so that a slow snapshot is not mostly scans. */
+const keptFactor = 20;
 
 export class ShardBodies {
   readonly #o: ShardBodiesOptions;
   #shards: Map<number, Places> | null = null;
   #isKnown = false;
+  #keptMs = keptMsMin;
   #waiting: (() => void)[] = [];
   #forget: () => void = () => undefined;
 
@@ -46,12 +50,16 @@ export class ShardBodies {
     this.#o = options;
   }
 
+  get isKnown(): boolean {
+    return this.#isKnown;
+  }
+
   /** Calls `then` at once, or when the pass is over. */
   whenKnown(then: () => void): void {
     const { gathering, clock } = this.#o;
     this.#forget();
     if (this.#isKnown) {
-      this.#forget = clock.after(keptMs, () => this.stop());
+      this.#forget = clock.after(this.#keptMs, () => this.stop());
       then();
       return;
     }
@@ -59,7 +67,7 @@ export class ShardBodies {
     if (this.#shards !== null) return;
     this.#shards = new Map();
     // What is gathered is not in the store yet, and was not noted.
-    gathering.whenDurable(() => this.#read(this.#shards, all.start));
+    gathering.whenDurable(() => this.#read(this.#shards, all.start, clock.monotonicMs()));
   }
 
   /** A shard needs a body from now on. */
@@ -75,12 +83,7 @@ export class ShardBodies {
   next(shard: ShardId, from: RowKey): { readonly start: RowKey; readonly end: RowKey } | null {
     invariant(this.#shards !== null && this.#isKnown, 'body references are read only after they are loaded');
     const places = placesOf(this.#shards, shard);
-    // All is forgotten when nobody asks for a minute: a copy that goes on after that finds its shard as the new pass left it.
-    const isUnsorted = from <= all.start || places.sorted.length === 0;
-    if (isUnsorted && places.added.length > 0) {
-      places.sorted = Float64Array.from([...places.sorted, ...places.added]).sort();
-      places.added = [];
-    }
+    if (!places.isMerged || from <= all.start) merge(places);
     const wanted = numberOf(from.slice(all.start.length));
     return rangeAt(places.sorted, wanted, from) ?? rangeAt(places.sorted, wanted + 1, from);
   }
@@ -92,36 +95,52 @@ export class ShardBodies {
     this.#waiting = [];
   }
 
-  #read(shards: Map<number, Places> | null, start: RowKey): void {
-    // It was stopped meanwhile.
-    if (shards === null || shards !== this.#shards) return;
-    const { store, clock, event } = this.#o;
-    const keys = store.knownKeys({ start, end: all.end, limit: readAtOnce });
-    for (const key of keys) {
-      const shard = shardIn(key);
-      if (shard !== null) placesOf(shards, shard).added.push(numberOf(key.slice(all.start.length)));
-    }
-    const last = keys.at(-1);
-    if (last !== undefined && keys.length === readAtOnce) {
-      clock.soon(() => event(() => this.#read(shards, after(last))));
-      return;
-    }
-    this.#isKnown = true;
-    for (const then of this.#waiting.splice(0)) this.whenKnown(then);
+  #read(shards: Map<number, Places> | null, start: RowKey, startedMs: number): void {
+    const { store, clock, scheduler } = this.#o;
+    const range = { start, end: all.end, limit: readAtOnce };
+    const done = (keys: readonly RowKey[]): void => {
+      // It was stopped meanwhile.
+      if (shards === null || shards !== this.#shards) return;
+      for (const key of keys) {
+        const shard = shardIn(key);
+        if (shard !== null) placesOf(shards, shard).sorted.push(numberOf(key.slice(all.start.length)));
+      }
+      scheduler.spend(keys.length);
+      if (keys.length === readAtOnce) return this.#read(shards, after(keys.at(-1)!), startedMs);
+
+      this.#isKnown = true;
+      this.#keptMs = Math.max(keptMsMin, Math.ceil(keptFactor * (clock.monotonicMs() - startedMs)));
+      for (const then of this.#waiting.splice(0)) this.whenKnown(then);
+    };
+    scheduler.read({ rows: () => [range], read: () => store.knownKeys(range), done });
   }
+}
+
+/** Merges in place and from the end, because sorting a million references again would block the thread. */
+function merge(places: Places): void {
+  const { sorted } = places;
+  const added = Float64Array.from(places.added).sort();
+  let old = sorted.length - 1;
+  for (const number of added) sorted.push(number);
+  for (let at = added.length - 1; at >= 0; ) {
+    const to = old + at + 1;
+    sorted[to] = old >= 0 && sorted[old]! > added[at]! ? sorted[old--]! : added[at--]!;
+  }
+  places.added = [];
+  places.isMerged = true;
 }
 
 function placesOf(shards: Map<number, Places>, shard: number): Places {
   let places = shards.get(shard);
   if (places === undefined) {
-    places = { sorted: new Float64Array(0), added: [] };
+    places = { sorted: [], added: [], isMerged: false };
     shards.set(shard, places);
   }
   return places;
 }
 
 /** Null: there is none from `wanted` on, or it lies before `from`. */
-function rangeAt(sorted: Float64Array, wanted: number, from: RowKey): { start: RowKey; end: RowKey } | null {
+function rangeAt(sorted: readonly number[], wanted: number, from: RowKey): { start: RowKey; end: RowKey } | null {
   const number = sorted[firstFrom(sorted, wanted)];
   if (number === undefined) return null;
   const start = `${all.start}${textOf(number)}` as RowKey;
@@ -130,7 +149,7 @@ function rangeAt(sorted: Float64Array, wanted: number, from: RowKey): { start: R
 }
 
 /** Where the first number of `sorted` is that is not below `wanted`. */
-function firstFrom(sorted: Float64Array, wanted: number): number {
+function firstFrom(sorted: readonly number[], wanted: number): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

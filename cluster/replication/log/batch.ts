@@ -108,7 +108,7 @@ export type ReadHead =
   | { readonly kind: 'corrupt' };
 
 export const batchKey = (batch: number): RowKey => rowKey([keyspace.log, batch]);
-const dataKey = (batch: number): RowKey => rowKey([keyspace.log, batch, 1]);
+export const dataKey = (batch: number): RowKey => rowKey([keyspace.log, batch, 1]);
 
 /** The next call with the same buffer overwrites the bytes of the data row. */
 export function batchRows(batch: number, head: BatchHead, data: BatchData, into: PackBuffer): StoreOp[] {

@@ -30,6 +30,8 @@ export interface CheckpointRows {
  * delivery.
  */
 const usualRows: CheckpointRows = { layer: 40_000, slice: 500 };
+/** The rows of a snapshot may all be large, so this many of their bytes count as a row. */
+const snapshotRowBytes = 512;
 /** For a node with little memory. */
 const layerRowsMin = 16_000;
 /** Batches wait for the running checkpoint once the next layer has reached this multiple of its normal size. */
@@ -84,6 +86,9 @@ export class Checkpoints {
   #isHurried = false;
   /** The batches up to this one are checkpointed without waiting for more rows. */
   #requestedBatch = 0;
+  /** The bytes that snapshots have added to the active layer. */
+  #snapshotBytes = 0;
+  readonly #waiting: (() => void)[] = [];
   #cancelIdle: (() => void) | undefined;
 
   constructor(options: CheckpointsOptions) {
@@ -151,10 +156,25 @@ export class Checkpoints {
     return this.#o.store.activeRows >= overrunBy * this.#rows.layer;
   }
 
+  snapshotWritten(bytes: number): void {
+    this.#snapshotBytes += bytes;
+  }
+
+  /** Holds back bulk writes while both layers are full. They would otherwise overrun the layer, and make all batches wait. */
+  whenCaughtUp(then: () => void): void {
+    if (this.#sealed === undefined || !this.#isLayerFull) return then();
+    this.#waiting.push(then);
+    this.#o.wake();
+  }
+
+  get #isLayerFull(): boolean {
+    return Math.max(this.#o.store.activeRows, this.#snapshotBytes / snapshotRowBytes) >= this.#rows.layer;
+  }
+
   get isFull(): boolean {
     if (this.#sealed !== undefined) return false;
     const isLate = this.#batches >= batchesMax || this.#requestedBatch > this.appliedBatch;
-    return this.#o.store.activeRows >= this.#rows.layer || (isLate && this.#isBehind);
+    return this.#isLayerFull || (isLate && this.#isBehind);
   }
 
   /**
@@ -169,6 +189,7 @@ export class Checkpoints {
     const positions = new Map([...this.#changed].map((shard) => [shard, applied(shard)] as const));
     this.#changed = new Set();
     this.#batches = 0;
+    this.#snapshotBytes = 0;
     this.#sealed = { batch, saidBy, positions, rowsLeft, isOverdue: rowsLeft >= overrunBy * this.#rows.layer };
   }
 
@@ -198,7 +219,7 @@ export class Checkpoints {
     if (this.#isOverrun || isOverdue) return most;
     // Do not delay the last slice, which may hold only the applied positions.
     const isRest = rowsLeft < slice;
-    if (this.#isUrgent || isRest) return slice;
+    if (this.#isUrgent || isRest || this.#waiting.length > 0) return slice;
     return this.#owedRows < slice ? 0 : Math.min(this.#owedRows, most);
   }
 
@@ -211,6 +232,7 @@ export class Checkpoints {
     this.#sealed = undefined;
     this.#owedRows = 0;
     this.#o.store.endCheckpoint();
+    for (const then of this.#waiting.splice(0)) then();
     return positions;
   }
 

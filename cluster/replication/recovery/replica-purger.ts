@@ -10,23 +10,14 @@
  * Leaves to others: who should be a member (`cluster/placement/`), reinstalling a replica (`../snapshot/snapshot-receiver.ts`).
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
-import type { BodyTracker } from '../../../runtime/store/bodies.ts';
-import type { RowKey } from '../../../runtime/store/keys.ts';
-import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import { isNewer } from '../../raft/log-heads.ts';
 import type { Configuration, Position } from '../../raft/protocol.ts';
-import { readKnown, referenceOf } from '../snapshot/snapshot-parts.ts';
-import type { PendingBatch } from '../log/pending-batch.ts';
+import { eraseState, type StateEraserOptions } from '../snapshot/state-eraser.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import type { MessageSender } from '../wire/message-sender.ts';
-import type { ShardBodies } from '../bodies/shard-bodies.ts';
 import { encodeHost } from '../wire/wire.ts';
 
-export interface ReplicaPurgerOptions {
-  readonly store: LayeredStore;
-  readonly shardBodies: ShardBodies;
-  readonly bodies: BodyTracker;
-  readonly gathering: PendingBatch;
+export interface ReplicaPurgerOptions extends StateEraserOptions {
   readonly outgoing: MessageSender;
   /** By the newest map it is to be here: it will be a member again in a moment. */
   readonly isWanted: (shard: ShardId) => boolean;
@@ -40,7 +31,6 @@ export interface ReplicaPurgerOptions {
 interface Pass {
   readonly groups: readonly HostedGroup[];
   at: number;
-  cursor: string | null;
 }
 
 export class ReplicaPurger {
@@ -95,42 +85,30 @@ export class ReplicaPurger {
   #next(): void {
     const groups = [...this.#waiting];
     this.#waiting = new Set();
-    this.#pass = groups.length === 0 ? null : { groups, at: 0, cursor: null };
+    this.#pass = groups.length === 0 ? null : { groups, at: 0 };
     // What was applied may be gathered and not in the store yet, where this would not see it.
     if (this.#pass !== null) this.#later(this.#pass);
   }
 
   #later(pass: Pass): void {
-    const { gathering, shardBodies } = this.#o;
-    gathering.whenDurable(() => shardBodies.whenKnown(() => this.#step(pass)));
+    this.#o.gathering.whenDurable(() => this.#step(pass));
     this.#o.wake();
   }
 
   #step(pass: Pass): void {
-    const { gathering, bodies } = this.#o;
     const { groups } = pass;
-    // Those that are copied anew meanwhile clear by themselves.
-    while (groups[pass.at]?.isPurged === false) {
-      pass.at++;
-      pass.cursor = null;
-    }
-    const group = groups[pass.at];
+    const group = groups[pass.at++];
     if (group !== undefined) {
-      const { rows, next, isLast } = readKnown(this.#o, group.shard, pass.cursor);
-      for (const { key } of rows) this.#drop(key, gathering, bodies);
-      if (isLast) pass.at++;
-      pass.cursor = isLast ? null : next;
-      return this.#later(pass);
+      // A replica that gets a snapshot meanwhile deletes its own rows.
+      return eraseState(this.#o, {
+        shard: group.shard,
+        isWanted: () => group.isPurged,
+        ended: () => this.#later(pass),
+      });
     }
     // One that was a member meanwhile may have new rows, which go with the next pass.
     for (const each of groups) if (each.isPurged && !this.#waiting.has(each)) this.#cleared(each);
     this.#next();
-  }
-
-  #drop(key: RowKey, gathering: PendingBatch, bodies: BodyTracker): void {
-    const reference = referenceOf(key);
-    if (reference === null) gathering.row({ key, value: null });
-    else gathering.add(bodies.release(reference.hash, reference.owner));
   }
 
   #cleared(group: HostedGroup): void {

@@ -4,19 +4,24 @@
  * A cursor is a keyspace number and the last key read. Body references come last and are located through
  * `../bodies/shard-bodies.ts`, which must be ready first.
  */
-import type { ShardId } from '../../../runtime/base/ids.ts';
+import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { LayeredStore, ReadableStore } from '../../../runtime/store/layered-store.ts';
 import { type RangeOptions, rangeUpTo, type StoredRow } from '../../../runtime/store/store.ts';
 import { entryKeyspaces } from '../log/payload.ts';
 import { shardIn, type ShardBodies } from '../bodies/shard-bodies.ts';
+import type { BulkScheduler } from './bulk-scheduler.ts';
 
 /** One letter each, behind those of `entryKeyspaces`. */
 const letters = 'abcdefghij';
 const referencePhase = entryKeyspaces.length;
-const partBytesMax = 512 * 1024;
-/** They are read in the loop, from pages that nobody has read for long: 500 kept it for 10 to 25 ms in a store of 10 GB. */
+/** A part is read, and written, in one step of a few milliseconds. */
+export const partBytesMax = 256 * 1024;
 export const partRowsMax = 100;
+/** The parts that answer one request. */
+export const partsPerRequest = 24;
+/** The parts of one shard that may wait to become durable. */
+export const partsPerBatch = 8;
 /** References of a body that are read at once: most have a few. */
 const ownersAtOnce = 64;
 
@@ -53,6 +58,57 @@ export const readPart = (
 /** All keys that may come to light again, to be taken away. */
 export const readKnown = ({ store, shardBodies }: StateSource, shard: ShardId, cursor: string | null): StatePart<Row> =>
   partOf((options) => store.knownKeys(options).map((key) => ({ key, value: null })), shardBodies, shard, cursor);
+
+export interface PartSource {
+  readonly store: LayeredStore;
+  readonly shardBodies: ShardBodies;
+  readonly scheduler: BulkScheduler;
+}
+
+interface PartRequest {
+  readonly shard: ShardId;
+  readonly cursor: string | null;
+  /** The number of rows in the previous part. If they were few, they were large, and few are loaded ahead. */
+  readonly lastRows: number;
+  /** The node to which the part is sent. */
+  readonly to?: NodeId;
+}
+
+/** Runs `readPart` or `readKnown` without blocking the thread, and calls `done` in the same step. */
+export function loadPart<R extends Row>(
+  source: PartSource,
+  read: (source: StateSource, shard: ShardId, cursor: string | null) => StatePart<R>,
+  request: PartRequest,
+  done: (part: StatePart<R>) => void,
+): void {
+  const { shardBodies, scheduler } = source;
+  const { shard, cursor, to } = request;
+  // The index may expire while the step waits.
+  shardBodies.whenKnown(() =>
+    scheduler.read({
+      to,
+      rows: () => (shardBodies.isKnown ? rangesOf(shardBodies, request) : []),
+      read: () => (shardBodies.isKnown ? read(source, shard, cursor) : null),
+      done: (part) => (part === null ? loadPart(source, read, request, done) : done(part)),
+    }),
+  );
+}
+
+/** Returns the ranges that a part will probably read. */
+function rangesOf(shardBodies: ShardBodies, { shard, cursor, lastRows }: PartRequest): RangeOptions[] {
+  const [phase, last] = placeOf(shard, cursor);
+  if (phase < referencePhase) {
+    const { start, end } = below(rowKey([entryKeyspaces[phase]!, shard]));
+    return [{ start: last === '' ? start : after(last), end, limit: Math.min(partRowsMax, 2 * lastRows) + 8 }];
+  }
+
+  const ranges: RangeOptions[] = [];
+  let place = shardBodies.next(shard, last === '' ? references.start : after(last));
+  for (; place !== null && ranges.length < partRowsMax; place = shardBodies.next(shard, place.end)) {
+    ranges.push({ ...place, limit: ownersAtOnce });
+  }
+  return ranges;
+}
 
 function partOf<R extends Row>(
   read: Read<R>,
@@ -119,8 +175,13 @@ function behind(key: RowKey, shard: ShardId): RowKey {
 /** Behind the last row of any state: what is read from here on is empty, and says where the leader is. */
 export const behindAll = at(referencePhase, `${references.start}\xff` as RowKey);
 
+export interface Reference {
+  readonly hash: string;
+  readonly owner: readonly KeyPart[];
+}
+
 /** Who needs which body, if that is what the row says; a body's head is in the same keyspace. */
-export function referenceOf(key: RowKey): { readonly hash: string; readonly owner: readonly KeyPart[] } | null {
+export function referenceOf(key: RowKey): Reference | null {
   if (!key.startsWith(`${keyspace.bodyReference}\0`)) return null;
   const [, hash, ...owner] = keyParts(key);
   return owner.length === 0 ? null : { hash: hash as string, owner };
@@ -128,8 +189,6 @@ export function referenceOf(key: RowKey): { readonly hash: string; readonly owne
 
 /** Whether a row from a peer may be one of this shard's state. */
 export function isRowOf(shard: ShardId, key: RowKey): boolean {
-  return (
-    entryKeyspaces.some((space) => key.startsWith(`${rowKey([space, shard])}\0`)) ||
-    referenceOf(key)?.owner[0] === shard
-  );
+  const space = entryKeyspaces.find((letter) => key.startsWith(letter));
+  return space === undefined ? referenceOf(key)?.owner[0] === shard : key.startsWith(`${rowKey([space, shard])}\0`);
 }

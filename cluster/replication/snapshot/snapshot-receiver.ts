@@ -1,66 +1,62 @@
 /**
  * Replaces the state of a shard with a snapshot from its leader.
  *
- *     durably marked incomplete -> a sender is known -> old rows deleted -> each part: request, fetch bodies, write
+ *     durably marked incomplete -> a sender is known -> old rows deleted -> parts requested ahead, and written in order
  *        -> the last part names the leader's position -> entries applied up to there -> `installed`
  *
  * Guarantees: after a crash or a broken link it resumes from the last durable part. Rows of another shard are rejected.
  * Acknowledgements count only when the state is complete.
- * Leaves to others: the rate (`snapshot-throttle.ts`), entries after the base, which arrive as appends and wait
- * (`../log/entry-applier.ts`).
+ * The bodies of the old state stay until the snapshot has referenced them again, unless space is short.
+ * Leaves to others: the rate (`snapshot-throttle.ts`), bodies and rows (`part-queue.ts`), entries after the base, which arrive as
+ * appends and wait (`../log/entry-applier.ts`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
 import { backoffMs } from '../../../runtime/base/waiting.ts';
-import type { BodyTracker } from '../../../runtime/store/bodies.ts';
-import { isCovered, isCoveredKind } from '../../../runtime/store/body-locations.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
-import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
+import type { Checkpoints } from '../log/checkpoints.ts';
 import type { EntryApplier } from '../log/entry-applier.ts';
 import { atEnd } from '../log/entry-applier.ts';
 import type { InstallingMark } from '../log/batch.ts';
 import type { BodyStager } from '../bodies/body-stager.ts';
 import type { SnapshotThrottle } from './snapshot-throttle.ts';
-import { behindAll, isRowOf, readKnown, referenceOf } from './snapshot-parts.ts';
-import type { PendingBatch } from '../log/pending-batch.ts';
+import { PartQueue } from './part-queue.ts';
+import { behindAll, isRowOf, partsPerRequest } from './snapshot-parts.ts';
+import { eraseState, type StateEraserOptions } from './state-eraser.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import type { MessageSender } from '../wire/message-sender.ts';
-import type { ShardBodies } from '../bodies/shard-bodies.ts';
 import { type CopyPart, encodeHost } from '../wire/wire.ts';
 
 /** A request without an answer is repeated after this time. */
 const askedMsMax = 2_000;
 /** The time doubles with each repetition, because the duplicates of a part would fill a slow link. */
 const backedOffMsMax = 16_000;
+/** Unreferenced bodies are swept again when no snapshot has advanced for this long. */
+const stalledMsMax = 600_000;
 
 interface Job {
   readonly from: NodeId | null;
   readonly base: number;
-  /** While a part is being written, or rows are being deleted, nothing is asked. */
+  readonly parts: PartQueue;
+  /** True if the old state may have been discarded as corrupt. */
+  readonly checksBodies: boolean;
+  /** True if the old state may have left bodies without a reference. */
+  hasOldBodies: boolean;
+  /** Nothing is requested while the old rows are being deleted. */
   isBusy: boolean;
-  /** Waits for bodies. */
-  part: CopyPart | null;
-  /** Of them, those that have not come yet. */
-  lacking: Set<string>;
-  /** Bodies that the sender has no more: an entry that comes lets go of them. */
-  readonly gone: Set<string>;
-  clearedTo: string | null;
-  /** When the last part was asked for. */
-  askedMs: number;
+  /** Since when the next part is expected. Null if none is. */
+  askedMs: number | null;
   /** How long to wait for the next part. */
   timeoutMs: number;
   cancel: (() => void) | undefined;
 }
 
-const unbegun = { isBusy: false, part: null, clearedTo: null, askedMs: 0, timeoutMs: askedMsMax, cancel: undefined };
+const unbegun = { isBusy: false, askedMs: null, timeoutMs: askedMsMax, cancel: undefined };
 
-export interface SnapshotReceiverOptions {
-  readonly store: LayeredStore;
-  readonly shardBodies: ShardBodies;
-  readonly bodies: BodyTracker;
+export interface SnapshotReceiverOptions extends StateEraserOptions {
+  readonly checkpoints: Checkpoints;
   readonly staging: BodyStager;
-  readonly gathering: PendingBatch;
   readonly outgoing: MessageSender;
   readonly applying: EntryApplier;
   readonly clock: Clock;
@@ -74,6 +70,8 @@ export interface SnapshotReceiverOptions {
 export class SnapshotReceiver {
   readonly #o: SnapshotReceiverOptions;
   readonly #jobs = new Map<HostedGroup, Job>();
+  #advancedMs = 0;
+  #cancelRefresh: (() => void) | undefined;
 
   constructor(options: SnapshotReceiverOptions) {
     this.#o = options;
@@ -83,15 +81,28 @@ export class SnapshotReceiver {
     return this.#jobs.size;
   }
 
-  /** A copy begins, or the one that is under way goes on, maybe from another node. */
-  begin(group: HostedGroup, from: NodeId | null): void {
+  /** True while bodies without a reference must not be deleted, because a snapshot will probably reference them again. */
+  get keepsBodies(): boolean {
+    const { clock, pace } = this.#o;
+    if (this.#jobs.size === 0 || clock.monotonicMs() - this.#advancedMs > stalledMsMax) return false;
+    return this.#jobs.values().some(({ hasOldBodies }) => hasOldBodies) && pace.lacksRoomMs(false) === 0;
+  }
+
+  /**
+   * A copy begins, or the one that is under way goes on, maybe from another node.
+   * @param isRestart true at the start of the node, which no longer knows what it discarded, or why
+   */
+  begin(group: HostedGroup, from: NodeId | null, isRestart = false): void {
     const { installing } = group.mark;
     invariant(installing !== null, 'a snapshot is recorded in the replica state before it starts');
     const base = installing.base.index;
     let job = this.#jobs.get(group);
     if (job === undefined || job.base !== base || job.from !== from) {
       job?.cancel?.();
-      job = { from, base, ...unbegun, lacking: new Set(), gone: new Set() };
+      const checksBodies = isRestart || from === null || job?.checksBodies === true;
+      const hasOldBodies = isRestart || job?.hasOldBodies === true;
+      job = { from, base, ...unbegun, checksBodies, hasOldBodies, parts: this.#newQueue(group, from, checksBodies) };
+      this.#advancedMs = this.#o.clock.monotonicMs();
       this.#jobs.set(group, job);
       // Rows of a copy before it may be gathered and not in the store yet, where clearing would not see them.
       if (!installing.isCleared) this.#busy(group, job);
@@ -102,7 +113,7 @@ export class SnapshotReceiver {
   linked(node: NodeId): void {
     for (const [group, job] of this.#jobs) {
       if (job.from !== node || job.isBusy) continue;
-      this.#o.pace.lost(job.askedMs);
+      job.askedMs = null;
       this.#goOn(group, job);
     }
   }
@@ -113,28 +124,34 @@ export class SnapshotReceiver {
     const { installing } = group.mark;
     if (job === undefined || installing === null || job.from !== from || job.base !== base) return true;
     // Late or twice.
-    if (job.isBusy || job.part !== null || installing.end !== null || copiedTo(group, installing) !== after)
-      return true;
+    if (job.isBusy || !installing.isCleared || nextCursor(group, job) !== after) return true;
+    // More than was requested.
+    if (job.parts.length >= 2 * partsPerRequest) return true;
     let bytes = 0;
     for (let at = 0; at < part.rows.length; at += 2) {
       if (!isRowOf(group.shard, part.rows[at] as RowKey)) return false;
-      bytes += part.rows[at + 1]!.length;
+      bytes += part.rows[at]!.length + part.rows[at + 1]!.length;
     }
-    this.#o.pace.took(bytes, job.askedMs);
-    job.timeoutMs = Math.max(askedMsMax, Math.min(job.timeoutMs, 2 * (this.#o.clock.monotonicMs() - job.askedMs)));
-    job.part = part;
-    this.#store(group, job);
+    const nowMs = this.#o.clock.monotonicMs();
+    this.#o.pace.received(bytes);
+    job.parts.add(part, bytes);
+    this.#refreshLater();
+
+    job.timeoutMs = Math.max(askedMsMax, Math.min(backedOffMsMax, 2 * (nowMs - (job.askedMs ?? nowMs))));
+    job.askedMs = part.hasMore === true ? nowMs : null;
+    if (part.hasMore === true) this.#later(group, job, job.timeoutMs);
+    else this.#goOn(group, job);
     return true;
+  }
+
+  lacks(hash: string): boolean {
+    for (const { parts } of this.#jobs.values()) if (parts.lacks(hash)) return true;
+    return false;
   }
 
   /** Some body is here, or will not come. */
   arrived(hash: string, isHere: boolean): void {
-    for (const [group, job] of this.#jobs) {
-      // A hundred come for a part: to look at all of them anew for each would keep the loop.
-      if (job.part === null || !job.lacking.delete(hash)) continue;
-      if (!isHere) job.gone.add(hash);
-      if (job.lacking.size === 0) this.#store(group, job);
-    }
+    for (const { parts } of this.#jobs.values()) parts.arrived(hash, isHere);
   }
 
   /** More of the group is applied. */
@@ -144,6 +161,7 @@ export class SnapshotReceiver {
     if (job === undefined || end == null || group.isEndHeld || group.applied.index < end.index) return;
     job.cancel?.();
     this.#jobs.delete(group);
+    if (this.#jobs.size === 0) this.#o.staging.corrupt.clear();
     const { gathering, installed, outgoing } = this.#o;
     group.setInstalling(null);
     gathering.marked(group);
@@ -163,6 +181,7 @@ export class SnapshotReceiver {
   }
 
   stop(): void {
+    this.#cancelRefresh?.();
     for (const { cancel } of this.#jobs.values()) cancel?.();
   }
 
@@ -175,41 +194,41 @@ export class SnapshotReceiver {
     // What is here may be all that is left, until somebody leads who has a copy.
     if (job.from === null) this.#later(group, job);
     else if (!installing.isCleared) this.#clear(group, job);
-    else if (job.part !== null) this.#store(group, job);
-    else this.#ask(group, job, job.from, installing);
+    else if (job.askedMs === null) this.#ask(group, job, job.from);
   }
 
   #clear(group: HostedGroup, job: Job): void {
+    const isWanted = (): boolean => this.#jobs.get(group) === job;
     job.isBusy = true;
-    this.#o.shardBodies.whenKnown(() => {
-      if (this.#jobs.get(group) === job) this.#clearSome(group, job);
+    eraseState(this.#o, {
+      shard: group.shard,
+      isWanted,
+      releasing: () => {
+        job.hasOldBodies = true;
+        this.#advancedMs = this.#o.clock.monotonicMs();
+      },
+      ended: () => {
+        if (!isWanted()) return;
+        this.#mark(group, { isCleared: true });
+        this.#busy(group, job);
+      },
     });
+    this.#o.wake();
   }
 
-  #clearSome(group: HostedGroup, job: Job): void {
-    const { bodies, gathering, wake } = this.#o;
-    const { rows, next, isLast } = readKnown(this.#o, group.shard, job.clearedTo);
-    for (const { key } of rows) {
-      const reference = referenceOf(key);
-      if (reference === null) gathering.row({ key, value: null });
-      else gathering.add(bodies.release(reference.hash, reference.owner));
-    }
-    job.clearedTo = next;
-    if (isLast) this.#mark(group, { isCleared: true });
-    this.#busy(group, job);
-    wake();
-  }
-
-  #ask(group: HostedGroup, job: Job, from: NodeId, installing: InstallingMark): void {
+  #ask(group: HostedGroup, job: Job, from: NodeId): void {
     const { outgoing, wake, clock, pace } = this.#o;
-    const after = copiedTo(group, installing);
+    const after = nextCursor(group, job);
+    const bytesMax = pace.requestBytes;
+    // This runs again whenever a part is written.
+    if (after === undefined || job.parts.length >= partsPerRequest || job.parts.bytes >= bytesMax) return;
     // The first part comes when the giver has a place for it.
     const isFirst = after === null;
     const isVoter = group.raft.configuration.voters.includes(group.self);
-    const waitMs = Math.max(pace.lacksRoomMs(isVoter), isFirst ? pace.waitMs : pace.turnMs);
+    const waitMs = Math.max(pace.lacksRoomMs(isVoter), pace.waitMs);
     if (waitMs > 0) return this.#later(group, job, waitMs);
-    outgoing.send(from, 'bulk', encodeHost(group.shard, { kind: 'copyWanted', base: job.base, after }), 0);
-    job.askedMs = isFirst ? clock.monotonicMs() : pace.ask();
+    outgoing.send(from, 'bulk', encodeHost(group.shard, { kind: 'copyWanted', base: job.base, after, bytesMax }), 0);
+    job.askedMs = clock.monotonicMs();
     this.#later(group, job, job.timeoutMs);
     // The first request may only be queued at the sender, which relies on its repetition.
     if (!isFirst) job.timeoutMs = backoffMs(job.timeoutMs, 1, backedOffMsMax);
@@ -221,6 +240,7 @@ export class SnapshotReceiver {
     job.cancel?.();
     job.cancel = this.#o.clock.after(Math.ceil(waitMs), () => {
       job.cancel = undefined;
+      job.askedMs = null;
       if (this.#jobs.get(group) !== job) return;
       if (job.from === null) this.#askLeader(group);
       if (!job.isBusy && this.#jobs.get(group) === job) this.#goOn(group, job);
@@ -237,34 +257,33 @@ export class SnapshotReceiver {
     this.#o.wake();
   }
 
-  #store(group: HostedGroup, job: Job): void {
-    const { part } = job;
-    if (part === null || job.from === null) return;
-    job.lacking = this.#lacking(job, part);
-    if (job.lacking.size > 0) {
-      this.#o.want(group, job.from, [...job.lacking]);
-      this.#later(group, job);
-      return;
-    }
-    job.part = null;
-    const { store, gathering, staging, bodies, applying } = this.#o;
-    for (let at = 0; at < part.rows.length; at += 2) {
-      const key = part.rows[at] as RowKey;
-      const reference = referenceOf(key);
-      if (reference === null) gathering.row({ key, value: part.rows[at + 1] as Uint8Array });
-      else if (isCovered(store, reference.hash, reference.owner)) {
-        gathering.add(bodies.hold(reference.hash, reference.owner, true));
-      } else if (!job.gone.has(reference.hash)) {
-        gathering.add(staging.claim(reference.hash));
-        gathering.add(bodies.hold(reference.hash, reference.owner));
-      } else if (isCoveredKind(reference.owner[1])) {
-        // The body may have been tiered instead of deleted. Without the reference, this replica would later retire its location.
-        // The copied rows cannot rule that out, because tiering may have been turned on since they were read.
-        gathering.add(bodies.hold(reference.hash, reference.owner, true));
+  #refreshLater(): void {
+    this.#cancelRefresh ??= this.#o.clock.after(askedMsMax, () => {
+      this.#cancelRefresh = undefined;
+      for (const { parts } of this.#jobs.values()) {
+        parts.refresh();
+        if (parts.length > 0) this.#refreshLater();
       }
-    }
+    });
+  }
+
+  #newQueue(group: HostedGroup, from: NodeId | null, checksBodies: boolean): PartQueue {
+    const parts: PartQueue = new PartQueue(this.#o, {
+      checksBodies,
+      isCurrent: () => this.#jobs.get(group)?.parts === parts,
+      want: (hashes) => this.#o.want(group, from!, hashes),
+      written: (part) => this.#written(group, this.#jobs.get(group)!, part),
+    });
+    return parts;
+  }
+
+  /** The position goes into the same batch as the rows before it. */
+  #written(group: HostedGroup, job: Job, part: Pick<CopyPart, 'next' | 'end'>): void {
+    const { applying, clock } = this.#o;
+    this.#advancedMs = clock.monotonicMs();
     this.#mark(group, { copiedTo: part.next, end: part.end });
-    if (part.end !== null) group.isEndHeld = true;
+    if (part.end === null) return this.#goOn(group, job);
+    group.isEndHeld = true;
     this.#busy(group, job, () => {
       if (group.mark.installing?.end == null || group.mark.installing.base.index !== job.base) return;
       group.isEndHeld = false;
@@ -285,22 +304,6 @@ export class SnapshotReceiver {
     });
   }
 
-  #lacking({ gone }: Job, { rows }: CopyPart): Set<string> {
-    const { store, bodies, staging } = this.#o;
-    const lacking = new Set<string>();
-    for (let at = 0; at < rows.length; at += 2) {
-      const reference = referenceOf(rows[at] as RowKey);
-      if (reference === null) continue;
-      const { hash, owner } = reference;
-      // Locations arrive in earlier parts. One that has changed since did so in an entry after the base, which has the bytes.
-      if (gone.has(hash) || bodies.has(hash) || isCovered(store, hash, owner)) continue;
-      // With a throttle the others of its part may take longer than one is kept that nobody claims.
-      if (staging.isWhole(hash)) staging.keep(hash);
-      else lacking.add(hash);
-    }
-    return lacking;
-  }
-
   #mark(group: HostedGroup, changes: Partial<InstallingMark>): void {
     const { installing } = group.mark;
     invariant(installing !== null, 'a snapshot in progress is recorded in the replica state');
@@ -310,8 +313,15 @@ export class SnapshotReceiver {
 }
 
 /**
- * From where the next part is wanted. A witness wants no row; but it has to know where the leader's state is, and to hold the
+ * From where the next part is wanted, or undefined if the last one has arrived.
+ *
+ * A witness wants no row; but it has to know where the leader's state is, and to hold the
  * log up to there: one whose own log was lost may have acked all of that.
  */
-const copiedTo = (group: HostedGroup, installing: InstallingMark): string | null =>
-  group.isWitness ? behindAll : installing.copiedTo;
+function nextCursor(
+  { mark: { installing }, isWitness }: HostedGroup,
+  { parts: { last } }: Job,
+): string | null | undefined {
+  if (installing === null || (last ?? installing).end !== null) return undefined;
+  return isWitness ? behindAll : (last?.next ?? installing.copiedTo);
+}

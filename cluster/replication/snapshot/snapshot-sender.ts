@@ -1,8 +1,9 @@
 /**
  * Serves snapshot parts to followers on request.
  *
- * Guarantees: at most two snapshots at a time. Only committed state is read. A row that fails its checksum is sent only if no
- * other node has a better replica, and the receiver then sees it as corrupt too.
+ * Guarantees: at most four snapshots at a time, those of the shards with the fewest replicas first. Only committed state is read,
+ * and parts leave in the order in which they were read. A row that fails its checksum is sent only if no other node has a better
+ * replica, and the receiver then sees it as corrupt too.
  * Leaves to others: retaining the log after the base (`../log/compaction.ts`), resuming after a broken link
  * (`snapshot-receiver.ts`).
  */
@@ -10,15 +11,14 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { openRow, CorruptRowError } from '../../../runtime/codec/row.ts';
 import { keyspace, type RowKey } from '../../../runtime/store/keys.ts';
-import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
-import { readPart } from './snapshot-parts.ts';
+import type { StoredRow } from '../../../runtime/store/store.ts';
+import { loadPart, type PartSource, partsPerRequest, readPart, type StatePart } from './snapshot-parts.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import type { MessageSender } from '../wire/message-sender.ts';
 import { hasMajorityWithout, isWholeElsewhere } from '../recovery/quarantine.ts';
-import type { ShardBodies } from '../bodies/shard-bodies.ts';
 import { type CopyPart, encodeHost } from '../wire/wire.ts';
 
-const copiesMax = 2;
+const copiesMax = 4;
 /** A copy that asks nothing for so long gives its place to another. The bodies of a part may take many seconds. */
 const quietMsMax = 30_000;
 
@@ -27,17 +27,22 @@ interface Asked {
   readonly to: NodeId;
   readonly base: number;
   readonly after: string | null;
+  readonly bytesMax: number;
 }
 
 /** One under way, by the part that was asked for last. */
 interface Copy {
   readonly asked: Asked;
   atMs: number;
+  /** The parts and bytes that have answered the request so far. */
+  parts: number;
+  bytes: number;
+  /** The cursor of the part that is being read. Undefined when the request is answered. */
+  reading: string | null | undefined;
 }
 
-export interface SnapshotSenderOptions {
-  readonly store: ReadableStore;
-  readonly shardBodies: ShardBodies;
+export interface SnapshotSenderOptions extends PartSource {
+  readonly metadataShard: number | undefined;
   readonly outgoing: MessageSender;
   readonly clock: Clock;
   /** A row of the state is rotten here. True: it was given up for that of another node, and there is no copy to give. */
@@ -48,24 +53,28 @@ export class SnapshotSender {
   readonly #o: SnapshotSenderOptions;
   readonly #active = new Map<string, Copy>();
   readonly #waiting = new Map<string, Asked>();
-  #isFilling = false;
 
   constructor(options: SnapshotSenderOptions) {
     this.#o = options;
   }
 
   /** Whoever waits asks again every now and then, so what it asked last counts. */
-  wanted(group: HostedGroup, to: NodeId, base: number, after: string | null): void {
+  wanted(group: HostedGroup, to: NodeId, base: number, after: string | null, bytesMax = 0): void {
     const nowMs = this.#o.clock.monotonicMs();
     // Whoever copies from a leader that was followed by another tells that one when it is done.
     for (const [name, { asked, atMs }] of this.#active) {
       if (nowMs - atMs > quietMsMax || asked.group.raft.role !== 'leader') this.#active.delete(name);
     }
     const name = nameOf(group, to);
-    const asked = { group, to, base, after };
-    this.#waiting.delete(name);
-    if (!this.#active.has(name) && this.#active.size >= copiesMax) this.#waiting.set(name, asked);
-    else this.#begin(name, asked);
+    const copy = this.#active.get(name);
+    // To start again at each repetition would never finish a read that is slower than the receiver's timeout.
+    if (copy?.asked.base === base && copy.reading === after) {
+      copy.atMs = nowMs;
+      return;
+    }
+    // Each request competes for its slot again, so that a shard at greater risk need not wait for the end of a large one.
+    this.#waiting.set(name, { group, to, base, after, bytesMax });
+    this.#free(name);
   }
 
   ended(group: HostedGroup, to: NodeId): void {
@@ -83,38 +92,51 @@ export class SnapshotSender {
 
   #free(name: string): void {
     this.#active.delete(name);
-    // One that is begun may be over at once: then the loop goes on, and not a call within a call for each that waits.
-    if (this.#isFilling) return;
-    this.#isFilling = true;
-    for (const [next, asked] of this.#waiting) {
+    if (this.#active.size >= copiesMax) return;
+    // Among equals, a snapshot keeps its slot, and one that has started comes before a new one.
+    const queue = [...this.#waiting]
+      .map(([next, asked]) => ({
+        next,
+        asked,
+        risk: this.#rank(asked.group),
+        turn: next === name ? 0 : asked.after === null ? 2 : 1,
+      }))
+      .sort((a, b) => a.risk - b.risk || a.turn - b.turn);
+    for (const { next, asked } of queue) {
       if (this.#active.size >= copiesMax) break;
       this.#waiting.delete(next);
-      this.#begin(next, asked);
+      if (!mayGive(asked)) continue;
+      const copy: Copy = { asked, atMs: this.#o.clock.monotonicMs(), parts: 0, bytes: 0, reading: undefined };
+      this.#active.set(next, copy);
+      this.#read(next, copy, asked.after, 0);
     }
-    this.#isFilling = false;
   }
 
-  /** It has its place while it waits. */
-  #begin(name: string, asked: Asked): void {
-    const copy: Copy = { asked, atMs: this.#o.clock.monotonicMs() };
-    this.#active.set(name, copy);
-    this.#o.shardBodies.whenKnown(() => {
+  /** The number of other complete replicas that are up. The metadata shard comes first, because all nodes wait for it. */
+  #rank({ shard, raft }: HostedGroup): number {
+    if (shard === this.#o.metadataShard) return -1;
+    return raft.others.filter(
+      ({ isVoter, isWitness, isAlive, isInstalling, state }) =>
+        isVoter && !isWitness && isAlive && !isInstalling && state !== 'snapshot',
+    ).length;
+  }
+
+  #read(name: string, copy: Copy, cursor: string | null, lastRows: number): void {
+    const { group, to } = copy.asked;
+    copy.reading = cursor;
+    loadPart(this.#o, readPart, { shard: group.shard, cursor, lastRows, to }, (part) => {
+      copy.reading = undefined;
       // It may have lost its place while it waited, or have asked again.
-      if (this.#active.get(name) === copy) this.#give(name, copy);
+      if (this.#active.get(name) !== copy) return;
+      if (mayGive(copy.asked)) this.#give(name, copy, cursor, part);
+      else this.#free(name);
     });
   }
 
-  #give(name: string, copy: Copy): void {
-    const { group, to, base, after } = copy.asked;
+  #give(name: string, copy: Copy, after: string | null, { rows, next, isLast }: StatePart<StoredRow>): void {
+    const { group, to, base, bytesMax } = copy.asked;
     const { shard, applied, raft } = group;
-    // It asks again, or is told by another leader to begin anew. Served or not: what is applied is committed, and the leader
-    // may need just this member for a majority.
-    if (raft.role !== 'leader' || applied.index < base) {
-      this.#free(name);
-      return;
-    }
-    const { outgoing, clock, rotten } = this.#o;
-    const { rows, next, isLast } = readPart(this.#o, shard, after);
+    const { outgoing, clock, rotten, scheduler } = this.#o;
     const bad = rows.filter(({ value }) => isCorrupt(value));
     // Before it serves it gives nothing up: it is asked again, if it can come to serve without this copy.
     const isEarly = bad.length > 0 && !raft.serves && isWholeElsewhere(group) && hasMajorityWithout(group, to);
@@ -131,10 +153,21 @@ export class SnapshotSender {
       flat.push(key, value);
       bytes += key.length + value.byteLength;
     }
-    const part: CopyPart = { rows: flat, next, end };
+    scheduler.spend(rows.length, bytes);
+    copy.parts++;
+    copy.bytes += bytes;
+    const hasMore = !isLast && copy.parts < partsPerRequest && copy.bytes < bytesMax;
+    const part: CopyPart = { rows: flat, next, end, hasMore };
     outgoing.send(to, 'bulk', encodeHost(shard, { kind: 'copy', base, after, part }), bytes);
+    if (hasMore) this.#read(name, copy, next, rows.length);
   }
 }
+
+/**
+ * If false, the receiver asks again, or another leader restarts the snapshot. The shard need not be served: what is applied is
+ * committed, and the leader may need this member for a majority.
+ */
+const mayGive = ({ group, base }: Asked): boolean => group.raft.role === 'leader' && group.applied.index >= base;
 
 /**
  * What is known of the past alone. Without such a row nothing is taken for something else, as a mailbox that lacks its head would

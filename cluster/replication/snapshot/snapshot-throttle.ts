@@ -1,106 +1,95 @@
 /**
- * Limits the rate of all incoming snapshots together, so that mail delivery is not starved.
+ * Decides when this node asks for more of its incoming snapshots, and for how much.
  *
- * The node pauses after every answer, because one pause after hundreds of bodies would delay mail for as long as those take.
- * While answers are large, only one request is in flight; otherwise all snapshots would resume together and load every node at
- * once.
+ * The rate is the lower of `copies.bytesPerSecond` and the limit of `commit-governor.ts`. Under a limit, requests are small and
+ * evenly spaced, because a burst would delay commits however long the pause after it is.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { scaledToMemory } from '../../../runtime/base/memory.ts';
+import type { CommitGovernor } from './commit-governor.ts';
 
-/**
- * After an answer that brought so many bytes or more, nothing is asked for three times as long as that one took; after a smaller one for
- * less. So copies give way by themselves where processors or disks are busy. With twice, and answers of 1 MiB, four nodes on two cores had a
- * copy of 0.9 GB in 45 s, and others' p99 rose from 24 to 52 ms (89 mails of 100 KiB a second).
- */
-const largeBytes = 64 * 1024;
-const restShare = 3;
-const restMsMax = 1_000;
-/** A node with too little room looks again after this: it would else end on a full disk when it takes over what another one had. */
+/** A node with too little free space checks again after this time. */
 const roomMs = 2_000;
-/** Whoever waits looks again after this: the throttle may be another one by then. */
-const lookMsMax = 60_000;
-/** So long after a large answer others are expected to be large, too. */
-const expectedMs = 1_000;
-/** An answer that takes so many times as long as the last one did is not waited for, within these bounds. */
-const lateShare = 4;
-const lateMs = { min: 250, max: 2_000 } as const;
-/** Whoever waits for somebody else's answer looks again after this at the earliest. */
-const turnMsMin = 5;
+/** The setting may have changed after this time. */
+const waitMsMax = 60_000;
+export const requestBytesMax = 2 * 1024 * 1024;
+const requestBytesMin = 64 * 1024;
+/** Under a limit, a request asks for the bytes of this much time. */
+const requestMs = 40;
 
-export class SnapshotThrottle {
+/** Tracks how far work is ahead of a rate that may change. */
+export class RateDebt {
   readonly #clock: Clock;
-  /** 0: what mail leaves room for. */
   readonly #bytesPerSecond: () => number;
-  readonly #isRoomLow: (isNeeded: boolean) => boolean;
-  #restedMs = 0;
-  /** Taken since `#sinceMs`, faster than the throttle allows. */
   #bytes = 0;
-  #sinceMs = 0;
-  /** When that was asked for which is under way; null: nothing is. */
-  #askedMs: number | null = null;
-  /** Of the last large answer: how long it took, and until when others like it are expected. */
-  #tookMs = 0;
-  #expectedUntilMs = 0;
+  #atMs = 0;
 
-  constructor(clock: Clock, bytesPerSecond: () => number, isRoomLow: (isNeeded: boolean) => boolean = () => false) {
+  constructor(clock: Clock, bytesPerSecond: () => number) {
     this.#clock = clock;
-    this.#isRoomLow = isRoomLow;
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** Until the next thing may be asked for, or it is time to look again; 0 or less: now. */
   get waitMs(): number {
-    return Math.min(lookMsMax, Math.max(this.#restedMs, this.#allowedMs) - this.#clock.monotonicMs());
+    return Math.max(0, this.#atMs + (1_000 * this.#bytes) / this.#bytesPerSecond() - this.#clock.monotonicMs());
+  }
+
+  add(bytes: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    const paid = nowMs > this.#atMs ? ((nowMs - this.#atMs) * this.#bytesPerSecond()) / 1_000 : 0;
+    this.#bytes = Math.max(0, this.#bytes - paid) + bytes;
+    this.#atMs = nowMs;
+  }
+}
+
+export interface SnapshotThrottleOptions {
+  readonly clock: Clock;
+  readonly governor: Pick<CommitGovernor, 'bytesPerSecond' | 'worked'>;
+  /** The setting. 0: no limit. */
+  readonly bytesPerSecond?: (() => number) | undefined;
+  readonly isRoomLow?: ((isNeeded: boolean) => boolean) | undefined;
+}
+
+export class SnapshotThrottle {
+  readonly #o: SnapshotThrottleOptions;
+  readonly #debt: RateDebt;
+  /** Until then, the answer to the latest request is expected to use up the rate. */
+  #grantedUntilMs = 0;
+
+  constructor(options: SnapshotThrottleOptions) {
+    this.#o = options;
+    this.#debt = new RateDebt(options.clock, () => this.#rate);
+  }
+
+  /** The time until the next request may be sent, or until it is time to check again. */
+  get waitMs(): number {
+    return Math.min(waitMsMax, Math.max(this.#debt.waitMs, this.#grantedUntilMs - this.#o.clock.monotonicMs()));
   }
 
   /**
-   * The same because of too little room: 0 where there is enough.
-   * @param isNeeded by a replica that votes: without its state there may be no majority, nor anybody who could delete something
+   * Like `waitMs`, for a lack of free space.
+   * @param isNeeded true for a voter: without its state there may be no majority that could delete anything
    */
   lacksRoomMs(isNeeded: boolean): number {
-    return this.#isRoomLow(isNeeded) ? roomMs : 0;
+    return this.#o.isRoomLow?.(isNeeded) === true ? roomMs : 0;
   }
 
-  /** As `waitMs`, for what is answered at once and may be large: it waits for what others have asked for, too. */
-  get turnMs(): number {
-    const { waitMs } = this;
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#askedMs === null || nowMs >= this.#expectedUntilMs) return waitMs;
-    const sinceMs = nowMs - this.#askedMs;
-    if (sinceMs >= Math.min(lateMs.max, Math.max(lateMs.min, lateShare * this.#tookMs))) return waitMs;
-    return Math.max(waitMs, turnMsMin, (1 + restShare) * this.#tookMs - sinceMs);
+  /** The most that one request may ask for. */
+  get requestBytes(): number {
+    const bytes = Math.max(requestBytesMin, Math.ceil((this.#rate * requestMs) / 1_000));
+    return Math.min(scaledToMemory(requestBytesMax), bytes);
   }
 
-  /** Something is asked for whose answer comes at once. @returns when: for `took` or `lost` */
-  ask(): number {
-    this.#askedMs = this.#clock.monotonicMs();
-    return this.#askedMs;
+  asked(): void {
+    this.#grantedUntilMs = this.#o.clock.monotonicMs() + Math.min(requestMs, (1_000 * this.requestBytes) / this.#rate);
   }
 
-  /** What was asked for at `askedMs` is here. */
-  took(bytes: number, askedMs: number): void {
-    this.lost(askedMs);
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#allowedMs <= nowMs) {
-      this.#bytes = 0;
-      this.#sinceMs = nowMs;
-    }
-    this.#bytes += bytes;
-    const tookMs = nowMs - askedMs;
-    const restMs = Math.min(restMsMax, restShare * tookMs * Math.min(1, bytes / largeBytes));
-    this.#restedMs = Math.max(this.#restedMs, nowMs + restMs);
-    if (bytes < largeBytes) return;
-    this.#tookMs = tookMs;
-    this.#expectedUntilMs = nowMs + restMs + expectedMs;
+  received(bytes: number): void {
+    this.#grantedUntilMs = 0;
+    this.#debt.add(bytes);
+    this.#o.governor.worked(bytes);
   }
 
-  /** What was asked for at `askedMs` will not come. */
-  lost(askedMs: number): void {
-    if (this.#askedMs === askedMs) this.#askedMs = null;
-  }
-
-  get #allowedMs(): number {
-    const rate = this.#bytesPerSecond();
-    return rate > 0 ? this.#sinceMs + (1_000 * this.#bytes) / rate : 0;
+  get #rate(): number {
+    return Math.min(this.#o.bytesPerSecond?.() || Number.POSITIVE_INFINITY, this.#o.governor.bytesPerSecond);
   }
 }

@@ -121,11 +121,11 @@ export class MessageReceiver implements TransportEvents {
     const { fetching, bodies, copying, giving, hashes, stepping, quarantine, purging, refused } = this.#o;
     switch (message.kind) {
       case 'bodiesWanted':
-        return bodies.wanted(from, message.wanted);
+        return bodies.wanted(from, message.wanted, message.id, message.bytesMax);
       case 'bodies':
-        return fetching.received(from, message.pieces);
+        return fetching.received(from, message.pieces, message.id, message.hasMore);
       case 'copyWanted':
-        return giving.wanted(group, from, message.base, message.after);
+        return giving.wanted(group, from, message.base, message.after, message.bytesMax);
       case 'copy': {
         const { base, after, part } = message;
         if (copying.received(group, from, base, after, part)) return;

@@ -93,6 +93,8 @@ function decodeHost(kind: HostMessage['kind'], fields: MessageFields): HostMessa
           const [hash, offset] = array(item, 'wanted', 2);
           return [hashText(hash), count(offset, 'offset')] as const;
         }),
+        id: count(fields.next() ?? 0, 'id'),
+        bytesMax: count(fields.next() ?? 0, 'bytesMax'),
       };
     case 'bodies':
       return {
@@ -102,16 +104,28 @@ function decodeHost(kind: HostMessage['kind'], fields: MessageFields): HostMessa
           const of = size === notHere ? notHere : count(size, 'size');
           return { hash: hashText(hash), size: of, offset: count(offset, 'offset'), bytes: bytes(piece) };
         }),
+        id: count(fields.next() ?? 0, 'id'),
+        hasMore: fields.next() === true,
       };
     case 'copyWanted':
-      return { kind, base: fields.count('base'), after: cursorOrNull(fields.next()) };
+      return {
+        kind,
+        base: fields.count('base'),
+        after: cursorOrNull(fields.next()),
+        bytesMax: count(fields.next() ?? 0, 'bytesMax'),
+      };
     case 'copy': {
       const base = fields.count('base');
       const after = textOrNull(fields.next());
       const rows = array(fields.next(), 'rows', 100_000).map((part, at) => (at % 2 === 0 ? text(part) : bytes(part)));
       if (rows.length % 2 !== 0) throw frameRefused('a row lacks its value');
       const next = text(fields.next());
-      return { kind, base, after, part: { rows, next, end: decodeEnd(fields.next()) } };
+      return {
+        kind,
+        base,
+        after,
+        part: { rows, next, end: decodeEnd(fields.next()), hasMore: fields.next() === true },
+      };
     }
     case 'copied':
       return { kind, base: fields.count('base') };

@@ -30,13 +30,20 @@ export interface WireEntries {
 
 export type WireMessage = readonly unknown[];
 
-/** Messages between hosts that are not part of Raft itself. */
+export type WantedBodies = readonly (readonly [hash: string, offset: number])[];
+
+/**
+ * Messages between hosts that are not part of Raft itself.
+ *
+ * A request with `bytesMax` gets a series of answers, of which all but the last have `hasMore`. The optional fields come last, and
+ * releases before 0.3.0 omit and ignore them, so such a node gives and gets one answer for each request.
+ */
 export type HostMessage =
   /** Requests bodies, each from an offset. */
-  | { readonly kind: 'bodiesWanted'; readonly wanted: readonly (readonly [hash: string, offset: number])[] }
-  | { readonly kind: 'bodies'; readonly pieces: readonly BodyPiece[] }
-  /** Requests the next part of a snapshot, after a cursor. */
-  | { readonly kind: 'copyWanted'; readonly base: number; readonly after: string | null }
+  | { readonly kind: 'bodiesWanted'; readonly wanted: WantedBodies; readonly id?: number; readonly bytesMax?: number }
+  | { readonly kind: 'bodies'; readonly pieces: readonly BodyPiece[]; readonly id?: number; readonly hasMore?: boolean }
+  /** Requests the next parts of a snapshot, after a cursor. */
+  | { readonly kind: 'copyWanted'; readonly base: number; readonly after: string | null; readonly bytesMax?: number }
   | { readonly kind: 'copy'; readonly base: number; readonly after: string | null; readonly part: CopyPart }
   /** Reports that the snapshot is installed. */
   | { readonly kind: 'copied'; readonly base: number }
@@ -71,6 +78,7 @@ export interface CopyPart {
   readonly next: string;
   /** Set on the last part: the sender's position when it read that part. */
   readonly end: StateEnd | null;
+  readonly hasMore?: boolean;
 }
 
 export type Incoming =
@@ -145,15 +153,21 @@ export function encodeHost(shard: number, message: HostMessage): WireMessage {
   const at = firstHostKind + hostKinds.indexOf(message.kind);
   switch (message.kind) {
     case 'bodiesWanted':
-      return [at, shard, message.wanted];
+      return [at, shard, message.wanted, message.id ?? 0, message.bytesMax ?? 0];
     case 'bodies':
-      return [at, shard, message.pieces.map(({ hash, size, offset, bytes }) => [hash, size, offset, bytes])];
+      return [
+        at,
+        shard,
+        message.pieces.map(({ hash, size, offset, bytes }) => [hash, size, offset, bytes]),
+        message.id ?? 0,
+        message.hasMore === true,
+      ];
     case 'copyWanted':
-      return [at, shard, message.base, message.after];
+      return [at, shard, message.base, message.after, message.bytesMax ?? 0];
     case 'copy': {
       const { base, after, part } = message;
       const end = part.end === null ? null : [part.end.index, part.end.hash, part.end.timeMs];
-      return [at, shard, base, after, part.rows, part.next, end];
+      return [at, shard, base, after, part.rows, part.next, end, part.hasMore === true];
     }
     case 'copied':
       return [at, shard, message.base];

@@ -81,7 +81,9 @@ const readOptions = {
  */
 export function decompressChunk(bytes: Uint8Array): Uint8Array | undefined {
   try {
-    return zstdDecompressSync(bytes, readOptions);
+    // One output buffer holds a chunk of base64, which saves several calls and a copy.
+    const fitting = Math.min(2 * bytes.byteLength, chunkBytesMax + constants.Z_MIN_CHUNK);
+    return zstdDecompressSync(bytes, { ...readOptions, chunkSize: Math.max(constants.Z_DEFAULT_CHUNK, fitting) });
   } catch {
     // The caller reports a corrupt row.
     return undefined;

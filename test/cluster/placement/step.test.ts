@@ -31,7 +31,7 @@ function viewOf({ nowMs = 0, shards, want, when, metadataShard = 999, others = [
     groups: [...led, ...foreign],
     desired: { ...goals, metadataShard: shardId(metadataShard) },
     nodes,
-    settings: moverSettings,
+    settings: { ...moverSettings, copiesToNodeMax: 2 },
   };
 }
 

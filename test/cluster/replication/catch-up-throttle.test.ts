@@ -23,3 +23,18 @@ void test('new entries are sent as soon as the link has room for them, and old o
   assert.deepEqual([throttle.mustWait('old', 'n2', true), throttle.mustWait('new', 'n2', false)], [true, true]);
   assert.deepEqual([33, 20, 20, 1, 1].map(resumedAt), [[], ['new'], [], ['old'], []]);
 });
+
+void test('old entries wait until their batches are in memory, and are then sent again once', () => {
+  const loads: (() => void)[] = [];
+  let resumed = 0;
+  const throttle = new CatchUpThrottle({
+    tree: { warm: (_rows, done) => void (resumed === 0 ? loads.push(done) : done()) },
+    clock: new FakeClock(),
+    event: (act) => act(),
+    sendAgain: () => void resumed++,
+  });
+  const mustLoad = (): boolean => throttle.mustLoad({ shard: 1, entry: () => ({ batch: 7 }) }, 'n2', [{ index: 1 }]);
+  assert.deepEqual([mustLoad(), mustLoad()], [true, true]);
+  for (const done of loads) done();
+  assert.deepEqual([mustLoad(), resumed], [false, 1]);
+});

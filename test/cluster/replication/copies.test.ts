@@ -84,13 +84,17 @@ void test('copies: one that is broken off goes on from its last part, after a cu
 void test('copies: one that is cut off among the bodies for more than a minute still brings all of them', async () => {
   const world = await grown(1_200);
   addLearner(world, 'n2');
-  // The keyspace of references is the tenth.
-  const isAmongBodies = () =>
-    world.framesSent.some(({ from, lane, frame }) => {
-      const [[[kind, , , after] = []] = []] = (frame as [number, unknown[][]]).slice(1) as unknown[][][];
-      return from === 'n2' && lane === 'bulk' && kind === 34 && typeof after === 'string' && /^j./s.test(after);
-    });
-  while (!isAmongBodies()) {
+  // The keyspace of references is the tenth. Only its first parts arrive.
+  const isAmongBodies = () => /^j./s.test(world.host('n2').internals.parts.groups[0]!.mark.installing?.copiedTo ?? '');
+  let referenceParts = 0;
+  world.intercept(({ frame }) => {
+    const [version, messages] = frame as [number, unknown[][]];
+    const isLost = ([kind, , , after]: unknown[]) =>
+      kind === 35 && String(after).startsWith('j') && ++referenceParts > 3;
+    return [version, messages.filter((message) => !isLost(message))];
+  });
+  for (let round = 0; !isAmongBodies(); round++) {
+    assert.ok(round < 1_000);
     await world.turn();
     for (const name of ['n1', 'n2']) await world.commit(name);
   }
@@ -98,6 +102,7 @@ void test('copies: one that is cut off among the bodies for more than a minute s
   world.cut('n1', 'n2');
   await world.settle();
   await world.pass(61_000, 1_000);
+  world.intercept(undefined);
   assert.ok(world.host('n2').status()[0]!.isInstalling);
   world.heal('n1', 'n2');
   await world.settle();
@@ -124,7 +129,7 @@ void test('copies: with all rows here it is whole only when it has applied up to
   await rounds(200);
   const parts = world.framesSent.filter(({ from, lane }) => from === 'n1' && lane === 'bulk');
   const ends = parts
-    .map(({ frame }) => (frame as [number, unknown[][]])[1][0]!)
+    .flatMap(({ frame }) => (frame as [number, unknown[][]])[1])
     .filter(([kind, , , , , , end]) => {
       return kind === 35 && end !== null;
     });
@@ -194,7 +199,7 @@ void test('copies: a leader that needs just this member for a majority gives it 
   sameAs(world, 'n2', 'n1');
 });
 
-void test('copies: two at once, the others wait for their turn', async () => {
+void test('copies: four at once, the others wait for their turn', async () => {
   const lone = { voters: [nodeId('n1')], learners: [], witness: null };
   const world = new GroupsWorld({ nodes: ['n1', 'n2'], shardCount: 5, configuration: lone, batchesKept: 4 });
   await world.settle();
@@ -221,7 +226,7 @@ void test('copies: two at once, the others wait for their turn', async () => {
         if (kind === 36) begun.delete(shard);
       }
     }
-    assert.ok(begun.size <= 2, `${begun.size} at once`);
+    assert.ok(begun.size <= 4, `${begun.size} at once`);
   }
   await world.settle();
   await world.pass(3_000);

@@ -278,7 +278,7 @@ async function copying(): Promise<{ world: GroupsWorld; rotten: number }> {
     await world.turn();
     for (const name of names) if (world.node(name).isUp) await world.commit(name);
     rotten = batches(world, 'n3').find(
-      (batch) => world.node('n3').disk.get(rowKey([keyspace.log, batch, 1]))!.length > 300_000,
+      (batch) => world.node('n3').disk.get(rowKey([keyspace.log, batch, 1]))!.length > 250_000,
     );
   }
   assert.ok(rotten !== undefined, 'a part of the copy came');

@@ -33,7 +33,7 @@ function world() {
     },
     gathering: { whenDurable: (done) => clock.soon(done) },
     clock,
-    event: (act) => act(),
+    scheduler: { read: ({ read, done }) => clock.soon(() => done(read())), spend: () => undefined },
   });
   const keysOf = (shard: ShardId): string[] => {
     const keys: string[] = [];

@@ -12,6 +12,7 @@ import { addLearner, grown, mail, sameAs, zero } from './copied-world.ts';
 
 const n1 = nodeId('n1');
 const alone = { linked: [], areOthersAway: false };
+const governor = { bytesPerSecond: Number.POSITIVE_INFINITY, worked: () => undefined };
 const mebibyte = 1024 * 1024;
 
 /** A node that fetches from n1, and what it has asked for. */
@@ -21,7 +22,7 @@ function fetching(clock: FakeClock, bytesPerSecond = 0) {
   const durable: (() => void)[] = [];
   const options = {
     clock,
-    pace: new SnapshotThrottle(clock, () => bytesPerSecond),
+    pace: new SnapshotThrottle({ clock, governor, bytesPerSecond: () => bytesPerSecond }),
     staging: { take: () => true, isWhole: () => true, received: () => 0 },
     gathering: { whenDurable: (done: () => void) => durable.push(done) },
     outgoing: {
@@ -30,7 +31,7 @@ function fetching(clock: FakeClock, bytesPerSecond = 0) {
     },
     arrived: (hash: string, isHere: boolean) => void (isHere || gaveUp.push(hash)),
     isLinked: (node: NodeId) => node !== nodeId('dead'),
-    damaged: () => undefined,
+    isLacking: () => true,
     wake: () => undefined,
   };
   const of = new BodyFetcher(options as unknown as BodyFetcherOptions);
@@ -45,49 +46,26 @@ function fetching(clock: FakeClock, bytesPerSecond = 0) {
   return { of, asked, comes, saysNo, gaveUp };
 }
 
-void test('copies: after a body of one the next is asked for when it has rested three times as long as that took', () => {
-  const clock = new FakeClock();
-  const { of, asked, comes } = fetching(clock);
-  of.want(n1, ['a', 'b'], alone, 'copy');
-  assert.deepEqual(asked, [['a', 'b']]);
-  clock.advance(20);
-  comes('a');
-  clock.advance(59);
-  assert.equal(asked.length, 1);
-  clock.advance(1);
-  assert.deepEqual(asked.at(-1), ['b']);
-});
-
-void test('copies: while answers are large one node gives at a time; one that does not answer holds up nobody for long', () => {
-  const clock = new FakeClock();
-  const { of, asked, comes } = fetching(clock);
-  const n2 = nodeId('n2');
-  of.want(n1, ['a', 'b', 'c'], alone, 'copy');
-  of.want(n2, ['d', 'e', 'f'], alone, 'copy');
-  assert.deepEqual(
-    asked.splice(0),
-    [
-      ['a', 'b', 'c'],
-      ['d', 'e', 'f'],
-    ],
-    'nobody knows yet how large they are',
+void test('copies: four requests are in flight, each for other bodies, and an answer makes room for the next', () => {
+  const { of, asked, comes } = fetching(new FakeClock());
+  of.want(
+    n1,
+    Array.from({ length: 1_000 }, (_, i) => `${i}`),
+    alone,
+    'copy',
   );
-  clock.advance(20);
-  comes('a');
-  comes('d', mebibyte, n2);
-  clock.advance(60);
-  assert.deepEqual(asked.splice(0), [['b', 'c']], 'both have rested');
-  clock.advance(20);
-  comes('b');
-  clock.advance(65);
-  assert.deepEqual(asked.splice(0), [['e', 'f']]);
-  clock.advance(250);
-  assert.deepEqual(asked.splice(0), [['c']]);
+  assert.equal(asked.length, 4);
+  assert.equal(new Set(asked.flat()).size, asked.flat().length);
+  comes('0');
+  assert.deepEqual(
+    asked.slice(4).map(([first]) => first),
+    ['1'],
+  );
 });
 
 void test('copies: what an entry waits for is asked for at once, also while copies rest, and also when one wants it', () => {
   const clock = new FakeClock();
-  const { of, asked, comes } = fetching(clock);
+  const { of, asked, comes } = fetching(clock, 4 * mebibyte);
   of.want(n1, ['a', 'b', 'c'], alone, 'copy');
   clock.advance(100);
   comes('a');
@@ -140,8 +118,8 @@ void test('copies: a body is given up when nobody has it, not when somebody is s
 void test('copies: a throttle that was a slip holds nobody up once it is corrected', () => {
   const clock = new FakeClock();
   let bytesPerSecond = 20;
-  const pace = new SnapshotThrottle(clock, () => bytesPerSecond);
-  pace.took(mebibyte, clock.monotonicMs());
+  const pace = new SnapshotThrottle({ clock, governor, bytesPerSecond: () => bytesPerSecond });
+  pace.received(mebibyte);
   clock.advance(3_600_000);
   assert.equal(pace.waitMs, 60_000);
   bytesPerSecond = 20_000_000;

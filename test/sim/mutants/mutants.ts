@@ -9,6 +9,7 @@ import { outboundMutants } from './outbound-mutants.ts';
 import { promotionMutants } from './promotion-mutants.ts';
 import { regionMutants } from './region-mutants.ts';
 import { sieveMutants } from './sieve-mutants.ts';
+import { snapshotMutants } from './snapshot-mutants.ts';
 import { tieringMutants } from './tiering-mutants.ts';
 import { clockMutants } from './clock-mutants.ts';
 
@@ -453,5 +454,6 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
   ...clockMutants,
   ...regionMutants,
   ...sieveMutants,
+  ...snapshotMutants,
   ...tieringMutants,
 ];

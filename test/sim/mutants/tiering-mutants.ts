@@ -44,15 +44,15 @@ export const tieringMutants: readonly Mutant[] = [
     given,
     seenAs: /a reference to .* is missing|the location of .* has no reference/,
     edits: [
-      { file: 'cluster/replication/snapshot/snapshot-receiver.ts', find: ' || isCovered(store, hash, owner)', put: '' },
+      { file: 'cluster/replication/snapshot/part-queue.ts', find: ' || isCovered(store, hash, owner)', put: '' },
       {
-        file: 'cluster/replication/snapshot/snapshot-receiver.ts',
-        find: 'isCovered(store, reference.hash, reference.owner)',
-        put: 'false',
+        file: 'cluster/replication/snapshot/part-queue.ts',
+        find: 'if (isCovered(store, hash, owner))',
+        put: 'if (false)',
       },
       {
-        file: 'cluster/replication/snapshot/snapshot-receiver.ts',
-        find: 'isCoveredKind(reference.owner[1])',
+        file: 'cluster/replication/snapshot/part-queue.ts',
+        find: 'isCoveredKind(owner[1])',
         put: 'false',
       },
     ],
