@@ -39,6 +39,8 @@ export interface ClusterHealth {
   readonly nodeCounts: { readonly total: number; readonly alive: number };
   /** Desired replicas per shard. Null until the cluster map is known. */
   readonly goal: number | null;
+  /** The nodes that are receiving snapshots. */
+  readonly transfers: readonly SnapshotTransfer[];
   readonly shards: {
     readonly total: number;
     readonly served: number;
@@ -55,6 +57,14 @@ export interface ClusterHealth {
     /** Shard state -> number of shards. */
     readonly byState: Readonly<Record<string, number>>;
   };
+}
+
+export interface SnapshotTransfer {
+  readonly node: string;
+  readonly shardsLeft: number;
+  readonly bytesPerSecond: number;
+  /** An estimate. Null while there is no basis for one. */
+  readonly secondsLeft: number | null;
 }
 
 /** A node as other servers see it. */

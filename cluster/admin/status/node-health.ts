@@ -4,7 +4,7 @@ import { clusterPort, type NodeProblem } from '../../../runtime/node/cluster-por
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import type { StandbyReport } from '../../standby/standby-report.ts';
 import { clusterApi } from '../api.ts';
-import type { NodeHealth } from './report.ts';
+import type { NodeHealth, TransferReport } from './report.ts';
 
 /** Adds `clusterApi.nodeHealth` to the target of this node alone. */
 export function withNodeHealth(local: CoreTarget): CoreTarget {
@@ -16,7 +16,7 @@ export function withNodeHealth(local: CoreTarget): CoreTarget {
 }
 
 async function ownHealth(local: CoreTarget): Promise<NodeHealth> {
-  const [problems, { self, groups, peers, standby }] = await Promise.all([
+  const [problems, { self, groups, peers, standby, transfer }] = await Promise.all([
     clusterPort.nodeProblems.call(local),
     clusterApi.report.call(local),
   ]);
@@ -27,6 +27,7 @@ async function ownHealth(local: CoreTarget): Promise<NodeHealth> {
     damagedShards: groups.filter(({ damagedFrom }) => damagedFrom !== null).map(({ shard }) => shard),
     unreachable: peers.filter(({ status }) => status !== 'alive').map(({ id }) => id),
     ...(standby === undefined ? {} : { standby }),
+    ...(transfer === undefined ? {} : { transfer }),
   };
 }
 
@@ -43,7 +44,7 @@ const isProblem = (value: unknown): value is NodeProblem =>
 
 /** Returns null for a malformed answer. Unknown fields and problem codes of a newer release are accepted. */
 export function parseNodeHealth(value: unknown): NodeHealth | null {
-  const { problems, unfit, mesh, damagedShards, unreachable, standby } = fieldsOf(value);
+  const { problems, unfit, mesh, damagedShards, unreachable, standby, transfer } = fieldsOf(value);
   if (!Array.isArray(problems) || !problems.every(isProblem)) return null;
   if (!Array.isArray(damagedShards) || !damagedShards.every((shard) => Number.isSafeInteger(shard))) return null;
   if (!Array.isArray(unreachable) || !unreachable.every((node) => typeof node === 'string')) return null;
@@ -54,7 +55,14 @@ export function parseNodeHealth(value: unknown): NodeHealth | null {
     damagedShards: damagedShards as number[],
     unreachable: unreachable as NodeId[],
     ...(isStandbyReport(standby) ? { standby } : {}),
+    ...(isTransferReport(transfer) ? { transfer } : {}),
   };
+}
+
+function isTransferReport(value: unknown): value is TransferReport {
+  const { bytesPerSecond, referencesPerSecond, bytesPerReference, installing, owed } = fieldsOf(value);
+  const areTables = [installing, owed].every((rows) => Array.isArray(rows) && rows.every(Array.isArray));
+  return areTables && [bytesPerSecond, referencesPerSecond, bytesPerReference].every(Number.isFinite);
 }
 
 function isStandbyReport(value: unknown): value is StandbyReport {

@@ -48,6 +48,19 @@ export interface ClusterReport {
   readonly acme?: AcmeStatus | null;
   /** Absent unless this node is a standby. */
   readonly standby?: StandbyReport;
+  readonly transfer?: TransferReport;
+}
+
+/** The snapshots that one node receives, and those that it has yet to send (`transfers.ts`). */
+export interface TransferReport {
+  readonly bytesPerSecond: number;
+  readonly referencesPerSecond: number;
+  /** With the part of the shard's references that has arrived, from 0 to 1. */
+  readonly installing: readonly (readonly [shard: number, share: number])[];
+  /** `references` is null until they are counted. */
+  readonly owed: readonly (readonly [shard: number, to: NodeId, references: number | null])[];
+  /** The mean in this node's store. */
+  readonly bytesPerReference: number;
 }
 
 export interface NodeSurvey {
@@ -74,6 +87,7 @@ export interface NodeHealth {
   readonly unreachable: readonly NodeId[];
   /** Absent unless the node is a standby. */
   readonly standby?: StandbyReport;
+  readonly transfer?: TransferReport;
 }
 
 export interface SelfReport {

@@ -16,6 +16,7 @@ import type { Problem } from './problem.ts';
 import { problemsOf } from './problems.ts';
 import { regionLines, regionsStatusOf } from './region-losses.ts';
 import { olderNodeLines, warningsOf } from './surveyed-problems.ts';
+import { transferLines, transfersOf } from './transfers.ts';
 
 /** Rows of shards that are not as they should be; all of them with --all. */
 const oddShardsShownMax = 20;
@@ -31,6 +32,7 @@ function healthOf(facts: ClusterFacts, problems: readonly Problem[]): ClusterHea
     faultTolerance: faultToleranceOf(facts),
     nodeCounts: nodeCountsOf(facts),
     goal,
+    transfers: transfersOf(facts.report),
     shards: {
       ...sum,
       byReplicas: sum.copies,
@@ -106,6 +108,7 @@ export function statusScreen(report: ClusterReport): string {
     ...memberLines(facts),
     `  shards    ${shardsLine(facts)}`,
     ...(growth === null ? [] : [`  progress  ${growth}`]),
+    ...transferLines(report).map((line) => `  transfer  ${line}`),
     `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · voters ${listOf(metadata.voters)}`,
     ...regionLines(facts),
     ...standbyLines(report),
@@ -127,6 +130,7 @@ export function clusterSummary(report: ClusterReport) {
   const lines = [
     `${aliveOf(facts)} · ${shardsLine(facts)}`,
     ...(growth === null ? [] : [growth]),
+    ...transferLines(report),
     ...(facts.members.filter(isInCluster).length > 2 ? [] : toleranceLines(facts).slice(0, 1)),
     ...olderNodeLines(facts),
   ];

@@ -13,6 +13,7 @@ import type { WebSocketTransport } from '../../mesh/websocket-transport.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
 import { Departures } from './departures.ts';
 import { SingleCopyTracker } from './single-copy-tracker.ts';
+import { transferReportOf } from './transfers.ts';
 import { keepsUp } from '../../placement/next-move.ts';
 import { moverSettings } from '../../placement/settings.ts';
 import type { ClaimReport, ClusterReport, GroupReport, PeerReport, PlacementReport, TakeoverReport } from './report.ts';
@@ -131,6 +132,8 @@ export class StatusReporter {
     const links = transport.refusals().filter((refusal) => !this.#departures.explains(refusal));
     // Members first, so that rejected outside connections cannot push them off the screen.
     const refusals = [...links, ...frames].reverse().slice(0, refusalsShown);
+    const held = heldBy(cluster);
+    const transfer = transferReportOf(cluster, held);
     return {
       nowMs: clock.nowMs(),
       clusterId,
@@ -149,7 +152,8 @@ export class StatusReporter {
         ...(unfitReason?.fix === undefined ? {} : { unfitFix: unfitReason.fix }),
       },
       peers: this.#peers(),
-      groups: heldBy(cluster).map((group) => this.#groupReport(group)),
+      ...(transfer === undefined ? {} : { transfer }),
+      groups: held.map((group) => this.#groupReport(group)),
       claims: this.#claims(),
       loads: gossip.table().map(({ node, load }) => ({ node, load })),
       placement: this.#placement,

@@ -39,6 +39,8 @@ const keptMsMin = 60_000;
 const keptFactor = 20;
 
 export class ShardBodies {
+  /** The references of each shard at the latest scan. Null before the first. */
+  counts: ReadonlyMap<number, number> | null = null;
   readonly #o: ShardBodiesOptions;
   #shards: Map<number, Places> | null = null;
   #isKnown = false;
@@ -109,6 +111,7 @@ export class ShardBodies {
       if (keys.length === readAtOnce) return this.#read(shards, after(keys.at(-1)!), startedMs);
 
       this.#isKnown = true;
+      this.counts = new Map([...shards].map(([shard, { sorted }]) => [shard, sorted.length]));
       this.#keptMs = Math.max(keptMsMin, Math.ceil(keptFactor * (clock.monotonicMs() - startedMs)));
       for (const then of this.#waiting.splice(0)) this.whenKnown(then);
     };
@@ -191,6 +194,10 @@ function numberOf(hash: string): number {
   for (let at = 0; at < lettersKept; at++) number = number * 64 + rankOf(hash.charCodeAt(at));
   return number;
 }
+
+/** The part of all possible hashes that lies before this key of a reference, from 0 to 1. */
+export const shareBefore = (key: string): number =>
+  numberOf(key.slice(all.start.length)) / letters.length ** lettersKept;
 
 function textOf(number: number): string {
   let text = '';

@@ -49,7 +49,7 @@ interface Snapshot {
   readonly isCurrent: () => boolean;
   readonly want: (hashes: readonly string[]) => void;
   /** Called when a part is in the pending batch. */
-  readonly written: (part: Pick<Item, 'next' | 'end' | 'references'>) => void;
+  readonly written: (part: Pick<CopyPart, 'next' | 'end'>, references: number) => void;
 }
 
 export class PartQueue {
@@ -173,7 +173,7 @@ export class PartQueue {
       this.#writing.shift();
       this.#advance();
     });
-    this.#snapshot.written(item);
+    this.#snapshot.written(item, item.references.length);
   }
 
   #hold({ hash, owner }: Reference): void {

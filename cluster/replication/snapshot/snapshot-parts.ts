@@ -9,7 +9,7 @@ import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } f
 import type { LayeredStore, ReadableStore } from '../../../runtime/store/layered-store.ts';
 import { type RangeOptions, rangeUpTo, type StoredRow } from '../../../runtime/store/store.ts';
 import { entryKeyspaces } from '../log/payload.ts';
-import { shardIn, type ShardBodies } from '../bodies/shard-bodies.ts';
+import { shardIn, type ShardBodies, shareBefore } from '../bodies/shard-bodies.ts';
 import type { BulkScheduler } from './bulk-scheduler.ts';
 
 /** One letter each, behind those of `entryKeyspaces`. */
@@ -29,6 +29,10 @@ const ownersAtOnce = 64;
 export const isCursor = (cursor: string): boolean => cursor !== '' && letters.includes(cursor.charAt(0));
 
 const at = (phase: number, key: RowKey): string => letters.charAt(phase) + key;
+
+/** Estimates the part of a shard's references that lies before the cursor, from 0 to 1. */
+export const referenceShareAt = (cursor: string | null): number =>
+  cursor?.charAt(0) === letters.charAt(referencePhase) ? shareBefore(cursor.slice(1)) : 0;
 
 interface Row {
   readonly key: RowKey;

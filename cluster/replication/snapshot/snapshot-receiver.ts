@@ -22,6 +22,7 @@ import type { InstallingMark } from '../log/batch.ts';
 import type { BodyStager } from '../bodies/body-stager.ts';
 import type { SnapshotThrottle } from './snapshot-throttle.ts';
 import { PartQueue } from './part-queue.ts';
+import { RateMeter } from './rate-meter.ts';
 import { behindAll, isRowOf, partsPerRequest } from './snapshot-parts.ts';
 import { eraseState, type StateEraserOptions } from './state-eraser.ts';
 import type { HostedGroup } from '../hosted-group.ts';
@@ -70,11 +71,17 @@ export interface SnapshotReceiverOptions extends StateEraserOptions {
 export class SnapshotReceiver {
   readonly #o: SnapshotReceiverOptions;
   readonly #jobs = new Map<HostedGroup, Job>();
+  readonly #references: RateMeter;
   #advancedMs = 0;
   #cancelRefresh: (() => void) | undefined;
 
   constructor(options: SnapshotReceiverOptions) {
     this.#o = options;
+    this.#references = new RateMeter(options.clock);
+  }
+
+  get rates(): { readonly bytesPerSecond: number; readonly referencesPerSecond: number } {
+    return { bytesPerSecond: this.#o.pace.receivedBytes.perSecond, referencesPerSecond: this.#references.perSecond };
   }
 
   get underWay(): number {
@@ -85,7 +92,7 @@ export class SnapshotReceiver {
   get keepsBodies(): boolean {
     const { clock, pace } = this.#o;
     if (this.#jobs.size === 0 || clock.monotonicMs() - this.#advancedMs > stalledMsMax) return false;
-    return this.#jobs.values().some(({ hasOldBodies }) => hasOldBodies) && pace.lacksRoomMs(false) === 0;
+    return [...this.#jobs.values()].some(({ hasOldBodies }) => hasOldBodies) && pace.lacksRoomMs(false) === 0;
   }
 
   /**
@@ -272,7 +279,10 @@ export class SnapshotReceiver {
       checksBodies,
       isCurrent: () => this.#jobs.get(group)?.parts === parts,
       want: (hashes) => this.#o.want(group, from!, hashes),
-      written: (part) => this.#written(group, this.#jobs.get(group)!, part),
+      written: (part, references) => {
+        this.#references.add(references);
+        this.#written(group, this.#jobs.get(group)!, part);
+      },
     });
     return parts;
   }

@@ -7,6 +7,7 @@
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import type { CommitGovernor } from './commit-governor.ts';
+import { RateMeter } from './rate-meter.ts';
 
 /** A node with too little free space checks again after this time. */
 const roomMs = 2_000;
@@ -50,6 +51,7 @@ export interface SnapshotThrottleOptions {
 }
 
 export class SnapshotThrottle {
+  readonly receivedBytes: RateMeter;
   readonly #o: SnapshotThrottleOptions;
   readonly #debt: RateDebt;
   /** Until then, the answer to the latest request is expected to use up the rate. */
@@ -57,6 +59,7 @@ export class SnapshotThrottle {
 
   constructor(options: SnapshotThrottleOptions) {
     this.#o = options;
+    this.receivedBytes = new RateMeter(options.clock);
     this.#debt = new RateDebt(options.clock, () => this.#rate);
   }
 
@@ -86,6 +89,7 @@ export class SnapshotThrottle {
   received(bytes: number): void {
     this.#grantedUntilMs = 0;
     this.#debt.add(bytes);
+    this.receivedBytes.add(bytes);
     this.#o.governor.worked(bytes);
   }
 
