@@ -34,7 +34,9 @@ const v8Flags = [
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];
 /** The backup commands stream buffers, and a large young generation would only keep dead ones longer. */
-const backupFlags = ['--max-semi-space-size=2'];
+const backupFlags = ['--max-semi-space-size=2', '--expose-gc'];
+/** They reuse the memory of their buffers, because a new mapping costs a fault for each page. */
+const backupMallocSettings = { MALLOC_MMAP_THRESHOLD_: '16777216', MALLOC_TRIM_THRESHOLD_: '33554432' };
 /** On a saturated machine, a backup still gets a third of the CPU time of a thread of the node. */
 const backupNiceness = 5;
 /** glibc allocator settings (mallopt(3)). A value that is already in the environment takes precedence. */
@@ -75,7 +77,8 @@ if (wrapper || !process.env._RINGPOST_PROGRAM)
 
 const words = process.argv.slice(2);
 const command = words.find((word) => !word.startsWith('-'));
-const flags = nodeCommands.includes(command) ? v8Flags : command === 'backup' ? backupFlags : [];
+const isBackup = command === 'backup' || command === 'restore';
+const flags = nodeCommands.includes(command) ? v8Flags : isBackup ? backupFlags : [];
 
 const problem = storageCommands.includes(command) ? await cLibraryProblem() : null;
 if (problem !== null) fail(problem);
@@ -143,7 +146,8 @@ function bundledNode() {
 }
 
 function environment() {
-  return flags.length === 0 ? process.env : { ...mallocSettings, ...poolSettings, ...process.env };
+  const ofCommand = isBackup ? backupMallocSettings : {};
+  return flags.length === 0 ? process.env : { ...mallocSettings, ...ofCommand, ...poolSettings, ...process.env };
 }
 
 function runOn(node) {

@@ -11,9 +11,12 @@ import { storeApi } from '../node/store-api.ts';
 import type { BackupSource, ClusterFacts } from '../backup/source.ts';
 
 export const backupPermission = 'backup.run';
+export const firstPagesMax = 16;
 
 const cutId = z.string().regex(/^[\w.:-]{1,80}$/);
+const mark = z.string().max(200);
 const shard = z.int().min(0);
+const section = z.enum(['rows', 'references']);
 
 export async function sourceOf(context: EndpointContext): Promise<BackupSource> {
   refuseInRehearsal('make backups');
@@ -55,12 +58,44 @@ export const backupRows = adminRow({
   permission: backupPermission,
   summary: 'Read a page of rows from a cut',
   transfer: 'download',
-  args: z.strictObject({ cutId, shard, section: z.enum(['rows', 'references']), cursor: z.string().nullable() }),
+  args: z.strictObject({ cutId, shard, section, cursor: z.string().nullable() }),
   auditFields: ['cutId', 'section'],
   run: async (context, args) => {
     const page = await (await sourceOf(context)).readRows(args.cutId, args.shard, args.section, args.cursor);
     return single(pack(page));
   },
+});
+
+export const backupFirstRows = adminRow({
+  name: 'backup-first-rows',
+  permission: backupPermission,
+  summary: 'Read the first page of rows of several shards from a cut',
+  transfer: 'download',
+  args: z.strictObject({ reads: z.array(z.strictObject({ cutId, shard, section })).max(firstPagesMax) }),
+  run: async (context, { reads }) => {
+    const source = await sourceOf(context);
+    const pages = reads.map((read) => source.readRows(read.cutId, read.shard, read.section, null));
+    return single(pack(await Promise.all(pages)));
+  },
+});
+
+export const backupChanges = adminRow({
+  name: 'backup-changes',
+  permission: backupPermission,
+  summary: 'List the shards that have changed since an earlier cut',
+  args: z.strictObject({ cutId, since: mark.nullable() }),
+  auditFields: ['cutId', 'since'],
+  run: async (context, args) => (await sourceOf(context)).changes(args.cutId, args.since),
+});
+
+export const backupChangedRows = adminRow({
+  name: 'backup-changed-rows',
+  permission: backupPermission,
+  summary: 'Read a page of the rows that have changed since an earlier cut',
+  transfer: 'download',
+  args: z.strictObject({ cutId, since: mark, shard, section, offset: z.int().min(0) }),
+  auditFields: ['cutId', 'since', 'section'],
+  run: async (context, args) => single(pack(await (await sourceOf(context)).readChanges(args.shard, args))),
 });
 
 export const backupRelease = adminRow({
@@ -81,7 +116,17 @@ export const backupEnd = adminRow({
   run: async (context, args) => (await sourceOf(context)).end(args.cutId),
 });
 
-export const cutEndpoints = [backupFacts, backupBegin, backupRenew, backupRows, backupRelease, backupEnd];
+export const cutEndpoints = [
+  backupFacts,
+  backupBegin,
+  backupRenew,
+  backupRows,
+  backupFirstRows,
+  backupChanges,
+  backupChangedRows,
+  backupRelease,
+  backupEnd,
+];
 
 async function* single(bytes: Uint8Array): AsyncIterable<Uint8Array> {
   yield bytes;

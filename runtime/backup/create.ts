@@ -15,7 +15,7 @@ import { type BackupRow, type BackupSource, type ClusterFacts, renewEveryMs } fr
 export interface BackupJob {
   readonly source: BackupSource;
   readonly repository: Pick<Repository, 'write'>;
-  readonly inventory: { add(rows: readonly BackupRow[]): void; finish(): Inventory };
+  readonly inventoryOf: (rows: readonly BackupRow[]) => Inventory;
   readonly clock: Clock;
   readonly programVersion: string;
   /** The limit on what is read from the cluster. 0 for none. */
@@ -56,11 +56,11 @@ export async function createBackup(job: BackupJob): Promise<BackupSummary> {
   const writer = await job.repository.write(cluster);
   try {
     if (writer.replaces !== null) job.onEvent({ kind: 'resuming', backupId: writer.replaces });
-    const { startedMs, omitted } = await copyCut(job, cluster, writer, retry);
-    const { programVersion, inventory } = job;
+    const { reading, ...copied } = await copyCut(job, cluster, writer, retry);
+    const { programVersion } = job;
     // A new kind or row version may have turned on between the first reading and the cut.
     const latest = cluster.application === 'library' ? await retrying(retry, () => job.source.facts()) : cluster;
-    return await writer.commit({ cluster: latest, programVersion, startedMs, inventory: inventory.finish(), omitted });
+    return await writer.commit({ cluster: latest, programVersion, ...copied }, reading);
   } catch (error) {
     // The first error names the cause. A lock that cannot be removed becomes stale and is taken over.
     await writer.abort().catch(() => undefined);
@@ -79,17 +79,19 @@ async function copyCut(job: BackupJob, cluster: ClusterFacts, writer: BackupWrit
     const startedMs = await beginCut(job, writer, retry);
     const throttle = new Throttle(clock, job.bytesPerSecond);
     void keepRenewed(job, cutId, throttle, finished.signal);
-    const omitted = await new CutCopier({
+    const copied = await new CutCopier({
       source,
       writer,
+      // Another version may count other topics in its inventory.
+      earlier: writer.earlier?.programVersion === job.programVersion ? writer.earlier : null,
       cutId,
       shardCount: cluster.shardCount,
       throttle,
       retry,
-      onRows: (rows) => job.inventory.add(rows),
+      inventoryOf: job.inventoryOf,
       onProgress: (progress) => job.onProgress(progress),
     }).run();
-    return { startedMs, omitted };
+    return { startedMs, ...copied };
   } finally {
     finished.abort();
     await endCut(job, cutId);

@@ -1,39 +1,55 @@
 /**
- * Copies one cut from a source to a writer, several shards at a time.
+ * Copies one cut from a source to a writer: the references, the rows, and then the bodies.
  *
- * Memory is bounded by a page of rows for each shard in flight and a body for each body stream. Only calls to the source are
- * repeated here: an object store repeats its own.
+ * A section is patched with its changes if the cluster knows them and the previous backup can be read. Otherwise all of it is
+ * read. Only calls to the source are repeated here: an object store repeats its own.
  */
 import { setMaxListeners } from 'node:events';
-import { type KeyPart, keyParts } from '../store/keys.ts';
+import { keyParts } from '../store/keys.ts';
+import type { StoreOp } from '../store/store.ts';
+import { BodyCopier } from './body-copier.ts';
 import { type RetryPolicy, retrying, type Throttle } from './pacing.ts';
-import { Limiter } from './repository/concurrency.ts';
-import type { BackupWriter } from './repository/protocol.ts';
-import type { BackupRow, BackupSource, RowPage, Section, SourceBody } from './source.ts';
+import type { BackupWriter, EarlierBackup, Inventory, Patch, Reading } from './repository/protocol.ts';
+import { referencedHash, rowBytes } from './repository/row-blocks.ts';
+import type { BackupRow, BackupSource, ChangePage, CutChanges, RowPage, Section } from './source.ts';
 
-/** A shard takes at least three round trips, so slow links need many shards in flight. */
+/** A shard takes several round trips, so slow links need many shards in flight. */
 export const shardsAtOnce = 16;
 /** Fewer than shards, because each stream can hold a message of the largest size. */
 const bodyStreamsAtOnce = 3;
-const bodiesPerRequest = 1_024;
+/** The changes of a section are held in memory. */
+const changeBytesMax = 8 * 2 ** 20;
+/** A release costs a commit, which pays only if it saves the before-images of a long backup. */
+export const releaseAfterMs = 60_000;
+/** An estimate, for the progress display. */
+const rowsShare = 0.2;
 /** Bounds the manifest when a disk has lost very much. */
 const omissionsListedMax = 1_000;
 
 export interface CopyProgress {
   readonly readBytes: number;
-  readonly shardsDone: number;
-  readonly shardCount: number;
+  /** From 0 to 1. */
+  readonly doneShare: number;
 }
 
 export interface CopySpec {
   readonly source: BackupSource;
   readonly writer: BackupWriter;
+  /** Null to read everything. */
+  readonly earlier: EarlierBackup | null;
   readonly cutId: string;
   readonly shardCount: number;
   readonly throttle: Throttle;
   readonly retry: RetryPolicy;
-  onRows(rows: readonly BackupRow[]): void;
+  readonly inventoryOf: (rows: readonly BackupRow[]) => Inventory;
   onProgress(progress: CopyProgress): void;
+}
+
+export interface CopiedCut {
+  /** Descriptions of what the cluster could not supply. */
+  readonly omitted: readonly string[];
+  readonly inventory: Inventory;
+  readonly reading: Reading | undefined;
 }
 
 export class CutCopier {
@@ -41,10 +57,13 @@ export class CutCopier {
   /** Stops the other shards when one fails. */
   readonly #failure = new AbortController();
   readonly #retry: RetryPolicy;
-  readonly #bodyStreams = new Limiter(bodyStreamsAtOnce);
-  /** Bodies that a shard is fetching or has found missing, with the owner of a reference. That shard's cut holds them meanwhile. */
-  readonly #claimed = new Map<string, readonly KeyPart[]>();
+  readonly #bodies: BodyCopier;
+  readonly #shards: readonly number[];
+  readonly #inventories: Inventory[] = [];
+  readonly #releasable: number[] = [];
+  readonly #startedMs: number;
   readonly #omitted: string[] = [];
+  #changes: CutChanges | null = null;
   #omissions = 0;
   #readBytes = 0;
   #shardsDone = 0;
@@ -53,97 +72,185 @@ export class CutCopier {
     this.#spec = spec;
     this.#retry = { ...spec.retry, signal: AbortSignal.any([spec.retry.signal, this.#failure.signal]) };
     setMaxListeners(2 * shardsAtOnce, this.#retry.signal);
+    this.#shards = Array.from({ length: spec.shardCount }, (_, shard) => shard);
+    this.#startedMs = spec.retry.clock.monotonicMs();
+    this.#bodies = new BodyCopier({
+      ...spec,
+      retry: this.#retry,
+      account: (bytes) => this.#account(bytes),
+      fail: (error) => this.#failure.abort(error),
+    });
   }
 
-  /** Settles when no call to the writer is pending. @returns descriptions of what the cluster could not supply */
-  async run(): Promise<string[]> {
-    let next = 0;
-    const work = async (): Promise<void> => {
+  /** Settles when no call to the writer is pending. */
+  async run(): Promise<CopiedCut> {
+    const { source, cutId, earlier, inventoryOf } = this.#spec;
+    const changes = await retrying(this.#retry, () => source.changes(cutId, earlier?.mark ?? null));
+    this.#changes = changes;
+
+    if (!(await this.#patchReferences())) await this.#eachShard((shard) => this.#copyReferences(shard));
+    await this.#eachShard((shard) => this.#copyRows(shard));
+    await this.#each(this.#bodies.batches(), bodyStreamsAtOnce, (batch) => this.#bodies.copy(batch));
+    await this.#each(new Set(this.#bodies.missing.values()).values(), shardsAtOnce, (shard) => this.#omitBodies(shard));
+
+    const unlisted = this.#omissions - this.#omitted.length;
+    return {
+      omitted: unlisted === 0 ? this.#omitted : [...this.#omitted, `${unlisted} more rows or bodies are not listed.`],
+      inventory: this.#inventories.reduce((sum, each) => addInventory(sum, each), inventoryOf([])),
+      reading: changes === null ? undefined : { mark: changes.mark, inventories: this.#inventories },
+    };
+  }
+
+  #eachShard(work: (shard: number) => Promise<void>): Promise<void> {
+    return this.#each(this.#shards.values(), shardsAtOnce, work);
+  }
+
+  async #each<Item>(items: IterableIterator<Item>, atOnce: number, work: (item: Item) => Promise<void>): Promise<void> {
+    const worker = async (): Promise<void> => {
       try {
-        while (next < this.#spec.shardCount) await this.#copyShard(next++);
+        for (const item of items) {
+          this.#retry.signal.throwIfAborted();
+          await work(item);
+          await this.#releaseIfDue();
+        }
       } catch (error) {
         this.#failure.abort(error);
       }
     };
-    await Promise.all(Array.from({ length: shardsAtOnce }, work));
+    await Promise.all(Array.from({ length: atOnce }, worker));
     this.#retry.signal.throwIfAborted();
-    const unlisted = this.#omissions - this.#omitted.length;
-    return unlisted === 0 ? this.#omitted : [...this.#omitted, `${unlisted} more rows or bodies are not listed.`];
   }
 
-  /** The rows come last. Reading them fails if the cut was lost, so a body that vanished with it is never reported as missing. */
-  async #copyShard(shard: number): Promise<void> {
-    const { source, writer, cutId } = this.#spec;
-    this.#retry.signal.throwIfAborted();
-    await writer.writeRows(shard, 'references', this.#pages(shard, 'references'));
-    await writer.writeRows(shard, 'rows', this.#pages(shard, 'rows'));
-    await retrying(this.#retry, () => source.release(cutId, shard));
+  async #releaseIfDue(): Promise<void> {
+    const { source, cutId } = this.#spec;
+    if (this.#retry.clock.monotonicMs() - this.#startedMs < releaseAfterMs) return;
+    for (const shard of this.#releasable.splice(0)) await retrying(this.#retry, () => source.release(cutId, shard));
+  }
+
+  /** Returns false unless all shards could be patched. Shards share bodies, and a node scans their references together. */
+  async #patchReferences(): Promise<boolean> {
+    if (this.#changes === null || this.#changes.sections.includes(null)) return false;
+
+    const newBodies: (readonly string[] | null)[] = [];
+    await this.#eachShard(async (shard) => {
+      newBodies[shard] = newBodies.includes(null)
+        ? null
+        : ((await this.#patch(shard, 'references'))?.newBodies ?? null);
+    });
+    if (newBodies.includes(null)) return false;
+
+    await this.#eachShard((shard) => this.#bodies.want(shard, newBodies[shard]!));
+    return true;
+  }
+
+  #copyReferences(shard: number): Promise<void> {
+    return this.#copySection(shard, 'references', (rows) => {
+      const hashes = rows.map(({ key }) => referencedHash(key));
+      return this.#bodies.want(shard, hashes);
+    });
+  }
+
+  async #copyRows(shard: number): Promise<void> {
+    const { earlier, inventoryOf } = this.#spec;
+    const count = (rows: readonly BackupRow[], sign?: -1): void => {
+      if (rows.length > 0) this.#inventories[shard] = addInventory(this.#inventories[shard]!, inventoryOf(rows), sign);
+    };
+
+    const patch = await this.#patch(shard, 'rows');
+    this.#inventories[shard] = patch === null ? {} : earlier!.inventories[shard]!;
+    if (patch === null) await this.#copySection(shard, 'rows', count);
+    else {
+      count(patch.removed, -1);
+      count(patch.added);
+    }
+
+    if (!this.#bodies.holders.has(shard)) this.#releasable.push(shard);
     this.#shardsDone++;
     await this.#account(0);
   }
 
-  async *#pages(shard: number, section: Section): AsyncGenerator<readonly BackupRow[], void, undefined> {
+  /** Returns null if the whole section must be read. */
+  async #patch(shard: number, section: Section): Promise<Patch | null> {
+    const { source, writer, cutId, earlier } = this.#spec;
+    const changed = this.#changes?.sections[shard];
+    if (earlier === null || changed == null) return null;
+
+    const changes: StoreOp[] = [];
+    let bytes = 0;
+    for (let isLast = !changed.includes(section); !isLast; ) {
+      const request = { cutId, since: earlier.mark, section, offset: changes.length };
+      const page: ChangePage | null = await retrying(this.#retry, () => source.readChanges(shard, request));
+      if (page === null) return null;
+      changes.push(...page.changes);
+      bytes += rowBytes(page.changes);
+      await this.#account(rowBytes(page.changes));
+      if (bytes > changeBytesMax) return null;
+      isLast = page.isLast;
+    }
+    return writer.patchRows(shard, section, changes);
+  }
+
+  #copySection(shard: number, section: Section, visit: RowVisitor): Promise<void> {
+    return this.#spec.writer.writeRows(shard, section, this.#visited(this.#pages(shard, section), visit));
+  }
+
+  async *#visited(pages: AsyncIterable<RowPage>, visit: RowVisitor): AsyncGenerator<readonly BackupRow[]> {
+    for await (const { rows, corrupt } of pages) {
+      for (const key of corrupt) this.#omit(`The row ${JSON.stringify(keyParts(key))} is corrupt on every replica.`);
+      await visit(rows);
+      if (rows.length > 0) yield rows;
+    }
+  }
+
+  async *#pages(shard: number, section: Section): AsyncGenerator<RowPage> {
     const { source, cutId } = this.#spec;
     let cursor: string | null = null;
     do {
       const from: string | null = cursor;
-      const read = (): Promise<RowPage> => source.readRows(cutId, shard, section, from);
-      const { rows, corrupt, next }: RowPage = await retrying(this.#retry, read);
-      for (const key of corrupt) this.#omit(`The row ${JSON.stringify(keyParts(key))} is corrupt on every replica.`);
-      await this.#account(rows.reduce((sum, { key, value }) => sum + key.length + value.byteLength, 0));
-      if (section === 'rows') this.#spec.onRows(rows);
-      else await this.#copyBodies(rows);
-      if (rows.length > 0) yield rows;
-      cursor = next;
+      const page: RowPage = await retrying(this.#retry, () => source.readRows(cutId, shard, section, from));
+      await this.#account(rowBytes(page.rows));
+      yield page;
+      cursor = page.next;
     } while (cursor !== null);
   }
 
-  async #copyBodies(references: readonly BackupRow[]): Promise<void> {
-    const wanted: string[] = [];
-    for (const { key } of references) {
-      const [, hash, , ...owner] = keyParts(key) as [string, string, number, ...KeyPart[]];
-      if (this.#claimed.has(hash) || this.#spec.writer.hasBody(hash)) continue;
-      this.#claimed.set(hash, owner);
-      wanted.push(hash);
-    }
-    for (let at = 0; at < wanted.length; at += bodiesPerRequest) {
-      await this.#bodyStreams.run(() => this.#copyBatch(wanted.slice(at, at + bodiesPerRequest)));
-    }
-  }
+  /** Reading the owners fails if the cut was lost, so a body that vanished with it is never reported as missing. */
+  async #omitBodies(shard: number): Promise<void> {
+    const owners = new Map<string, string>();
+    for (const [hash, holder] of this.#bodies.missing) if (holder === shard) owners.set(hash, '');
 
-  /** After a transient error of the source, continues with the first body that has not arrived. */
-  async #copyBatch(hashes: readonly string[]): Promise<void> {
-    let done = 0;
-    await retrying(this.#retry, async (progressed) => {
-      for await (const body of this.#spec.source.readBodies(hashes.slice(done))) {
-        // An error of the target must not be retried as if it came from the source.
-        await this.#store(body).catch((error: unknown) => this.#failure.abort(error));
-        this.#retry.signal.throwIfAborted();
-        done++;
-        progressed();
+    for await (const { rows } of this.#pages(shard, 'references')) {
+      for (const { key } of rows) {
+        if (owners.get(referencedHash(key)) === '') owners.set(referencedHash(key), keyParts(key).slice(3).join(' '));
       }
-    });
-  }
-
-  async #store({ hash, bytes }: SourceBody): Promise<void> {
-    if (bytes === null) {
-      const owner = this.#claimed.get(hash)?.join(' ');
-      return this.#omit(`No node has an intact copy of the message body ${hash} (${owner}).`);
     }
-    const { byteLength } = bytes;
-    await this.#spec.writer.writeBody(hash, bytes);
-    this.#claimed.delete(hash);
-    await this.#account(byteLength);
+    for (const [hash, owner] of owners)
+      this.#omit(`No node has an intact copy of the message body ${hash} (${owner}).`);
   }
 
   #account(bytes: number): Promise<void> {
     this.#readBytes += bytes;
     const { shardCount, throttle } = this.#spec;
-    this.#spec.onProgress({ readBytes: this.#readBytes, shardsDone: this.#shardsDone, shardCount });
+    const doneShare = (rowsShare * this.#shardsDone) / shardCount + (1 - rowsShare) * this.#bodies.doneShare;
+    this.#spec.onProgress({ readBytes: this.#readBytes, doneShare });
     return throttle.take(bytes, this.#retry.signal);
   }
 
   #omit(description: string): void {
     if (++this.#omissions <= omissionsListedMax) this.#omitted.push(description);
   }
+}
+
+type RowVisitor = (rows: readonly BackupRow[]) => Promise<void> | void;
+
+/** Adds or subtracts the items of `part`. A digest is a sum that wraps around at its width. */
+function addInventory(total: Inventory, part: Inventory, sign: 1 | -1 = 1): Inventory {
+  const result = { ...total };
+  for (const [topic, { count, digest }] of Object.entries(part)) {
+    if (count === 0) continue;
+    const before = total[topic] ?? { count: 0, digest: '0' };
+    const sum = BigInt.asUintN(4 * digest.length, BigInt(`0x${before.digest}`) + BigInt(sign) * BigInt(`0x${digest}`));
+    result[topic] = { count: before.count + sign * count, digest: sum.toString(16).padStart(digest.length, '0') };
+  }
+  return result;
 }

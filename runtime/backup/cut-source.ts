@@ -10,10 +10,21 @@ import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
 import { sleep } from '../base/waiting.ts';
 import { clusterPort } from '../node/cluster-port.ts';
+import type { BodyPlace } from '../node/stored-bodies.ts';
 import type { RowKey } from '../store/keys.ts';
 import type { CoreApi } from '../threads/core-api.ts';
-import { readBodies } from './source-bodies.ts';
-import type { BackupRow, BackupSource, ClusterFacts, RowPage, Section, SourceBody } from './source.ts';
+import { locateBodies, readBodies, readPlaces } from './source-bodies.ts';
+import type {
+  BackupRow,
+  BackupSource,
+  ChangePage,
+  ChangeRequest,
+  ClusterFacts,
+  CutChanges,
+  RowPage,
+  Section,
+  SourceBody,
+} from './source.ts';
 
 export type CutCore = Pick<CoreApi, 'ask' | 'query' | 'readBody' | 'inspect' | 'shardCount'>;
 
@@ -96,6 +107,28 @@ class CutSource implements BackupSource {
       if (next === null) break;
     }
     return { rows, corrupt, next };
+  }
+
+  async changes(cutId: string, since: string | null): Promise<CutChanges | null> {
+    const asked = since === null ? [this.#actorOf(lockShard)] : this.#actors;
+    const query = { kind: 'changes', cutId, since } as const;
+    const answers = await Promise.all(asked.map((actor) => this.#core.query(actor, query, otherStep)));
+    const mark = answers[0]?.mark;
+    return mark === undefined
+      ? null
+      : { mark, sections: this.#actors.map((_, shard) => answers[shard]?.sections ?? null) };
+  }
+
+  readChanges(shard: number, request: ChangeRequest): Promise<ChangePage | null> {
+    return this.#core.query(this.#actorOf(shard), { kind: 'readChanges', ...request }, otherStep);
+  }
+
+  locateBodies(hashes: readonly string[]): Promise<readonly (BodyPlace | null)[]> {
+    return locateBodies(this.#core, hashes);
+  }
+
+  readPlaces(places: readonly BodyPlace[]): AsyncIterable<Uint8Array> {
+    return readPlaces(this.#core, places);
   }
 
   readBodies(hashes: readonly string[]): AsyncIterable<SourceBody> {

@@ -1,15 +1,18 @@
 /**
  * Reads message bodies for a backup, several at a time and in order.
  *
- * Sizes are not known in advance, so only the first piece of each body is read ahead. Memory is bounded by those pieces and the
+ * In a read by hash, sizes are not known, so only the first piece of each body is read ahead. Memory is bounded by those pieces and the
  * one body that is next.
  */
 import { OperationError } from '../base/errors.ts';
+import { countPassingBytes } from '../base/memory.ts';
+import { type BodyPlace, type ChunkPlace, storedBodies } from '../node/stored-bodies.ts';
 import { chunkBytesMax } from '../store/body-rows.ts';
 import type { CoreApi } from '../threads/core-api.ts';
+import { readAhead } from './repository/concurrency.ts';
 import type { SourceBody } from './source.ts';
 
-type BodyReader = Pick<CoreApi, 'readBody'>;
+type BodyReader = Pick<CoreApi, 'readBody' | 'inspect'>;
 
 const readAheadMax = 16;
 const firstPiece = { offset: 0, length: 4 * chunkBytesMax };
@@ -20,6 +23,59 @@ const remainder = { offset: firstPiece.length, length: 2 ** 30 };
  * back, but they are definite answers of the store, and one lost object must not prevent all further backups.
  */
 const lostCodes: ReadonlySet<string> = new Set(['bodyMissing', 'bodyDamaged', 'objectMissing', 'objectCorrupt']);
+
+/** A call takes about a millisecond of the core thread. Its buffer stays below the 256 KiB from which the C library maps new pages. */
+const perCall: GroupLimits = { count: 32, bytes: 188 * 1024 };
+const perLoad: GroupLimits = { count: 256, bytes: 4 * 2 ** 20 };
+const hashesPerCall = 64;
+const callsAhead = 4;
+
+interface GroupLimits {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+export async function locateBodies(core: BodyReader, hashes: readonly string[]): Promise<(BodyPlace | null)[]> {
+  const places: (BodyPlace | null)[] = [];
+  for (let at = 0; at < hashes.length; at += hashesPerCall) {
+    places.push(...(await storedBodies.locate.call(core, hashes.slice(at, at + hashesPerCall))));
+  }
+  return places;
+}
+
+export async function* readPlaces(core: BodyReader, places: readonly BodyPlace[]): AsyncIterable<Uint8Array> {
+  const read = (chunks: readonly ChunkPlace[]): Promise<Uint8Array> => storedBodies.read.call(core, chunks);
+  for (const chunks of grouped(chunksOf(places), perLoad)) {
+    await storedBodies.warm.call(core, chunks);
+    for await (const bytes of readAhead(grouped(chunks, perCall), callsAhead, read)) {
+      countPassingBytes(bytes.byteLength);
+      yield bytes;
+    }
+  }
+}
+
+function* chunksOf(places: readonly BodyPlace[]): Iterable<ChunkPlace> {
+  for (const [number, sizeBytes] of places) {
+    for (let at = 0; at < sizeBytes; at += chunkBytesMax) {
+      yield [number, at / chunkBytesMax, Math.min(chunkBytesMax, sizeBytes - at)];
+    }
+  }
+}
+
+/** A group ends with the chunk that reaches a limit. */
+function* grouped(chunks: Iterable<ChunkPlace>, limits: GroupLimits): Iterable<ChunkPlace[]> {
+  let group: ChunkPlace[] = [];
+  let bytes = 0;
+  for (const chunk of chunks) {
+    group.push(chunk);
+    bytes += chunk[2];
+    if (group.length < limits.count && bytes < limits.bytes) continue;
+    yield group;
+    group = [];
+    bytes = 0;
+  }
+  if (group.length > 0) yield group;
+}
 
 /** @throws {OperationError} a transient error if a node that may have a body, or the object store, is unreachable */
 export async function* readBodies(core: BodyReader, hashes: readonly string[]): AsyncIterable<SourceBody> {

@@ -1,5 +1,7 @@
 /** The interface through which a backup reads a running cluster. */
+import type { BodyPlace } from '../node/stored-bodies.ts';
 import type { RowKey } from '../store/keys.ts';
+import type { StoreOp } from '../store/store.ts';
 
 /** A shard has its rows, and the references (`['r', hash, owner...]`) from those rows to message bodies. */
 export type Section = 'rows' | 'references';
@@ -35,6 +37,28 @@ export interface RowPage {
   readonly next: string | null;
 }
 
+export interface CutChanges {
+  /** Identifies this cut, for a later backup. */
+  readonly mark: string;
+  /** By shard: the sections that were written since the earlier cut, or null if that is unknown. */
+  readonly sections: readonly (readonly Section[] | null)[];
+}
+
+export interface ChangeRequest {
+  readonly cutId: string;
+  /** The mark of the earlier cut. */
+  readonly since: string;
+  readonly section: Section;
+  /** The number of changes that have been read. */
+  readonly offset: number;
+}
+
+export interface ChangePage {
+  /** The values in the cut, in ascending key order. Null for a row that is not in it. */
+  readonly changes: readonly StoreOp[];
+  readonly isLast: boolean;
+}
+
 export interface SourceBody {
   readonly hash: string;
   /** Null if neither a node nor the object store has an intact copy. */
@@ -55,6 +79,14 @@ export interface BackupSource {
   /** Must be called at least every `renewEveryMs`. */
   renew(cutId: string): Promise<void>;
   readRows(cutId: string, shard: number, section: Section, cursor: string | null): Promise<RowPage>;
+  /** Returns null if the source does not track changes. */
+  changes(cutId: string, since: string | null): Promise<CutChanges | null>;
+  /** Returns null if the changes are no longer known, or one of their rows is corrupt. */
+  readChanges(shard: number, request: ChangeRequest): Promise<ChangePage | null>;
+  /** Returns where the node stores each body. A body without a place must be read by its hash. */
+  locateBodies(hashes: readonly string[]): Promise<readonly (BodyPlace | null)[]>;
+  /** Yields the bytes at these places, in pieces of any size. They may be wrong, so the caller must check the hashes. */
+  readPlaces(places: readonly BodyPlace[]): AsyncIterable<Uint8Array>;
   /** Yields the bodies in the order of `hashes`. They must belong to shards that are not released. */
   readBodies(hashes: readonly string[]): AsyncIterable<SourceBody>;
   /**
@@ -66,5 +98,4 @@ export interface BackupSource {
 }
 
 export const renewEveryMs = 20_000;
-/** The default limit on what a backup reads from a running cluster. */
-export const defaultBytesPerSecond: number = 64 * 2 ** 20;
+export const bodiesPerRequest = 1_024;

@@ -46,6 +46,10 @@ export function storeSource(
     async *readBodies(hashes): AsyncIterable<SourceBody> {
       for (const hash of hashes) yield { hash, bytes: bodyOrNull(store, hash) };
     },
+    changes: () => Promise.resolve(null),
+    readChanges: () => Promise.resolve(null),
+    locateBodies: () => Promise.resolve([]),
+    async *readPlaces(): AsyncIterable<Uint8Array> {},
     begin: nothing,
     renew: nothing,
     release: nothing,

@@ -17,6 +17,7 @@ import type { CoreTarget } from '../threads/core-target.ts';
 import { readStoredOrTiered } from './body-reads.ts';
 import type { Core } from './core.ts';
 import type { RuntimeMetrics } from './metrics.ts';
+import { storedBodyMethods } from './stored-bodies.ts';
 
 /** Publishes a value now and at every change; returns what ends that. */
 export type Topic = (publish: (value: unknown) => void) => () => void;
@@ -39,7 +40,11 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
       if (!outcome.ok) counts.counter('ringpost_commands_refused_total', outcome.error.code).add();
       settle(outcome);
     };
-  const inspections = new Map([...historyInspections(core, options.clock), ...options.inspections]);
+  const inspections = new Map([
+    ...historyInspections(core, options.clock),
+    ...storedBodyMethods(core.store),
+    ...options.inspections,
+  ]);
   return {
     shardCount: core.directory.header.shardCount,
     ask: (request, settle) => core.engine.ask(request, counted(settle)),

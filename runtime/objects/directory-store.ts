@@ -8,10 +8,12 @@ import { type FileHandle, link, mkdir, open, readdir, rename, rm, stat } from 'n
 import { dirname, join, resolve } from 'node:path';
 import { hourMs } from '../base/durations.ts';
 import { invariant } from '../base/invariant.ts';
+import { mapBounded } from '../base/map-bounded.ts';
 import { systemRandom } from '../base/random.ts';
 import { directoryDenied, directoryFailed, directoryMissing, targetFull, targetReadOnly } from './codes.ts';
 import type { ByteRange, ObjectInfo, ObjectStore } from './object-store.ts';
 
+const statsAtOnce = 16;
 const temporaryFolder = '.incomplete';
 /** A temporary file that has not been written to for this long belongs to a process that was killed. */
 const leftoverAgeMs = hourMs;
@@ -66,12 +68,15 @@ class DirectoryStore implements ObjectStore {
   async *#walk(folder: string, prefix: string): AsyncIterable<ObjectInfo> {
     const folderPath = join(this.location, folder);
     const entries = await this.#explained(folderPath, () => unlessMissing(readdir(folderPath)));
-    for (const entry of entries ?? []) {
-      const name = folder + entry;
-      if (entry.startsWith('.') || name === 'lost+found') continue;
-      if (!name.startsWith(prefix) && !prefix.startsWith(`${name}/`)) continue;
-      const path = join(folderPath, entry);
-      const stats = await this.#explained(path, () => unlessMissing(stat(path)));
+    const names = (entries ?? [])
+      .filter((entry) => !entry.startsWith('.'))
+      .map((entry) => folder + entry)
+      .filter((name) => name !== 'lost+found' && (name.startsWith(prefix) || prefix.startsWith(`${name}/`)));
+    const found = await mapBounded(names, statsAtOnce, async (name) => {
+      const path = join(this.location, name);
+      return { name, stats: await this.#explained(path, () => unlessMissing(stat(path))) };
+    });
+    for (const { name, stats } of found) {
       if (stats?.isDirectory() === true) yield* this.#walk(`${name}/`, prefix);
       else if (stats?.isFile() === true && name.startsWith(prefix)) {
         yield { name, sizeBytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) };

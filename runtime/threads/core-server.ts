@@ -13,6 +13,7 @@ import { errorData, OperationError } from '../base/errors.ts';
 import { InvariantError, invariant } from '../base/invariant.ts';
 import { limits } from '../base/limits.ts';
 import { countPassingBytes } from '../base/memory.ts';
+import { storedBodies } from '../node/stored-bodies.ts';
 import { BackgroundCalls } from './background-calls.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
 import type { BodyRange, CoreTarget } from './core-target.ts';
@@ -33,6 +34,7 @@ export interface CoreServerOptions {
 const backgroundByTarget = new WeakMap<CoreTarget, BackgroundCalls>();
 const smallCallMs = 0.1;
 const pageOfRowsMs = 0.5;
+const bodyMethods: ReadonlySet<unknown> = new Set(Object.values(storedBodies).map(({ name }) => name));
 /** Notices are paused until these steps of a cut are done. */
 const pausedSteps: ReadonlySet<string> = new Set(['claim', 'prepare', 'resume', 'abort']);
 
@@ -75,8 +77,8 @@ export class CoreServer {
   #admit(item: Item, settle: Settle): void {
     const costMs = backgroundCostMs(item);
     if (costMs === null) {
-      if (item[1] === op.ask || item[1] === op.readBody) this.#background.noteForeground();
-      return this.#serve(item, settle);
+      const isOfClient = item[1] === op.ask && item[2] !== cutActors.kind;
+      return this.#serve(item, isOfClient ? this.#background.timed(settle) : settle);
     }
     const queue = item[1] === op.ask && pausedSteps.has((item[4] as Kinded).kind) ? this.#urgent : this.#background;
     queue.add(costMs, () => {
@@ -113,7 +115,9 @@ export class CoreServer {
         break;
       }
       case op.inspect:
-        this.#settleLater(this.#target.inspect(item[2] as string, item[3]), settle, (value) => value);
+        this.#settleLater(this.#target.inspect(item[2] as string, item[3]), settle, (value) =>
+          item[2] === storedBodies.read.name ? this.#port.giveAway(value as Uint8Array) : value,
+        );
         break;
       default:
         invariant(false, `a worker calls only known operations, not ${String(item[1])}`);
@@ -202,11 +206,12 @@ export class CoreServer {
 /** Returns the estimated cost of a call of a backup, or null for a call that must not wait. */
 function backgroundCostMs(item: Item): number | null {
   if (item[1] === op.readBody) return item[5] === true ? smallCallMs : null;
-  if (item[2] !== cutActors.kind || item[1] === op.inspect) return null;
+  if (item[1] === op.inspect) return bodyMethods.has(item[2]) ? pageOfRowsMs : null;
+  if (item[2] !== cutActors.kind) return null;
   const { kind } = item[4] as Kinded;
   // The marks of all shards must be close together in time.
   if (kind === 'mark') return null;
-  return kind === 'read' ? pageOfRowsMs : smallCallMs;
+  return kind === 'read' || kind === 'readChanges' ? pageOfRowsMs : smallCallMs;
 }
 
 interface Kinded {

@@ -1,7 +1,7 @@
 /** `ringpost backup create`: runs the backup job in this process, so that it takes no memory or threads from the node. */
 import { type BackupEvent, createBackup, retryTimeoutMs, type BackupJob } from '../../../runtime/backup/create.ts';
 import type { BackupSummary, Repository } from '../../../runtime/backup/repository/protocol.ts';
-import { type BackupApplication, defaultBytesPerSecond } from '../../../runtime/backup/source.ts';
+import type { BackupApplication } from '../../../runtime/backup/source.ts';
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { sizeQuantity } from '../../../runtime/base/quantities.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
@@ -39,7 +39,7 @@ export async function runCreate(cli: Cli, input: Input): Promise<void> {
     application: isLibrary ? 'library' : undefined,
     source,
     repository,
-    bytesPerSecond: rate ?? Number(settings['backup.rate'] ?? defaultBytesPerSecond),
+    bytesPerSecond: rate ?? Number(settings['backup.rate'] ?? 0),
     waits: input.flag('wait'),
   });
   const { id, startedMs, finishedMs } = summary;
@@ -69,12 +69,15 @@ export function writeBackup(cli: Cli, input: Input, { application, ...job }: Bac
   return interruptible(cli, isLibrary ? 'library backup' : 'backup', (signal) =>
     createBackup({
       ...job,
-      inventory: inventoryBuilderOf(application),
+      inventoryOf(rows) {
+        const builder = inventoryBuilderOf(application);
+        builder.add(rows);
+        return builder.finish();
+      },
       clock: cli.clock,
       programVersion: cli.version,
       signal,
-      onProgress: ({ readBytes, shardsDone, shardCount }) =>
-        progress.report(Math.round(readBytes / 2 ** 20), shardsDone / shardCount),
+      onProgress: ({ readBytes, doneShare }) => progress.report(Math.round(readBytes / 2 ** 20), doneShare),
       onEvent: eventReporter(cli),
     }),
   ).finally(() => progress.end());

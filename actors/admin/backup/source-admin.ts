@@ -1,7 +1,7 @@
-/** The admin endpoints of a `BackupSource`: those of the runtime, and one for message bodies. `node-source.ts` is their client. */
+/** The admin endpoints of a `BackupSource`: those of the runtime, and those for message bodies. `node-source.ts` is their client. */
 import { z } from 'zod';
 import { backupPermission, cutEndpoints, sourceOf } from '../../../runtime/admin/backup.ts';
-import type { BackupSource } from '../../../runtime/backup/source.ts';
+import { type BackupSource, bodiesPerRequest } from '../../../runtime/backup/source.ts';
 import { type ErrorData, OperationError } from '../../../runtime/base/errors.ts';
 import { adminRow } from '../admin-context.ts';
 import { encodeFrameHead } from '../mailbox/message-frames.ts';
@@ -12,7 +12,14 @@ export interface BodyHead {
   readonly error?: ErrorData;
 }
 
-const hashesMax = 4_096;
+const hashList = z.array(z.string().regex(/^[\w-]{1,80}$/)).max(4_096);
+const place = z.tuple([
+  z.int().min(1),
+  z
+    .int()
+    .min(0)
+    .max(2 ** 30),
+]);
 /** Small bodies are sent together, because a write to the socket costs more than a copy. */
 const chunkBytes = 64 * 1024;
 
@@ -21,11 +28,28 @@ export const backupBodies = adminRow({
   permission: backupPermission,
   summary: 'Read message bodies by hash',
   transfer: 'download',
-  args: z.strictObject({ hashes: z.array(z.string().regex(/^[\w-]{1,80}$/)).max(hashesMax) }),
+  args: z.strictObject({ hashes: hashList }),
   run: async (context, { hashes }) => bodyFrames(await sourceOf(context), hashes),
 });
 
-export const sourceAdmin = [...cutEndpoints, backupBodies];
+export const backupLocate = adminRow({
+  name: 'backup-locate',
+  permission: backupPermission,
+  summary: 'Find where this node stores message bodies',
+  args: z.strictObject({ hashes: hashList }),
+  run: async (context, { hashes }) => (await sourceOf(context)).locateBodies(hashes),
+});
+
+export const backupPlaces = adminRow({
+  name: 'backup-places',
+  permission: backupPermission,
+  summary: 'Read message bodies by their places on this node, unverified',
+  transfer: 'download',
+  args: z.strictObject({ places: z.array(place).max(bodiesPerRequest) }),
+  run: async (context, { places }) => (await sourceOf(context)).readPlaces(places),
+});
+
+export const sourceAdmin = [...cutEndpoints, backupBodies, backupLocate, backupPlaces];
 
 async function* bodyFrames(source: BackupSource, hashes: readonly string[]): AsyncIterable<Uint8Array> {
   const pending: Uint8Array[] = [];

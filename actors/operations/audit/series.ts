@@ -9,6 +9,7 @@ import type { AuditRecord } from '../audit-log/protocol.ts';
 /** The endpoints that one command calls many times, for its batches or pages or to poll. */
 const batchActions: ReadonlySet<string> = new Set([
   ...['backup-rows', 'backup-bodies', 'backup-renew', 'backup-release', 'backup-settings', 'backup-facts'],
+  ...['backup-first-rows', 'backup-changes', 'backup-changed-rows', 'backup-locate', 'backup-places'],
   ...['mailbox-import', 'mailbox-import-folders', 'mailbox-export', 'mailbox-list', 'mailbox-kept'],
   ...[
     'mailbox-restore',

@@ -1,5 +1,4 @@
 /** Cluster-wide settings of the backup schedule and its two targets. */
-import { defaultBytesPerSecond } from '../../../runtime/backup/source.ts';
 import { isAbsolute } from 'node:path';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -85,7 +84,7 @@ const firstTarget: SettingTable = {
     byDefault: 'daily=7,weekly=4,monthly=12',
     does:
       'How many of the latest days, weeks and months keep their newest backup. The schedule prunes the others after ' +
-      'each backup. With all, it never prunes.',
+      'a backup. With all, it never prunes.',
     permission,
   },
   'backup.keyFile': {
@@ -98,8 +97,8 @@ const firstTarget: SettingTable = {
   },
   'backup.rate': {
     is: size('a size per second, such as 20M, or none', 0, 2 ** 40),
-    byDefault: String(defaultBytesPerSecond),
-    does: 'Limit on the data that a backup reads from the cluster per second. A lower value takes longer and disturbs clients less.',
+    byDefault: '0',
+    does: 'Limit on the data that a backup reads from the cluster per second. With or without it, a backup slows down when deliveries do.',
     permission,
   },
   'backup.node': {

@@ -4,16 +4,25 @@
  * Unlike other actors, it appends its own entries (`shard-cut.ts`), because any entry of the shard can end a cut. Its turns
  * therefore have no changes and no deduplication record. Each command is safe to repeat, or fails the attempt.
  */
-import type { RowPage } from '../../backup/source.ts';
+import type { ChangePage, ChangeRequest, RowPage } from '../../backup/source.ts';
 import type { ReadableStore } from '../../store/layered-store.ts';
 import type { ActorKind } from '../actor.ts';
 import { rowDamaged } from '../codes.ts';
 import { decodeIfIntact } from '../damaged-rows.ts';
 import { runtimeRowVersion } from '../turn.ts';
+import { markOf } from './changed-keys.ts';
 import { badCutRequest, cutBusy, cutInterrupted, cutInUse, cutLost } from './codes.ts';
 import { CutReader } from './cut-reader.ts';
 import type { CutState } from './cut-rows.ts';
-import { type Attempt, type Claimed, cutActors, type CutCommand, type CutProtocol, type CutQuery } from './protocol.ts';
+import {
+  type Attempt,
+  type Claimed,
+  cutActors,
+  type CutCommand,
+  type CutProtocol,
+  type CutQuery,
+  type ShardChanges,
+} from './protocol.ts';
 import type { ReferenceIndex } from './reference-index.ts';
 import type { ShardCut } from './shard-cut.ts';
 
@@ -43,6 +52,8 @@ export function cutActor(options: CutActorOptions): ActorKind<CutProtocol> {
       if (query.kind === 'probe') return null;
       const cut = options.cutOf(view.key);
       if (query.kind === 'read') return read(cut, query, options);
+      if (query.kind === 'changes') return changes(cut, query);
+      if (query.kind === 'readChanges') return readChanges(cut, query, options);
       requirePhase(cut, cut.state, query.cutId, ['open', 'released']);
       cut.renew();
       return null;
@@ -103,8 +114,20 @@ function requirePhase(cut: ShardCut, state: CutState, cutId: string, phases: rea
   throw cutLost(cut.shard.shard, (state.cutId === cutId ? state.reason : undefined) ?? 'ended');
 }
 
-function read(cut: ShardCut, query: CutQuery & { kind: 'read' }, { store, index, kinds }: CutActorOptions): RowPage {
-  const { cutId, section, cursor } = query;
+function changes(cut: ShardCut, { cutId, since }: CutQuery & { kind: 'changes' }): ShardChanges {
+  requirePhase(cut, cut.state, cutId, ['open']);
+  const mark = markOf(cut.state);
+  const keys = since === null ? null : cut.changedKeys.between(since, mark);
+  return { mark, sections: keys && (['rows', 'references'] as const).filter((section) => keys[section].length > 0) };
+}
+
+function readChanges(cut: ShardCut, request: ChangeRequest, options: CutActorOptions): ChangePage | null {
+  const reader = readerOf(cut, request.cutId, options);
+  const keys = cut.changedKeys.between(request.since, markOf(cut.state));
+  return keys && reader.changes(keys[request.section], request.offset);
+}
+
+function readerOf(cut: ShardCut, cutId: string, { store, kinds }: CutActorOptions): CutReader {
   const { shard, rows, state } = cut;
   requirePhase(cut, state, cutId, ['open']);
   // The page comes from committed rows, so the committed state says whether their before-images are complete.
@@ -112,8 +135,16 @@ function read(cut: ShardCut, query: CutQuery & { kind: 'read' }, { store, index,
   const committed = row && decodeIfIntact<CutState>(row, () => undefined);
   if (row !== undefined && committed === undefined) throw rowDamaged(undefined);
   if (committed?.attempt !== state.attempt || committed.isIncomplete === true) throw cutBusy(shard.shard);
-  const reader = new CutReader({ store, shard, rows, kinds, attempt: state.attempt });
+  return new CutReader({ store, shard, rows, kinds, attempt: state.attempt });
+}
+
+function read(
+  cut: ShardCut,
+  { cutId, section, cursor }: CutQuery & { kind: 'read' },
+  options: CutActorOptions,
+): RowPage {
+  const reader = readerOf(cut, cutId, options);
   if (section === 'rows') return reader.rows(cursor);
-  const prefixes = index.prefixesOf(cut);
+  const prefixes = options.index.prefixesOf(cut);
   return prefixes === undefined ? { rows: [], corrupt: [], next: cursor ?? '' } : reader.references(cursor, prefixes);
 }

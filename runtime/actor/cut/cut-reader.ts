@@ -3,13 +3,14 @@
  *
  * A cursor is the first key that has not been read, so any leader can continue from it.
  */
-import type { BackupRow, RowPage } from '../../backup/source.ts';
+import type { BackupRow, ChangePage, RowPage } from '../../backup/source.ts';
 import { CorruptRowError, openRow } from '../../codec/row.ts';
 import { tieringKey } from '../../store/body-locations.ts';
 import { keyBytesMax } from '../../store/check-ops.ts';
+import { abandonAttempt, runningAttempt } from '../../store/cold-reads.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../../store/keys.ts';
 import type { ReadableStore } from '../../store/layered-store.ts';
-import { rangeUpTo, type StoredRow } from '../../store/store.ts';
+import { rangeUpTo, type StoredRow, type StoreOp, type StoreRead } from '../../store/store.ts';
 import type { ActorKind } from '../actor.ts';
 import { rowDamaged } from '../codes.ts';
 import { decodeIfIntact } from '../damaged-rows.ts';
@@ -20,7 +21,7 @@ import { backedUpKeyspaces, type BeforeImage, type CutRows, referenceValue } fro
 import { cutActors } from './protocol.ts';
 import { allReferences, type HashPrefixes, ownerText } from './reference-index.ts';
 
-/** The rows are read on the core thread, often from pages that are not cached. */
+/** The rows are read on the core thread. */
 const pageRowsMax = 200;
 const pageBytesMax = 512 * 1024;
 /** Most bodies have only a few references. */
@@ -50,6 +51,7 @@ export interface CutReaderOptions {
 
 export class CutReader {
   readonly #o: CutReaderOptions;
+  #hasImages: boolean | undefined;
 
   constructor(options: CutReaderOptions) {
     this.#o = options;
@@ -59,6 +61,9 @@ export class CutReader {
   rows(cursor: string | null): RowPage {
     const from = keyOfCursor(cursor);
     const ranges = this.#rowRanges().filter(({ end }) => end > from);
+    this.#loadTogether(() =>
+      ranges.slice(0, 1).map(({ start, end }) => ({ start: start > from ? start : from, end, limit: pageRowsMax })),
+    );
     const found = new Map<RowKey, Found>();
     let left = pageRowsMax;
     for (const range of ranges) {
@@ -79,10 +84,37 @@ export class CutReader {
   references(cursor: string | null, prefixes: HashPrefixes): RowPage {
     const from = keyOfCursor(cursor);
     const start = from > allReferences.start ? from : allReferences.start;
+    this.#loadTogether(() =>
+      Array.from(prefixes.rangesFrom(start, pageRowsMax), (range) => ({ ...range, limit: ownersAtOnce })),
+    );
     const found = new Map<RowKey, Found>();
     const end = this.#merge(start, this.#liveReferences(start, prefixes), found);
     for (const [key, value] of found) if (value instanceof Uint8Array) found.set(key, referenceValue);
     return this.#page(found, end < allReferences.end ? end : null);
+  }
+
+  /** Reads a page of `keys`. Returns null if one of their rows is corrupt, which a read of all rows then reports. */
+  changes(keys: readonly RowKey[], offset: number): ChangePage | null {
+    const { store, rows, attempt } = this.#o;
+    const wanted = keys.slice(offset, offset + pageRowsMax);
+    this.#loadTogether(() => wanted);
+
+    const changes: StoreOp[] = [];
+    let bytes = 0;
+    for (const key of wanted) {
+      const image = store.get(rows.imageKey(attempt, key));
+      const value = image === undefined ? (store.get(key) ?? null) : valueOf(this.#decode({ key, value: image }));
+      if (value === 'corrupt' || (value !== null && this.#intact(key, value) !== value)) return null;
+      bytes += key.length + (value?.length ?? 0);
+      if (changes.length > 0 && bytes > pageBytesMax) break;
+      changes.push({ key, value });
+    }
+    return { changes, isLast: offset + changes.length >= keys.length };
+  }
+
+  /** Once a query has met a cold page, loads all that it needs. Otherwise it would start again for each further page. */
+  #loadTogether(reads: () => readonly StoreRead[]): void {
+    if (runningAttempt() === 2) abandonAttempt((_, done) => this.#o.store.warm(reads(), done, 'background'));
   }
 
   /** The backed-up key ranges in order. They leave out the cut's own rows, and those of tiering: a backup has all bytes. */
@@ -123,6 +155,12 @@ export class CutReader {
   /** Adds the rows of the mark from `start` on to `found`, and returns the key up to which they are complete. */
   #merge(start: RowKey, live: LiveRows, found: Map<RowKey, Found>): RowKey {
     const { store, rows, attempt } = this.#o;
+    this.#hasImages ??= store.range({ ...rows.images(), limit: 1 }).length > 0;
+    if (!this.#hasImages) {
+      for (const { key, value } of live.rows) found.set(key, value);
+      return live.end;
+    }
+
     const prefix = rows.imagePrefix(attempt, 'key');
     const keyOf = (image: StoredRow): RowKey => image.key.slice(prefix.length) as RowKey;
     const bounds = imageBounds(prefix, start, live.end);

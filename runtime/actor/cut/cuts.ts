@@ -1,7 +1,7 @@
 /**
  * The engine's hook for backups: the cuts of the shards that this node serves.
  *
- * A shard that has never been cut has no state here. Without a running cut, an entry or a notice costs one more lookup.
+ * A shard that has never been cut has no state here. Between cuts, only the keys of its entries are noted.
  */
 import type { ShardId } from '../../base/ids.ts';
 import type { ActorKind } from '../actor.ts';
@@ -10,6 +10,7 @@ import type { ShardLog } from '../log.ts';
 import { shardOf } from '../shard.ts';
 import type { ShardState, ShardTable } from '../shard-state.ts';
 import { withAppend } from '../with-append.ts';
+import type { KeyMemory } from './changed-keys.ts';
 import { cutActor } from './cut-actor.ts';
 import { CutRows } from './cut-rows.ts';
 import { cutActors } from './protocol.ts';
@@ -27,6 +28,7 @@ export class Cuts {
   readonly kind: ActorKind;
   readonly #o: CutsOptions;
   readonly #cuts = new Map<ShardId, ShardCut>();
+  readonly #keyMemory: KeyMemory = { bytes: 0, users: new Set() };
   #isStopped = false;
 
   constructor(options: CutsOptions) {
@@ -69,7 +71,7 @@ export class Cuts {
   }
 
   #add(shard: ShardState): ShardCut {
-    const cut = new ShardCut(shard, this.#o);
+    const cut = new ShardCut(shard, this.#o, this.#keyMemory);
     if (this.#isStopped) cut.stop();
     this.#cuts.set(shard.shard, cut);
     return cut;

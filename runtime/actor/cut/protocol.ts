@@ -1,5 +1,5 @@
 /** The messages of the built-in actor that cuts a shard for a backup. `README.md` explains their order. */
-import type { RowPage, Section } from '../../backup/source.ts';
+import type { ChangePage, ChangeRequest, RowPage, Section } from '../../backup/source.ts';
 import { type ActorRef, defineActor } from '../actor.ts';
 import { shardOf } from '../shard.ts';
 
@@ -19,6 +19,9 @@ export type CutQuery =
   /** Succeeds if the shard has a leader. */
   | { readonly kind: 'probe' }
   | { readonly kind: 'renew'; readonly cutId: string }
+  /** A leader of version 0.2.0 takes these two for `renew`, and so answers null, which means "unknown". */
+  | { readonly kind: 'changes'; readonly cutId: string; readonly since: string | null }
+  | ({ readonly kind: 'readChanges' } & ChangeRequest)
   | { readonly kind: 'read'; readonly cutId: string; readonly section: Section; readonly cursor: string | null };
 
 export interface Claimed {
@@ -27,14 +30,24 @@ export interface Claimed {
   readonly isComplete: boolean;
 }
 
+export interface ShardChanges {
+  readonly mark: string;
+  /** The sections that have changed, or null if that is unknown. */
+  readonly sections: readonly Section[] | null;
+}
+
+interface Results {
+  claim: Claimed;
+  read: RowPage;
+  changes: ShardChanges | null;
+  readChanges: ChangePage | null;
+}
+
 export interface CutProtocol {
   readonly command: CutCommand;
   readonly query: CutQuery;
   readonly notice: never;
-  readonly answers: { claim: Claimed; read: RowPage } & Record<
-    Exclude<(CutCommand | CutQuery)['kind'], 'claim' | 'read'>,
-    null
-  >;
+  readonly answers: Results & Record<Exclude<(CutCommand | CutQuery)['kind'], keyof Results>, null>;
 }
 
 export const cutActors = defineActor<CutProtocol>('cut');
@@ -46,12 +59,18 @@ export const pauseMsMax = 10_000;
 /** A cut ends when it has not been renewed for this long. */
 export const leaseMs = 120_000;
 
+/** Finding them takes thousands of hashes, and each request of a backup needs them. */
+let lastActors: readonly ActorRef<CutProtocol>[] = [];
+
 /** Returns one actor for each data shard, indexed by shard. */
 export function cutActorsByShard(shardCount: number): readonly ActorRef<CutProtocol>[] {
+  if (lastActors.length === shardCount) return lastActors;
+
   const refs = new Map<number, ActorRef<CutProtocol>>();
   for (let key = 0; refs.size < shardCount; key++) {
     const shard = shardOf(cutActors.kind, String(key), shardCount);
     if (!refs.has(shard)) refs.set(shard, cutActors.ref(String(key)));
   }
-  return Array.from({ length: shardCount }, (_, shard) => refs.get(shard)!);
+  lastActors = Array.from({ length: shardCount }, (_, shard) => refs.get(shard)!);
+  return lastActors;
 }

@@ -36,7 +36,7 @@ export class HashPrefixes {
   }
 
   /** Yields the key ranges that may contain references of the shard, from `from` on. */
-  *rangesFrom(from: RowKey): Iterable<{ readonly start: RowKey; readonly end: RowKey }> {
+  *rangesFrom(from: RowKey, limit: number = Infinity): Iterable<{ readonly start: RowKey; readonly end: RowKey }> {
     const wanted = prefixOf(from);
     let low = 0;
     for (let high = this.#count; low < high; ) {
@@ -44,7 +44,7 @@ export class HashPrefixes {
       if (this.#at(middle) < wanted) low = middle + 1;
       else high = middle;
     }
-    for (let at = low; at < this.#count; at++) {
+    for (let at = low; at < Math.min(this.#count, low + limit); at++) {
       const start = `${allReferences.start}${this.#at(at)}` as RowKey;
       yield { start: start > from ? start : from, end: `${start}\xff` as RowKey };
     }

@@ -12,6 +12,7 @@ import { decodeIfIntact } from '../damaged-rows.ts';
 import type { BodyHold, ShardLog, WriteSet } from '../log.ts';
 import type { ShardState } from '../shard-state.ts';
 import { BeforeImages, type Images } from './before-images.ts';
+import { ChangedKeys, type KeyMemory, markOf } from './changed-keys.ts';
 import { CutRows, type CutState, type EndReason, endedState } from './cut-rows.ts';
 import { ImageCleaner } from './image-cleaner.ts';
 import { leaseMs, pauseMsMax } from './protocol.ts';
@@ -37,6 +38,7 @@ const noCut: CutState = { cutId: '', attempt: 0, phase: 'over' };
 export class ShardCut {
   readonly shard: ShardState;
   readonly rows: CutRows;
+  readonly changedKeys: ChangedKeys;
   /** Set by `ReferenceIndex`, and dropped whenever the state changes. */
   references: HashPrefixes | undefined;
   readonly #o: ShardCutOptions;
@@ -46,9 +48,10 @@ export class ShardCut {
   #cancelDeadline: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(shard: ShardState, options: ShardCutOptions) {
+  constructor(shard: ShardState, options: ShardCutOptions, memory: KeyMemory) {
     this.shard = shard;
     this.rows = new CutRows(shard.shard);
+    this.changedKeys = new ChangedKeys(memory);
     this.#o = options;
     this.#cleaner = new ImageCleaner({
       ...options,
@@ -78,6 +81,7 @@ export class ShardCut {
   /** Appends an entry that changes the state. */
   write(state: CutState): void {
     this.#appendRows([this.rows.stateRow(state)]);
+    if (state.phase === 'marked') this.changedKeys.marked(markOf(state));
     this.#enter(state);
   }
 
@@ -102,12 +106,14 @@ export class ShardCut {
     this.#isStopped = true;
     this.#cancelDeadline?.();
     this.#cleaner.stop();
+    this.changedKeys.forget();
   }
 
   /** Appends an entry of the engine. It gets the next index, as it would without a cut. */
   append(writeSet: WriteSet): LogIndex {
     const { log, lacksSpace } = this.#o;
     const { shard } = this.shard;
+    this.changedKeys.appended(writeSet);
     const tracked = this.#images;
     if (tracked === undefined) return log.append(shard, writeSet);
     const index = logIndex(log.lastIndex(shard) + 1);

@@ -5,7 +5,8 @@
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac } from 'node:crypto';
 import { promisify } from 'node:util';
-import { zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
+import { constants, zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
+import { freeBytes } from '../../base/memory.ts';
 import type { Random } from '../../base/random.ts';
 import { Limiter } from './concurrency.ts';
 import type { BackupKey } from './key-file.ts';
@@ -24,15 +25,23 @@ const zstdCalls = new Limiter(2);
 /** Up to this input size, the round trip to the thread pool costs more than the work. */
 const inlineBytesMax = 2048;
 
+/** The default level 3 takes about two thirds more CPU, to save a twentieth of the size of text and nothing of attachments. */
+const fastLevel = { [constants.ZSTD_c_compressionLevel]: 1 };
+
 export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 /** Each filled output chunk costs a round trip to the thread pool, so one chunk should hold the result. */
 const chunkSizeFor = (expectedBytes: number): number => Math.min(expectedBytes + 1024, 1024 * 1024);
 
 export async function compress(content: Uint8Array): Promise<Buffer> {
-  const options = { chunkSize: chunkSizeFor(content.length), pledgedSrcSize: content.length };
+  const options = { chunkSize: chunkSizeFor(content.length), pledgedSrcSize: content.length, params: fastLevel };
   if (content.length <= inlineBytesMax) return zstdCompressSync(content, options);
   return zstdCalls.run(() => compressAsync(content, options));
+}
+
+/** Frees a result of `compress` without waiting for a full collection. Small ones share a pool, and stay. */
+export function freeFrame({ buffer }: Uint8Array): void {
+  if (buffer.byteLength > 2 * Buffer.poolSize) freeBytes(new Uint8Array(buffer));
 }
 
 /** Returns the length that the block at `offset` declares, or 0 if its header is incomplete. */

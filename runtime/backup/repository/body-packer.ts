@@ -1,5 +1,6 @@
 /** Collects bodies into packs, and uploads each pack when it is full. */
-import { compress } from './blocks.ts';
+import { countPassingBytes } from '../../base/memory.ts';
+import { compress, freeFrame } from './blocks.ts';
 import { awaitedLater, type Uploads } from './concurrency.ts';
 import { newObjectId, objectName } from './layout.ts';
 import { encodeIndex, type PackIndex } from './pack-index.ts';
@@ -30,6 +31,7 @@ export class BodyPacker {
   /** Waits while too many uploads run. `bytes` must not change afterwards. */
   add(digest: Buffer, bytes: Uint8Array): Promise<void> {
     const { bodyBlockBytes, bodyPackBytes } = this.#target.sizes;
+    countPassingBytes(bytes.length);
     return this.#uploads.admit(() => {
       // A body that fits into one block is not divided, so that a damaged block affects as few bodies as possible.
       if (this.#blockBytes + bytes.length > bodyBlockBytes) this.#closeBlock();
@@ -86,9 +88,8 @@ export class BodyPacker {
       contentBytes,
     }));
     const indexFrame = await compress(encodeIndex({ blocks, bodies }));
-    return {
-      index: codec.seal(objectName('index', id), [indexFrame]),
-      pack: codec.seal(objectName('packs', id), [indexFrame, ...frames]),
-    };
+    const pack = codec.seal(objectName('packs', id), [indexFrame, ...frames]);
+    for (const frame of frames) freeFrame(frame);
+    return { index: codec.seal(objectName('index', id), [indexFrame]), pack };
   }
 }

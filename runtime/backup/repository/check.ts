@@ -144,9 +144,10 @@ class Check {
   }
 }
 
-/** A backup finds missing objects, wrong sizes and damaged indexes by itself. It does not read these. */
+/** A backup finds missing objects and wrong sizes by itself. It does not read these. */
 const needsNote = ({ object, problem }: ObjectDamage): boolean =>
-  problem !== missing && ['packs', 'rows', 'backups', 'backup-copies'].includes(parseObjectName(object)?.folder ?? '');
+  problem !== missing &&
+  ['packs', 'index', 'rows', 'backups', 'backup-copies'].includes(parseObjectName(object)?.folder ?? '');
 
 const notNoted =
   'The target did not accept a note of this damage, so new backups may still rely on the object. ' +

@@ -3,7 +3,7 @@ import { type OperationError, refused } from '../../base/errors.ts';
 import type { Section } from '../source.ts';
 import { readAhead } from './concurrency.ts';
 import { formatVersion, listFolder, objectName } from './layout.ts';
-import type { BackupSummary, ObjectDamage } from './protocol.ts';
+import type { BackupSummary, ObjectDamage, Reading } from './protocol.ts';
 import type { RowBlock } from './row-blocks.ts';
 import { encodeJson, getJson, missing, putJson, type Target } from './target.ts';
 
@@ -15,6 +15,8 @@ export interface StoredSection {
   readonly delta: readonly RowBlock[];
   /** The stored size of all deltas that have been written against this base. */
   readonly deltaBytesTotal: number;
+  /** The size of its keys and values. Absent before version 0.3.0. */
+  readonly dataBytes?: number;
 }
 
 export interface Manifest {
@@ -25,6 +27,12 @@ export interface Manifest {
   readonly rowPacks: Readonly<Record<string, number>>;
   /** Bodies that rows refer to, but that the cluster did not supply. */
   readonly absentBodies: readonly string[];
+  readonly reading?: Reading & {
+    /** The start of the latest backup that read every row. */
+    readonly readAllMs: number;
+    /** Identifies the body packs and indexes that the target had at the end. */
+    readonly packsDigest: string;
+  };
 }
 
 /** Occupies the name of a manifest, so that a writer that lost its lock cannot commit. */

@@ -1,5 +1,6 @@
 /** The interface to the backups at one target. `docs/internals/backup-format.md` describes how they are stored. */
 import type { RowKey } from '../../store/keys.ts';
+import type { StoreOp } from '../../store/store.ts';
 import type { BackupApplication, BackupRow, ClusterFacts, Section } from '../source.ts';
 
 /** Counts and digests of what a backup contains, by topic. `verify` compares them with the restored data. */
@@ -20,6 +21,7 @@ export interface BackupSummary extends BackupFacts {
   /** Sorts in the order in which the backups were made, even if a clock was wrong. */
   readonly id: string;
   readonly finishedMs: number;
+  /** With `dataBytes`, an upper bound if only changed references were read. */
   readonly bodies: number;
   /** The uncompressed size of all its bodies and rows. */
   readonly dataBytes: number;
@@ -44,11 +46,33 @@ export type ReadBody =
   | { readonly hash: string; readonly bytes: Uint8Array }
   | { readonly hash: string; readonly bytes: null; readonly damage: ObjectDamage };
 
+/** What a later backup needs to read only changes. */
+export interface Reading {
+  /** Identifies the cut. */
+  readonly mark: string;
+  /** By shard. */
+  readonly inventories: readonly Inventory[];
+}
+
+export interface EarlierBackup extends Reading {
+  readonly programVersion: string;
+}
+
+/** The difference between a section and that of the previous backup. A row with a new value is in both lists. */
+export interface Patch {
+  readonly added: readonly BackupRow[];
+  readonly removed: readonly BackupRow[];
+  /** The hashes of the bodies that must be written. */
+  readonly newBodies: readonly string[];
+}
+
 /** Holds the lock of the target until `commit` or `abort`. Calls for different shards may overlap. */
 export interface BackupWriter {
   readonly id: string;
   /** The ID of an interrupted backup whose lock this writer took over. */
   readonly replaces: string | null;
+  /** The previous backup, if its sections may be patched. */
+  readonly earlier: EarlierBackup | null;
   /** Bytes written to the target so far. */
   readonly addedBytes: number;
   /**
@@ -56,12 +80,18 @@ export interface BackupWriter {
    * @param rows in ascending key order
    */
   writeRows(shard: number, section: Section, rows: AsyncIterable<readonly BackupRow[]>): Promise<void>;
-  /** True if the target or this writer has the body. */
+  /**
+   * Stores the section of `earlier` with these changes. Returns null if the section must be written instead. The references of all
+   * shards must be either patched or written, before the first body.
+   * @param changes in ascending key order
+   */
+  patchRows(shard: number, section: Section, changes: readonly StoreOp[]): Promise<Patch | null>;
+  /** True if the target or this writer is known to have the body. */
   hasBody(hash: string): boolean;
   /** Checks the hash, and waits while too much is pending. `bytes` must not change afterwards. */
   writeBody(hash: string, bytes: Uint8Array): Promise<void>;
   /** Writes the manifest, after everything else is durable. */
-  commit(facts: BackupFacts): Promise<BackupSummary>;
+  commit(facts: BackupFacts, reading?: Reading): Promise<BackupSummary>;
   /** Keeps the finished packs for the next backup. */
   abort(): Promise<void>;
 }

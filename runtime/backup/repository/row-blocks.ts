@@ -28,6 +28,10 @@ const deletion = 0xffff_ffff;
 
 export const entryBytes = ({ key, value }: RowEntry): number => 6 + key.length + (value?.length ?? 0);
 
+/** The size of the keys and values. */
+export const rowBytes = (rows: readonly RowEntry[]): number =>
+  rows.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+
 export function encodeEntries(entries: readonly RowEntry[]): Buffer {
   const bytes = Buffer.allocUnsafe(entries.reduce((sum, entry) => sum + entryBytes(entry), 0));
   let at = 0;

@@ -2,7 +2,7 @@
 import { compress } from './blocks.ts';
 import type { Uploads } from './concurrency.ts';
 import { newObjectId, objectName } from './layout.ts';
-import { encodeEntries, type RowBlock, type RowEntry } from './row-blocks.ts';
+import { encodeEntries, entryBytes, type RowBlock, type RowEntry } from './row-blocks.ts';
 import type { Target } from './target.ts';
 
 export class RowPacker {
@@ -46,5 +46,34 @@ export class RowPacker {
     await this.#target.store.put(objectName('rows', id), bytes);
     this.written.set(id, bytes.length);
     this.writtenBytes += bytes.length;
+  }
+}
+
+export class BlockBuilder {
+  readonly blocks: RowBlock[] = [];
+  readonly #packer: RowPacker;
+  readonly #blockBytes: number;
+  #entries: RowEntry[] = [];
+  #bytes = 0;
+
+  constructor(packer: RowPacker, { sizes }: Target) {
+    this.#packer = packer;
+    this.#blockBytes = sizes.rowBlockBytes;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= this.#blockBytes;
+  }
+
+  add(entry: RowEntry): void {
+    this.#entries.push(entry);
+    this.#bytes += entryBytes(entry);
+  }
+
+  async closeBlock(): Promise<void> {
+    if (this.#entries.length === 0) return;
+    this.blocks.push(await this.#packer.add(this.#entries));
+    this.#entries = [];
+    this.#bytes = 0;
   }
 }

@@ -3,8 +3,10 @@ import { invariant } from '../../base/invariant.ts';
 import type { BackupRow, Section } from '../source.ts';
 import type { Uploads } from './concurrency.ts';
 import type { Manifest, StoredSection } from './manifest.ts';
-import { entryBytes, readRowBlocks, type RowBlock, type RowEntry } from './row-blocks.ts';
-import { RowPacker } from './row-packer.ts';
+import type { Patch } from './protocol.ts';
+import { readRowBlocks, type RowBlock, rowBytes, type RowEntry } from './row-blocks.ts';
+import { BlockBuilder, RowPacker } from './row-packer.ts';
+import { patchSection } from './row-patch.ts';
 import type { Target } from './target.ts';
 
 /** Row packs are never rewritten. Bases move out of a pack that is mostly obsolete, so that it can be deleted. */
@@ -19,6 +21,7 @@ export class RowWriter {
   readonly #bases: RowPacker;
   readonly #deltas: RowPacker;
   readonly #previous: Manifest | null;
+  readonly #isReliable: (pack: string) => boolean;
   readonly #reusable: readonly StoredSection[];
 
   /** @param isReliable tells whether a row pack of the previous backup is still as that backup left it */
@@ -27,6 +30,7 @@ export class RowWriter {
     this.#bases = new RowPacker(target, uploads);
     this.#deltas = new RowPacker(target, uploads);
     this.#previous = previous;
+    this.#isReliable = isReliable;
     this.#reusable = previous === null ? [] : reusableSections(previous, isReliable);
   }
 
@@ -41,7 +45,9 @@ export class RowWriter {
     const output = new BlockBuilder(previous === undefined ? this.#bases : this.#deltas, this.#target);
     const comparison = new BaseComparison(this.#target, previous?.base ?? [], output);
     let lastKey = '';
+    let dataBytes = 0;
     for await (const page of pages) {
+      dataBytes += rowBytes(page);
       for (const row of page) {
         invariant(row.key > lastKey, 'the rows of a backup are in ascending key order');
         lastKey = row.key;
@@ -57,10 +63,24 @@ export class RowWriter {
     this.sections.push({
       shard,
       section,
+      dataBytes,
       base: previous === undefined ? output.blocks : comparison.intactBlocks,
       delta: previous === undefined ? [] : output.blocks,
       deltaBytesTotal: previous === undefined ? 0 : previous.deltaBytesTotal + storedBytes(output.blocks),
     });
+  }
+
+  /** Returns null if the previous backup's section is damaged. */
+  async patch(shard: number, section: Section, changes: readonly RowEntry[]): Promise<Patch | null> {
+    const previous = this.#previous?.sections.find((other) => other.shard === shard && other.section === section);
+    if (previous?.dataBytes === undefined) return null;
+    if (![...previous.base, ...previous.delta].every(({ pack }) => this.#isReliable(pack))) return null;
+    const patch = await patchSection(this.#target, this.#deltas, previous, changes);
+    if (patch === null) return null;
+
+    const dataBytes = previous.dataBytes + rowBytes(patch.added) - rowBytes(patch.removed);
+    this.sections.push({ ...previous, delta: patch.delta, dataBytes });
+    return patch;
   }
 
   flush(): void {
@@ -89,35 +109,6 @@ function reusableSections({ sections, rowPacks }: Manifest, isReliable: (pack: s
   return sections.filter(
     ({ base, deltaBytesTotal }) => deltaBytesTotal < storedBytes(base) && base.every(isWorthKeeping),
   );
-}
-
-class BlockBuilder {
-  readonly blocks: RowBlock[] = [];
-  readonly #packer: RowPacker;
-  readonly #blockBytes: number;
-  #entries: RowEntry[] = [];
-  #bytes = 0;
-
-  constructor(packer: RowPacker, { sizes }: Target) {
-    this.#packer = packer;
-    this.#blockBytes = sizes.rowBlockBytes;
-  }
-
-  get isFull(): boolean {
-    return this.#bytes >= this.#blockBytes;
-  }
-
-  add(entry: RowEntry): void {
-    this.#entries.push(entry);
-    this.#bytes += entryBytes(entry);
-  }
-
-  async closeBlock(): Promise<void> {
-    if (this.#entries.length === 0) return;
-    this.blocks.push(await this.#packer.add(this.#entries));
-    this.#entries = [];
-    this.#bytes = 0;
-  }
 }
 
 /** Outputs the differences between a base and the current rows. A base block that cannot be read is dropped, so its rows are output. */

@@ -1,5 +1,6 @@
 /** Writes one backup. Nothing that it stores is part of a backup until the manifest is written. */
 import { hash as hashOf } from 'node:crypto';
+import { hourMs } from '../../base/durations.ts';
 import { type OperationError, tryLater } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { BackupRow, ClusterFacts, Section } from '../source.ts';
@@ -8,14 +9,24 @@ import { BodyPacker } from './body-packer.ts';
 import { Column, digestOf } from './body-table.ts';
 import { Uploads } from './concurrency.ts';
 import { claimTarget } from './descriptor.ts';
-import { formatOf, listFolder, newBackupId, objectName } from './layout.ts';
+import { type Folder, formatOf, listFolder, newBackupId, objectName } from './layout.ts';
 import { Lock, lockLost } from './locks.ts';
-import { listManifestIds, loadManifest, type Manifest, publishManifest, repairManifests } from './manifest.ts';
+import {
+  listManifestIds,
+  loadManifest,
+  type Manifest,
+  publishManifest,
+  repairManifests,
+  type StoredSection,
+} from './manifest.ts';
 import { loadAvoided } from './notes.ts';
-import type { BackupFacts, BackupSummary, BackupWriter } from './protocol.ts';
-import { referencedHash } from './row-blocks.ts';
+import type { BackupFacts, BackupSummary, BackupWriter, EarlierBackup, Patch, Reading } from './protocol.ts';
+import { referencedHash, type RowEntry } from './row-blocks.ts';
 import { RowWriter } from './row-writer.ts';
 import { encodeJson, putJson, type Target, tryWrite } from './target.ts';
+
+/** A daily backup reads every row and index, which also finds damage at the target and renews the bases. */
+export const readAllEveryMs: number = 23 * hourMs;
 
 export async function startBackup(target: Target, cluster: ClusterFacts): Promise<BackupWriter> {
   const descriptorBytes = await claimTarget(target, cluster);
@@ -23,8 +34,6 @@ export async function startBackup(target: Target, cluster: ClusterFacts): Promis
   const lock = await Lock.acquire(target, 'backup', id);
   try {
     const avoided = await loadAvoided(target);
-    const catalog = await BodyCatalog.load(target, avoided);
-    await catalog.repairIndexObjects(target);
     await repairManifests(target, avoided);
     const previous = await newestReadable(target);
     const rowPacks = await listFolder(target.store, 'rows');
@@ -32,7 +41,13 @@ export async function startBackup(target: Target, cluster: ClusterFacts): Promis
     const isReliable = (pack: string): boolean =>
       rowPacks.get(pack)?.sizeBytes === previous?.rowPacks[pack] && !avoided.has(objectName('rows', pack));
     const rows = new RowWriter(target, uploads, previous, isReliable);
-    return new Writer(id, { target, lock, catalog, uploads, rows, descriptorBytes });
+
+    const patchable = previous !== null && isPatchable(previous, cluster, target.clock.nowMs()) ? previous : null;
+    const packs = patchable && (await listUsable(target, ['packs', 'index'], avoided));
+    const keptPacks = packs !== null && packsDigestOf(packs) === patchable?.reading?.packsDigest ? packs : null;
+    const writer = new Writer(id, { target, lock, avoided, uploads, rows, descriptorBytes, patchable, keptPacks });
+    if (keptPacks === null) await writer.loadCatalog();
+    return writer;
   } catch (error) {
     await lock.release();
     throw error;
@@ -47,13 +62,41 @@ async function newestReadable(target: Target): Promise<Manifest | null> {
   return null;
 }
 
+function isPatchable({ reading, summary, absentBodies }: Manifest, cluster: ClusterFacts, nowMs: number): boolean {
+  if (reading === undefined || summary.omitted.length + absentBodies.length > 0) return false;
+  const ageMs = nowMs - reading.readAllMs;
+  return summary.cluster.generation === cluster.generation && ageMs >= 0 && ageMs < readAllEveryMs;
+}
+
+/** The sizes of objects, by name. */
+type Sizes = ReadonlyMap<string, number>;
+
+async function listUsable({ store }: Target, folders: readonly Folder[], avoided: ReadonlySet<string>): Promise<Sizes> {
+  const sizes = new Map<string, number>();
+  for (const folder of folders) {
+    for (const { name, sizeBytes } of (await listFolder(store, folder)).values()) {
+      if (!avoided.has(name)) sizes.set(name, sizeBytes);
+    }
+  }
+  return sizes;
+}
+
+const packsDigestOf = (sizes: Sizes): string => hashOf('sha256', Array.from(sizes, String).sort().join('\n'));
+
+const sectionBytes = (sections: readonly StoredSection[]): number =>
+  sections.reduce((sum, { dataBytes = 0 }) => sum + dataBytes, 0);
+
 interface WriterParts {
   readonly target: Target;
   readonly lock: Lock;
-  readonly catalog: BodyCatalog;
+  readonly avoided: ReadonlySet<string>;
   readonly uploads: Uploads;
   readonly rows: RowWriter;
   readonly descriptorBytes: number;
+  /** The previous backup, if its sections may be patched. */
+  readonly patchable: Manifest | null;
+  /** The body packs and indexes, if they are as `patchable` left them. They then hold all its bodies. */
+  readonly keptPacks: Sizes | null;
 }
 
 interface BodyTotals {
@@ -67,19 +110,27 @@ interface BodyTotals {
 class Writer implements BackupWriter {
   readonly id: string;
   readonly replaces: string | null;
+  readonly earlier: EarlierBackup | null;
   readonly #parts: WriterParts;
   readonly #packer: BodyPacker;
   /** By body: 1 if a row refers to it. */
-  readonly #referenced = new Column();
+  #referenced = new Column();
   /** By body: its size plus 1 if this writer stored it. */
   readonly #stored = new Column();
-  readonly #sectionBytes = new Map<string, number>();
+  /** While references are patched, it is not loaded, and numbers only the new bodies. */
+  #catalog = new BodyCatalog();
+  #loading: Promise<void> | undefined;
+  #hasPatched = false;
   #manifestBytes = 0;
   #isOpen = true;
 
   constructor(id: string, parts: WriterParts) {
     this.id = id;
     this.replaces = parts.lock.replaces;
+    this.earlier = parts.patchable && {
+      ...parts.patchable.reading!,
+      programVersion: parts.patchable.summary.programVersion,
+    };
     this.#parts = parts;
     this.#packer = new BodyPacker(parts.target, parts.uploads);
   }
@@ -89,12 +140,33 @@ class Writer implements BackupWriter {
     return descriptorBytes + rows.writtenBytes + this.#packer.writtenBytes + this.#manifestBytes;
   }
 
-  writeRows(shard: number, section: Section, rows: AsyncIterable<readonly BackupRow[]>): Promise<void> {
-    return this.#parts.rows.write(shard, section, this.#observe(shard, section, rows));
+  loadCatalog(): Promise<void> {
+    const { target, avoided } = this.#parts;
+    this.#loading ??= BodyCatalog.load(target, avoided).then((catalog) => {
+      this.#catalog = catalog;
+      this.#referenced = new Column();
+      return catalog.repairIndexObjects(target);
+    });
+    return this.#loading;
+  }
+
+  async writeRows(shard: number, section: Section, rows: AsyncIterable<readonly BackupRow[]>): Promise<void> {
+    if (section === 'references') await this.loadCatalog();
+    await this.#parts.rows.write(shard, section, section === 'references' ? this.#observe(rows) : rows);
+  }
+
+  async patchRows(shard: number, section: Section, changes: readonly RowEntry[]): Promise<Patch | null> {
+    if (this.earlier === null || (section === 'references' && this.#loading !== undefined)) return null;
+    const patch = await this.#parts.rows.patch(shard, section, changes);
+    if (patch === null) return null;
+
+    this.#hasPatched = true;
+    for (const hash of patch.newBodies) this.#noteReference(hash);
+    return patch;
   }
 
   hasBody(hash: string): boolean {
-    const { catalog } = this.#parts;
+    const catalog = this.#catalog;
     const body = catalog.find(hash);
     return this.#stored.get(body) > 0 || catalog.copiesOf(body)[0]?.pack.isReliable === true;
   }
@@ -109,11 +181,11 @@ class Writer implements BackupWriter {
         fix: 'run the backup again. If the error repeats, check the memory and the disks of the nodes.',
       });
     }
-    this.#stored.set(this.#parts.catalog.bodies.add(digest), bytes.length + 1);
+    this.#stored.set(this.#catalog.bodies.add(digest), bytes.length + 1);
     await this.#packer.add(digest, bytes);
   }
 
-  async commit(facts: BackupFacts): Promise<BackupSummary> {
+  async commit(facts: BackupFacts, reading?: Reading): Promise<BackupSummary> {
     invariant(this.#isOpen, 'a backup is committed once, and not after it was aborted');
     this.#isOpen = false;
     const { target, lock, rows, uploads } = this.#parts;
@@ -122,8 +194,16 @@ class Writer implements BackupWriter {
       rows.flush();
       await uploads.finish();
       const bodies = this.#totalBodies();
-      const manifest = await this.#buildManifest(facts, bodies);
-      const lostPack = await this.#findLostPack(bodies.packs, manifest.rowPacks);
+      const avoided = await loadAvoided(target);
+      const packs = await listUsable(target, ['packs', 'index'], avoided);
+      const rowPacks = await listUsable(target, ['rows'], avoided);
+      const readAllMs = this.#hasPatched ? this.#parts.patchable!.reading!.readAllMs : facts.startedMs;
+      const manifest = await this.#buildManifest(
+        facts,
+        bodies,
+        reading && { ...reading, readAllMs, packsDigest: packsDigestOf(packs) },
+      );
+      const lostPack = findLostPack(bodies.packs, manifest.rowPacks, new Map([...packs, ...rowPacks]));
       await lock.assertHeld();
       if (lostPack !== undefined) throw packLost(target, lostPack);
       if (!(await publishManifest(target, manifest))) throw lockLost(target);
@@ -141,26 +221,29 @@ class Writer implements BackupWriter {
     await this.#parts.lock.release();
   }
 
-  async *#observe(
-    shard: number,
-    section: Section,
-    pages: AsyncIterable<readonly BackupRow[]>,
-  ): AsyncGenerator<readonly BackupRow[]> {
-    let sizeBytes = 0;
-    for await (const page of pages) {
-      for (const { key, value } of page) {
-        sizeBytes += key.length + value.length;
-        const digest = section === 'references' ? digestOf(referencedHash(key)) : null;
-        if (digest !== null) this.#referenced.set(this.#parts.catalog.bodies.add(digest), 1);
-      }
+  async *#observe(references: AsyncIterable<readonly BackupRow[]>): AsyncGenerator<readonly BackupRow[]> {
+    for await (const page of references) {
+      for (const { key } of page) this.#noteReference(referencedHash(key));
       yield page;
     }
-    this.#sectionBytes.set(`${shard} ${section}`, sizeBytes);
+  }
+
+  #noteReference(hash: string): void {
+    const digest = digestOf(hash);
+    if (digest !== null) this.#referenced.set(this.#catalog.bodies.add(digest), 1);
   }
 
   #totalBodies(): BodyTotals {
-    const { catalog } = this.#parts;
+    const catalog = this.#catalog;
     const totals: BodyTotals = { count: 0, sizeBytes: 0, absent: [], packs: new Map(this.#packer.written) };
+    if (this.#loading === undefined) {
+      // Only all references show which bodies are no longer needed, so those of the previous backup still count.
+      const { summary, sections } = this.#parts.patchable!;
+      totals.count = summary.bodies;
+      totals.sizeBytes = summary.dataBytes - sectionBytes(sections);
+      for (const [name, sizeBytes] of this.#parts.keptPacks!) totals.packs.set(name, sizeBytes);
+    }
+
     for (let body = 1; body <= catalog.bodies.count; body++) {
       if (this.#referenced.get(body) === 0) continue;
       const [copy] = catalog.copiesOf(body);
@@ -177,14 +260,14 @@ class Writer implements BackupWriter {
     return totals;
   }
 
-  async #buildManifest(facts: BackupFacts, bodies: BodyTotals): Promise<Manifest> {
+  async #buildManifest(facts: BackupFacts, bodies: BodyTotals, reading: Manifest['reading']): Promise<Manifest> {
     const { target, rows } = this.#parts;
     const summary: BackupSummary = {
       ...facts,
       id: this.id,
       finishedMs: target.clock.nowMs(),
       bodies: bodies.count,
-      dataBytes: [...this.#sectionBytes.values()].reduce((sum, bytes) => sum + bytes, bodies.sizeBytes),
+      dataBytes: sectionBytes(rows.sections) + bodies.sizeBytes,
       addedBytes: this.addedBytes,
     };
     const manifest: Manifest = {
@@ -193,28 +276,18 @@ class Writer implements BackupWriter {
       sections: rows.sections.toSorted((a, b) => a.shard - b.shard),
       rowPacks: rows.usedPacks(),
       absentBodies: bodies.absent,
+      ...(reading && { reading }),
     };
     // The manifest records its own size, which is therefore exact only to a few bytes.
     this.#manifestBytes = 2 * (await encodeJson(target, objectName('backups', this.id), manifest)).length;
     return { ...manifest, summary: { ...summary, addedBytes: this.addedBytes } };
   }
+}
 
-  async #findLostPack(
-    bodyPacks: ReadonlyMap<string, number>,
-    rowPacks: Manifest['rowPacks'],
-  ): Promise<string | undefined> {
-    const { target } = this.#parts;
-    const expected = new Map(bodyPacks);
-    for (const [id, sizeBytes] of Object.entries(rowPacks)) expected.set(objectName('rows', id), sizeBytes);
-    const avoided = await loadAvoided(target);
-    for (const folder of ['packs', 'rows'] as const) {
-      for (const { name, sizeBytes } of (await listFolder(target.store, folder)).values()) {
-        if (expected.get(name) === sizeBytes && !avoided.has(name)) expected.delete(name);
-      }
-    }
-    const [lost] = expected.keys();
-    return lost;
-  }
+function findLostPack(bodyPacks: Sizes, rowPacks: Manifest['rowPacks'], usable: Sizes): string | undefined {
+  const expected = new Map(bodyPacks);
+  for (const [id, sizeBytes] of Object.entries(rowPacks)) expected.set(objectName('rows', id), sizeBytes);
+  return [...expected.keys()].find((name) => usable.get(name) !== expected.get(name));
 }
 
 function packLost({ store }: Target, name: string): OperationError {

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type BackupEvent, createBackup, retryTimeoutMs, stalledAfterMs } from '../../../runtime/backup/create.ts';
-import { shardsAtOnce } from '../../../runtime/backup/cut-copier.ts';
+import { releaseAfterMs } from '../../../runtime/backup/cut-copier.ts';
 import type { BackupSummary, BackupWriter } from '../../../runtime/backup/repository/protocol.ts';
 import { type BackupRow, type BackupSource, type ClusterFacts, renewEveryMs } from '../../../runtime/backup/source.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
@@ -15,6 +15,8 @@ const bodyBytes = 100_000;
 const cluster = { clusterId: 'c', generation: 1, shardCount, replicas: 3, features: [] };
 const row = (key: RowKey): BackupRow => ({ key, value: new Uint8Array(1) });
 const nextTurn = () => new Promise<false>((resolve) => setImmediate(resolve, false));
+const hashOf = (name: string): string => name.padEnd(43, 'A');
+const nameOf = (hash: string): string => hash.replace(/A+$/, '');
 const gone = tryLater('nodeWentAway', 'gone');
 
 /** Each shard has two pages of rows, two bodies of its own, and one that all shards share. */
@@ -46,8 +48,8 @@ class World {
 
   async *#bodies(hashes: readonly string[]) {
     for (const hash of hashes) {
-      await this.#call(`body ${hash}`);
-      yield { hash, bytes: this.missing.has(hash) ? null : new Uint8Array(bodyBytes) };
+      await this.#call(`body ${nameOf(hash)}`);
+      yield { hash, bytes: this.missing.has(nameOf(hash)) ? null : new Uint8Array(bodyBytes) };
     }
   }
 
@@ -59,14 +61,18 @@ class World {
       readRows: async (_, shard, section, cursor) => {
         await this.#call(`${section} ${shard}`);
         if (section === 'references') {
-          const rows = [`a${shard}`, `b${shard}`, 'shared'].map((hash) =>
-            row(rowKey(['r', hash, shard, 'mailbox', 'ann', '1:7'])),
+          const rows = [`a${shard}`, `b${shard}`, 'shared'].map((name) =>
+            row(rowKey(['r', hashOf(name), shard, 'mailbox', 'ann', '1:7'])),
           );
           return { rows, corrupt: [], next: null };
         }
         const rows = [row(rowKey(['s', shard, cursor ?? 'first']))];
         return { rows, corrupt: this.corrupt.splice(0), next: cursor === null ? 'second' : null };
       },
+      changes: () => this.#call('changes').then(() => null),
+      readChanges: () => Promise.resolve(null),
+      locateBodies: () => this.#call('locate').then(() => []),
+      async *readPlaces() {},
       readBodies: (hashes) => this.#bodies(hashes),
       release: (_, shard) => this.#call(`release ${shard}`),
       end: () => this.#call('end'),
@@ -81,8 +87,10 @@ class World {
       writeRows: async (_shard, _section, pages) => {
         for await (const page of pages) ok(page.length > 0);
       },
-      hasBody: (hash) => this.stored.has(hash),
-      writeBody: (hash) => this.#call(`write ${hash}`).then(() => void this.stored.add(hash)),
+      earlier: null,
+      patchRows: () => Promise.resolve(null),
+      hasBody: (hash) => this.stored.has(nameOf(hash)),
+      writeBody: (hash) => this.#call(`write ${nameOf(hash)}`).then(() => void this.stored.add(nameOf(hash))),
       commit: (facts) =>
         this.#call('commit').then(() => ({ ...facts, ...fixed, finishedMs: 0, bodies: 0, dataBytes: 0 })),
       abort: () => this.#call('abort'),
@@ -93,7 +101,10 @@ class World {
     const running = createBackup({
       source: this.#source(),
       repository: { write: () => Promise.resolve(this.#writer()) },
-      inventory: { add: (rows) => void (this.rowsSeen += rows.length), finish: () => ({}) },
+      inventoryOf: (rows) => {
+        this.rowsSeen += rows.length;
+        return {};
+      },
       clock: this.clock,
       programVersion: '1.2.3',
       bytesPerSecond,
@@ -112,19 +123,18 @@ class World {
   }
 }
 
-void test('reads each body once, skips those at the target, and releases a shard only after reading it', async () => {
+void test('reads each body once, skips those at the target, and releases only shards that hold no wanted body', async () => {
   const world = new World();
-  world.stored.add('a3');
+  world.stored.add('a3').add('b3');
+  world.stepMs = releaseAfterMs;
+  world.before = (call) => call === 'changes' && sleep(world.clock, releaseAfterMs);
   deepEqual((await world.run()).omitted, []);
   equal(world.stored.size, 2 * shardCount + 1);
-  equal(world.count('body '), 2 * shardCount);
+  equal(world.count('body '), 2 * shardCount - 1);
   equal(world.rowsSeen, 2 * shardCount);
   const at = (call: string): number => world.calls.lastIndexOf(call);
-  for (let shard = 0; shard < shardCount; shard++) {
-    ok(at(`body b${shard}`) < at(`rows ${shard}`) && at(`rows ${shard}`) < at(`release ${shard}`));
-  }
-  const firstRelease = world.calls.findIndex((call) => call.startsWith('release'));
-  equal(world.calls.slice(0, firstRelease).filter((call) => call.startsWith('references')).length, shardsAtOnce);
+  equal(world.count('release'), 1);
+  ok(at('rows 3') < at('release 3'));
   deepEqual(world.calls.slice(-2), ['end', 'commit']);
 });
 
@@ -194,9 +204,18 @@ void test('lists what the cluster cannot supply, and backs up the rest', async (
   world.corrupt.push(rowKey(['s', 0, 'mailbox', 'ann', 'h']));
   const { omitted } = await world.run();
   equal(omitted.length, 2);
-  match(omitted.join('\n'), /body shared \(mailbox ann 1:7\)/);
+  match(omitted.join('\n'), /body sharedA+ \(mailbox ann 1:7\)/);
   match(omitted.join('\n'), /"ann","h"/);
   equal(world.stored.size, 2 * shardCount);
+});
+
+void test('a body that vanished with the cut fails the backup', async () => {
+  const world = new World();
+  world.missing.add('shared');
+  world.before = (call) => {
+    if (call.startsWith('references') && world.count('body') > 0) throw refused('cutLost', 'lost');
+  };
+  await rejects(world.run(), { code: 'cutLost' });
 });
 
 void test('takes over the cut of the backup whose lock it took over', async () => {

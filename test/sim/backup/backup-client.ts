@@ -5,7 +5,7 @@
 import { backupFactsOf } from '../../../cluster/node/backup-facts.ts';
 import type { Outcome } from '../../../runtime/actor/request.ts';
 import { type CutCore, cutSource } from '../../../runtime/backup/cut-source.ts';
-import type { BackupRow, BackupSource, ClusterFacts, Section } from '../../../runtime/backup/source.ts';
+import type { BackupRow, BackupSource, ClusterFacts, CutChanges, Section } from '../../../runtime/backup/source.ts';
 import { errorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import { keyParts } from '../../../runtime/store/keys.ts';
 import type { CallEnd } from '../../../library/simulator/client-net.ts';
@@ -19,6 +19,7 @@ import { ExpectedMail } from './expected-mail.ts';
 
 export interface SimBackup {
   readonly cutId: string;
+  readonly mark: string | null;
   readonly facts: ClusterFacts;
   readonly startedMs: number;
   readonly shards: readonly Readonly<Record<Section, readonly BackupRow[]>>[];
@@ -78,21 +79,28 @@ export class BackupClient {
     if (!world.isClosing) world.count('cuts made during faults');
     const shards: SimBackup['shards'][number][] = [];
     const bodies = new Map<string, Uint8Array>();
+    let changes: CutChanges | null;
     try {
-      for (let shard = 0; shard < facts.shardCount; shard++) shards.push(await this.#readShard(cutId, shard, bodies));
+      changes = await this.#retried(() => this.#source.changes(cutId, this.backups.at(-1)?.mark ?? null));
+      for (let shard = 0; shard < facts.shardCount; shard++) {
+        shards.push(await this.#readShard(cutId, shard, bodies, changes?.sections[shard] ?? null));
+      }
     } catch (error) {
       if (!this.#isExplained(error)) throw error;
       return world.count('cuts given up');
     }
-    this.backups.push({ cutId, facts, startedMs, shards, bodies, expected });
+    this.backups.push({ cutId, mark: changes?.mark ?? null, facts, startedMs, shards, bodies, expected });
     world.count('backups');
   }
 
-  async #readShard(cutId: string, shard: number, bodies: Map<string, Uint8Array>) {
+  async #readShard(cutId: string, shard: number, bodies: Map<string, Uint8Array>, changed: readonly Section[] | null) {
     const source = this.#source;
     await this.#retried(() => source.renew(cutId));
-    const references = await this.#readSection(cutId, shard, 'references');
-    const rows = await this.#readSection(cutId, shard, 'rows');
+    const sectionOf = async (section: Section): Promise<BackupRow[]> =>
+      (changed && (await this.#patchSection(cutId, shard, section, changed))) ??
+      this.#readSection(cutId, shard, section);
+    const references = await sectionOf('references');
+    const rows = await sectionOf('rows');
     const hashes = [...new Set(references.map(({ key }) => keyParts(key)[1] as string))];
     const read = await this.#retried(() => Array.fromAsync(source.readBodies(hashes)));
     await this.#retried(() => source.release(cutId, shard));
@@ -102,6 +110,33 @@ export class BackupClient {
       else this.#world.oracle.fail(`${cutId}: a body that shard ${shard} references is missing`);
     }
     return { rows, references };
+  }
+
+  /** Applies the changes to the previous backup. Returns null if they are no longer known. */
+  async #patchSection(
+    cutId: string,
+    shard: number,
+    section: Section,
+    changed: readonly Section[],
+  ): Promise<BackupRow[] | null> {
+    const { timeline, plan } = this.#world;
+    const { mark, shards } = this.backups.at(-1)!;
+    const rows = new Map(shards[shard]![section].map(({ key, value }) => [key, value]));
+    for (let offset = 0, isLast = !changed.includes(section); !isLast; ) {
+      await timeline.sleep(this.#dice.spread(20, 800) / plan.shardCount);
+      const request = { cutId, since: mark!, section, offset };
+      const page = await this.#retried(() => this.#source.readChanges(shard, request));
+      if (page === null) return null;
+      for (const { key, value } of page.changes) {
+        if (value === null) rows.delete(key);
+        else rows.set(key, value);
+      }
+      offset += page.changes.length;
+      isLast = page.isLast;
+    }
+
+    this.#world.count('sections patched');
+    return [...rows.keys()].sort().map((key) => ({ key, value: rows.get(key)! }));
   }
 
   async #readSection(cutId: string, shard: number, section: Section): Promise<BackupRow[]> {

@@ -44,6 +44,15 @@ export const backupMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'backup trusts the changes that a new leader has seen',
+    given,
+    seenAs:
+      /differs from its mark|is not restored|is restored (at|with)|a recount gives|is lost|was never sent|is missing/,
+    edits: [
+      { file: 'runtime/actor/cut/changed-keys.ts', find: 'first === -1 ||', put: 'this.#periods.length === 0 ||' },
+    ],
+  },
+  {
     name: 'backup does not hold deleted bodies',
     given,
     seenAs: /references is missing/,

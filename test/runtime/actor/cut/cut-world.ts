@@ -7,6 +7,7 @@ import { shardOf } from '../../../../runtime/actor/shard.ts';
 import { type CutCore, cutSource } from '../../../../runtime/backup/cut-source.ts';
 import type { BackupSource, Section } from '../../../../runtime/backup/source.ts';
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
+import { storedBodyMethods } from '../../../../runtime/node/stored-bodies.ts';
 import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import { readBody } from '../../../../runtime/store/body-rows.ts';
 import { keyParts, keyspace, type RowKey } from '../../../../runtime/store/keys.ts';
@@ -150,6 +151,8 @@ const isOfCut = (parts: readonly unknown[]): boolean => parts[parts[0] === keysp
 
 function coreOf({ engine, store }: EngineWorld): CutCore {
   let seq = 0;
+  const facts = { clusterId: 'c', generation: 1, shardCount, replicas: 1, features: [] };
+  const methods = new Map(storedBodyMethods(store));
   const promised = (call: (settle: (outcome: Outcome) => void) => void): Promise<never> =>
     new Promise((resolve, reject) =>
       call((outcome) => (outcome.ok ? resolve(outcome.answer as never) : reject(new OperationError(outcome.error)))),
@@ -162,7 +165,7 @@ function coreOf({ engine, store }: EngineWorld): CutCore {
     },
     query: ({ kind, key }, query, { principal }) =>
       promised((settle) => engine.query({ kind, key, query, principal }, settle)),
-    inspect: () => Promise.resolve({ clusterId: 'c', generation: 1, shardCount, replicas: 1, features: [] }),
+    inspect: (topic, argument) => Promise.resolve(methods.get(topic)?.(argument) ?? facts),
     readBody(hash) {
       const bytes = readBody(store, hash);
       return bytes === undefined ? Promise.reject(refused('bodyMissing', 'missing')) : Promise.resolve(bytes);

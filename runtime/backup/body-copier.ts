@@ -1,0 +1,143 @@
+/**
+ * Copies the bodies that a backup lacks, in the order in which the node stores them.
+ *
+ * A body that the node does not store, or whose bytes do not match, is read by its hash, from any node or the object store.
+ * Memory is bounded by a batch for each stream, and about 60 bytes for each wanted body.
+ */
+import { fallback } from '../base/errors.ts';
+import type { BodyPlace } from '../node/stored-bodies.ts';
+import { type RetryPolicy, retrying } from './pacing.ts';
+import { Column, digestOf, DigestTable } from './repository/body-table.ts';
+import type { BackupWriter } from './repository/protocol.ts';
+import { type BackupSource, bodiesPerRequest } from './source.ts';
+
+const batchBytesMax = 2 * 2 ** 20;
+
+export interface BodyCopySpec {
+  readonly source: BackupSource;
+  readonly writer: BackupWriter;
+  readonly retry: RetryPolicy;
+  /** Called with the size of each body that was read. The copy waits for it. */
+  account(bytes: number): Promise<void>;
+  /** Aborts the signal of `retry`. */
+  fail(error: unknown): void;
+}
+
+export class BodyCopier {
+  /** The bodies that the cluster could not supply, each with the shard that wanted it. */
+  readonly missing = new Map<string, number>();
+  /** The shards whose cuts hold the wanted bodies. */
+  readonly holders = new Set<number>();
+  readonly #spec: BodyCopySpec;
+  readonly #wanted = new DigestTable();
+  readonly #shards = new Column();
+  readonly #sizes = new Column();
+  /** 0 for a body that the node does not store. */
+  readonly #numbers: number[] = [0];
+  #done = 0;
+
+  constructor(spec: BodyCopySpec) {
+    this.#spec = spec;
+  }
+
+  get doneShare(): number {
+    return this.#done / Math.max(1, this.#wanted.count);
+  }
+
+  /** Notes bodies that a shard refers to. They are located now, while the node has their references in memory. */
+  async want(shard: number, hashes: readonly string[]): Promise<void> {
+    const { source, writer, retry } = this.#spec;
+    const bodies: number[] = [];
+    for (const hash of hashes) {
+      const digest = digestOf(hash);
+      if (writer.hasBody(hash) || (digest !== null && this.#wanted.find(digest) !== 0)) continue;
+      this.holders.add(shard);
+      if (digest === null) {
+        this.missing.set(hash, shard);
+        continue;
+      }
+      const body = this.#wanted.add(digest);
+      this.#shards.set(body, shard);
+      this.#numbers[body] = 0;
+      bodies.push(body);
+    }
+
+    while (bodies.length > 0) {
+      const batch = bodies.splice(0, bodiesPerRequest);
+      const places = await retrying(retry, () => source.locateBodies(batch.map((body) => this.#wanted.hash(body))));
+      for (const [at, body] of batch.entries()) {
+        const [number, sizeBytes] = places[at] ?? [0, 0];
+        this.#numbers[body] = number;
+        this.#sizes.set(body, sizeBytes);
+      }
+    }
+  }
+
+  /** Yields all wanted bodies, in batches for `copy`. */
+  *batches(): Generator<readonly number[]> {
+    const numbers = this.#numbers;
+    const bodies = Uint32Array.from({ length: this.#wanted.count }, (_, at) => at + 1);
+    let batch: number[] = [];
+    let bytes = 0;
+    for (const body of bodies.sort((one, other) => numbers[one]! - numbers[other]!)) {
+      batch.push(body);
+      bytes += this.#sizes.get(body);
+      if (batch.length < bodiesPerRequest && bytes < batchBytesMax) continue;
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    yield batch;
+  }
+
+  async copy(batch: readonly number[]): Promise<void> {
+    const local = batch.filter((body) => this.#numbers[body] !== 0);
+    if (local.length > 0) await this.#copyByPlace(local);
+
+    const others = batch.filter((body) => !this.#spec.writer.hasBody(this.#wanted.hash(body)));
+    if (others.length > 0) await this.#copyByHash(others);
+  }
+
+  async #copyByPlace(bodies: readonly number[]): Promise<void> {
+    const { source, retry } = this.#spec;
+    const places = bodies.map((body): BodyPlace => [this.#numbers[body]!, this.#sizes.get(body)]);
+    const joined = Buffer.allocUnsafe(places.reduce((sum, [, sizeBytes]) => sum + sizeBytes, 0));
+    await retrying(retry, async () => {
+      let filled = 0;
+      for await (const piece of source.readPlaces(places)) {
+        joined.set(piece, filled);
+        filled += piece.byteLength;
+      }
+    });
+
+    let at = 0;
+    for (const body of bodies) {
+      const bytes = joined.subarray(at, at + this.#sizes.get(body));
+      at += bytes.length;
+      await this.#store(this.#wanted.hash(body), bytes).catch(fallback(undefined, 'backupBodyCorrupt'));
+    }
+  }
+
+  /** After a transient error of the source, continues with the first body that has not arrived. */
+  async #copyByHash(bodies: readonly number[]): Promise<void> {
+    const { source, retry } = this.#spec;
+    const hashes = bodies.map((body) => this.#wanted.hash(body));
+    let done = 0;
+    await retrying(retry, async (progressed) => {
+      for await (const { hash, bytes } of source.readBodies(hashes.slice(done))) {
+        if (bytes === null) this.missing.set(hash, this.#shards.get(bodies[done]!));
+        // An error of the target must not be retried as if it came from the source.
+        else await this.#store(hash, bytes).catch((error: unknown) => this.#spec.fail(error));
+        retry.signal.throwIfAborted();
+        done++;
+        progressed();
+      }
+    });
+  }
+
+  async #store(hash: string, bytes: Uint8Array): Promise<void> {
+    await this.#spec.writer.writeBody(hash, bytes);
+    this.#done++;
+    await this.#spec.account(bytes.byteLength);
+  }
+}

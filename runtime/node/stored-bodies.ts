@@ -1,0 +1,63 @@
+/**
+ * Reads this node's bodies by their numbers, so that a backup passes over the file in order.
+ *
+ * Nothing is verified, and a number may belong to another body by the time it is read. The caller must check each hash.
+ */
+import { countPassingBytes } from '../base/memory.ts';
+import { OperationError } from '../base/errors.ts';
+import { CorruptRowError } from '../codec/row.ts';
+import { bodyHeadKey, bodyInfo, bodyKey } from '../store/body-rows.ts';
+import type { RowKey } from '../store/keys.ts';
+import type { ReadableStore } from '../store/layered-store.ts';
+import { coreMethod } from '../threads/core-method.ts';
+
+export type BodyPlace = [number: number, sizeBytes: number];
+export type ChunkPlace = readonly [number: number, chunk: number, sizeBytes: number];
+
+export const storedBodies = {
+  /** Returns null for a body that this node does not store. */
+  locate: coreMethod<readonly string[], (BodyPlace | null)[]>('locateBodies'),
+  warm: coreMethod<readonly ChunkPlace[], void>('warmChunks'),
+  /** Returns chunks that have just been warmed, joined. Zeros stand for one that is missing. */
+  read: coreMethod<readonly ChunkPlace[], Uint8Array>('readChunks'),
+};
+
+const client = 'background';
+
+export function storedBodyMethods(store: ReadableStore): [string, (argument: unknown) => unknown][] {
+  const warm = (keys: readonly RowKey[]): Promise<void> => new Promise((done) => store.warm(keys, done, client));
+  return [
+    storedBodies.locate.handledBy(async (hashes) => {
+      await warm(hashes.map(bodyHeadKey));
+      return hashes.map((hash) => placeOf(store, hash));
+    }),
+    storedBodies.warm.handledBy((chunks) => warm(chunks.map(([number, chunk]) => bodyKey(number, chunk)))),
+    storedBodies.read.handledBy((chunks) => readChunks(store, chunks)),
+  ];
+}
+
+function placeOf(store: ReadableStore, hash: string): BodyPlace | null {
+  try {
+    const info = bodyInfo(store, hash);
+    return info === undefined ? null : [info.number, info.sizeBytes];
+  } catch (error) {
+    // A read by hash reports the problem, or finds another copy.
+    if (error instanceof CorruptRowError || error instanceof OperationError) return null;
+    throw error;
+  }
+}
+
+function readChunks(store: ReadableStore, chunks: readonly ChunkPlace[]): Uint8Array {
+  const joined = Buffer.allocUnsafeSlow(chunks.reduce((sum, [, , sizeBytes]) => sum + sizeBytes, 0));
+  let at = 0;
+  for (const [number, chunk, sizeBytes] of chunks) {
+    const bytes = store.get(bodyKey(number, chunk));
+    if (bytes?.byteLength === sizeBytes) joined.set(bytes, at);
+    else joined.fill(0, at, at + sizeBytes);
+    at += sizeBytes;
+  }
+
+  // Each chunk was copied, decrypted and decompressed.
+  countPassingBytes(3 * at);
+  return joined;
+}
