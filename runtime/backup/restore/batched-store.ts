@@ -1,10 +1,11 @@
 /** Collects the writes of a restore into transactions of bounded size, and reads through them. */
+import { awaitedLater } from '../repository/concurrency.ts';
 import { after, type RowKey } from '../../store/keys.ts';
-import { rangeUpTo, type Store, type StoredRow, type StoreOp } from '../../store/store.ts';
+import { rangeUpTo, type Store, type StoredRow, type StoreOp, type StoreRead } from '../../store/store.ts';
 
 /** Each row may dirty a page of its own, and LMDB keeps the dirty pages of a transaction in memory. */
 const batchRowsMax = 4_000;
-const batchBytesMax = 16 * 1024 * 1024;
+const batchBytesMax = 8 * 1024 * 1024;
 const pageRows = 200;
 const pageBytesMax = 4 * 1024 * 1024;
 
@@ -23,11 +24,24 @@ export function* pagesOf(store: Pick<Store, 'range'>, { start, end }: KeyBounds)
   }
 }
 
+/** The store has no read-ahead of its own, and may be far larger than memory. */
+export const warm = (store: Store, reads: readonly StoreRead[]): Promise<void> =>
+  new Promise((done) => store.warm(reads, done));
+
+/** Like `pagesOf`, but loads each further page in a few large requests. */
+export async function* warmPagesOf(store: Store, bounds: KeyBounds): AsyncIterable<readonly StoredRow[]> {
+  for (const page of pagesOf(store, bounds)) {
+    yield page;
+    await warm(store, [{ start: after(page.at(-1)!.key), end: bounds.end, limit: page.length }]);
+  }
+}
+
 export class BatchedStore {
   readonly store: Store;
   readonly #beforeWrite: () => void;
   #pending = new Map<RowKey, Uint8Array | null>();
   #bytes = 0;
+  #writing: Promise<void> | undefined;
 
   /** @param beforeWrite may throw to end the restore */
   constructor(store: Store, beforeWrite: () => void) {
@@ -49,22 +63,42 @@ export class BatchedStore {
 
   /** Yields rows as they are in the store. Changes that were not flushed before the call may be missing. */
   async *rows(bounds: KeyBounds): AsyncIterable<StoredRow> {
-    for (const page of pagesOf(this.store, bounds)) {
+    for await (const page of warmPagesOf(this.store, bounds)) {
       yield* page;
       await this.flushIfFull();
     }
   }
 
   async flushIfFull(): Promise<void> {
-    if (this.#pending.size >= batchRowsMax || this.#bytes >= batchBytesMax) await this.flush();
+    if (this.#isFull) await this.flush();
+  }
+
+  /** Lets the caller fill the next transaction while this one is written. Its rows must not be read before a `flush`. */
+  async startIfFull(): Promise<void> {
+    if (this.#isFull) await this.#start();
   }
 
   async flush(): Promise<void> {
+    await this.#start();
+    await this.#writing;
+  }
+
+  /** Waits for the running transaction, whatever its outcome. */
+  async settle(): Promise<void> {
+    await this.#writing?.catch(() => undefined);
+  }
+
+  get #isFull(): boolean {
+    return this.#pending.size >= batchRowsMax || this.#bytes >= batchBytesMax;
+  }
+
+  async #start(): Promise<void> {
+    await this.#writing;
     if (this.#pending.size === 0) return;
     this.#beforeWrite();
     const ops = Array.from(this.#pending, ([key, value]) => ({ key, value }));
     this.#pending = new Map();
     this.#bytes = 0;
-    await this.store.write(ops);
+    this.#writing = awaitedLater(this.store.write(ops));
   }
 }

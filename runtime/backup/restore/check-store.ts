@@ -4,16 +4,18 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import { CorruptRowError, decodeRow } from '../../codec/row.ts';
 import { confirmStore } from '../../node/core.ts';
-import { bodyInfo, bodyReadBytesMax, readBody } from '../../store/body-rows.ts';
+import { bodyInfo, bodyKeysOf, bodyReadBytesMax, readBody } from '../../store/body-rows.ts';
 import { openDataDirectory } from '../../store/data-directory.ts';
-import { below, keyParts, keyspace, rowKey } from '../../store/keys.ts';
+import { below, keyParts, keyspace, type RowKey, rowKey } from '../../store/keys.ts';
 import { openLmdbStore } from '../../store/lmdb-store.ts';
 import { KeyRing } from '../../store/sealing/key-ring.ts';
 import { openFramedStore } from '../../store/sealing/open-framed-store.ts';
 import type { StoreKey } from '../../store/sealing/store-key.ts';
 import type { Store } from '../../store/store.ts';
+import { readAhead } from '../repository/concurrency.ts';
+import { referencedHash } from '../repository/row-blocks.ts';
 import type { BackupRow } from '../source.ts';
-import { pagesOf } from './batched-store.ts';
+import { warm, warmPagesOf } from './batched-store.ts';
 
 export interface StoreCheck {
   readonly clock: Clock;
@@ -24,6 +26,7 @@ export interface StoreCheck {
 }
 
 const { state, timer, timerName, outbox, outboxHead, inbox, event, deadLetter } = keyspace;
+const bodiesAhead = 4;
 const rowSpaces = [state, timer, timerName, outbox, outboxHead, inbox, event, deadLetter];
 
 /** Opens the directory with the checks of a node's start. Returns one sentence for each problem. @throws {OperationError} */
@@ -55,7 +58,7 @@ export async function checkStore(store: Store, { clock, rows, read }: StoreCheck
   // Signals are handled only between turns of the event loop.
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   for (const space of rowSpaces) {
-    for (const page of pagesOf(store, below(rowKey([space])))) {
+    for await (const page of warmPagesOf(store, below(rowKey([space])))) {
       const intact = page.filter(({ key, value }) => {
         const problem = corruptionOf(() => void decodeRow(value));
         if (problem !== null) problems.push(`Row ${JSON.stringify(keyParts(key))} is corrupt: ${problem}.`);
@@ -67,16 +70,29 @@ export async function checkStore(store: Store, { clock, rows, read }: StoreCheck
     }
   }
   let previous = '';
-  for (const page of pagesOf(store, below(rowKey([keyspace.bodyReference])))) {
-    for (const { key } of page) {
-      const hash = keyParts(key)[1] as string;
-      const problem = hash === previous ? null : corruptionOf(() => read(checkBody(store, hash)));
+  for await (const page of warmPagesOf(store, below(rowKey([keyspace.bodyReference])))) {
+    const hashes = new Set(page.map(({ key }) => referencedHash(key)));
+    hashes.delete(previous);
+    for await (const hash of readAhead(hashes, bodiesAhead, (next) => warmBody(store, next))) {
+      const problem = corruptionOf(() => read(checkBody(store, hash)));
       if (problem !== null) problems.push(`Message body ${hash} is corrupt: ${problem}.`);
       previous = hash;
     }
     await pause();
   }
   return problems;
+}
+
+/** Returns the hash. */
+async function warmBody(store: Store, hash: string): Promise<string> {
+  let keys: RowKey[] = [];
+  // `checkBody` reports a corrupt head.
+  corruptionOf(() => {
+    const info = bodyInfo(store, hash);
+    if (info !== undefined) keys = bodyKeysOf(info, 0, info.sizeBytes);
+  });
+  await warm(store, keys);
+  return hash;
 }
 
 /** Returns the size of the body. @throws {CorruptRowError} */

@@ -12,7 +12,7 @@ import type { BackupReader, ByteProgress, ObjectDamage } from '../repository/pro
 import { restoreActors } from './actors.ts';
 import { BatchedStore } from './batched-store.ts';
 import { Damage } from './damage.ts';
-import { loadBodies, loadRows } from './load.ts';
+import { load } from './load.ts';
 import { restoreNotices } from './notices.ts';
 import type { Loss, LossWords, QueueCounts, RestoreSteps } from './protocol.ts';
 import { savedTimeRow, usualStopMsMax } from '../../node/time-keeper.ts';
@@ -56,8 +56,7 @@ export async function restoreStore(restore: StoreRestore, parts: RestoreParts): 
   const queue = { held: 0, heldBefore: 0 };
   const common = { ...parts, reader, batches, damage, loaded, lost, queue, shardCount: cluster.shardCount };
 
-  const lastIndexes = await loadRows(common);
-  const { stored, missing } = await loadBodies(common);
+  const { lastIndexes, stored, missing } = await load(common);
   await restoreNotices(common);
   const lag = { elapsedMs: Math.max(0, nowMs - startedMs), generations };
   await restoreActors({ ...common, nowMs, lag, hasMissingBodies: missing > 0 });

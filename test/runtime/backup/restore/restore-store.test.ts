@@ -213,3 +213,11 @@ void test('large rows are read a few at a time', async () => {
     [8, 8, 4],
   );
 });
+
+void test('the references of a large backup are restored range by range', async () => {
+  const world = await originalWorld();
+  for (let at = 0; at < 20; at++) await deliver(world, `message ${at}`);
+  const reader = readerOf(world.store);
+  const large = await restored({ ...reader, summary: { ...reader.summary, bodies: 700_000 } });
+  assert.deepEqual(large.rows, (await restored(reader)).rows);
+});

@@ -98,8 +98,9 @@ export function readerOf(store: ReadableStore, harm: Harm = {}): BackupReader {
   const times = { startedMs: startMs, finishedMs: startMs };
   return {
     summary: { id: 'b1', cluster, programVersion: '1', inventory: {}, omitted: [], ...sizes, ...times },
-    async *readRows(shard, section): AsyncIterable<readonly BackupRow[] | RowGap> {
+    async *readRows(shard, section, within): AsyncIterable<readonly BackupRow[] | RowGap> {
       for (const { key, value, parts } of rows.filter((row) => isIn(shard, section, row.parts))) {
+        if (within !== undefined && (key < within.start || key >= within.end)) continue;
         yield harm.rows?.(parts) === true ? { ...damage, first: key, last: key } : [{ key, value }];
       }
     },
