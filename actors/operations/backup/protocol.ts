@@ -89,6 +89,8 @@ export interface Progress {
   /** The last failure of each job, until that job succeeds. */
   readonly failures: Readonly<Partial<Record<Job, Failure>>>;
   readonly isPruneDue: boolean;
+  /** The end of the rest after the last prune. */
+  readonly pruneNotBeforeMs?: number;
 }
 
 export interface ScheduleState {

@@ -21,7 +21,7 @@ import {
   type ScheduleState,
   type VerifyRecord,
 } from './protocol.ts';
-import { dueMs, jobs, progressUnder, recordFor, withoutFutureTimes } from './timetable.ts';
+import { dueMs, jobs, progressUnder, pruneRestMs, recordFor, withoutFutureTimes } from './timetable.ts';
 
 const stateKey = ['state'];
 const runsKey = ['runs'];
@@ -138,7 +138,8 @@ function withSuccess(state: ScheduleState, progress: Progress, lease: Lease, id:
   const { job, startedMs } = lease;
   const { target } = progress;
   const isPruneDue = job === 'verify' ? progress.isPruneDue : job === 'create';
-  const next = withoutFailure({ ...state, progress: { ...progress, isPruneDue } }, job, target);
+  const rest = job === 'prune' ? { pruneNotBeforeMs: nowMs + pruneRestMs(nowMs - startedMs) } : {};
+  const next = withoutFailure({ ...state, progress: { ...progress, ...rest, isPruneDue } }, job, target);
   if (job === 'prune') return next;
   const record = { target, id, finishedMs: nowMs };
   if (job === 'verify') return withVerify(next, record);

@@ -14,6 +14,14 @@ const firstRetryMs = 30_000;
 /** The clocks of healthy nodes differ by less. */
 const skewMsMax = 5 * minuteMs;
 
+const quickPruneMs = 15_000;
+/** A daily backup is still followed by its prune. */
+const pruneRestMsMax = 12 * hourMs;
+
+/** A prune reads the references of all kept backups, so on a large target it gets only a hundredth of the time. */
+export const pruneRestMs = (tookMs: number): number =>
+  tookMs <= quickPruneMs ? 0 : Math.min(pruneRestMsMax, 100 * tookMs);
+
 export const recordFor = <T extends { readonly target: string }>(records: readonly T[], target: string): T | null =>
   records.find((record) => record.target === target) ?? null;
 
@@ -40,6 +48,7 @@ export function withoutFutureTimes(state: ScheduleState, nowMs: number): Schedul
       ...progress,
       sinceMs: checked(progress.sinceMs, 0),
       notBeforeMs: checked(progress.notBeforeMs, nowMs + hourMs),
+      pruneNotBeforeMs: checked(progress.pruneNotBeforeMs ?? 0, nowMs + pruneRestMsMax),
       lease: progress.lease && {
         ...progress.lease,
         startedMs: checked(progress.lease.startedMs, nowMs),
@@ -92,7 +101,9 @@ function plannedMsOf(job: Job, state: ScheduleState, progress: Progress, plan: P
   if (job === 'prune') {
     // After a failed test restore, the older backups may be the only intact ones.
     const isInDoubt = plan.verifyEveryMs > 0 && progress.failures.verify !== undefined;
-    return plan.prunes && progress.isPruneDue && !isInDoubt ? progress.sinceMs : Infinity;
+    // A backup may have failed because the target is full.
+    const restedMs = progress.failures.create === undefined ? (progress.pruneNotBeforeMs ?? 0) : 0;
+    return plan.prunes && progress.isPruneDue && !isInDoubt ? Math.max(progress.sinceMs, restedMs) : Infinity;
   }
   if (backup === null || plan.verifyEveryMs === 0) return Infinity;
   const verify = recordFor(state.verifies, plan.target);

@@ -387,3 +387,10 @@ void test('a node with a wrong clock runs jobs only if it is the chosen one, and
   deepEqual(await runsWith({}), [['create', 'verify', 'prune'], false]);
   deepEqual(await runsWith({ node: 'n1' }), [['create', 'verify'], true]);
 });
+
+void test('a slow prune does not follow each of frequent backups', async () => {
+  const world = new ScheduleWorld({ every: '15m', verifyEvery: 'none' });
+  world.jobMs = 20_000;
+  await world.pass(40 * minuteMs);
+  deepEqual([world.jobs, world.problems], [['create', 'prune', 'create', 'create', 'prune'], []]);
+});
