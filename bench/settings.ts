@@ -62,9 +62,19 @@ export interface Settings {
   readonly roundTripMs: number;
   /** backup: the size of the stored mail, in units of 10^9 bytes. */
   readonly gigabytes: number;
+  /** large-store: `mixed` fills `gigabytes`, and `small` fills `messages`. */
+  readonly mix: 'mixed' | 'small';
+  /** large-store: the steps to run; empty for all. */
+  readonly steps: readonly string[];
+  /** large-store: reads per second of each node, with a run for each value; 0 for no limit. */
+  readonly readLimits: readonly number[];
+  /** large-store: messages per second that arrive during a backup, a join or a sync. */
+  readonly deliveries: number;
+  /** large-store: the folder that keeps filled stores between runs; empty for none. */
+  readonly stores: string;
   /** search, storage-disk, storage-cpu: the directory of the SpamAssassin corpus. */
   readonly corpus: string;
-  /** search: a second mailbox of ours has this many times the messages. */
+  /** search, large-store: a second mailbox or store of ours has this many times the messages. */
   readonly scale: number;
   /** smtp-out: ours signs with DKIM what is submitted. */
   readonly signs: boolean;
@@ -89,11 +99,11 @@ export const usage = `npm run bench -- <scenario> [flags]
   --nodes 3                 smtp-in, cost, failover, actors, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
   --cpu-share 0.25|off      cluster-scaling, cluster-overload: CPU quota of each node, in cores (default: fits this machine)
   --warmup-messages 5000    cost, failover (1000), cluster-scaling, cluster-overload: messages per node before the measurement
-  --compare DIR             cost, failover, cluster-scaling: also measure the Ringpost of this checkout
+  --compare DIR             cost, failover, cluster-scaling, large-store: also measure the Ringpost of this checkout
   --slow-clock              cluster-scaling: emulate one core per node by slowing its clock to --cpu-share (needs faketime)
   --without-roles           cluster-scaling: skip the placed rounds
   --content random|realistic   message text in cluster-scaling, emulation-check (random); cost, failover, small-machine (realistic)
-  --memory 512              small-machine: the memory limit in MiB
+  --memory 512              small-machine, large-store (1024): the memory limit in MiB
   --backup                  small-machine: run backups within the same limit
   --rest 45                 cost, small-machine: idle seconds after the load, before memory is read
   --target HOST:PORT,…      cluster-scaling: load a running cluster over SMTP. This stores real mail and does not delete it
@@ -117,9 +127,15 @@ export const usage = `npm run bench -- <scenario> [flags]
   --entries 50              campaign: recipients per SendBulkEmail call
   --round-trip 200          round-trips: milliseconds between regions and back; --mails (10): messages of each kind;
                             webmail (50): between the browser and the server
-  --gigabytes 0.5           backup, object-storage: size of the stored mail
+  --gigabytes 0.5           backup, object-storage, large-store (10): size of the stored mail
+  --mix mixed|small         large-store: --gigabytes of realistic sizes, or --messages of 1.6 KB
+  --steps backup,join       large-store: run only these steps; --seconds (60) bounds each IMAP sync
+  --read-limit 0,500        large-store: disk reads per second of each node, with a run for each value; 0 is no limit
+  --deliveries 20           large-store: messages per second during a backup, a join and the step elections; 0 for none
+  --stores DIR              large-store: keep the filled stores there, and use them again
   --corpus DIR              search, storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
-  --scale 10                search: also measure Ringpost with this many times the --messages (60460)
+  --scale 10                search: also measure Ringpost with this many times the --messages (60460);
+                            large-store: also measure a store this many times as large
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
   --signed                  smtp-out, cost: Ringpost signs with DKIM (the peer does not)
   --without-ringpost        load only the peers
@@ -169,7 +185,12 @@ const flags = {
   backlog: { type: 'string', default: '5000' },
   entries: { type: 'string', default: '50' },
   'round-trip': { type: 'string' },
-  gigabytes: { type: 'string', default: '0.5' },
+  gigabytes: { type: 'string' },
+  mix: { type: 'string' },
+  steps: { type: 'string', multiple: true },
+  'read-limit': { type: 'string' },
+  deliveries: { type: 'string' },
+  stores: { type: 'string' },
   scale: { type: 'string' },
   corpus: { type: 'string', default: '' },
   signed: { type: 'boolean', default: false },
@@ -197,6 +218,8 @@ export interface ScenarioDefaults {
   readonly messages?: number;
   readonly connections?: number;
   readonly roundTripMs?: number;
+  readonly gigabytes?: number;
+  readonly memoryMib?: number;
   /** Left out: the scenario starts what it needs, and takes no --nodes. */
   readonly nodes?: readonly number[];
 }
@@ -242,7 +265,7 @@ export function parseSettings(
     slowsClock: values['slow-clock'] === true,
     measuresRoles: values['without-roles'] !== true,
     content: oneOf('--content', values.content ?? defaults.content ?? 'random', ['random', 'realistic'] as const),
-    memoryMib: Math.round(number('--memory', values.memory ?? '512', 64, 1_048_576)),
+    memoryMib: Math.round(number('--memory', values.memory ?? String(defaults.memoryMib ?? 512), 64, 1_048_576)),
     runsBackups: values.backup === true,
     restSeconds: number('--rest', values.rest ?? '45', 0, 3600),
     target: listOf(values.target),
@@ -257,7 +280,12 @@ export function parseSettings(
     backlog: number('--backlog', values.backlog, 0, 10_000_000),
     entries: number('--entries', values.entries, 1, 50),
     roundTripMs: number('--round-trip', values['round-trip'] ?? String(defaults.roundTripMs ?? 200), 2, 2000),
-    gigabytes: number('--gigabytes', values.gigabytes, 0.001, 1000),
+    gigabytes: number('--gigabytes', values.gigabytes ?? String(defaults.gigabytes ?? 0.5), 0.001, 1000),
+    mix: oneOf('--mix', values.mix ?? 'mixed', ['mixed', 'small'] as const),
+    steps: listOf(values.steps),
+    readLimits: numbers('--read-limit', values['read-limit'], 0, 1_000_000)?.map(Math.ceil) ?? [0, 500],
+    deliveries: number('--deliveries', values.deliveries ?? '20', 0, 10_000),
+    stores: values.stores ?? '',
     corpus: values.corpus,
     scale: Math.round(number('--scale', values.scale ?? '1', 1, 100)),
     signs: values.signed,
@@ -279,13 +307,18 @@ function parse(args: readonly string[]) {
 }
 
 const scenariosByFlag: Readonly<Record<string, readonly string[]>> = {
-  compare: ['cluster-scaling', 'cost', 'failover'],
+  compare: ['cluster-scaling', 'cost', 'failover', 'large-store'],
   target: ['cluster-scaling'],
   'slow-clock': ['cluster-scaling'],
   'without-roles': ['cluster-scaling'],
   content: ['cluster-scaling', 'cost', 'failover', 'small-machine', 'emulation-check'],
-  scale: ['search'],
-  memory: ['small-machine'],
+  scale: ['search', 'large-store'],
+  memory: ['small-machine', 'large-store'],
+  mix: ['large-store'],
+  steps: ['large-store'],
+  'read-limit': ['large-store'],
+  deliveries: ['large-store'],
+  stores: ['large-store'],
   backup: ['small-machine'],
   rest: ['cost', 'small-machine'],
 };

@@ -88,6 +88,11 @@ export const targets = {
    * mail during a backup over p99 without one; growth of the target after 1 % new mail.
    */
   backup: { speedRatioMin: 0.5, extraMibMax: 190, p99RatioMax: 2, addedShareMax: 0.05 },
+  /**
+   * large-store: p99 of delivery during a step over p99 before it; time per byte of the larger store over that of the smaller;
+   * speed over that of `tar | zstd`; time of an unchanged backup over that of a full one.
+   */
+  largeStore: { p99RatioMax: 3, growthMax: 1.2, speedRatioMin: 0.5, unchangedShareMax: 0.02 },
   /** object-storage: the compacted store over the size of the mail that was moved; 100 MB for 1 GB. */
   objectStorage: { storeShareMax: 0.1 },
   /** storage-disk: the compacted store over the size of the mail. storage-cpu: the cost of encryption and compression. */

@@ -1,15 +1,16 @@
 /**
- * CPU quotas and memory limits, so that nodes on one machine behave like small machines of their own.
+ * CPU quotas, memory limits and read limits, so that nodes on one machine behave like small machines of their own.
  *
  * Each limit is a child of this process's cgroup (v1 or v2). The children are removed at the end, also after an interrupt.
  */
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 
 /** Short, so that a throttled node waits far less than any timeout of the cluster. */
 const periodUs = 20_000;
 
-type Controller = 'cpu' | 'memory';
+/** The `blkio` of v1 is `io` in v2. */
+type Controller = 'cpu' | 'memory' | 'blkio' | 'io';
 
 /** The cgroup of this process in the hierarchy that has a controller. */
 export interface Cgroup {
@@ -120,21 +121,36 @@ export interface MemoryLimit {
   anonBytes(): number;
   /** Returns the number of processes that the kernel has killed for lack of memory. */
   kills(): number;
+  /** Returns the major page faults of all its processes, including those that have exited. */
+  majorFaults(): number;
+}
+
+export interface ReadLimit {
+  /** A path on the disk that is limited. */
+  readonly path: string;
+  readonly perSecond: number;
 }
 
 /**
  * Runs `use` with an empty cgroup that has `limitBytes` of memory, page cache included, and no swap.
  * @throws {Error} if the cgroup cannot be created
  */
-export function withMemoryLimit<T>(limitBytes: number, use: (limit: MemoryLimit) => Promise<T>): Promise<T> {
+export function withMemoryLimit<T>(
+  limitBytes: number,
+  use: (limit: MemoryLimit) => Promise<T>,
+  reads?: ReadLimit,
+): Promise<T> {
   return withCleanup((undo) => {
     const { version, directory } = createMemoryCgroup(limitBytes, undo);
+    const groups = new Set([directory]);
+    if (reads !== undefined) groups.add(limitReads(reads, { version, directory }, undo));
     const read = (file: string, key: string): number =>
       Number(new RegExp(`^${key} (\\d+)$`, 'm').exec(readFileSync(join(directory, file), 'utf8'))?.[1]);
     return use({
-      wrapper: ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(directory, 'cgroup.procs')],
+      wrapper: [...groups].flatMap((group) => ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(group, 'cgroup.procs')]),
       anonBytes: () => read('memory.stat', version === 1 ? 'rss' : 'anon'),
       kills: () => read(version === 1 ? 'memory.oom_control' : 'memory.events', 'oom_kill'),
+      majorFaults: () => read('memory.stat', 'pgmajfault'),
     });
   });
 }
@@ -155,10 +171,41 @@ function createMemoryCgroup(limitBytes: number, undo: (() => void)[]): Cgroup {
   } catch (error) {
     throw new Error(
       `Cannot limit the memory of the node: ${(error as Error).message}. Fix: run as root with cgroup v1, or without npm as ` +
-        '"systemd-run --user --scope -p Delegate=yes node bench/main.ts small-machine".',
+        '"systemd-run --user --scope -p Delegate=yes node bench/main.ts SCENARIO".',
       { cause: error },
     );
   }
+}
+
+/** Returns the cgroup that has the limit. In v2 a process has only one cgroup, so that is `memory`. */
+function limitReads({ path, perSecond }: ReadLimit, memory: Cgroup, undo: (() => void)[]): string {
+  try {
+    const disk = diskOf(path);
+    if (memory.version === 1) {
+      const directory = createChild(ownCgroup('blkio'), undo);
+      writeFileSync(join(directory, 'blkio.throttle.read_iops_device'), `${disk} ${perSecond}`);
+      return directory;
+    }
+    const file = join(memory.directory, 'io.max');
+    if (!existsSync(file)) passController('io', dirname(memory.directory), undo);
+    writeFileSync(file, `${disk} riops=${perSecond}`);
+    return memory.directory;
+  } catch (error) {
+    throw new Error(
+      `Cannot limit the reads of the node: ${(error as Error).message}. Fix: run as root, with cgroup v2 under ` +
+        '"systemd-run --scope -p Delegate=yes", or leave out --read-limit and the step elections.',
+      { cause: error },
+    );
+  }
+}
+
+/** Returns `major:minor` of the whole disk, because the kernel does not limit a partition. */
+function diskOf(path: string): string {
+  const { dev } = statSync(path);
+  const link = `/sys/dev/block/${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`;
+  if (!existsSync(link)) throw new Error(`${path} is not on a block device; choose one with --root`);
+  const device = realpathSync(link);
+  return readFileSync(join(existsSync(join(device, 'partition')) ? dirname(device) : device, 'dev'), 'utf8').trim();
 }
 
 function ownCgroup(controller: Controller): Cgroup {

@@ -14,6 +14,12 @@ export function coreThreadCpuMs(pid: number): number {
   return threadCpuMs(pid, String(pid));
 }
 
+/** Returns NaN if the process is gone. */
+export function coreThreadMajorFaults(pid: number): number {
+  // proc(5): majflt is the tenth field after the name.
+  return Number(readTask(pid, String(pid), 'stat').split(') ').at(-1)?.split(' ')[9]);
+}
+
 export function cpuSnapshot(pids: readonly number[]): CpuSnapshot {
   const totalMs = totalCost(pids.map(processTreeCost)).cpuMs;
   const threads = new Map<string, { name: string; cpuMs: number }>();

@@ -24,8 +24,9 @@ export async function ringpostCli(
   words: readonly string[],
   timeoutMs = runMsMax,
   program = ringpostProgram,
+  wrapper: readonly string[] = [],
 ): Promise<string> {
   const options = { cwd: repositoryRoot, timeout: timeoutMs, maxBuffer: outputBytesMax };
-  const { stdout } = await promisify(execFile)(nodeProgram(), [program, ...words], options);
+  const { stdout } = await promisify(execFile)(...nodeCommand([program, ...words], wrapper), options);
   return stdout;
 }

@@ -18,6 +18,7 @@ import { idleGroups } from './idle-groups.ts';
 import { imap } from './imap.ts';
 import { imapLarge } from './imap-large.ts';
 import { jmap } from './jmap.ts';
+import { largeStore } from './large-store.ts';
 import { logins } from './logins.ts';
 import { logShipping } from './log-shipping.ts';
 import { mailboxScale } from './mailbox-scale.ts';
@@ -76,6 +77,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['rebalance', rebalance],
   ['small-machine', smallMachine],
   ['backup', backup],
+  ['large-store', largeStore],
   ['object-storage', objectStorage],
   ['storage-disk', storageDisk],
   ['storage-cpu', storageCpu],
