@@ -30,5 +30,7 @@ export default {
     ...(await import('../../actors/admin/stats/stats-admin.ts')).statsAdmin,
     ...(await import('../../runtime/admin/dead-letters.ts')).deadLettersAdmin,
   ],
+  runsInRehearsal: true,
+  service: async ({ clock }) => (await import('../../runtime/observe/core-stalls.ts')).coreStallService(clock),
   lifeCycle: 'Metrics and alerts describe the cluster.',
 } satisfies Feature;

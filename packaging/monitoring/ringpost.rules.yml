@@ -354,6 +354,16 @@ groups:
           summary: One in 100 commits on node {{ $labels.node }} takes {{ $value | humanizeDuration }} or more.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#slowcommits
 
+      - alert: RingpostCoreStalls
+        expr: sum by (job, cluster, node) (increase(ringpost_core_stalls_total[15m])) >= 5
+        for: 5m
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The core thread of node {{ $labels.node }} stalls repeatedly.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#corestalls
+
       - alert: RingpostContentFilterFailing
         expr: increase(node:ringpost_content_filter_failures:sum[10m]) > 0
         labels:

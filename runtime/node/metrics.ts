@@ -8,6 +8,11 @@ export const runtimeMetrics = {
       label: 'code',
     },
     ringpost_turns_slow_total: { help: 'Actor turns that exceeded their time limit, by actor kind.', label: 'kind' },
+    ringpost_core_stalls_total: {
+      help: 'Times that a timer of the core thread was at least 0.5 s late, by probable cause: disk, cpu, busy or other.',
+      label: 'cause',
+      values: ['disk', 'cpu', 'busy', 'other'],
+    },
     ringpost_dead_letters_total: {
       help: 'Notices between actors that failed permanently, by actor kind.',
       label: 'kind',

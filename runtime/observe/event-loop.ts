@@ -1,7 +1,5 @@
 /** How late the loop of this thread is: the only importer of perf_hooks' delay monitor. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { Clock } from '../base/clock.ts';
-import type { Histogram } from './counters.ts';
 
 /** Quantile -> seconds. */
 export type DelayQuantiles = Readonly<Record<'0.5' | '0.99' | '1', number>>;
@@ -36,20 +34,4 @@ export function watchLoopDelay(): LoopDelay {
     },
     stop: () => void monitor.disable(),
   };
-}
-
-const lagEveryMs = 1_000;
-
-/** Records how late a timer fires, once a second. Unlike `take`, a scrape does not reset it. Returns a function that ends it. */
-export function observeLoopLag(clock: Clock, seconds: Histogram): () => void {
-  let cancel: () => void;
-  const wait = (): void => {
-    const dueMs = clock.monotonicMs() + lagEveryMs;
-    cancel = clock.after(lagEveryMs, () => {
-      seconds.observe(Math.max(0, clock.monotonicMs() - dueMs) / 1_000);
-      wait();
-    });
-  };
-  wait();
-  return () => cancel();
 }

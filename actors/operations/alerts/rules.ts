@@ -6,6 +6,7 @@
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatCount, formatDuration, formatPlural } from '../../../runtime/cli/units.ts';
 import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
+import type { StallCause } from '../../../runtime/observe/core-stalls.ts';
 import type { SenderState } from '../../tracking/senders/protocol.ts';
 import type { Bulletin, Reading } from './bulletin.ts';
 import type { WindowTotals } from './window.ts';
@@ -158,6 +159,13 @@ export const clusterAlerts: RuleTable = {
   },
 };
 
+const stallAdvice: Readonly<Record<StallCause, { readonly why: string; readonly fix: string }>> = {
+  disk: { why: 'while waiting for the disk', fix: 'add memory, or move the data to a disk with more reads per second' },
+  cpu: { why: 'while waiting for a CPU', fix: 'stop other heavy processes, raise the CPU limit, or add cores' },
+  busy: { why: 'because of its own work', fix: 'look for "slow turn" in the log, and reduce the load' },
+  other: { why: 'for an unknown reason', fix: 'check whether the machine is paused or its file system hangs' },
+};
+
 export const nodeAlerts: RuleTable = {
   DiskLow: {
     severity: 'critical',
@@ -193,6 +201,25 @@ export const nodeAlerts: RuleTable = {
       isSurveyed(facts, node) &&
       facts.canaries.get(node ?? '')?.state !== 'waiting' &&
       !facts.unmeasured.includes(node ?? ''),
+  },
+  CoreStalls: {
+    severity: 'warning',
+    isPerNode: true,
+    find: ({ readings, setting }, isFiring) =>
+      [...readings].flatMap(([node, { levels }]): Finding[] => {
+        const causes = Object.entries(stallAdvice).map(([cause, advice]) => ({
+          ...advice,
+          count: levels[`coreStalls.${cause}`] ?? 0,
+        }));
+        const stalls = sum(causes.map(({ count }) => count));
+        const stallsMin = setting('alerts.coreStalls') * (isFiring(node) ? 0.5 : 1);
+        if (stallsMin === 0 || stalls < stallsMin) return [];
+
+        const { why, fix } = causes.reduce((most, each) => (each.count > most.count ? each : most));
+        const summary = `${node}: the core thread stalled ${formatPlural(stalls, 'time')} in 15 minutes, mostly ${why}`;
+        return [{ node, summary, fix: `on ${node}, ${fix}` }];
+      }),
+    isKnown: (facts, node) => isSurveyed(facts, node) && !facts.unmeasured.includes(node ?? ''),
   },
   ErrorRate: rateRule({
     bad: 'errors',

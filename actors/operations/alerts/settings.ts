@@ -163,6 +163,11 @@ export const alertSettings = {
     'ErrorRate fires when this percentage of the requests failed because of this server. 0 turns it off.',
   ),
   'alerts.errorRequestsMin': setting(volume, 100, 'Requests within alerts.window below which ErrorRate does not fire.'),
+  'alerts.coreStalls': setting(
+    count(0, 600),
+    5,
+    'CoreStalls fires when the core thread of a node has stalled this many times within 15 minutes. 0 turns it off.',
+  ),
   'alerts.diskFreePercent': setting(
     percent,
     10,

@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { minuteMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
-import { observeLoopLag } from '../../../runtime/observe/event-loop.ts';
 import { type HistoryQuery, KpiHistory } from './history.ts';
 import { KpiRecorder } from './recorder.ts';
 import type { KpiReading } from '../../base/kpi-sample.ts';
@@ -23,7 +22,6 @@ export class NodeKpis implements KpiSampler {
   readonly #startedAtMs: number;
   readonly #recorder: KpiRecorder;
   readonly #history: KpiHistory;
-  #endLagWatch: (() => void) | undefined;
 
   constructor(options: NodeKpisOptions) {
     const { core, clock, log } = options;
@@ -53,7 +51,7 @@ export class NodeKpis implements KpiSampler {
   }
 
   async start(): Promise<void> {
-    const { clock, counts, log } = this.#o;
+    const { log } = this.#o;
     // The first reading needs only totals. Reading the queues now would delay the first deliveries.
     const first = await this.#read('runtime').catch((err: unknown) => {
       // Reading the memory use needs /proc and a free file descriptor, and mail must not depend on either.
@@ -61,11 +59,9 @@ export class NodeKpis implements KpiSampler {
       return null;
     });
     this.#recorder.start(first);
-    this.#endLagWatch = observeLoopLag(clock, counts.histogram('ringpost_event_loop_lag_seconds'));
   }
 
   async stop(): Promise<void> {
-    this.#endLagWatch?.();
     await this.#recorder.stop();
     await this.#history.settled();
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type Facts, nodeAlerts } from '../../../../actors/operations/alerts/rules.ts';
 import { alertSettings } from '../../../../actors/operations/alerts/settings.ts';
 import { minute, problem, World } from './world.ts';
 
@@ -72,6 +73,23 @@ void test('QueueOld and InDoubt stay firing while the queues cannot be read', as
   world.readings.get('n1')!.levels = {};
   assert.deepEqual(await after(world, 5, {}), []);
   assert.deepEqual((await after(world, 2, { queued: 0 })).sort(), ['resolved InDoubt', 'resolved QueueOld']);
+});
+
+void test('CoreStalls adds up all causes, names the most frequent one, and does not flap', async () => {
+  const world = await World.of(1);
+  assert.deepEqual(await after(world, 6, { 'coreStalls.cpu': 4 }), []);
+  assert.deepEqual(await after(world, 6, { 'coreStalls.disk': 1 }), ['firing CoreStalls n1']);
+
+  const find = (threshold: number) =>
+    nodeAlerts['CoreStalls']!.find(
+      { readings: world.readings, setting: () => threshold } as unknown as Facts,
+      () => false,
+    );
+  assert.match(find(5)[0]!.summary, /5 times .* waiting for a CPU/);
+  assert.deepEqual(find(0), []);
+
+  assert.deepEqual(await after(world, 2, { 'coreStalls.cpu': 2 }), []);
+  assert.deepEqual(await after(world, 2, { 'coreStalls.cpu': 1 }), ['resolved CoreStalls n1']);
 });
 
 void test('DiskLow does not flap around its threshold', async () => {

@@ -173,6 +173,26 @@ tests:
               summary: One in 100 commits on node n1 takes 995ms or more.
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#slowcommits
 
+  - name: stalls of all causes add up, and a single one does not fire
+    interval: 1m
+    input_series:
+      - series: ringpost_core_stalls_total{job="ringpost", instance="mx1", node="n1", cause="disk"}
+        values: 0x15 3x25
+      - series: ringpost_core_stalls_total{job="ringpost", instance="mx1", node="n1", cause="cpu"}
+        values: 0x15 3x25
+      - series: ringpost_core_stalls_total{job="ringpost", instance="mx2", node="n2", cause="other"}
+        values: 0x15 1x25
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingpostCoreStalls, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: RingpostCoreStalls
+        exp_alerts:
+          - exp_labels: { job: ringpost, node: n1, severity: warning }
+            exp_annotations:
+              summary: The core thread of node n1 stalls repeatedly.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#corestalls
+      - { eval_time: 35m, alertname: RingpostCoreStalls, exp_alerts: [] }
+
   - name: the first failure of a content filter fires, although it creates the series
     interval: 1m
     input_series:
