@@ -1,5 +1,6 @@
 /** Gives each node of a step a small machine with an empty page cache, and measures work on those machines. */
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { settleByCpu } from '../../drill/harness/child.ts';
 import { processTreeCost } from '../../drill/harness/processes.ts';
@@ -33,8 +34,9 @@ export interface Outcome {
 
 export interface Measurement extends Outcome {
   readonly seconds: number;
-  /** These three are sums over all nodes and commands. */
+  /** These four are sums over all nodes and commands. */
   readonly cpuSeconds: number;
+  readonly readBytes: number;
   readonly faults: number;
   readonly coreFaults: number;
   /** The most anonymous memory on one machine. */
@@ -87,18 +89,25 @@ export async function onColdMachines(
   return addMachine();
 }
 
+/** Includes the children that have exited. */
+function diskReadBytes(pid: number): number {
+  return Number(/^read_bytes: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+}
+
 async function measureWork(
   nodes: readonly StoreNode[],
   machines: readonly MemoryLimit[],
   work: () => Promise<Outcome>,
 ): Promise<Measurement> {
-  const read = (): Record<'ms' | 'cpuMs' | 'faults' | 'coreFaults', number> => {
+  const read = (): Record<'ms' | 'cpuMs' | 'readBytes' | 'faults' | 'coreFaults', number> => {
     const { user, system } = process.cpuUsage();
+    const pids = nodes.flatMap(({ pid }) => pid ?? []);
     return {
       ms: performance.now(),
       cpuMs: processTreeCost(process.pid).cpuMs - (user + system) / 1000,
+      readBytes: sum([process.pid, ...pids].map(diskReadBytes)),
       faults: sum(machines.map((machine) => machine.majorFaults())),
-      coreFaults: sum(nodes.flatMap(({ pid }) => pid ?? []).map(coreThreadMajorFaults)),
+      coreFaults: sum(pids.map(coreThreadMajorFaults)),
     };
   };
   let peakBytes = 0;
@@ -115,6 +124,7 @@ async function measureWork(
     ...outcome,
     seconds: (after.ms - before.ms) / 1000,
     cpuSeconds: Math.max(0, after.cpuMs - before.cpuMs) / 1000,
+    readBytes: after.readBytes - before.readBytes,
     faults: after.faults - before.faults,
     coreFaults: after.coreFaults - before.coreFaults,
     peakMib: peakBytes / 2 ** 20,

@@ -21,6 +21,7 @@ const columns: Readonly<Record<string, (measured: Measurement) => number | undef
   seconds: ({ seconds }) => seconds,
   'MB/s': ({ bytes = Number.NaN, seconds }) => bytes / 1e6 / seconds,
   'CPU s': ({ cpuSeconds }) => cpuSeconds,
+  'MB read': ({ readBytes }) => readBytes / 1e6,
   faults: ({ faults }) => faults,
   'core faults': ({ coreFaults }) => coreFaults,
   'peak MiB': ({ peakMib }) => peakMib,

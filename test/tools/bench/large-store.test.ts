@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { largeStoreReport, type StepResult } from '../../../bench/large-store/report.ts';
 
 const run = { store: 'mixed', scale: 1, readLimit: 0, version: 'new', isBaseline: false };
-const costs = { seconds: 1, cpuSeconds: 1, faults: 0, coreFaults: 0, peakMib: 100 };
+const costs = { seconds: 1, cpuSeconds: 1, readBytes: 0, faults: 0, coreFaults: 0, peakMib: 100 };
 
 const joined = (seconds: number, more: Partial<StepResult> = {}): StepResult => ({
   ...run,
