@@ -282,6 +282,8 @@ export class HostParts {
 
   #newIntake(): AppendIntake {
     return new AppendIntake({
+      store: this.#o.store,
+      event: this.#calls.event,
       bodies: this.#o.bodies,
       staging: this.staging,
       // An append is of no campaign.

@@ -12,6 +12,8 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { logIndex, type NodeId } from '../../../runtime/base/ids.ts';
 import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
+import { bodyHeadKey } from '../../../runtime/store/body-rows.ts';
+import type { Store } from '../../../runtime/store/store.ts';
 import type { Position, RaftMessage } from '../../raft/protocol.ts';
 import type { BodyStager } from '../bodies/body-stager.ts';
 import { decodeEntries } from './entry-packing.ts';
@@ -42,6 +44,9 @@ export interface AppendIntakeOptions {
   readonly step: (group: HostedGroup, from: NodeId, message: Append) => void;
   readonly want: (group: HostedGroup, from: NodeId, hashes: readonly string[]) => void;
   /** A peer sent a malformed append. It was discarded. */
+  readonly store: Pick<Store, 'warm'>;
+  /** Runs `act` as one event of the host. */
+  readonly event: (act: () => void) => void;
   readonly refused: (from: NodeId, error: unknown) => void;
 }
 
@@ -145,6 +150,7 @@ export class AppendIntake {
 
   #pass(group: HostedGroup, { from, message }: Passed): void {
     if (message.entries.every(bringsItsBodies)) return this.#o.step(group, from, message);
+    if (this.#parkIfCold(group, { from, message })) return;
     const { hashes, before } = this.#lacking(message);
     if (hashes.size === 0) {
       this.#o.step(group, from, message);
@@ -155,6 +161,23 @@ export class AppendIntake {
     if (this.#parked.has(group)) return;
     this.#parked.set(group, { messages: [{ from, message }], lacking: hashes });
     this.#o.want(group, from, [...hashes]);
+  }
+
+  /** A copy or a move of old data refers to many stored bodies, and each lookup would wait for the disk. */
+  #parkIfCold(group: HostedGroup, passed: Passed): boolean {
+    const referring = passed.message.entries.filter((entry) => !bringsItsBodies(entry));
+    const hashes = referring.flatMap(({ payload }) => (payload as Payload).hashes);
+    if (hashes.length < 2 || this.#parked.has(group)) return false;
+
+    const parked: Parked = { messages: [passed], lacking: new Set() };
+    let isLoaded = false;
+    const loaded = (): void => {
+      isLoaded = true;
+      if (this.#parked.get(group) === parked) this.#o.event(() => this.#check(group, parked));
+    };
+    this.#o.store.warm(hashes.map(bodyHeadKey), loaded, 'replication');
+    if (!isLoaded) this.#parked.set(group, parked);
+    return !isLoaded;
   }
 
   /** @returns the missing bodies, and the number of entries before the first one that references any of them */

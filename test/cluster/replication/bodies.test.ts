@@ -203,6 +203,8 @@ function intakeOf(here: ReadonlySet<string>) {
   const stepped: number[] = [];
   let looks = 0;
   const intake = new AppendIntake({
+    store: { warm: (_reads, done) => done() },
+    event: (act) => act(),
     bodies: { isExpected: (hash: string) => ++looks > 0 && here.has(hash) } as unknown as BodyTracker,
     staging: { isWhole: () => false } as unknown as BodyStager,
     step: (_group, _from, { entries }) => stepped.push(entries.length),
@@ -386,4 +388,25 @@ void test('bodies: one that an entry was to bring is written though the entry is
     assert.deepEqual(entries, []);
     assert.deepEqual(bodies, [mail]);
   }
+});
+
+test('bodies: a follower loads the cold heads of an entry first, and keeps later entries behind it', async (t) => {
+  const world = await ledBy('n1');
+  const mails = ['one', 'two'].map((text) => body(Buffer.from(text)));
+  world.append('n1', 0, { holds: mails.flatMap((mail) => mail.hold(0)), bodies: mails });
+  await world.settle();
+
+  const { store } = world.node('n2');
+  const warm = t.mock.method(store, 'warm', () => undefined, { times: 1 });
+  const copies = mails.map(({ hash }) => ({ hash, owner: [0, 'mailbox', 'm', '2:1'], held: true }));
+  const stored = () => copies.map(({ hash, owner }) => store.has(rowKey([keyspace.bodyReference, hash, ...owner])));
+  world.append('n1', 0, { holds: copies });
+  await world.settle();
+  world.append('n1', 0, { holds: [{ ...copies[0], held: false }] });
+  await world.settle();
+  assert.deepEqual(stored(), [false, false]);
+
+  warm.mock.calls[0].arguments[1]();
+  await world.pass(1_000);
+  assert.deepEqual(stored(), [false, true]);
 });
