@@ -34,9 +34,11 @@ const v8Flags = [
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];
 /** The backup commands stream buffers, and a large young generation would only keep dead ones longer. */
-const backupFlags = ['--max-semi-space-size=2', '--expose-gc'];
-/** They reuse the memory of their buffers, because a new mapping costs a fault for each page. */
-const backupMallocSettings = { MALLOC_MMAP_THRESHOLD_: '16777216', MALLOC_TRIM_THRESHOLD_: '33554432' };
+const backupFlags = ['--max-semi-space-size=2', '--heap-growing-percent=50'];
+/** `backup create` frees most buffers itself, and needs few full collections. See `v8Flags`. */
+const createFlags = ['--initial-heap-size=80', '--external-memory-accounted-in-global-limit', '--expose-gc'];
+/** It reuses the memory of its buffers, because a new mapping costs a fault for each page. */
+const createMallocSettings = { MALLOC_MMAP_THRESHOLD_: '16777216', MALLOC_TRIM_THRESHOLD_: '33554432' };
 /** On a saturated machine, a backup still gets a third of the CPU time of a thread of the node. */
 const backupNiceness = 5;
 /** glibc allocator settings (mallopt(3)). A value that is already in the environment takes precedence. */
@@ -78,13 +80,15 @@ if (wrapper || !process.env._RINGPOST_PROGRAM)
 const words = process.argv.slice(2);
 const command = words.find((word) => !word.startsWith('-'));
 const isBackup = command === 'backup' || command === 'restore';
-const flags = nodeCommands.includes(command) ? v8Flags : isBackup ? backupFlags : [];
+const createsBackup = command === 'backup' && words.includes('create');
+const commandFlags = [...(isBackup ? backupFlags : []), ...(createsBackup ? createFlags : [])];
+const flags = nodeCommands.includes(command) ? v8Flags : commandFlags;
 
 const problem = storageCommands.includes(command) ? await cLibraryProblem() : null;
 if (problem !== null) fail(problem);
 
 // A backup leaves the CPU to the node. Linux keeps a priority for each thread, so it is set before the process replaces itself.
-if (command === 'backup' && words.includes('create')) lowerPriority();
+if (createsBackup) lowerPriority();
 
 if (isSupportedNode) await runHere();
 else runOn(bundledNode());
@@ -146,7 +150,7 @@ function bundledNode() {
 }
 
 function environment() {
-  const ofCommand = isBackup ? backupMallocSettings : {};
+  const ofCommand = createsBackup ? createMallocSettings : {};
   return flags.length === 0 ? process.env : { ...mallocSettings, ...ofCommand, ...poolSettings, ...process.env };
 }
 

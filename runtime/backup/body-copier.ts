@@ -4,14 +4,20 @@
  * A body that the node does not store, or whose bytes do not match, is read by its hash, from any node or the object store.
  * Memory is bounded by a batch for each stream, and about 60 bytes for each wanted body.
  */
+import { zstdDecompressSync } from 'node:zlib';
 import { fallback } from '../base/errors.ts';
-import type { BodyPlace } from '../node/stored-bodies.ts';
+import { type BodyPlace, chunkLengthBytes } from '../node/stored-bodies.ts';
+import { chunkBytesMax } from '../store/body-rows.ts';
+import { decompressChunk } from '../store/compression/chunk-codec.ts';
 import { type RetryPolicy, retrying } from './pacing.ts';
+import { sizeOfParts } from './repository/body-packer.ts';
 import { Column, digestOf, DigestTable } from './repository/body-table.ts';
-import type { BackupWriter } from './repository/protocol.ts';
+import type { BackupWriter, BodyPart } from './repository/protocol.ts';
 import { type BackupSource, bodiesPerRequest } from './source.ts';
 
 const batchBytesMax = 2 * 2 ** 20;
+/** Attachments keep the frames of the store. Text and small chunks shrink more when they are compressed together. */
+const keptFrame = { bytesMin: 12 * 1024, shareMin: 0.6 };
 
 export interface BodyCopySpec {
   readonly source: BackupSource;
@@ -101,20 +107,25 @@ export class BodyCopier {
   async #copyByPlace(bodies: readonly number[]): Promise<void> {
     const { source, retry } = this.#spec;
     const places = bodies.map((body): BodyPlace => [this.#numbers[body]!, this.#sizes.get(body)]);
-    const joined = Buffer.allocUnsafe(places.reduce((sum, [, sizeBytes]) => sum + sizeBytes, 0));
-    await retrying(retry, async () => {
-      let filled = 0;
-      for await (const piece of source.readPlaces(places)) {
-        joined.set(piece, filled);
-        filled += piece.byteLength;
-      }
+    const joined = await retrying(retry, async () => {
+      const pieces: Uint8Array[] = [];
+      for await (const piece of source.readPlaces(places)) pieces.push(piece);
+      return Buffer.concat(pieces);
     });
 
     let at = 0;
     for (const body of bodies) {
-      const bytes = joined.subarray(at, at + this.#sizes.get(body));
-      at += bytes.length;
-      await this.#store(this.#wanted.hash(body), bytes).catch(fallback(undefined, 'backupBodyCorrupt'));
+      const parts: BodyPart[] = [];
+      for (
+        let left = this.#sizes.get(body);
+        left > 0 && at + chunkLengthBytes <= joined.length;
+        left -= chunkBytesMax
+      ) {
+        const start = at + chunkLengthBytes;
+        at = start + joined.readUInt16BE(at);
+        parts.push(partOf(joined.subarray(start, at), Math.min(left, chunkBytesMax)));
+      }
+      await this.#store(this.#wanted.hash(body), parts).catch(fallback(undefined, 'backupBodyCorrupt'));
     }
   }
 
@@ -127,7 +138,7 @@ export class BodyCopier {
       for await (const { hash, bytes } of source.readBodies(hashes.slice(done))) {
         if (bytes === null) this.missing.set(hash, this.#shards.get(bodies[done]!));
         // An error of the target must not be retried as if it came from the source.
-        else await this.#store(hash, bytes).catch((error: unknown) => this.#spec.fail(error));
+        else await this.#store(hash, [{ bytes }]).catch((error: unknown) => this.#spec.fail(error));
         retry.signal.throwIfAborted();
         done++;
         progressed();
@@ -135,9 +146,26 @@ export class BodyCopier {
     });
   }
 
-  async #store(hash: string, bytes: Uint8Array): Promise<void> {
-    await this.#spec.writer.writeBody(hash, bytes);
+  async #store(hash: string, parts: readonly BodyPart[]): Promise<void> {
+    await this.#spec.writer.writeBody(hash, parts);
     this.#done++;
-    await this.#spec.account(bytes.byteLength);
+    await this.#spec.account(sizeOfParts(parts));
   }
+}
+
+/** A chunk that cannot be decompressed is returned as it is, and then fails the hash of its body. */
+function partOf(stored: Uint8Array, sizeBytes: number): BodyPart {
+  if (stored.length === sizeBytes) return { bytes: stored };
+
+  if (stored.length >= Math.max(keptFrame.bytesMin, keptFrame.shareMin * sizeBytes)) {
+    try {
+      return {
+        bytes: zstdDecompressSync(stored, { chunkSize: sizeBytes + 1, maxOutputLength: sizeBytes }),
+        frame: stored,
+      };
+    } catch {
+      // It may need the dictionary of the store.
+    }
+  }
+  return { bytes: decompressChunk(stored) ?? stored };
 }

@@ -24,8 +24,8 @@ const remainder = { offset: firstPiece.length, length: 2 ** 30 };
  */
 const lostCodes: ReadonlySet<string> = new Set(['bodyMissing', 'bodyDamaged', 'objectMissing', 'objectCorrupt']);
 
-/** A call takes about a millisecond of the core thread. Its buffer stays below the 256 KiB from which the C library maps new pages. */
-const perCall: GroupLimits = { count: 32, bytes: 188 * 1024 };
+/** A call takes about a millisecond of the core thread. Four full chunks stay below the 256 KiB from which the C library maps new pages. */
+const perCall: GroupLimits = { count: 32, bytes: 3 * chunkBytesMax + 1 };
 const perLoad: GroupLimits = { count: 256, bytes: 4 * 2 ** 20 };
 const hashesPerCall = 64;
 const callsAhead = 4;

@@ -85,7 +85,7 @@ export interface BackupSource {
   readChanges(shard: number, request: ChangeRequest): Promise<ChangePage | null>;
   /** Returns where the node stores each body. A body without a place must be read by its hash. */
   locateBodies(hashes: readonly string[]): Promise<readonly (BodyPlace | null)[]>;
-  /** Yields the bytes at these places, in pieces of any size. They may be wrong, so the caller must check the hashes. */
+  /** Yields the result of `storedBodies.read` for these places, in pieces of any size. The caller must check the hashes. */
   readPlaces(places: readonly BodyPlace[]): AsyncIterable<Uint8Array>;
   /** Yields the bodies in the order of `hashes`. They must belong to shards that are not released. */
   readBodies(hashes: readonly string[]): AsyncIterable<SourceBody>;

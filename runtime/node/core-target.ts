@@ -42,7 +42,7 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
     };
   const inspections = new Map([
     ...historyInspections(core, options.clock),
-    ...storedBodyMethods(core.store),
+    ...storedBodyMethods(core.store, core.framed),
     ...options.inspections,
   ]);
   return {

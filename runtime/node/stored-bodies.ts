@@ -9,6 +9,7 @@ import { CorruptRowError } from '../codec/row.ts';
 import { bodyHeadKey, bodyInfo, bodyKey } from '../store/body-rows.ts';
 import type { RowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
+import type { FramedStore } from '../store/sealing/framed-store.ts';
 import { coreMethod } from '../threads/core-method.ts';
 
 export type BodyPlace = [number: number, sizeBytes: number];
@@ -18,13 +19,20 @@ export const storedBodies = {
   /** Returns null for a body that this node does not store. */
   locate: coreMethod<readonly string[], (BodyPlace | null)[]>('locateBodies'),
   warm: coreMethod<readonly ChunkPlace[], void>('warmChunks'),
-  /** Returns chunks that have just been warmed, joined. Zeros stand for one that is missing. */
+  /**
+   * Returns chunks that have just been warmed, as they are stored, each after its length. One that is shorter than its size is a zstd
+   * frame, and a missing one is empty.
+   */
   read: coreMethod<readonly ChunkPlace[], Uint8Array>('readChunks'),
 };
 
+export const chunkLengthBytes = 2;
+
+type Frames = Pick<FramedStore, 'getContent'>;
+
 const client = 'background';
 
-export function storedBodyMethods(store: ReadableStore): [string, (argument: unknown) => unknown][] {
+export function storedBodyMethods(store: ReadableStore, frames: Frames): [string, (argument: unknown) => unknown][] {
   const warm = (keys: readonly RowKey[]): Promise<void> => new Promise((done) => store.warm(keys, done, client));
   return [
     storedBodies.locate.handledBy(async (hashes) => {
@@ -32,7 +40,7 @@ export function storedBodyMethods(store: ReadableStore): [string, (argument: unk
       return hashes.map((hash) => placeOf(store, hash));
     }),
     storedBodies.warm.handledBy((chunks) => warm(chunks.map(([number, chunk]) => bodyKey(number, chunk)))),
-    storedBodies.read.handledBy((chunks) => readChunks(store, chunks)),
+    storedBodies.read.handledBy((chunks) => readChunks(store, frames, chunks)),
   ];
 }
 
@@ -47,17 +55,23 @@ function placeOf(store: ReadableStore, hash: string): BodyPlace | null {
   }
 }
 
-function readChunks(store: ReadableStore, chunks: readonly ChunkPlace[]): Uint8Array {
-  const joined = Buffer.allocUnsafeSlow(chunks.reduce((sum, [, , sizeBytes]) => sum + sizeBytes, 0));
+function readChunks(store: ReadableStore, frames: Frames, places: readonly ChunkPlace[]): Uint8Array {
+  const chunks = places.map(([number, chunk, sizeBytes]) => {
+    const key = bodyKey(number, chunk);
+    // A new body is only in the journal.
+    const bytes = frames.getContent(key)?.bytes ?? store.get(key);
+    return bytes === undefined || bytes.length > sizeBytes ? new Uint8Array(0) : bytes;
+  });
+
+  const joined = Buffer.allocUnsafeSlow(chunks.reduce((sum, { length }) => sum + chunkLengthBytes + length, 0));
   let at = 0;
-  for (const [number, chunk, sizeBytes] of chunks) {
-    const bytes = store.get(bodyKey(number, chunk));
-    if (bytes?.byteLength === sizeBytes) joined.set(bytes, at);
-    else joined.fill(0, at, at + sizeBytes);
-    at += sizeBytes;
+  for (const chunk of chunks) {
+    at = joined.writeUInt16BE(chunk.length, at);
+    joined.set(chunk, at);
+    at += chunk.length;
   }
 
-  // Each chunk was copied, decrypted and decompressed.
-  countPassingBytes(3 * at);
+  // Each chunk was copied and decrypted.
+  countPassingBytes(2 * at);
   return joined;
 }

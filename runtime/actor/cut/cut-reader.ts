@@ -7,7 +7,7 @@ import type { BackupRow, ChangePage, RowPage } from '../../backup/source.ts';
 import { CorruptRowError, openRow } from '../../codec/row.ts';
 import { tieringKey } from '../../store/body-locations.ts';
 import { keyBytesMax } from '../../store/check-ops.ts';
-import { abandonAttempt, runningAttempt } from '../../store/cold-reads.ts';
+import { requireInMemory, runningAttempt } from '../../store/cold-reads.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../../store/keys.ts';
 import type { ReadableStore } from '../../store/layered-store.ts';
 import { rangeUpTo, type StoredRow, type StoreOp, type StoreRead } from '../../store/store.ts';
@@ -114,7 +114,7 @@ export class CutReader {
 
   /** Once a query has met a cold page, loads all that it needs. Otherwise it would start again for each further page. */
   #loadTogether(reads: () => readonly StoreRead[]): void {
-    if (runningAttempt() === 2) abandonAttempt((_, done) => this.#o.store.warm(reads(), done, 'background'));
+    if (runningAttempt() === 2) requireInMemory(this.#o.store, reads());
   }
 
   /** The backed-up key ranges in order. They leave out the cut's own rows, and those of tiering: a backup has all bytes. */

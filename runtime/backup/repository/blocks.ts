@@ -24,6 +24,7 @@ const decompressAsync = promisify(zstdDecompress);
 const zstdCalls = new Limiter(2);
 /** Up to this input size, the round trip to the thread pool costs more than the work. */
 const inlineBytesMax = 2048;
+const inlineFrameBytesMax = 64 * 1024;
 
 /** The default level 3 takes about two thirds more CPU, to save a twentieth of the size of text and nothing of attachments. */
 const fastLevel = { [constants.ZSTD_c_compressionLevel]: 1 };
@@ -119,7 +120,7 @@ export class BlockCodec {
     const frame = this.unseal(name, offset, block);
     if (frame === null) return null;
     const options = { chunkSize: chunkSizeFor(contentBytes) };
-    if (frame.length <= inlineBytesMax) return zstdDecompressSync(frame, options);
+    if (frame.length <= inlineFrameBytesMax) return zstdDecompressSync(frame, options);
     return zstdCalls.run(() => decompressAsync(frame, options));
   }
 

@@ -4,12 +4,17 @@ import { compress, freeFrame } from './blocks.ts';
 import { awaitedLater, type Uploads } from './concurrency.ts';
 import { newObjectId, objectName } from './layout.ts';
 import { encodeIndex, type PackIndex } from './pack-index.ts';
+import type { BodyPart } from './protocol.ts';
 import type { Target } from './target.ts';
 
 interface PendingBlock {
-  readonly frame: Promise<Buffer>;
+  /** A promise if the packer compresses the block itself. */
+  readonly frame: Promise<Buffer> | Uint8Array;
   readonly contentBytes: number;
 }
+
+export const sizeOfParts = (parts: readonly BodyPart[]): number =>
+  parts.reduce((sum, { bytes }) => sum + bytes.length, 0);
 
 export class BodyPacker {
   /** The size of each uploaded pack, by name. */
@@ -28,21 +33,17 @@ export class BodyPacker {
     this.#uploads = uploads;
   }
 
-  /** Waits while too many uploads run. `bytes` must not change afterwards. */
-  add(digest: Buffer, bytes: Uint8Array): Promise<void> {
+  /** Waits while too many uploads run. The bytes must not change afterwards. */
+  add(digest: Buffer, parts: readonly BodyPart[]): Promise<void> {
     const { bodyBlockBytes, bodyPackBytes } = this.#target.sizes;
-    countPassingBytes(bytes.length);
+    const sizeBytes = sizeOfParts(parts);
+    countPassingBytes(sizeBytes);
     return this.#uploads.admit(() => {
       // A body that fits into one block is not divided, so that a damaged block affects as few bodies as possible.
-      if (this.#blockBytes + bytes.length > bodyBlockBytes) this.#closeBlock();
-      for (let at = 0; at < bytes.length; at += bodyBlockBytes) {
-        const part = bytes.subarray(at, at + bodyBlockBytes);
-        this.#parts.push(part);
-        this.#blockBytes += part.length;
-        if (this.#blockBytes === bodyBlockBytes) this.#closeBlock();
-      }
-      this.#bodies.push({ digest, sizeBytes: bytes.length });
-      this.#packBytes += bytes.length;
+      if (this.#blockBytes + sizeBytes > bodyBlockBytes) this.#closeBlock();
+      for (const part of parts) this.#addPart(part);
+      this.#bodies.push({ digest, sizeBytes });
+      this.#packBytes += sizeBytes;
       if (this.#packBytes >= bodyPackBytes) this.flush();
     });
   }
@@ -55,6 +56,23 @@ export class BodyPacker {
     this.#bodies = [];
     this.#blocks = [];
     this.#packBytes = 0;
+  }
+
+  #addPart({ bytes, frame }: BodyPart): void {
+    if (frame !== undefined) {
+      this.#closeBlock();
+      this.#blocks.push({ frame, contentBytes: bytes.length });
+      return;
+    }
+
+    const { bodyBlockBytes } = this.#target.sizes;
+    for (let at = 0; at < bytes.length; ) {
+      const part = bytes.subarray(at, at + bodyBlockBytes - this.#blockBytes);
+      this.#parts.push(part);
+      this.#blockBytes += part.length;
+      at += part.length;
+      if (this.#blockBytes === bodyBlockBytes) this.#closeBlock();
+    }
   }
 
   #closeBlock(): void {
@@ -82,14 +100,14 @@ export class BodyPacker {
     bodies: PackIndex['bodies'],
   ): Promise<{ index: Buffer; pack: Buffer }> {
     const { codec } = this.#target;
-    const frames = await Promise.all(pending.map(({ frame }) => frame));
+    const frames = await Promise.all(pending.map(({ frame }) => Promise.resolve(frame)));
     const blocks = pending.map(({ contentBytes }, at) => ({
       storedBytes: codec.sealedLength(frames[at]!),
       contentBytes,
     }));
     const indexFrame = await compress(encodeIndex({ blocks, bodies }));
     const pack = codec.seal(objectName('packs', id), [indexFrame, ...frames]);
-    for (const frame of frames) freeFrame(frame);
+    for (const [at, frame] of frames.entries()) if (frame !== pending[at]!.frame) freeFrame(frame);
     return { index: codec.seal(objectName('index', id), [indexFrame]), pack };
   }
 }

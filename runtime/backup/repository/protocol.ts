@@ -66,6 +66,12 @@ export interface Patch {
   readonly newBodies: readonly string[];
 }
 
+export interface BodyPart {
+  readonly bytes: Uint8Array;
+  /** A zstd frame from which `bytes` were decompressed without a dictionary. It is stored as it is. */
+  readonly frame?: Uint8Array;
+}
+
 /** Holds the lock of the target until `commit` or `abort`. Calls for different shards may overlap. */
 export interface BackupWriter {
   readonly id: string;
@@ -88,8 +94,8 @@ export interface BackupWriter {
   patchRows(shard: number, section: Section, changes: readonly StoreOp[]): Promise<Patch | null>;
   /** True if the target or this writer is known to have the body. */
   hasBody(hash: string): boolean;
-  /** Checks the hash, and waits while too much is pending. `bytes` must not change afterwards. */
-  writeBody(hash: string, bytes: Uint8Array): Promise<void>;
+  /** Checks the hash, and waits while too much is pending. The bytes must not change afterwards. */
+  writeBody(hash: string, body: Uint8Array | readonly BodyPart[]): Promise<void>;
   /** Writes the manifest, after everything else is durable. */
   commit(facts: BackupFacts, reading?: Reading): Promise<BackupSummary>;
   /** Keeps the finished packs for the next backup. */

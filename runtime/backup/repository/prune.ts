@@ -128,7 +128,7 @@ async function rewritePacks(
         }
         // A pack with the only, damaged copy of a body stays: it may yet be repaired, and it explains the loss.
         if (intact.length === needed.length) {
-          for (const { hash, bytes } of intact) await packer.add(digestOf(hash)!, bytes);
+          for (const { hash, bytes } of intact) await packer.add(digestOf(hash)!, [{ bytes }]);
           replaced.push(pack.name, objectName('index', pack.id));
         } else if (pack.isReliable) await writeNote(target, [pack.name]);
         doneBytes += pack.sizeBytes!;

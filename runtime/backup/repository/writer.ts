@@ -1,11 +1,11 @@
 /** Writes one backup. Nothing that it stores is part of a backup until the manifest is written. */
-import { hash as hashOf } from 'node:crypto';
+import { createHash, hash as hashOf } from 'node:crypto';
 import { hourMs } from '../../base/durations.ts';
 import { type OperationError, tryLater } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { BackupRow, ClusterFacts, Section } from '../source.ts';
 import { BodyCatalog } from './body-catalog.ts';
-import { BodyPacker } from './body-packer.ts';
+import { BodyPacker, sizeOfParts } from './body-packer.ts';
 import { Column, digestOf } from './body-table.ts';
 import { Uploads } from './concurrency.ts';
 import { claimTarget } from './descriptor.ts';
@@ -20,7 +20,7 @@ import {
   type StoredSection,
 } from './manifest.ts';
 import { loadAvoided } from './notes.ts';
-import type { BackupFacts, BackupSummary, BackupWriter, EarlierBackup, Patch, Reading } from './protocol.ts';
+import type { BackupFacts, BackupSummary, BackupWriter, BodyPart, EarlierBackup, Patch, Reading } from './protocol.ts';
 import { referencedHash, type RowEntry } from './row-blocks.ts';
 import { RowWriter } from './row-writer.ts';
 import { encodeJson, putJson, type Target, tryWrite } from './target.ts';
@@ -171,9 +171,10 @@ class Writer implements BackupWriter {
     return this.#stored.get(body) > 0 || catalog.copiesOf(body)[0]?.pack.isReliable === true;
   }
 
-  async writeBody(hash: string, bytes: Uint8Array): Promise<void> {
+  async writeBody(hash: string, body: Uint8Array | readonly BodyPart[]): Promise<void> {
     if (this.hasBody(hash)) return;
-    const digest = hashOf('sha256', bytes, 'buffer');
+    const parts = body instanceof Uint8Array ? [{ bytes: body }] : body;
+    const digest = parts.reduce((sum, { bytes }) => sum.update(bytes), createHash('sha256')).digest();
     // Later backups would reuse a wrong body without ever reading the right one.
     if (digest.toString('base64url') !== hash) {
       throw tryLater('backupBodyCorrupt', {
@@ -181,8 +182,8 @@ class Writer implements BackupWriter {
         fix: 'run the backup again. If the error repeats, check the memory and the disks of the nodes.',
       });
     }
-    this.#stored.set(this.#catalog.bodies.add(digest), bytes.length + 1);
-    await this.#packer.add(digest, bytes);
+    this.#stored.set(this.#catalog.bodies.add(digest), sizeOfParts(parts) + 1);
+    await this.#packer.add(digest, parts);
   }
 
   async commit(facts: BackupFacts, reading?: Reading): Promise<BackupSummary> {

@@ -79,6 +79,12 @@ export class FramedStore implements Store {
     return this.#decode(key, stored) ?? Buffer.from(damagedValue);
   }
 
+  /** Returns a value decrypted, but still compressed. Undefined if it has no intact frame. */
+  getContent(key: RowKey): FrameContent | undefined {
+    const stored = holdsFrame(this.#state, key) ? this.#o.tree.get(key) : undefined;
+    return stored === undefined || stored.byteLength === 0 ? undefined : this.#contentOf(key, stored);
+  }
+
   has(key: RowKey): boolean {
     return key !== frameStateKey && this.#o.tree.has(key);
   }

@@ -8,6 +8,8 @@ import type { BackupSummary, Inventory } from '../../../runtime/backup/repositor
 import { referencedHash } from '../../../runtime/backup/repository/row-blocks.ts';
 import { readAllEveryMs } from '../../../runtime/backup/repository/writer.ts';
 import type { BackupRow } from '../../../runtime/backup/source.ts';
+import { chunkBytesMax } from '../../../runtime/store/body-rows.ts';
+import { compressChunk } from '../../../runtime/store/compression/chunk-codec.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
 import { MemoryDisk } from '../../../runtime/store/memory-store.ts';
 import { shardCount } from '../../support/engine-world.ts';
@@ -135,6 +137,16 @@ for (const [name, cause] of Object.entries(doubts)) {
     assert.ok(reads.mock.callCount() > 0);
   });
 }
+
+void test('an attachment keeps the frames of the store, between chunks that are compressed again', async (t) => {
+  const backups = await Backups.afterFirst();
+  const body = bodyOf(`${noise('photo', 98_000).toString('base64')}${'Content-Type: text/plain\r\n'.repeat(20)}`);
+  await backups.cut.change('a', { hold: [bodyOf('before'), body, bodyOf('after')] });
+  t.mock.method(backups.cut.source, 'readBodies', () => assert.fail('a body was read by its hash'));
+  await backups.make();
+  const frame = Buffer.from(compressChunk(body.bytes.subarray(0, chunkBytesMax)));
+  assert.ok([...backups.target.store.objects.values()].some((object) => Buffer.from(object).includes(frame)));
+});
 
 void test('a body whose place holds other bytes is read by its hash', async () => {
   const backups = await Backups.afterFirst();

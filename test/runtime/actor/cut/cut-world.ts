@@ -10,6 +10,7 @@ import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { storedBodyMethods } from '../../../../runtime/node/stored-bodies.ts';
 import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import { readBody } from '../../../../runtime/store/body-rows.ts';
+import { compressChunk, isWorthCompressing } from '../../../../runtime/store/compression/chunk-codec.ts';
 import { keyParts, keyspace, type RowKey } from '../../../../runtime/store/keys.ts';
 import { type EngineWorld, engineWorld, shardCount } from '../../../support/engine-world.ts';
 
@@ -152,7 +153,11 @@ const isOfCut = (parts: readonly unknown[]): boolean => parts[parts[0] === keysp
 function coreOf({ engine, store }: EngineWorld): CutCore {
   let seq = 0;
   const facts = { clusterId: 'c', generation: 1, shardCount, replicas: 1, features: [] };
-  const methods = new Map(storedBodyMethods(store));
+  const getContent = (key: RowKey) => {
+    const chunk = store.get(key);
+    return chunk !== undefined && isWorthCompressing(chunk) ? { codec: 1, bytes: compressChunk(chunk) } : undefined;
+  };
+  const methods = new Map(storedBodyMethods(store, { getContent }));
   const promised = (call: (settle: (outcome: Outcome) => void) => void): Promise<never> =>
     new Promise((resolve, reject) =>
       call((outcome) => (outcome.ok ? resolve(outcome.answer as never) : reject(new OperationError(outcome.error)))),
