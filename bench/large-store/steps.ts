@@ -39,6 +39,7 @@ export const steps: Readonly<Record<string, Step>> = {
   search: overImap(search),
   scrub: overStore(['store', 'verify']),
   backup: fullBackup,
+  restarted: backupAfterRestart,
   unchanged: (site) => laterBackup(site, 0),
   changed: (site) => laterBackup(site, changedMessages),
   restore,
@@ -154,17 +155,27 @@ function fullBackup(site: Site): Promise<Measurement> {
   return onColdNode(site, (measure) => withDeliveries(site, () => measure(coveringStore(site, () => backUp(site)))));
 }
 
-async function laterBackup(site: Site, mails: number): Promise<Measurement> {
-  await prepare(site, async () => {
+/** The node keeps running between the two backups, because it knows the changes only since it started. */
+function laterBackup(site: Site, mails: number): Promise<Measurement> {
+  return onColdNode(site, async (measure) => {
     await backUp(site);
     if (mails > 0) mustBeClean('ringpost', await deliver(site, { mails }));
     await settle(site.first);
+    return measure(() => backUp(site).then(() => ({ note: `${mails} new messages` })));
   });
-  return onColdNode(site, (measure) => measure(() => backUp(site).then(() => ({ note: `${mails} new messages` }))));
+}
+
+async function backupAfterRestart(site: Site): Promise<Measurement> {
+  await requireBackup(site);
+  return onColdNode(site, (measure) => measure(() => backUp(site).then(() => ({}))));
+}
+
+async function requireBackup(site: Site): Promise<void> {
+  if (!existsSync(join(site.place.folder, 'backup'))) await prepare(site, () => backUp(site));
 }
 
 async function restore(site: Site): Promise<Measurement> {
-  if (!existsSync(join(site.place.folder, 'backup'))) await prepare(site, () => backUp(site));
+  await requireBackup(site);
   const node = await StoreNode.at(site.place, 'restored');
   const work = coveringStore(site, async () => {
     await node.create('restore', ...backupFlags(site, '--from'));
