@@ -5,6 +5,7 @@
  * read. Only calls to the source are repeated here: an object store repeats its own.
  */
 import { setMaxListeners } from 'node:events';
+import { fallback } from '../base/errors.ts';
 import { keyParts } from '../store/keys.ts';
 import type { StoreOp } from '../store/store.ts';
 import { BodyCopier } from './body-copier.ts';
@@ -124,7 +125,10 @@ export class CutCopier {
   async #releaseIfDue(): Promise<void> {
     const { source, cutId } = this.#spec;
     if (this.#retry.clock.monotonicMs() - this.#startedMs < releaseAfterMs) return;
-    for (const shard of this.#releasable.splice(0)) await retrying(this.#retry, () => source.release(cutId, shard));
+    for (const shard of this.#releasable.splice(0)) {
+      // The shard has been read completely, so its cut is no longer needed.
+      await retrying(this.#retry, () => source.release(cutId, shard).catch(fallback(undefined, 'cutLost')));
+    }
   }
 
   /** Returns false unless all shards could be patched. Shards share bodies, and a node scans their references together. */

@@ -45,6 +45,11 @@ export class BackgroundCalls {
     this.#clock = clock;
   }
 
+  /** Notes a client's read. It is not timed, because its duration depends on its size. */
+  noteRead(): void {
+    this.#activeUntilMs = this.#clock.monotonicMs() + activeForMs;
+  }
+
   /** Wraps the callback of a client's command. One command is timed at once, so that the cost does not grow with the load. */
   timed<Outcome>(settle: (outcome: Outcome) => void): (outcome: Outcome) => void {
     const startedMs = this.#clock.monotonicMs();

@@ -77,6 +77,7 @@ export class CoreServer {
   #admit(item: Item, settle: Settle): void {
     const costMs = backgroundCostMs(item);
     if (costMs === null) {
+      if (item[1] === op.readBody) this.#background.noteRead();
       const isOfClient = item[1] === op.ask && item[2] !== cutActors.kind;
       return this.#serve(item, isOfClient ? this.#background.timed(settle) : settle);
     }

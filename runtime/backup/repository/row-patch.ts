@@ -15,10 +15,12 @@ interface Group {
   readonly changes: RowEntry[];
 }
 
+const removedBytesMax = 8 * 2 ** 20;
+
 type Entries = Map<RowKey, Uint8Array | null>;
 
 /**
- * Returns the new delta, or null if a block cannot be read.
+ * Returns the new delta, or null if a block cannot be read or the replaced rows are too large to hold.
  * @param changes in ascending key order
  */
 export async function patchSection(
@@ -31,6 +33,7 @@ export async function patchSection(
   const output = new BlockBuilder(packer, target);
   const added = changes.filter((change): change is BackupRow => change.value !== null);
   const removed: BackupRow[] = [];
+  let removedBytes = 0;
   const newBodies = new Set(stored.section === 'references' ? added.map(({ key }) => referencedHash(key)) : []);
 
   for (const group of groupChanges(stored, changes)) {
@@ -42,6 +45,8 @@ export async function patchSection(
 
     for (const { key, value } of group.changes) {
       const before = delta.has(key) ? delta.get(key) : base.get(key);
+      removedBytes += before?.byteLength ?? 0;
+      if (removedBytes > removedBytesMax) return null;
       if (before != null) removed.push({ key, value: Buffer.from(before) });
       if (value === null && !base.has(key)) delta.delete(key);
       else delta.set(key, value);

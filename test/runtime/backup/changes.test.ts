@@ -100,6 +100,18 @@ void test('later backups read only changed rows and new bodies, also when rows c
   assert.deepEqual(await backups.target.check(), []);
 });
 
+void test('a shard that has deleted many large rows is read again, because a patch would hold them all', async (t) => {
+  const backups = await Backups.afterFirst();
+  const names = Array.from({ length: 9 }, (_, at) => `large ${at}`);
+  for (const name of names) await backups.cut.change('a', { put: [[name, 'x'.repeat(2 ** 20)]] });
+  await backups.make();
+
+  await backups.cut.change('a', { delete: names });
+  const readRows = t.mock.method(backups.cut.source, 'readRows');
+  await backups.make();
+  assert.ok(readRows.mock.callCount() > 0);
+});
+
 void test('the changes before a backup to another target are included', async (t) => {
   const backups = await Backups.afterFirst();
   await backups.cut.change('a', { put: Array.from({ length: 250 }, (_, at) => [`new ${at}`, at]) });
