@@ -91,7 +91,8 @@ export class Commands {
   }
 
   #deferrable(activation: Activation, state: ShardState, run: () => void): Attempt {
-    const read = new DeferrableRead(activation.key);
+    // Not the key, under which the actor's queries load their rows: a command must not wait behind all of them.
+    const read = new DeferrableRead(activation.prefix);
     return (handle) => {
       const answer = read.attempt(handle, () => {
         activation.awaitsDisk = false;

@@ -11,6 +11,7 @@ import { statePrefix } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activations } from './activations.ts';
 import type { ActorKind } from './actor.ts';
+import { deadlinePassed } from './codes.ts';
 import { ledElsewhere } from './commands.ts';
 import type { EngineReports } from './engine.ts';
 import { CommittedView } from './reader.ts';
@@ -25,7 +26,7 @@ export interface QueriesOptions {
   readonly log: Pick<ShardLog, 'appliedTimeMs'>;
   readonly store: ReadableStore;
   readonly clock: Clock;
-  readonly limits: { readonly turnRowsReadMax: number };
+  readonly limits: { readonly turnRowsReadMax: number; readonly askTimeoutMs: number };
   readonly reports: Pick<EngineReports, 'bug'>;
   readonly fatal: (error: unknown) => void;
 }
@@ -39,7 +40,7 @@ export class Queries {
 
   ask(request: QueryRequest, settle: Settle): void {
     const { kind, key, local } = request;
-    const { activations, shards } = this.#o;
+    const { activations, shards, clock, limits } = this.#o;
     let actorKind: ActorKind;
     try {
       actorKind = activations.kindOf(kind, key);
@@ -55,8 +56,13 @@ export class Queries {
     if (state === undefined) return settle(ledElsewhere);
     const read = new DeferrableRead(key);
     const attempt = (): void => this.#answer(request, () => read.attempt(run, retry), settle);
-    // The confirmation also covers a later state. But the rows of a shard that was lost meanwhile may be deleted or replaced.
-    const retry = (): void => (state.isServed ? attempt() : settle(ledElsewhere));
+    const deadlineMs = clock.monotonicMs() + limits.askTimeoutMs;
+    const retry = (): void => {
+      // The confirmation also covers a later state. But the rows of a shard that was lost meanwhile may be deleted or replaced.
+      if (!state.isServed) settle(ledElsewhere);
+      else if (clock.monotonicMs() > deadlineMs) settle({ ok: false, error: deadlinePassed().data });
+      else attempt();
+    };
     state.confirm((isLeader) => {
       if (isLeader) attempt();
       else settle(ledElsewhere);

@@ -1,6 +1,7 @@
 /** Reads many stored bodies for a snapshot: loads their chunks together, and then hands them over a few at a time. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
+import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { countPassingBytes } from '../../../runtime/base/memory.ts';
 import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import {
@@ -11,6 +12,7 @@ import {
   chunkBytesMax,
   readBody,
 } from '../../../runtime/store/body-rows.ts';
+import { isAbandonment } from '../../../runtime/store/cold-reads.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { BulkScheduler } from '../snapshot/bulk-scheduler.ts';
 import { requestBytesMax } from '../snapshot/snapshot-throttle.ts';
@@ -23,6 +25,13 @@ const stepChunksMax = 32;
 interface Source {
   readonly store: ReadableStore;
   readonly scheduler: BulkScheduler;
+}
+
+interface ChunkRequest {
+  readonly wanted: WantedBodies;
+  readonly bytesMax: number;
+  readonly to?: NodeId;
+  readonly readPiece?: typeof pieceOf;
 }
 
 interface Chunk {
@@ -38,7 +47,7 @@ interface Chunk {
  */
 export function readChunks(
   { store, scheduler }: Source,
-  { wanted, bytesMax, to }: { readonly wanted: WantedBodies; readonly bytesMax: number; readonly to?: NodeId },
+  { wanted, bytesMax, to, readPiece = pieceOf }: ChunkRequest,
   take: (pieces: readonly BodyPiece[], hasMore: boolean) => void,
 ): void {
   const keysOf = ({ info, offset }: Chunk) => (info === undefined ? [] : bodyKeysOf(info, offset, chunkBytesMax));
@@ -46,7 +55,7 @@ export function readChunks(
     scheduler.read({
       to,
       ...(isFirst ? { rows: () => chunks.flatMap(keysOf) } : {}),
-      read: () => firstPieces(store, chunks),
+      read: () => firstPieces(chunks, (chunk) => readPiece(store, chunk)),
       done: (pieces) => {
         const hasMore = pieces.length < chunks.length;
         scheduler.spend(2 * pieces.length, bytesIn(pieces));
@@ -62,7 +71,10 @@ export function readChunks(
   });
 }
 
-/** Finds the bodies that are stored here and fail a checksum. */
+/**
+ * Finds the bodies that are stored here and fail a checksum. One that lies in a corrupt page of LMDB is left to the scrub, because
+ * replacing it would write to that page and stop the node.
+ */
 export function findCorrupt(
   source: Source,
   hashes: readonly string[],
@@ -70,8 +82,16 @@ export function findCorrupt(
 ): void {
   const corrupt = new Set<string>();
   const offsets = new Map(hashes.map((hash) => [hash, 0]));
+  const readPiece: typeof pieceOf = (store, chunk) => {
+    try {
+      return pieceOf(store, chunk);
+    } catch (error) {
+      if (isAbandonment(error) || error instanceof InvariantError) throw error;
+      return noPiece(chunk.hash, 0);
+    }
+  };
   const readMore = (): void =>
-    readChunks(source, { wanted: [...offsets], bytesMax: requestBytesMax }, (pieces, hasMore) => {
+    readChunks(source, { wanted: [...offsets], bytesMax: requestBytesMax, readPiece }, (pieces, hasMore) => {
       for (const { hash, size, offset, bytes } of pieces) {
         if (size === notHere && offset === damagedHere) corrupt.add(hash);
         if (offset + bytes.byteLength >= size) offsets.delete(hash);
@@ -99,10 +119,10 @@ function chunksOf(store: ReadableStore, wanted: WantedBodies, bytesMax: number):
   return chunks;
 }
 
-function firstPieces(store: ReadableStore, chunks: readonly Chunk[]): BodyPiece[] {
+function firstPieces(chunks: readonly Chunk[], read: (chunk: Chunk) => BodyPiece): BodyPiece[] {
   const pieces: BodyPiece[] = [];
   for (const chunk of chunks) {
-    pieces.push(pieceOf(store, chunk));
+    pieces.push(read(chunk));
     if (pieces.length >= stepChunksMax || bytesIn(pieces) >= stepBytes) break;
   }
   return pieces;

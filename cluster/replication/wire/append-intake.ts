@@ -140,7 +140,7 @@ export class AppendIntake {
     }
     this.#parked.delete(group);
     for (const [at, next] of messages.entries()) {
-      this.#pass(group, next);
+      this.#pass(group, next, at === 0);
       const again = this.#parked.get(group);
       if (again === undefined) continue;
       again.messages.push(...messages.slice(at + 1));
@@ -148,9 +148,10 @@ export class AppendIntake {
     }
   }
 
-  #pass(group: HostedGroup, { from, message }: Passed): void {
+  /** @param isLookedUp true if the heads of its bodies have just been read */
+  #pass(group: HostedGroup, { from, message }: Passed, isLookedUp = false): void {
     if (message.entries.every(bringsItsBodies)) return this.#o.step(group, from, message);
-    if (this.#parkIfCold(group, { from, message })) return;
+    if (!isLookedUp && this.#parkIfCold(group, { from, message })) return;
     const { hashes, before } = this.#lacking(message);
     if (hashes.size === 0) {
       this.#o.step(group, from, message);

@@ -48,6 +48,8 @@ export class CatchUpThrottle {
   #isAsked = false;
   /** Shard and node of the appends whose batches are being loaded. */
   readonly #loading = new Set<string>();
+  /** Those that were loaded and not sent yet. They are not checked again, because their pages may not all fit into memory. */
+  readonly #loaded = new Set<string>();
   /** When this turn first read old entries, and for which group it did so last. */
   #slice: { readonly startMs: number; group: HostedGroup } | null = null;
   /** The group being resumed, which may send regardless of the limit. */
@@ -76,16 +78,19 @@ export class CatchUpThrottle {
     if (this.#slice === null) clock.soon(() => (this.#slice = null));
     this.#slice ??= { startMs: clock.monotonicMs(), group };
     this.#slice.group = group;
+    if (this.#loaded.delete(name)) return false;
 
     const batches = new Set(entries.map(({ index }) => group.entry(index)?.batch ?? 0));
     const rows = [...batches].flatMap((batch) => [batchKey(batch), dataKey(batch)]);
     let isHeld = false;
     const loaded = (): void => {
       this.#loading.delete(name);
-      if (isHeld) event(() => sendAgain(group, to));
+      if (!isHeld) return;
+      this.#loaded.add(name);
+      event(() => sendAgain(group, to));
     };
     this.#loading.add(name);
-    tree.warm(rows, loaded, 'log');
+    tree.warm(rows, loaded, 'catch-up');
     isHeld = this.#loading.has(name);
     return isHeld;
   }

@@ -24,11 +24,11 @@ void test('new entries are sent as soon as the link has room for them, and old o
   assert.deepEqual([33, 20, 20, 1, 1].map(resumedAt), [[], ['new'], [], ['old'], []]);
 });
 
-void test('old entries wait until their batches are in memory, and are then sent again once', () => {
+void test('old entries wait until their batches are loaded, and are then sent even if some were evicted again', () => {
   const loads: (() => void)[] = [];
   let resumed = 0;
   const throttle = new CatchUpThrottle({
-    tree: { warm: (_rows, done) => void (resumed === 0 ? loads.push(done) : done()) },
+    tree: { warm: (_rows, done) => void loads.push(done) },
     clock: new FakeClock(),
     event: (act) => act(),
     sendAgain: () => void resumed++,

@@ -120,6 +120,22 @@ void test('a discarded replica checks its bodies, and replaces a corrupt one', a
   assert.deepEqual([...fetched(world)], [hash]);
 });
 
+void test('a kept body in a page that LMDB cannot read does not stop the snapshot', async (t) => {
+  const world = await away();
+  await comeBack(world);
+  const { disk, store, host } = world.node('n3');
+  const unreadable = bodyKey(bodyInfo(store, old[5]!.hash)!.number, 0);
+  const get = disk.get.bind(disk);
+  const reads = t.mock.method(disk, 'get', (key) => (key === unreadable ? assert.fail('MDB_CORRUPTED') : get(key)));
+
+  host.discard([zero]);
+  host.claimed(nodeId('n1'), [[zero, host.term(zero)]]);
+  await world.pass(20_000, 500);
+  assert.ok(reads.mock.calls.some(({ error }) => error !== undefined));
+  reads.mock.restore();
+  assertComplete(world);
+});
+
 void test('the parts after a lost one are ignored, and requested again', async () => {
   const world = await away();
   let parts = 0;

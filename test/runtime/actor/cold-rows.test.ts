@@ -64,6 +64,16 @@ test('a query waits for its rows, and a local one is answered at once', async (t
   assert.equal(resultOf(asked), 0);
 });
 
+test('a query stops using the disk when its caller has timed out', async (t) => {
+  const { replicas, node, load } = coldWorld(t);
+  const asked = node.query('counter', 'cold', value);
+  await replicas.settle();
+  replicas.advance(31_000);
+
+  await load();
+  assert.equal(resultOf(asked), 'deadlinePassed');
+});
+
 test('nothing is answered or written by a node that lost the shard while it waited for the disk', async (t) => {
   const { replicas, node, other, shard, load } = coldWorld(t);
   const asked = [node.query('counter', 'cold', value), node.ask('counter', 'cold', add(1))];
