@@ -33,12 +33,16 @@ const v8Flags = [
   // The default of four GC and compiler threads competes with the node's own threads on a small machine.
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];
-/** The backup commands stream buffers, and a large young generation would only keep dead ones longer. */
-const backupFlags = ['--max-semi-space-size=2', '--heap-growing-percent=50'];
-/** `backup create` frees most buffers itself, and needs few full collections. See `v8Flags`. */
-const createFlags = ['--initial-heap-size=80', '--external-memory-accounted-in-global-limit', '--expose-gc'];
-/** It reuses the memory of its buffers, because a new mapping costs a fault for each page. */
-const createMallocSettings = { MALLOC_MMAP_THRESHOLD_: '16777216', MALLOC_TRIM_THRESHOLD_: '33554432' };
+/** The backup commands stream buffers, and a large young generation would only keep dead ones longer. See also `v8Flags`. */
+const backupFlags = [
+  '--max-semi-space-size=2',
+  '--initial-heap-size=80',
+  '--heap-growing-percent=80',
+  '--external-memory-accounted-in-global-limit',
+  '--expose-gc',
+];
+/** They reuse the memory of their buffers, because a new mapping costs a fault for each page. */
+const backupMallocSettings = { MALLOC_MMAP_THRESHOLD_: '16777216', MALLOC_TRIM_THRESHOLD_: '33554432' };
 /** On a saturated machine, a backup still gets a third of the CPU time of a thread of the node. */
 const backupNiceness = 5;
 /** glibc allocator settings (mallopt(3)). A value that is already in the environment takes precedence. */
@@ -80,15 +84,13 @@ if (wrapper || !process.env._RINGPOST_PROGRAM)
 const words = process.argv.slice(2);
 const command = words.find((word) => !word.startsWith('-'));
 const isBackup = command === 'backup' || command === 'restore';
-const createsBackup = command === 'backup' && words.includes('create');
-const commandFlags = [...(isBackup ? backupFlags : []), ...(createsBackup ? createFlags : [])];
-const flags = nodeCommands.includes(command) ? v8Flags : commandFlags;
+const flags = nodeCommands.includes(command) ? v8Flags : isBackup ? backupFlags : [];
 
 const problem = storageCommands.includes(command) ? await cLibraryProblem() : null;
 if (problem !== null) fail(problem);
 
 // A backup leaves the CPU to the node. Linux keeps a priority for each thread, so it is set before the process replaces itself.
-if (createsBackup) lowerPriority();
+if (command === 'backup' && words.includes('create')) lowerPriority();
 
 if (isSupportedNode) await runHere();
 else runOn(bundledNode());
@@ -150,7 +152,7 @@ function bundledNode() {
 }
 
 function environment() {
-  const ofCommand = createsBackup ? createMallocSettings : {};
+  const ofCommand = isBackup ? backupMallocSettings : {};
   return flags.length === 0 ? process.env : { ...mallocSettings, ...ofCommand, ...poolSettings, ...process.env };
 }
 

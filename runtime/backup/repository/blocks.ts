@@ -6,7 +6,7 @@
 import { createCipheriv, createDecipheriv, createHash, createHmac } from 'node:crypto';
 import { promisify } from 'node:util';
 import { constants, zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
-import { freeBytes } from '../../base/memory.ts';
+import { countPassingBytes, freeBytes } from '../../base/memory.ts';
 import type { Random } from '../../base/random.ts';
 import { Limiter } from './concurrency.ts';
 import type { BackupKey } from './key-file.ts';
@@ -119,6 +119,7 @@ export class BlockCodec {
   async open(name: string, offset: number, block: Uint8Array, contentBytes = 4 * block.length): Promise<Buffer | null> {
     const frame = this.unseal(name, offset, block);
     if (frame === null) return null;
+    countPassingBytes(contentBytes);
     const options = { chunkSize: chunkSizeFor(contentBytes) };
     if (frame.length <= inlineFrameBytesMax) return zstdDecompressSync(frame, options);
     return zstdCalls.run(() => decompressAsync(frame, options));
