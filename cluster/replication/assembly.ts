@@ -227,6 +227,7 @@ export class HostParts {
   #newApplying(): EntryApplier {
     const { store, bodies } = this.#o;
     return new EntryApplier({
+      scheduler: this.scheduler,
       bodyInlineBytesMax: this.#o.limits.bodyInlineBytesMax,
       store,
       bodies,

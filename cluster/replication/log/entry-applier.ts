@@ -10,7 +10,8 @@ import { invariant } from '../../../runtime/base/invariant.ts';
 import { type BodyTracker, referenceOps } from '../../../runtime/store/bodies.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { Configuration } from '../../raft/protocol.ts';
-import type { ReplicaMark } from './batch.ts';
+import type { BulkScheduler } from '../snapshot/bulk-scheduler.ts';
+import { batchKey, dataKey, type ReplicaMark } from './batch.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import type { EntryCache } from './entry-cache.ts';
 import type { PendingBatch } from './pending-batch.ts';
@@ -18,7 +19,11 @@ import { type AppliedPosition, type HostedGroup, type KeptEntry, nextHash } from
 import type { Payload } from './payload.ts';
 import type { StateHashes } from './state-hashes.ts';
 
+/** The entries that have waited for a snapshot are applied this many at a time. They may be hours of writes, and on the disk. */
+const backlogStepEntries = 16;
+
 export interface EntryApplierOptions {
+  readonly scheduler: BulkScheduler;
   readonly store: LayeredStore;
   readonly bodies: BodyTracker;
   readonly gathering: PendingBatch;
@@ -38,17 +43,40 @@ export class EntryApplier {
   /** Bytes that the engine appended and that are not applied yet. A large body counts only until it is on this disk. */
   pendingBytes = 0;
   #isLessPending = false;
+  /** The groups for which a step of their backlog is scheduled. */
+  readonly #backlogged = new Set<HostedGroup>();
 
   constructor(options: EntryApplierOptions) {
     this.#o = options;
   }
 
-  /** Applies all entries that are ready. */
+  /** Applies all entries that are ready: at once, unless they are the backlog of a snapshot. */
   apply(group: HostedGroup): void {
-    if (group.isCopying) return;
-    let upTo = Math.min(group.committed, group.durable);
-    const { damagedFrom } = group.raft;
-    if (damagedFrom !== null) upTo = Math.min(upTo, damagedFrom - 1);
+    const upTo = readyUpTo(group);
+    const end = group.mark.installing?.end?.index ?? 0;
+    if (Math.min(upTo, end) > group.applied.index + backlogStepEntries) this.#applyBacklog(group);
+    else this.#applyUpTo(group, upTo);
+  }
+
+  #applyBacklog(group: HostedGroup): void {
+    if (this.#backlogged.has(group)) return;
+    this.#backlogged.add(group);
+    const next = (): KeptEntry[] => {
+      const at = group.applied.index + 1 - group.firstIndex;
+      return group.entries.slice(at, at + backlogStepEntries);
+    };
+    this.#o.scheduler.read({
+      rows: () => next().flatMap(({ payload, batch }) => (payload === null ? [batchKey(batch), dataKey(batch)] : [])),
+      read: () => Math.min(readyUpTo(group), group.applied.index + backlogStepEntries),
+      done: (upTo) => {
+        this.#backlogged.delete(group);
+        this.#applyUpTo(group, upTo);
+        this.apply(group);
+      },
+    });
+  }
+
+  #applyUpTo(group: HostedGroup, upTo: number): void {
     if (upTo <= group.applied.index) return;
     let rows = 0;
     while (group.applied.index < upTo) {
@@ -118,6 +146,10 @@ export class EntryApplier {
     if (entry.configuration !== null) this.#o.membersChanged(group, before);
     return rows;
   }
+}
+
+function readyUpTo({ isCopying, committed, durable, raft: { damagedFrom } }: HostedGroup): number {
+  return isCopying ? 0 : Math.min(committed, durable, damagedFrom === null ? durable : damagedFrom - 1);
 }
 
 /** Replays an entry during recovery. Like `applyPayload`, but without the body tracker, whose state is not known then. */
