@@ -15,9 +15,15 @@ const intervalMs = 100;
 const quietMs = 1_000;
 /** An entry that takes longer has lost its leader or its majority. */
 const sampleMsMax = 5_000;
+/** A lower limit takes this long to show in the commits, so one stall lowers it once. */
+const reactionMs = 300;
+/** Commits may always take this much longer, because they share the thread with the slices of snapshot work. */
+const toleranceMs = 5;
 const decrease = 0.6;
 const increase = 1.08;
-const floorBytesPerSecond = 1024 * 1024;
+/** A limit rises only to this multiple of the rate, so that a lull does not permit a burst. */
+const headroom = 3;
+const floorBytesPerSecond = 2 * 1024 * 1024;
 /** The floor as a part of the highest rate of the current transfers. */
 const floorShare = 0.1;
 /** The weight of one interval in the baseline. */
@@ -31,7 +37,8 @@ class Probe {
   /** The samples of the current interval. */
   sumMs = 0;
   count = 0;
-  usualMs = 5;
+  /** A new node has no commits before its first snapshot. */
+  usualMs = 10;
   deviationMs = 0;
 
   /** Ends the interval. Returns true if its commits were slow. */
@@ -45,7 +52,7 @@ class Probe {
       this.deviationMs += gain * (Math.abs(meanMs - this.usualMs) - this.deviationMs);
       this.usualMs += gain * (meanMs - this.usualMs);
     }
-    return meanMs > 1.5 * this.usualMs + 2 * this.deviationMs + 2;
+    return meanMs > 2 * (this.usualMs + this.deviationMs) + toleranceMs;
   }
 }
 
@@ -56,6 +63,7 @@ export class CommitGovernor {
   readonly #following = new Probe();
   #limit = Number.POSITIVE_INFINITY;
   #judgedMs = Number.NEGATIVE_INFINITY;
+  #loweredMs = Number.NEGATIVE_INFINITY;
   #workedMs = Number.NEGATIVE_INFINITY;
   /** The rate of work in bytes per second, smoothed over `quietMs`. */
   #rate = 0;
@@ -112,9 +120,15 @@ export class CommitGovernor {
     const limit = this.bytesPerSecond;
     const floor = Math.max(floorBytesPerSecond, floorShare * this.#peakRate);
     const verdicts = [this.#leading, this.#following].map((each) => each.judge(isIdle || limit <= floor));
-    if (isIdle) this.#limit = Number.POSITIVE_INFINITY;
-    else if (verdicts.includes(true)) this.#limit = Math.max(floor, decrease * Math.min(limit, 1.5 * this.#rate));
-    else this.#limit = limit * increase ** ((nowMs - this.#judgedMs) / intervalMs);
+    const isSlow = verdicts.includes(true);
+    this.#limit = isIdle ? Number.POSITIVE_INFINITY : limit;
+    if (isSlow && !isIdle && nowMs - this.#loweredMs >= reactionMs) {
+      // The smoothed rate lags behind a rising one.
+      this.#limit = Math.max(floor, decrease * Math.min(limit, 1.5 * this.#rate));
+      this.#loweredMs = nowMs;
+    } else if (!isSlow && limit < headroom * Math.max(floor, this.#rate)) {
+      this.#limit *= increase ** ((nowMs - this.#judgedMs) / intervalMs);
+    }
     this.#judgedMs = nowMs;
   }
 }
