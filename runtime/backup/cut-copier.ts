@@ -1,5 +1,5 @@
 /**
- * Copies one cut from a source to a writer: the references, the rows, and then the bodies.
+ * Copies one cut from a source to a writer: the references, and then the rows and the bodies.
  *
  * A section is patched with its changes if the cluster knows them and the previous backup can be read. Otherwise all of it is
  * read. Only calls to the source are repeated here: an object store repeats its own.
@@ -90,8 +90,12 @@ export class CutCopier {
     this.#changes = changes;
 
     if (!(await this.#patchReferences())) await this.#eachShard((shard) => this.#copyReferences(shard));
-    await this.#eachShard((shard) => this.#copyRows(shard));
-    await this.#each(this.#bodies.batches(), bodyStreamsAtOnce, (batch) => this.#bodies.copy(batch));
+    // Rows mostly keep the node busy, and bodies this process. A failure of either aborts the signal.
+    await Promise.allSettled([
+      this.#eachShard((shard) => this.#copyRows(shard)),
+      this.#each(this.#bodies.batches(), bodyStreamsAtOnce, (batch) => this.#bodies.copy(batch)),
+    ]);
+    this.#retry.signal.throwIfAborted();
     await this.#each(new Set(this.#bodies.missing.values()).values(), shardsAtOnce, (shard) => this.#omitBodies(shard));
 
     const unlisted = this.#omissions - this.#omitted.length;

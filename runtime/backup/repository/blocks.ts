@@ -3,7 +3,7 @@
  *
  * The tag of a block covers all its bytes, the name of its object and its offset, so a block is valid only where it was written.
  */
-import { createCipheriv, createDecipheriv, createHash, createHmac } from 'node:crypto';
+import { createCipheriv, createDecipheriv, createHash, createHmac, createSecretKey, type KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
 import { constants, zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
 import { countPassingBytes, freeBytes } from '../../base/memory.ts';
@@ -55,6 +55,7 @@ export const declaresEncryption = (block: Uint8Array): boolean => block[4] === e
 export class BlockCodec {
   readonly #key: BackupKey | null;
   readonly #random: Random;
+  #latest: { readonly name: string; readonly key: KeyObject } | undefined;
 
   constructor(key: BackupKey | null, random: Random) {
     this.#key = key;
@@ -85,7 +86,7 @@ export class BlockCodec {
         block.set(plainTag(context, frame), block.length - tagBytes);
       } else {
         const nonce = this.#random.bytes(nonceBytes);
-        const cipher = createCipheriv('aes-256-gcm', objectKey(this.#key, name), nonce).setAAD(context);
+        const cipher = createCipheriv('aes-256-gcm', this.#keyOf(this.#key, name), nonce).setAAD(context);
         block.set(nonce, blockHeaderBytes);
         block.set(cipher.update(frame), blockHeaderBytes + nonceBytes);
         cipher.final();
@@ -105,7 +106,7 @@ export class BlockCodec {
     const tag = block.subarray(-tagBytes);
     if (this.#key === null) return plainTag(context, payload).equals(tag) ? payload : null;
     const nonce = block.subarray(blockHeaderBytes, start);
-    const decipher = createDecipheriv('aes-256-gcm', objectKey(this.#key, name), nonce);
+    const decipher = createDecipheriv('aes-256-gcm', this.#keyOf(this.#key, name), nonce);
     const frame = decipher.setAAD(context).setAuthTag(tag).update(payload);
     try {
       decipher.final();
@@ -113,6 +114,12 @@ export class BlockCodec {
     } catch {
       return null;
     }
+  }
+
+  /** Deriving and importing a key costs more than encrypting a block. */
+  #keyOf(key: BackupKey, name: string): KeyObject {
+    if (this.#latest?.name !== name) this.#latest = { name, key: createSecretKey(objectKey(key, name)) };
+    return this.#latest.key;
   }
 
   /** Returns the content of a block, or null if the block is damaged. */
