@@ -64,7 +64,12 @@ export async function fillOnce(
   const withoutIndex = ['--set', 'search.index=off', '--set', 'jmap.enabled=false'];
   await node.create('init', '--set', 'mailbox.quotaBytes=0', ...(size.mix === 'small' ? withoutIndex : []));
   await node.start();
-  const stored = await fill(node, size, progress).finally(() => node.stop());
+  let stored: StoredMail;
+  try {
+    stored = await fill(node, size, progress);
+  } finally {
+    await node.stop();
+  }
   writeFileSync(record, JSON.stringify(stored));
   return stored;
 }

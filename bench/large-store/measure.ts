@@ -50,7 +50,7 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 
 /** Runs a shell script in the folder of the site. */
 export async function shell(site: Site, script: string, wrapper: readonly string[] = []): Promise<void> {
-  const [program = '', ...args] = [...wrapper, 'bash', '-o', 'pipefail', '-c', script];
+  const [program, ...args] = [...wrapper, 'bash', '-o', 'pipefail', '-c', script];
   await promisify(execFile)(program, args, { cwd: site.place.folder });
 }
 
@@ -76,9 +76,16 @@ export async function onColdMachines(
     const kills = sum(machines.map((machine) => machine.kills()));
     if (kills > 0) throw new Error(`OOM kills: ${kills}`);
   };
+  const run = async (): Promise<Measurement> => {
+    try {
+      return await use((work) => measureWork(nodes, machines, work));
+    } finally {
+      await finish();
+    }
+  };
   const addMachine = (): Promise<Measurement> => {
     const node = nodes[machines.length];
-    if (node === undefined) return use((work) => measureWork(nodes, machines, work)).finally(finish);
+    if (node === undefined) return run();
     const enter = (machine: MemoryLimit): Promise<Measurement> => {
       machines.push(machine);
       node.wrapper = machine.wrapper;

@@ -390,7 +390,7 @@ void test('bodies: one that an entry was to bring is written though the entry is
   }
 });
 
-test('bodies: a follower loads the cold heads of an entry first, and keeps later entries behind it', async (t) => {
+void test('bodies: a follower loads the cold heads of an entry first, and keeps later entries behind it', async (t) => {
   const world = await ledBy('n1');
   const mails = ['one', 'two'].map((text) => body(Buffer.from(text)));
   world.append('n1', 0, { holds: mails.flatMap((mail) => mail.hold(0)), bodies: mails });

@@ -30,7 +30,7 @@ function coldWorld(t, defersColdTurns = true) {
   return { replicas, node, other, shard, loads, load };
 }
 
-test('commands that wait for the disk keep their order and run once, and other actors go on', async (t) => {
+void test('commands that wait for the disk keep their order and run once, and other actors go on', async (t) => {
   const { replicas, node, loads, load } = coldWorld(t);
   const id = replicas.newId();
   const asked = [node.ask('counter', 'cold', add(1), id), node.ask('counter', 'cold', add(10))];
@@ -46,14 +46,14 @@ test('commands that wait for the disk keep their order and run once, and other a
   assert.equal(node.engine.stats.backlogCommands, 0);
 });
 
-test('the command of a kind that does not allow it is never abandoned', async (t) => {
+void test('the command of a kind that does not allow it is never abandoned', async (t) => {
   const { replicas, node } = coldWorld(t, false);
   const asked = node.ask('counter', 'cold', add(1));
   await replicas.settle();
   assert.equal(resultOf(asked), 1);
 });
 
-test('a query waits for its rows, and a local one is answered at once', async (t) => {
+void test('a query waits for its rows, and a local one is answered at once', async (t) => {
   const { replicas, node, load } = coldWorld(t);
   const asked = node.query('counter', 'cold', value);
   await replicas.settle();
@@ -64,7 +64,7 @@ test('a query waits for its rows, and a local one is answered at once', async (t
   assert.equal(resultOf(asked), 0);
 });
 
-test('a query stops using the disk when its caller has timed out', async (t) => {
+void test('a query stops using the disk when its caller has timed out', async (t) => {
   const { replicas, node, load } = coldWorld(t);
   const asked = node.query('counter', 'cold', value);
   await replicas.settle();
@@ -74,7 +74,7 @@ test('a query stops using the disk when its caller has timed out', async (t) => 
   assert.equal(resultOf(asked), 'deadlinePassed');
 });
 
-test('nothing is answered or written by a node that lost the shard while it waited for the disk', async (t) => {
+void test('nothing is answered or written by a node that lost the shard while it waited for the disk', async (t) => {
   const { replicas, node, other, shard, load } = coldWorld(t);
   const asked = [node.query('counter', 'cold', value), node.ask('counter', 'cold', add(1))];
   await replicas.settle();
@@ -85,7 +85,7 @@ test('nothing is answered or written by a node that lost the shard while it wait
   assert.equal(resultOf(other.query('counter', 'cold', value, true)), 0);
 });
 
-test('a timer that waits for the disk stays set, and fires once', async (t) => {
+void test('a timer that waits for the disk stays set, and fires once', async (t) => {
   const { replicas, node, other, shard, loads, load } = coldWorld(t);
   const pass = async () => {
     for (let step = 0; step < 5; step++) {

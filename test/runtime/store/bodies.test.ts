@@ -186,7 +186,7 @@ void test('bodies: holding what is not there is a bug', () => {
 });
 
 for (const isHeldAgain of [false, true]) {
-  test(`bodies: the sweep waits for cold rows, and then ${isHeldAgain ? 'keeps a body that was held meanwhile' : 'deletes the body'}`, async (t) => {
+  void test(`bodies: the sweep waits for cold rows, and then ${isHeldAgain ? 'keeps a body that was held meanwhile' : 'deletes the body'}`, async (t) => {
     const writer = new Writer();
     const { bodies } = writer;
     writer.write(bodies.attach(hash, bytes), bodies.hold(hash, ann));

@@ -83,7 +83,7 @@ const anyRead = fc.oneof(
     .map(([from, span, limit, reverse]) => ({ start: keyOf(from), end: keyOf(from + 1 + span), limit, reverse })),
 );
 
-test('LMDB answers a read from a file that has only the pages that were found for it', async (t) => {
+void test('LMDB answers a read from a file that has only the pages that were found for it', async (t) => {
   const file = await filled(t);
   const { path, bytes, pageBytes } = file;
   const root = rootOf(file);
@@ -109,7 +109,7 @@ test('LMDB answers a read from a file that has only the pages that were found fo
   await fc.assert(fc.asyncProperty(anyRead, check), { seed: 76, numRuns: 120 });
 });
 
-test('a search through corrupt pages ends without an error', async (t) => {
+void test('a search through corrupt pages ends without an error', async (t) => {
   const file = await filled(t);
   const { bytes, pageBytes } = file;
   const root = rootOf(file);
@@ -126,7 +126,7 @@ test('a search through corrupt pages ends without an error', async (t) => {
   fc.assert(fc.property(anyRead, changes, check), { seed: 76, numRuns: 100 });
 });
 
-test('requests cover all runs, and none is larger than the buffer', () => {
+void test('requests cover all runs, and none is larger than the buffer', () => {
   const runs = fc.array(fc.record({ first: fc.nat(2_000), count: fc.integer({ min: 1, max: 300 }) }));
   const pagesOf = (list) => list.flatMap(({ first, count }) => Array.from({ length: count }, (_, n) => first + n));
   const check = (wanted) => {
@@ -137,7 +137,7 @@ test('requests cover all runs, and none is larger than the buffer', () => {
   fc.assert(fc.property(runs, check), { seed: 76 });
 });
 
-test('a megabyte of a body takes a few requests, and none when it is in memory', async (t) => {
+void test('a megabyte of a body takes a few requests, and none when it is in memory', async (t) => {
   const { prefetcher, seen } = coldPrefetcher(t, await filled(t));
   await warmed(prefetcher, chunkKeys, 'ann');
   assert.ok(seen.requests.length <= 7, `${seen.requests.length} requests`);
@@ -147,7 +147,7 @@ test('a megabyte of a body takes a few requests, and none when it is in memory',
   assert.equal(done.mock.callCount(), 1);
 });
 
-test('a client with many reads neither fills the thread pool nor keeps another waiting', async (t) => {
+void test('a client with many reads neither fills the thread pool nor keeps another waiting', async (t) => {
   const { prefetcher, seen } = coldPrefetcher(t, await filled(t));
   const many = Array.from({ length: 200 }, (_, n) => warmed(prefetcher, [keyOf(20 * n)], 'ann'));
   await warmed(prefetcher, [keyOf(5_000)], 'bob');
@@ -157,7 +157,7 @@ test('a client with many reads neither fills the thread pool nor keeps another w
   assert.equal(seen.runningMax, coldReadsMax);
 });
 
-test('a read of many rows in order needs far fewer attempts than it has leaves', async (t) => {
+void test('a read of many rows in order needs far fewer attempts than it has leaves', async (t) => {
   const { prefetcher } = coldPrefetcher(t, await filled(t));
   await warmed(prefetcher, [keyOf(0)], 'ann');
   let attempts = 0;
@@ -168,7 +168,7 @@ test('a read of many rows in order needs far fewer attempts than it has leaves',
   assert.ok(attempts > 1 && attempts < 20, `${attempts} attempts`);
 });
 
-test('the pages of all skipped steps are loaded before the second attempt', async (t) => {
+void test('the pages of all skipped steps are loaded before the second attempt', async (t) => {
   const { prefetcher } = coldPrefetcher(t, await filled(t));
   await warmed(prefetcher, [keyOf(0)], 'ann');
   const numbers = Array.from({ length: 20 }, (_, n) => 300 * n);
@@ -177,7 +177,7 @@ test('the pages of all skipped steps are loaded before the second attempt', asyn
   assert.equal(read.mock.callCount(), 2);
 });
 
-test('the result of a read that catches its interruption is discarded', async (t) => {
+void test('the result of a read that catches its interruption is discarded', async (t) => {
   const { prefetcher } = coldPrefetcher(t, await filled(t));
   const all = { start: keyOf(0), end: keyOf(100), limit: 100 };
   const read = () => {
@@ -190,14 +190,14 @@ test('the result of a read that catches its interruption is discarded', async (t
   assert.equal(await readWithoutBlocking('ann', read), 'rows');
 });
 
-test('closing lets the waiting reads continue', async (t) => {
+void test('closing lets the waiting reads continue', async (t) => {
   const { prefetcher, seen } = coldPrefetcher(t, await filled(t));
   const waiting = Array.from({ length: 50 }, (_, n) => warmed(prefetcher, [keyOf(100 * n)], 'ann'));
   await Promise.all([prefetcher.close(), ...waiting]);
   assert.equal(seen.requests.length, coldReadsMax);
 });
 
-test('the store defers a read of pages that the kernel has dropped, and then returns the latest rows', async (t) => {
+void test('the store defers a read of pages that the kernel has dropped, and then returns the latest rows', async (t) => {
   const { path, pageBytes } = await filled(t);
   const descriptor = openSync(path, 'r');
   const dontNeed = 4;
