@@ -44,7 +44,7 @@ export function isCovered(store: ReadableStore, hash: string, [shard, kind]: rea
 export function* referrers(store: ReadableStore, hash: string, shard?: number): Iterable<readonly [number, KeyPart]> {
   const all = below(rowKey([keyspace.bodyReference, hash, ...(shard === undefined ? [] : [shard])]));
   for (let { start } = all; ; ) {
-    const [row] = store.range({ start, end: all.end, limit: 1 });
+    const [row] = store.range({ start, end: all.end, limit: 1, keysOnly: true });
     if (row === undefined) return;
     const owner = keyParts(row.key).slice(2, 4) as [number, KeyPart];
     yield owner;

@@ -71,7 +71,7 @@ export class LayeredStore implements ReadableStore {
 
   /** `areOwn` is true if all rows come from the tree, whose values are copies that the caller owns. */
   rangeOf(options: RangeOptions): { readonly rows: StoredRow[]; readonly areOwn: boolean } {
-    const { start, end, limit, reverse = false } = options;
+    const { start, end, limit, reverse = false, keysOnly = false } = options;
     if (start >= end) return { rows: [], areOwn: true };
     const layers = this.#sealed === undefined ? [this.#active] : [this.#active, this.#sealed];
     if (!layers.some((layer) => layer.hasAny(start, end))) {
@@ -81,7 +81,10 @@ export class LayeredStore implements ReadableStore {
       (layer) => new Source((from, to, count) => layer.range(from, to, count, reverse), options),
     );
     sources.push(
-      new Source((from, to, count) => this.#tree.range({ start: from, end: to, limit: count, reverse }), options),
+      new Source(
+        (from, to, count) => this.#tree.range({ start: from, end: to, limit: count, reverse, keysOnly }),
+        options,
+      ),
     );
     return { rows: withValues(merge(sources, limit, reverse, false)), areOwn: false };
   }
@@ -96,7 +99,12 @@ export class LayeredStore implements ReadableStore {
     const sources = layers.map(
       (layer) => new Source((from, to, count) => layer.range(from, to, count, false), options),
     );
-    sources.push(new Source((from, to, count) => this.#tree.range({ start: from, end: to, limit: count }), options));
+    sources.push(
+      new Source(
+        (from, to, count) => this.#tree.range({ start: from, end: to, limit: count, keysOnly: true }),
+        options,
+      ),
+    );
     return merge(sources, limit, false, true).map(({ key }) => key);
   }
 

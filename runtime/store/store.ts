@@ -26,6 +26,8 @@ export interface RangeOptions {
   readonly limit: number;
   /** Reads in descending order. */
   readonly reverse?: boolean;
+  /** Lets the store return empty values, which saves decrypting them. */
+  readonly keysOnly?: boolean;
 }
 
 /** The argument of a `get` or of a `range`. */

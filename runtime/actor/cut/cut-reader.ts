@@ -141,7 +141,7 @@ export class CutReader {
     for (const range of prefixes.rangesFrom(from)) {
       for (let { start } = range; start < range.end; ) {
         if (reads++ >= pageRowsMax || rows.length >= pageRowsMax) return { rows, end: start };
-        const read = this.#o.store.range({ start, end: range.end, limit: ownersAtOnce });
+        const read = this.#o.store.range({ start, end: range.end, limit: ownersAtOnce, keysOnly: true });
         for (const row of read) {
           const owner = ownerText(row.key);
           if (owner.startsWith(ofShard) && !owner.startsWith(ofCut)) rows.push(row);

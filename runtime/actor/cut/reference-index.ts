@@ -82,7 +82,7 @@ export class ReferenceIndex {
 
   #step(): void {
     const scan = (this.#scan ??= { from: allReferences.start, lists: this.#newLists() });
-    const rows = this.#store.range({ start: scan.from, end: allReferences.end, limit: stepRows });
+    const rows = this.#store.range({ start: scan.from, end: allReferences.end, limit: stepRows, keysOnly: true });
     for (const { key } of rows) scan.lists.get(ownerText(key).slice(0, shardLength))?.add(key);
     if (rows.length === stepRows) {
       scan.from = after(rows.at(-1)!.key);

@@ -46,6 +46,7 @@ export interface PassStep {
 
 /** Shorter than the header of a row, so that it never decodes. */
 export const damagedValue: Uint8Array = Buffer.from('BAD!');
+const noValue = new Uint8Array(0);
 /** Sorts after every key, because keys start with a letter. */
 export const endOfKeys = '\xff' as RowKey;
 /** Rows that are encrypted, or read for a pass, in one turn of the event loop. */
@@ -99,6 +100,7 @@ export class FramedStore implements Store {
             .filter(({ key }) => key !== frameStateKey)
             .slice(0, limit)
         : this.#o.tree.range(options);
+    if (options.keysOnly === true) return rows.map(({ key }) => ({ key, value: noValue }));
     return rows.map(({ key, value }) => ({ key, value: this.#decode(key, value) ?? Buffer.from(damagedValue) }));
   }
 

@@ -143,6 +143,14 @@ function claimsOfReading(claim: Claim): void {
     assert.equal(text(store.get(key('a'))), 'before');
   });
 
+  claim('a range of keys only has the keys of all its rows', async ({ store }) => {
+    await store.write(['a', 'b', 'c'].map((name) => put(key(name), name)));
+    await store.write([{ key: key('b'), value: null }]);
+    const rows = store.range({ start: key('a'), end: key('d'), limit: 5, keysOnly: true });
+    const keys = rows.map((row) => row.key);
+    assert.deepEqual(keys, [key('a'), key('c')]);
+  });
+
   claim('rows that were warmed are read as before, and those that are not there are no matter', async (opened) => {
     const { store } = opened;
     await store.write([put(key('a'), 'one'), { key: key('b'), value: new Uint8Array(65_280).fill(7) }]);
