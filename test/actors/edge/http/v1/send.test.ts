@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import PostalMime from 'postal-mime';
+import { until } from '../../../../../drill/harness/wait.ts';
 import { refused, tryLater } from '../../../../../runtime/base/errors.ts';
 import { type Answer, type ApiWorld, apiWorld } from './api-world.ts';
 
@@ -229,8 +230,10 @@ void test('long and oddly dotted addresses are accepted, and quoted in the heade
   const long = `reply+${'c0ffee12'.repeat(50)}@example.net`;
   const answer = await send({ ...hello, to: ['bob@example.org', 'Taro..y.@example.net'], cc: long, replyTo: long });
   assert.equal(answer.status, 202, answer.text);
+  // Mail for several recipients passes the spool after the answer.
+  await until('the message is delivered', async () => (await newest()).raw.includes(long));
   const { raw } = await newest();
-  assert.ok(raw.includes('"Taro..y."@example.net') && raw.includes(long), raw);
+  assert.ok(raw.includes('"Taro..y."@example.net'), raw);
 });
 
 void test('a raw message may be a redirect from outside, and may not repeat Subject', async () => {
