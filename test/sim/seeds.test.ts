@@ -1,4 +1,4 @@
-/** The seeds of `npm run test:sim`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts, 2 with object storage, 4 with regions and 2 with standbys. `FRESH_SEEDS=1` adds 20 random seeds. */
+/** The seeds of `npm run test:sim`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts, 3 with object storage, 4 with regions and 2 with standbys. `FRESH_SEEDS=1` adds 20 random seeds. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
@@ -14,7 +14,7 @@ const freshSeeds = 20;
 const promotionSeeds = [1, 2, 3, 4, 5, 6, 7, 8, 11, 14, 25, 26];
 const backupSeeds = 8;
 const sieveSeeds = 4;
-const tieringSeeds = [5, 9];
+const tieringSeeds = [2, 5, 9];
 const regionSeeds = 2;
 const storiesMax = 2;
 

@@ -207,7 +207,8 @@ export class BackupClient {
     throw tryLater('lost', 'No node that has the body answered.');
   }
 
-  #reached(step: string): void {
+  #reached(request: string): void {
+    const step = request === 'readChanges' ? 'read' : request;
     const world = this.#world;
     const dice = this.#dice;
     if (step === 'claim') world.count('cut attempts');
