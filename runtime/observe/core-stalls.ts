@@ -4,6 +4,7 @@
  * Stalls are counted instead of summed, so that a suspended machine adds at most one, however long it slept.
  */
 import { readFileSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
 import type { Clock } from '../base/clock.ts';
 import { minuteMs } from '../base/durations.ts';
 import type { Service } from '../node/service.ts';
