@@ -55,9 +55,9 @@ const trimChecks = 12;
 const mebibyte = 1024 * 1024;
 /**
  * Pings, timers and metric scrapes keep an idle node about 2 % busy. Heap growth would be a worse signal, because scavenges hide
- * the allocations of a light load.
+ * the allocations of a light load. A worker has no pings, and 20 messages a second keep it only 4 % busy.
  */
-const idleShareMax = 0.05;
+const idleShareMax = { core: 0.05, worker: 0.015 };
 const gainBytesMin = 8 * mebibyte;
 /** A pause of 100 ms. */
 const usedBytesMax = 150 * mebibyte;
@@ -96,7 +96,7 @@ export class RestingHeap {
     // Code that was loaded on demand stays buffered until this call. Without it, each start loads the type stripper for that code.
     flushCompileCache();
     const used = this.#heap.used();
-    this.#idleChecks = this.#heap.busy() < idleShareMax ? this.#idleChecks + 1 : 0;
+    this.#idleChecks = this.#heap.busy() < idleShareMax[this.#isCore ? 'core' : 'worker'] ? this.#idleChecks + 1 : 0;
     if (++this.#checks > earlyChecksMax) this.#idleChecksMin = idleChecksMin;
     const isDue = this.#idleChecks >= this.#idleChecksMin || used > this.#workingBytesMax;
     if (!isDue || used > usedBytesMax) return;

@@ -42,7 +42,7 @@ function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore 
   });
   /** Time passes, and with each look it has allocated so much; who allocates much is busy. */
   const pass = (looks: number, allocatedMib: number): void => {
-    is.busy = allocatedMib > 5 ? 0.5 : 0.02;
+    is.busy = allocatedMib > 5 ? 0.5 : 0.01;
     for (let look = 0; look < looks; look++) {
       is.used += allocatedMib * mebibyte;
       is.committed = Math.max(is.committed, is.used);
@@ -58,6 +58,13 @@ void test('a heap is collected once its thread has rested for half a minute', ()
   assert.equal(is.collections, 0);
   pass(1, 0.5);
   assert.equal(is.collections, 1);
+});
+
+void test('a worker that serves a light, steady load is not paused for a collection', () => {
+  const { clock, is } = world();
+  is.busy = 0.04;
+  clock.advance(20 * lookMs);
+  assert.equal(is.collections, 0);
 });
 
 void test('a worker frees the garbage of its start at its first rest, and later waits half a minute', () => {
