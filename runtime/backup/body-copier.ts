@@ -5,6 +5,7 @@
  * Memory is bounded by a batch for each stream, and about 60 bytes for each wanted body.
  */
 import { fallback } from '../base/errors.ts';
+import { freeBytes } from '../base/memory.ts';
 import { zstdDecompressor } from '../codec/zstd.ts';
 import { type BodyPlace, chunkLengthBytes } from '../node/stored-bodies.ts';
 import { chunkBytesMax } from '../store/body-rows.ts';
@@ -127,6 +128,7 @@ export class BodyCopier {
         parts.push(partOf(joined.subarray(start, at), Math.min(left, chunkBytesMax)));
       }
       await this.#store(this.#wanted.hash(body), parts).catch(fallback(undefined, 'backupBodyCorrupt'));
+      for (const { bytes, frame } of parts) if (frame !== undefined) freeBytes(bytes);
     }
   }
 

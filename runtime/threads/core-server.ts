@@ -34,6 +34,8 @@ export interface CoreServerOptions {
 const backgroundByTarget = new WeakMap<CoreTarget, BackgroundCalls>();
 const smallCallMs = 0.1;
 const pageOfRowsMs = 0.5;
+/** A command runs after its slice. With too low an estimate, that delay would make each slice longer than the one before. */
+const commandMs = 1;
 const bodyMethods: ReadonlySet<unknown> = new Set(Object.values(storedBodies).map(({ name }) => name));
 /** Notices are paused until these steps of a cut are done. */
 const pausedSteps: ReadonlySet<string> = new Set(['claim', 'prepare', 'resume', 'abort']);
@@ -212,6 +214,7 @@ function backgroundCostMs(item: Item): number | null {
   const { kind } = item[4] as Kinded;
   // The marks of all shards must be close together in time.
   if (kind === 'mark') return null;
+  if (item[1] === op.ask) return pausedSteps.has(kind) ? commandMs / 2 : commandMs;
   return kind === 'read' || kind === 'readChanges' ? pageOfRowsMs : smallCallMs;
 }
 

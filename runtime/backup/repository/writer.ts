@@ -293,9 +293,10 @@ async function digestOfParts(parts: readonly BodyPart[]): Promise<Buffer> {
     return parts.reduce((sum, { bytes }) => sum.update(bytes), createHash('sha256')).digest();
 
   const body = Buffer.concat(parts.map(({ bytes }) => bytes));
-  const digest = await subtle.digest('SHA-256', body);
+  // The call copies its input at once.
+  const digest = subtle.digest('SHA-256', body);
   freeBytes(body);
-  return Buffer.from(digest);
+  return Buffer.from(await digest);
 }
 
 function findLostPack(bodyPacks: Sizes, rowPacks: Manifest['rowPacks'], usable: Sizes): string | undefined {
