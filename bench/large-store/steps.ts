@@ -1,5 +1,5 @@
 /** The steps of `large-store`. Each one can run alone, and prepares what it needs outside the measurement. */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { ImapClient } from '../../drill/harness/imap-client.ts';
 import { allFinished, pause, until } from '../../drill/harness/wait.ts';
@@ -215,9 +215,14 @@ async function grow(first: StoreNode, others: readonly StoreNode[]): Promise<voi
 
   const nodes = [first, ...others];
   const startMs = performance.now();
+  const sizeOf = ({ dataDir }: StoreNode): number => statSync(join(dataDir, 'store.lmdb')).size;
   const isReplicated = async (): Promise<boolean> => {
     // A report takes time on the core thread, so a long join is checked less often.
     await pause(Math.max(1000, 0.03 * (performance.now() - startMs)));
+    // Reports would also delay the deliveries, so they are rare while a new store is clearly incomplete.
+    for (let waits = 0; waits < 60 && others.some((node) => sizeOf(node) < 0.75 * sizeOf(first)); waits++)
+      await pause(1000);
+
     const views = await Promise.all(nodes.map((node) => node.facts()));
     const shards = views.flatMap(({ report, shards }) => shards.map((shard) => ({ ...shard, by: report.self.id })));
     const assigned = shards.filter(({ desired }) => desired?.length === nodes.length);
