@@ -16,6 +16,7 @@ import { countPassingBytes } from '../base/memory.ts';
 import { storedBodies } from '../node/stored-bodies.ts';
 import { BackgroundCalls } from './background-calls.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
+import { type JoinedRanges, type RangeBatch, readBodyRanges } from './body-batches.ts';
 import type { BodyRange, CoreTarget } from './core-target.ts';
 import { op } from './core-wire.ts';
 import { sendable } from './sendable.ts';
@@ -79,7 +80,7 @@ export class CoreServer {
   #admit(item: Item, settle: Settle): void {
     const costMs = backgroundCostMs(item);
     if (costMs === null) {
-      if (item[1] === op.readBody) this.#background.noteRead();
+      if (item[1] === op.readBody || isRangeBatch(item)) this.#background.noteRead();
       const isOfClient = item[1] === op.ask && item[2] !== cutActors.kind;
       return this.#serve(item, isOfClient ? this.#background.timed(settle) : settle);
     }
@@ -118,9 +119,12 @@ export class CoreServer {
         break;
       }
       case op.inspect:
-        this.#settleLater(this.#target.inspect(item[2] as string, item[3]), settle, (value) =>
-          item[2] === storedBodies.read.name ? this.#port.giveAway(value as Uint8Array) : value,
-        );
+        this.#settleLater(this.#target.inspect(item[2] as string, item[3]), settle, (value) => {
+          if (item[2] === storedBodies.read.name) return this.#port.giveAway(value as Uint8Array);
+          if (!isRangeBatch(item)) return value;
+          const { bytes, lengths } = value as JoinedRanges;
+          return { bytes: this.#port.giveAway(bytes), lengths };
+        });
         break;
       default:
         invariant(false, `a worker calls only known operations, not ${String(item[1])}`);
@@ -206,9 +210,15 @@ export class CoreServer {
   }
 }
 
+const isRangeBatch = (item: Item): boolean => item[1] === op.inspect && item[2] === readBodyRanges.name;
+
 /** Returns the estimated cost of a call of a backup, or null for a call that must not wait. */
 function backgroundCostMs(item: Item): number | null {
   if (item[1] === op.readBody) return item[5] === true ? smallCallMs : null;
+  if (isRangeBatch(item)) {
+    const { ranges, client } = item[3] as RangeBatch;
+    return client === 'background' ? (ranges.length * smallCallMs) / 2 : null;
+  }
   if (item[1] === op.inspect) return bodyMethods.has(item[2]) ? pageOfRowsMs : null;
   if (item[2] !== cutActors.kind) return null;
   const { kind } = item[4] as Kinded;

@@ -9,7 +9,7 @@ import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
 import { countPassingBytes, freeBytes } from '../../base/memory.ts';
 import type { Random } from '../../base/random.ts';
 import { zstdCompressor, zstdDecompressor } from '../../codec/zstd.ts';
-import { Limiter } from './concurrency.ts';
+import { Limiter } from '../../base/concurrency.ts';
 import type { BackupKey } from './key-file.ts';
 
 /** The length of the whole block, and its mode. */

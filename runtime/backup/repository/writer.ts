@@ -8,7 +8,7 @@ import type { BackupRow, ClusterFacts, Section } from '../source.ts';
 import { BodyCatalog } from './body-catalog.ts';
 import { BodyPacker, sizeOfParts } from './body-packer.ts';
 import { Column, digestOf } from './body-table.ts';
-import { Uploads } from './concurrency.ts';
+import { Uploads } from './uploads.ts';
 import { claimTarget } from './descriptor.ts';
 import { type Folder, formatOf, listFolder, newBackupId, objectName } from './layout.ts';
 import { Lock, lockLost } from './locks.ts';

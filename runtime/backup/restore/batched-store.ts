@@ -1,5 +1,5 @@
 /** Collects the writes of a restore into transactions of bounded size, and reads through them. */
-import { awaitedLater } from '../repository/concurrency.ts';
+import { awaitedLater } from '../../base/concurrency.ts';
 import { after, type RowKey } from '../../store/keys.ts';
 import { rangeUpTo, type Store, type StoredRow, type StoreOp, warmed } from '../../store/store.ts';
 

@@ -12,7 +12,7 @@ import { KeyRing } from '../../store/sealing/key-ring.ts';
 import { openFramedStore } from '../../store/sealing/open-framed-store.ts';
 import type { StoreKey } from '../../store/sealing/store-key.ts';
 import { type Store, warmed } from '../../store/store.ts';
-import { readAhead } from '../repository/concurrency.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import { referencedHash } from '../repository/row-blocks.ts';
 import type { BackupRow } from '../source.ts';
 import { warmPagesOf } from './batched-store.ts';
