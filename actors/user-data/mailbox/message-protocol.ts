@@ -106,6 +106,13 @@ export type MessageCommand =
       readonly rights?: Rights;
       readonly progress?: Progress & { readonly pairs: (readonly [Uid, Uid])[] };
     }
+  /** One structure for each UID. They must fit into one turn. A leader before version 0.3.0 answers `unknownCommand`. */
+  | {
+      readonly kind: 'putStructures';
+      readonly folderId: FolderId;
+      readonly uids: readonly Uid[];
+      readonly structures: readonly (readonly [bodyHash: string, structure: PackedStructure])[];
+    }
   /** `uids` null: all messages that have \Deleted. */
   | {
       readonly kind: 'expunge';
@@ -152,6 +159,7 @@ export interface MessageAnswers {
   /** Null if the original is gone. Nothing is stored then. */
   replace: MessageAnswers['append'] | null;
   setFlags: { readonly changed: readonly Uid[]; readonly modified: readonly Uid[]; readonly modSeq: ModSeq };
+  putStructures: null;
   copy: Uids;
   move: Uids;
   expunge: { readonly removed: readonly Uid[] };
