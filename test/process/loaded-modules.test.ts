@@ -38,13 +38,20 @@ const unused = [
   'runtime/objects/tier/threaded-transfers.ts',
   'runtime/observe/shipping/shipper.ts',
   'runtime/observe/tracing/node-tracing.ts',
-  ...['@hono/zod-openapi', '@opentelemetry', '@simplewebauthn', 'imapflow', 'jose', 'prom-client', 'saxes'].map(
-    (name) => `node_modules/${name}/`,
-  ),
+  ...[
+    '@hono/zod-openapi',
+    '@opentelemetry',
+    '@peculiar',
+    '@simplewebauthn',
+    'imapflow',
+    'jose',
+    'prom-client',
+    'saxes',
+  ].map((name) => `node_modules/${name}/`),
 ];
 
 /** Large libraries, with the only thread that may load each. */
-const threadOfLibrary = { zod: 'http', hono: 'http', lmdb: 'core', '@peculiar': 'core' };
+const threadOfLibrary = { zod: 'http', hono: 'http', lmdb: 'core' };
 
 const fix = 'Fix: load new code with import() where it is first used, or behind OnDemand.';
 
