@@ -4,6 +4,7 @@
  * The core answers only with intact local bytes. Any other read is repeated alone, so it reaches other nodes and the object store, and
  * gets its own error.
  */
+import { errorData } from '../base/errors.ts';
 import { coreMethod } from './core-method.ts';
 import type { BodyRange } from './core-target.ts';
 
@@ -75,7 +76,11 @@ export class BodyBatches {
           else read.resolve(bytes.subarray(at, (at += length)));
         }
       },
-      () => reads.forEach(readAlone),
+      (error: Error) => {
+        // Single reads would add to an overload. Any other error may concern only one body.
+        if (!['busy', 'deadlinePassed'].includes(errorData(error).code)) return reads.forEach(readAlone);
+        for (const { resolve } of reads) resolve(Promise.reject(error));
+      },
     );
   }
 }

@@ -9,20 +9,34 @@ import type { BodyRange } from './core-target.ts';
 type Core = Pick<CoreApi, 'readBody'>;
 
 export const sliceBytes: number = 4 * chunkBytesMax;
-const slicesAhead = 3;
+const aheadBytesMax = 4 * sliceBytes;
 const cachedSlicesMax = 24;
 
-function* slicesOf({ offset, length }: BodyRange): Iterable<BodyRange> {
+function* slicesOf({ offset, length }: BodyRange, bytesMax: number): Iterable<BodyRange> {
   for (let at = offset; at < offset + length; ) {
-    const end = Math.min(offset + length, at - (at % sliceBytes) + sliceBytes);
+    const end = Math.min(offset + length, at - (at % bytesMax) + bytesMax);
     yield { offset: at, length: end - at };
     at = end;
   }
 }
 
-/** Reads a few slices ahead of its caller. @param range lies within the body */
-export const bodySlices = (core: Core, hash: string, range: BodyRange, client?: string): AsyncGenerator<Uint8Array> =>
-  readAhead(slicesOf(range), 1 + scaledToMemory(slicesAhead), (slice) => core.readBody(hash, slice, client));
+/**
+ * Reads ahead once the caller has asked for a second slice.
+ * @param range lies within the body
+ * @param bytesMax a multiple of `sliceBytes`. Each slice of a body in object storage is one request.
+ */
+export async function* bodySlices(
+  core: Core,
+  hash: string,
+  range: BodyRange,
+  client?: string,
+  bytesMax: number = sliceBytes,
+): AsyncGenerator<Uint8Array> {
+  const read = (slice: BodyRange): Promise<Uint8Array> => core.readBody(hash, slice, client);
+  const [first, ...others] = slicesOf(range, bytesMax);
+  if (first !== undefined) yield await read(first);
+  yield* readAhead(others, 1 + Math.round(scaledToMemory(aheadBytesMax) / bytesMax), read);
+}
 
 /** Serves clients that download a body in many short requests. The caller checks access, and must not change the bytes. */
 export class SliceCache {
@@ -35,7 +49,7 @@ export class SliceCache {
 
   /** @param end the offset up to which the client will probably continue */
   read(hash: string, range: BodyRange, end: number, client?: string): Promise<Uint8Array[]> {
-    const pieces = Array.from(slicesOf(range), async ({ offset, length }) => {
+    const pieces = Array.from(slicesOf(range, sliceBytes), async ({ offset, length }) => {
       const start = offset % sliceBytes;
       const slice = this.#slice(hash, offset - start, client);
       if (start + length === sliceBytes || offset + length === end) this.#slices.delete(`${hash} ${offset - start}`);

@@ -1,6 +1,6 @@
 /** The admin API endpoints that read mailboxes and set quotas. Bulk import and export are in `mailbox-transfer.ts`. */
 import { z } from 'zod';
-import { bodySlices } from '../../../runtime/threads/body-slices.ts';
+import { bodySlices, sliceBytes } from '../../../runtime/threads/body-slices.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../user-data/mailbox/protocol.ts';
 import { noSuchFolder, noSuchMessage } from '../codes.ts';
@@ -167,7 +167,7 @@ export async function* messageBytes(
   asReceived: boolean,
   client?: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const slices = bodySlices(core, body.hash, { offset: 0, length: body.sizeBytes }, client);
+  const slices = bodySlices(core, body.hash, { offset: 0, length: body.sizeBytes }, client, 4 * sliceBytes);
   // Before anything is given: a damaged body is then a clear error and not an answer that ends short.
   const first = await slices.next();
   if (!asReceived && prefix.length > 0) yield prefix;

@@ -29,7 +29,7 @@ type SectionItem = Extract<ContentItem, { readonly kind: 'section' }>;
 /** Up to here a piece is read at once, and several messages ahead. */
 const readWholeBytesMax = 256 * 1024;
 /** A smaller body is rarely in object storage, and reading it costs less than asking for its outline. */
-const outlinedBytesMin = 32 * 1024;
+const outlinedBytesMin = 128 * 1024;
 
 export function isContent(item: FetchItem): item is ContentItem {
   return item.kind === 'section' || item.kind === 'binary' || item.kind === 'binarySize';
@@ -73,6 +73,7 @@ export class PieceReader {
   readonly #folder: Pick<SelectedFolder, 'outlineOf'>;
   readonly #user: string;
   readonly #choosers = new Map<ContentItem, (header: string) => string>();
+  readonly #decodings = new WeakMap<MessageFacts, Promise<void>>();
 
   /** @param user has one share of the disk, however many connections it opens */
   constructor(edge: Pick<ImapEdge, 'core' | 'slices'>, folder: Pick<SelectedFolder, 'outlineOf'>, user: string) {
@@ -95,7 +96,19 @@ export class PieceReader {
     }
 
     const structure = packed === null ? null : unpackStructure(packed);
-    if (item.kind !== 'section') return await this.#readBinary(message, item, structure);
+    if (item.kind !== 'section') {
+      // Each decodes an entire part with read-ahead, so those of a large message run in turn.
+      const before = message.sizeBytes > readWholeBytesMax ? this.#decodings.get(message) : undefined;
+      const decoding = Promise.resolve(before).then(() => this.#readBinary(message, item, structure));
+      this.#decodings.set(
+        message,
+        decoding.then(
+          () => undefined,
+          () => undefined,
+        ),
+      );
+      return await decoding;
+    }
     const range = rangeOf(message, item, structure);
     if (range === null) return ['NIL'];
     if (item.section.text?.startsWith('HEADER.FIELDS') === true)
@@ -121,7 +134,8 @@ export class PieceReader {
 
   async #topHeader(message: MessageFacts, length: number): Promise<string> {
     const { prefix, body } = message;
-    const outline = body.sizeBytes < outlinedBytesMin ? null : await this.#folder.outlineOf(message);
+    // A local body is readable without the leader.
+    const outline = body.sizeBytes < outlinedBytesMin ? null : await this.#folder.outlineOf(message).catch(() => null);
     if (outline?.header !== undefined) return latin1Of(prefix) + outline.header;
     return (await this.#whole(message, { from: 0, to: prefix.length + length })).map(latin1Of).join('');
   }

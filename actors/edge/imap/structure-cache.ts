@@ -34,7 +34,6 @@ export class StructureCache {
   readonly #kept = new LruCache<string, PackedStructure>(scaledToMemory(keptBytesMax), {
     weigh: ({ length }) => length + 200,
   });
-  readonly #unsaved = new WeakMap<MessageFacts, PackedStructure>();
   #saves = 0;
 
   constructor(core: Core) {
@@ -55,21 +54,28 @@ export class StructureCache {
     const partial = this.known(message, false) ?? usable(outlined, false);
     const packed = usable(outlined, withFields) ?? (await this.#compute(message, partial, user));
     this.#kept.set(message.body.hash, packed);
-    if (packed.length <= packedLengthMax) this.#unsaved.set(message, packed);
     return packed;
   }
 
   /** Stores what `read` has found for these messages. A full disk or an older leader refuses that, which is harmless. */
   save({ mailboxId, folderId }: Folder, messages: readonly MessageFacts[]): void {
-    const unsaved = messages.filter((message) => this.#unsaved.has(message));
-    const structures = unsaved.map((message) => [message.body.hash, this.#unsaved.get(message)!] as const);
-    for (const message of unsaved) this.#unsaved.delete(message);
+    const unsaved = messages.flatMap((message) => {
+      const structure = this.#kept.peek(message.body.hash) ?? '';
+      const isBetter = structure.length > (message.structure?.length ?? 0) && structure.length <= packedLengthMax;
+      return isBetter ? [{ message, structure }] : [];
+    });
     if (unsaved.length === 0 || this.#saves >= savesMax) return;
 
-    const command = { kind: 'putStructures', folderId, uids: unsaved.map(({ uid }) => uid), structures } as const;
+    const uids = unsaved.map(({ message }) => message.uid);
+    const structures = unsaved.map(({ message, structure }) => [message.body.hash, structure] as const);
+    const command = { kind: 'putStructures', folderId, uids, structures } as const;
     this.#saves++;
     void this.#core
       .ask(mailboxes.ref(mailboxId), command, { principal })
+      .then(() => {
+        // The cache of messages would otherwise keep the rows as they were.
+        for (const { message, structure } of unsaved) Object.assign(message, { structure });
+      })
       .catch((error: unknown) => {
         if (!(error instanceof OperationError)) throw error;
       })

@@ -93,6 +93,8 @@ export class Maildrop {
 
   /** Returns null if another session has removed the message. A client that reads in order gets the next one read ahead. */
   async message(number: number): Promise<OpenMessage | null> {
+    if (number === this.#lastNumber) return await this.#open(number);
+
     const isInOrder = number === this.#lastNumber + 1;
     const ahead = isInOrder ? this.#ahead : undefined;
     const opened = ahead?.catch(() => this.#open(number)) ?? this.#open(number);

@@ -77,12 +77,19 @@ void test('the first header sync completes the rows of old mail, and changes no 
 
   asks.mockImplementation(() => Promise.reject(refused('unknownCommand', 'An older leader.')));
   assert.match(await sync(2), /Subject: two/);
+  asks.restore();
+  const later = t.mock.method(core, 'ask').mock;
+  await sync(1);
+  await sync(2);
+  await later.calls[0]!.result;
+  assert.match((await stored(2)).structure!, /Subject: two/);
+  assert.equal(later.callCount(), 1);
   assert.deepEqual(world.complaints, []);
 });
 
 void test('the entire header of a message in object storage needs no object', async (t) => {
   const header = 'X-Other: a\r\nSubject: photo\r\n\r\n';
-  const message = `${header}${'line\r\n'.repeat(10_000)}`;
+  const message = `${header}${'line\r\n'.repeat(50_000)}`;
   const { client, core, reads } = await scene(t, [message]);
   await client.ask('FETCH 1 RFC822.SIZE');
   reads.mockImplementation(() => Promise.reject(tryLater('objectStoreDown', 'It is down.')));
