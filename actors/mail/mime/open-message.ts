@@ -20,7 +20,11 @@ export interface OpenMessage extends Structure {
   readonly prefix: Uint8Array;
   /** Returns a range of the body, at the offsets of the parts. */
   readonly read: (from: number, to: number) => Promise<Uint8Array>;
+  /** The parts whose entire `partText` is known already. */
+  readonly decoded?: ReadonlyMap<Part, string>;
 }
+
+export type MessageParts = Omit<OpenMessage, 'envelope'>;
 
 export const noBytes = new Uint8Array(0);
 /** One read of this size costs less than a second call to the core. */
@@ -53,7 +57,7 @@ export const readAll = (core: Pick<CoreApi, 'readBody'>, { hash, sizeBytes }: Bo
   sizeBytes === 0 ? Promise.resolve(noBytes) : core.readBody(hash, { offset: 0, length: sizeBytes });
 
 /** Ignores the header beyond `headerBytesMax`, which could be millions of fields. */
-export async function readFields({ root, prefix, read }: OpenMessage, part: Part): Promise<readonly RawField[]> {
+export async function readFields({ root, prefix, read }: MessageParts, part: Part): Promise<readonly RawField[]> {
   const header = await read(part.headerFrom, Math.min(part.contentFrom, part.headerFrom + headerBytesMax));
   return rawFields(Buffer.concat(part === root ? [prefix, header] : [header]));
 }

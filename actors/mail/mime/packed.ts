@@ -92,13 +92,21 @@ export function headerBytesOf(packed: PackedStructure): number {
 export function unpackStructure(packed: PackedStructure): Structure | null {
   const layout = layoutOf(packed);
   if (layout === null) return null;
+  return { envelope: readEnvelope(new StructureTextReader(envelopeOf(packed, layout))), root: rootOf(packed, layout) };
+}
+
+/** The parts of `unpackStructure` alone, without the cost of the envelope. */
+export function unpackRoot(packed: PackedStructure): Part | null {
+  const layout = layoutOf(packed);
+  return layout === null ? null : rootOf(packed, layout);
+}
+
+function rootOf(packed: PackedStructure, { envelopeEnd, partsEnd }: Layout): Part {
   const places = packed
-    .slice(layout.partsEnd, packed.length - fieldsLengthOf(packed))
+    .slice(partsEnd, packed.length - fieldsLengthOf(packed))
     .split(' ')
     .map(parse);
-  const envelope = readEnvelope(new StructureTextReader(envelopeOf(packed, layout)));
-  const root = readPart(new StructureTextReader(packed.slice(layout.envelopeEnd, layout.partsEnd)), places.values());
-  return { envelope, root };
+  return readPart(new StructureTextReader(packed.slice(envelopeEnd, partsEnd)), places.values());
 }
 
 /**
