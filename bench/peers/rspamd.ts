@@ -1,5 +1,5 @@
 /** rspamd as a milter with only SPF, DKIM, DMARC and a trained Bayesian classifier. It needs `enterOwnNamespaces`. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Child, freePort } from '../../drill/harness/child.ts';
@@ -39,8 +39,12 @@ export async function startRspamd(directory: string, samples: string): Promise<R
     () => answersTcp(port),
   );
   try {
-    for (const kind of ['ham', 'spam'])
-      execFileSync('rspamc', ['-h', `127.0.0.1:${port}`, '-t', '120', '-n', '1', `learn_${kind}`, join(samples, kind)]);
+    for (const kind of ['ham', 'spam']) {
+      const args = ['-h', `127.0.0.1:${port}`, '-t', '120', '-n', '1', `learn_${kind}`, join(samples, kind)];
+      // It exits with an error if a single sample is a duplicate or has no words.
+      const { stdout, stderr } = spawnSync('rspamc', args, { encoding: 'utf8' });
+      if (!stdout.includes('success = true')) throw new Error(`rspamd has learned no ${kind}: ${stdout}${stderr}`);
+    }
   } finally {
     await controller.stop();
   }
