@@ -11,7 +11,7 @@ import type { Random } from '../base/random.ts';
 import { encodeRow } from '../codec/row.ts';
 import { isCoveredKind } from '../store/body-locations.ts';
 import { bodyHeadKey } from '../store/body-rows.ts';
-import { requireInMemory } from '../store/cold-reads.ts';
+import { runningAttempt, skipIfCold } from '../store/cold-reads.ts';
 import { keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { keyBytesMax } from '../store/check-ops.ts';
@@ -22,7 +22,7 @@ import { bodyNotHere, nameTooLong, turnTooLarge } from './codes.ts';
 import type { ShardLog } from './log.ts';
 import type { CommandId } from './request.ts';
 import type { ShardTable } from './shard-state.ts';
-import { ActorTurn, runtimeRowVersion } from './turn.ts';
+import { ActorTurn, rowOf, runtimeRowVersion } from './turn.ts';
 import type { EventListener } from './watchers.ts';
 
 export interface TurnLimits {
@@ -115,7 +115,9 @@ export class TurnRunner {
 
   /** Within a deferrable read, waits for the rows that `seal` looks up for a turn with several bodies. */
   requireBodyHeads({ bodiesNeeded }: ActorTurn): void {
-    if (bodiesNeeded.size > 1) requireInMemory(this.#o.store, Array.from(bodiesNeeded, bodyHeadKey));
+    if (bodiesNeeded.size <= 1 || runningAttempt() === 0) return;
+
+    for (const hash of bodiesNeeded) skipIfCold(() => this.#o.store.has(bodyHeadKey(hash)));
   }
 
   /** Returns the next entry time, which strictly increases within a shard even if the wall clock does not. */
@@ -137,7 +139,7 @@ export class TurnRunner {
     const rows: StoreOp[] = [];
     let bytes = 0;
     for (const [key, value] of turn.puts) {
-      const row = value === undefined ? null : encodeRow(activation.kind.rowVersion, value);
+      const row = rowOf(activation.kind.rowVersion, value);
       bytes += key.length + (row?.byteLength ?? 0);
       rows.push({ key, value: row });
     }

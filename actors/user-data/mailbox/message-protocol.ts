@@ -48,6 +48,11 @@ export interface Uids {
   /** Pairs of old and new UID, in the order given. */
   readonly pairs: readonly (readonly [Uid, Uid])[];
   readonly uidValidity: number;
+  /**
+   * The mailbox's MODSEQ afterwards, which an older leader omits. Mirrors rely on this: in `setFlags`, `expunge` and `copy`, each
+   * message takes one MODSEQ, in the order of the answer. In `move` it takes two, the first for its removal.
+   */
+  readonly modSeq?: ModSeq;
 }
 
 /** Never sent by others: how far a command that takes several turns has come. `at` is the first item still to do. */
@@ -162,7 +167,7 @@ export interface MessageAnswers {
   putStructures: null;
   copy: Uids;
   move: Uids;
-  expunge: { readonly removed: readonly Uid[] };
+  expunge: { readonly removed: readonly Uid[]; readonly modSeq?: ModSeq };
   messages: readonly Message[];
   message: Message | null;
   bodyOutline: Uint8Array | null;
