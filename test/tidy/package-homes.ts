@@ -73,6 +73,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   ],
   // For tests only.
   '@elastic/mockotlpserver': 'test/',
+  '@peculiar/x509': 'test/',
   'axe-core': 'test/',
   'fast-check': 'test/',
   'oidc-provider': 'test/',
@@ -81,6 +82,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'jmap-jam': 'test/',
   'playwright-core': 'test/',
   'postal-mime': 'test/',
+  'reflect-metadata': 'test/',
   standardwebhooks: 'test/',
   watr: 'test/',
 };
