@@ -9,7 +9,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { ann, ownedBy, tempDir } from '../support/process-place.ts';
 
 /** Modules by thread, after the node has created an account and received a message. */
-const expectedCounts = { core: 1299, 'smtp-1': 342, http: 527, courier: 218, logs: 84 };
+const expectedCounts = { core: 1123, 'smtp-1': 347, http: 476, courier: 218, logs: 84 };
 
 const toleranceOf = (count: number): number => 5 + 0.03 * count;
 
@@ -35,6 +35,7 @@ const unused = [
   'actors/operations/certificates/acme/client.ts',
   'actors/tracking/webhooks/runner.ts',
   'cluster/discovery/registrar.ts',
+  'node_modules/zod/v4/locales/index.js',
   'runtime/objects/tier/threaded-transfers.ts',
   'runtime/observe/shipping/shipper.ts',
   'runtime/observe/tracing/node-tracing.ts',
