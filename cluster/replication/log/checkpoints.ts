@@ -176,6 +176,11 @@ export class Checkpoints {
     return this.#sealed !== undefined && this.#isLayerFull;
   }
 
+  /** True while background work gives way to a bulk change. */
+  get isBulkFirst(): boolean {
+    return this.#o.clock.monotonicMs() < this.#bulkUntilMs;
+  }
+
   get #isLayerFull(): boolean {
     return Math.max(this.#o.store.activeRows, this.#snapshotBytes / snapshotRowBytes) >= this.#rows.layer;
   }
@@ -232,9 +237,8 @@ export class Checkpoints {
     if (this.#owedRows < slice) return 0;
 
     // A user waits for a bulk change, so the rows stay owed while the layers have room.
-    const { store, clock } = this.#o;
-    const hasRoom = !this.#isLayerFull && rowsLeft + store.activeRows < 2 * this.#rows.layer;
-    return hasRoom && clock.monotonicMs() < this.#bulkUntilMs ? 0 : Math.min(this.#owedRows, most);
+    const hasRoom = !this.#isLayerFull && rowsLeft + this.#o.store.activeRows < 2 * this.#rows.layer;
+    return hasRoom && this.isBulkFirst ? 0 : Math.min(this.#owedRows, most);
   }
 
   /** @returns the checkpointed positions, if this was the last slice */
