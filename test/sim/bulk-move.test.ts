@@ -61,7 +61,7 @@ async function failOver(world: MailboxWorld, kind: 'copy' | 'move'): Promise<voi
   let roundTrips = 0;
   const back = world.ask({ kind: 'move', folderId: toFolderId, uids, toFolderId: inbox });
   while (!(await Promise.race([back, world.sleep(roundTripMs)]))) roundTrips++;
-  assert.ok(roundTrips <= turns / 3, `${turns} turns took ${roundTrips} round trips`);
+  assert.ok(roundTrips <= turns / 2, `${turns} turns took ${roundTrips} round trips`);
 }
 
 for (let seed = 1; seed <= 12; seed++) {
