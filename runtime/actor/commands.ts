@@ -56,15 +56,13 @@ interface Chain {
 
 /** Chains run ahead of their commits only within this share of `pendingBytesMax`, so that they never pause the node. */
 const aheadShare = 1 / 16;
-/** Chains give way for this long after a command for another actor. */
+/** Chains give way for this long after a turn of another actor. */
 const contendedMs = 100;
 
 export class Commands {
   readonly #o: CommandsOptions;
   /** By command ID. */
   readonly #chains = new Map<string, Chain>();
-  /** The latest command, and when the latest one for any other actor arrived. */
-  readonly #latest = { prefix: '', atMs: Number.NEGATIVE_INFINITY, otherMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: CommandsOptions) {
     this.#o = options;
@@ -89,13 +87,7 @@ export class Commands {
       settle({ ok: false, error: busy(`shard ${activation.shard}`).data });
       return;
     }
-
-    const latest = this.#latest;
-    if (latest.prefix !== activation.prefix) latest.otherMs = latest.atMs;
-    latest.prefix = activation.prefix;
-    latest.atMs = clock.monotonicMs();
-
-    const deadlineMs = latest.atMs + request.timeoutMs;
+    const deadlineMs = clock.monotonicMs() + request.timeoutMs;
     this.#enqueue(activation, state, (attempt) => this.#begin(activation, state, request, deadlineMs, settle, attempt));
   }
 
@@ -242,14 +234,13 @@ export class Commands {
   }
 
   #newPacer({ gate }: ShardState, prefix: string): ChainPacer {
-    const { clock, log, limits } = this.#o;
-    const latest = this.#latest;
+    const { clock, log, limits, runner } = this.#o;
     return new ChainPacer({
       clock,
       gate,
       log,
       hasRoom: () => log.pendingBytes < aheadShare * limits.pendingBytesMax,
-      isContended: () => clock.monotonicMs() - (latest.prefix === prefix ? latest.otherMs : latest.atMs) < contendedMs,
+      isContended: () => clock.monotonicMs() - runner.otherTurnMs(prefix) < contendedMs,
     });
   }
 

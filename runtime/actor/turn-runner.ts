@@ -87,6 +87,8 @@ export interface StoredEvents {
 export class TurnRunner {
   readonly #o: TurnRunnerOptions;
   readonly #startedMs: number;
+  /** The latest turn, and the time of the latest one of any other actor. */
+  readonly #latest = { prefix: '', atMs: Number.NEGATIVE_INFINITY, otherMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: TurnRunnerOptions) {
     this.#o = options;
@@ -97,6 +99,12 @@ export class TurnRunner {
     const { log, clock, random, store, limits, shards } = this.#o;
     const time = shards.of(activation.shard).time();
     activation.lastUsedMs = clock.monotonicMs();
+
+    const latest = this.#latest;
+    if (latest.prefix !== activation.prefix) latest.otherMs = latest.atMs;
+    latest.prefix = activation.prefix;
+    latest.atMs = activation.lastUsedMs;
+
     // Read-only turns leave rows in the cache and have no commit that would trim it.
     if (activation.uncommittedEntries === 0) activation.trim(log.committedIndex(activation.shard));
     return new ActorTurn({
@@ -111,6 +119,11 @@ export class TurnRunner {
       newId: () => timeOrderedId(Math.floor(time.entryMs), random),
       rowsReadMax: limits.turnRowsReadMax,
     });
+  }
+
+  /** Returns when an actor with another prefix last began a turn. */
+  otherTurnMs(prefix: string): number {
+    return this.#latest.prefix === prefix ? this.#latest.otherMs : this.#latest.atMs;
   }
 
   /** Within a deferrable read, waits for the rows that `seal` looks up for a turn with several bodies. */

@@ -8,6 +8,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { dayMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
+import { readBodyRanges } from '../../../runtime/threads/body-batches.ts';
 import { workerLost } from '../../../runtime/threads/codes.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { EdgeWorker, type ThreadLog } from '../../../runtime/threads/edge-worker.ts';
@@ -135,6 +136,7 @@ export class IndexerThread {
         running.lastHash = hash;
         return true;
       }),
+      readBodyRanges.handledBy(({ ranges }) => readBodyRanges.call(target, { ranges, client: 'indexer' })),
       threadPort.rest.handledBy((workMs) => {
         if (this.#outcome !== null) this.#endAfter(silentMsMax);
         return isOutOfMemory() ? this.end() : pace.rest(workMs, this.#isLate);

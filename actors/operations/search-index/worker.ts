@@ -48,7 +48,8 @@ async function runJob(core: CoreApi, job: Job): Promise<JobOutcome> {
   // The rows for JMAP come first, so that one read of a message gives both its words and its summary.
   let prepared = (await preparation?.prepareEmails().catch(failure)) ?? true;
   let outcome: JobOutcome = { isDone: true, indexed: 0, verifyFrom: skipsIndex === true ? undefined : job.verifyFrom };
-  if (skipsIndex !== true && (prepared !== false || isSearched)) outcome = await index().catch(failure);
+  if (skipsIndex !== true && (prepared !== false || isSearched || job.purgeDead))
+    outcome = await index().catch(failure);
   if (preparation !== undefined && prepared === true)
     prepared = await preparation.storeSummaries(!('error' in outcome) && !outcome.isDone).catch(failure);
 

@@ -200,7 +200,8 @@ export class BatchWriter {
     }
     const marks = taken.marked.map(({ shard, mark }) => [shard, mark] as const);
     for (const [shard, mark] of marks) own.push(markRow(shard, mark));
-    const swept = bodies.sweep(checkpoints.isBulkFirst ? sweepMax.besideBulk : sweepMax.usual);
+    const isBesideBulk = checkpoints.isBulkFirst && taken.entries.length > 0;
+    const swept = bodies.sweep(isBesideBulk ? sweepMax.besideBulk : sweepMax.usual);
     sort(swept);
     store.apply(own);
     const rows = this.#batchRows(batch, taken, marks, own);
