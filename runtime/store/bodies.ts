@@ -176,7 +176,6 @@ export class BodyTracker {
     // The log keeps the body, as in every move. A candidate row would only be written and swept again.
     this.#suspects.add(hash);
     this.#released.add(hash);
-    this.#touch(hash);
     return [removal];
   }
 
