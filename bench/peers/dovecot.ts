@@ -1,5 +1,5 @@
 /**
- * The peer `dovecot`: a Dovecot of our own beside whatever Dovecot the machine runs, with mail in mdbox or a Maildir.
+ * The peer `dovecot`: a Dovecot of our own beside whatever Dovecot the machine runs, with mail in mdbox.
  *
  * Promises: touches nothing outside its data directory; works as root and as anybody else. What makes it durable and what
  * makes it fast is as Dovecot ships it.
@@ -18,8 +18,7 @@ const startMsMax = 20_000;
 /** `nobody`: Dovecot opens no mail as root. */
 const mailUid = 65534;
 
-export async function startDovecot(options: StartOptions): Promise<RunningServer> {
-  const { dataDir, hasImap = false, maildir } = options;
+export async function startDovecot({ dataDir, hasImap = false }: StartOptions): Promise<RunningServer> {
   if (!hasImap) throw new Error('--peer dovecot supports only the IMAP scenarios.');
   if (!existsSync(dovecotProgram)) throw new Error(`--peer dovecot: ${dovecotProgram} is not installed`);
   const imapPort = await freePort();
@@ -32,12 +31,12 @@ export async function startDovecot(options: StartOptions): Promise<RunningServer
     chmodSync(dataDir, 0o755);
   }
   const config = join(dataDir, 'dovecot.conf');
-  writeFileSync(config, configuration(options, imapPort, owner));
+  writeFileSync(config, configuration(dataDir, imapPort, owner));
   const child = new Child(dovecotProgram, ['-F', '-c', config], join(dataDir, 'dovecot.log'));
   const startMs = await child.ready('Dovecot is ready', () => answersTcp(imapPort), startMsMax);
   return {
     name: 'dovecot',
-    version: `${execFileSync(dovecotProgram, ['--version'], { encoding: 'utf8' }).split(' ')[0]} (${maildir === undefined ? 'mdbox' : 'Maildir'})`,
+    version: `${execFileSync(dovecotProgram, ['--version'], { encoding: 'utf8' }).split(' ')[0]} (mdbox)`,
     smtpPort: 0,
     rootPids: [child.pid],
     startMs,
@@ -49,7 +48,7 @@ export async function startDovecot(options: StartOptions): Promise<RunningServer
 }
 
 function configuration(
-  { dataDir: root, maildir, hasLmtp = false }: StartOptions,
+  root: string,
   port: number,
   { uid, gid }: { readonly uid: number; readonly gid: number },
 ): string {
@@ -57,13 +56,11 @@ function configuration(
     `base_dir = ${root}/run`,
     `state_dir = ${root}/run`,
     'log_path = /dev/stderr',
-    hasLmtp ? 'protocols = imap lmtp' : 'protocols = imap',
+    'protocols = imap',
     'listen = 127.0.0.1',
     'ssl = no',
     'disable_plaintext_auth = no',
-    maildir === undefined
-      ? `mail_location = mdbox:${root}/mail/%n`
-      : `mail_location = maildir:${maildir}\nmail_fsync = always`,
+    `mail_location = mdbox:${root}/mail/%n`,
     `first_valid_uid = ${uid}`,
     'mail_max_userip_connections = 1000',
     `passdb {\n  driver = static\n  args = password=${benchPassword}\n}`,

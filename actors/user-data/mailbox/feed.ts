@@ -30,20 +30,14 @@ const forgottenPerTurnMax = 500;
 
 export const tombstoneTimer = 'tombstones';
 
-export function rememberTombstone(
-  box: OpenMailbox,
-  folderId: FolderId,
-  uid: Uid,
-  message: MessageRow,
-  emailId: string,
-): ModSeq {
+export function rememberTombstone(box: OpenMailbox, folderId: FolderId, uid: Uid, message: MessageRow): ModSeq {
   const { turn, head } = box;
   const modSeq = box.nextModSeq();
   turn.put(tombstoneKey(modSeq), [
     folderId,
     uid,
     turn.nowMs,
-    emailId,
+    message.emailId,
     message.threadId,
     createdModSeqOf(message),
   ] satisfies TombstoneRow);

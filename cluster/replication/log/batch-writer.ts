@@ -30,7 +30,7 @@ import type { Reclaimer } from './reclaimer.ts';
 import { storedOps } from './stored-ops.ts';
 
 /** The number of possibly unreferenced bodies that one transaction checks. */
-const sweepMax = { usual: 64, besideBulk: 4 } as const;
+const sweepMax = 64;
 
 export interface BatchWriterOptions {
   readonly tree: Store;
@@ -200,8 +200,7 @@ export class BatchWriter {
     }
     const marks = taken.marked.map(({ shard, mark }) => [shard, mark] as const);
     for (const [shard, mark] of marks) own.push(markRow(shard, mark));
-    const isBesideBulk = checkpoints.isBulkFirst && taken.entries.length > 0;
-    const swept = bodies.sweep(isBesideBulk ? sweepMax.besideBulk : sweepMax.usual);
+    const swept = bodies.sweep(sweepMax);
     sort(swept);
     store.apply(own);
     const rows = this.#batchRows(batch, taken, marks, own);
