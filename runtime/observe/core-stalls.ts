@@ -4,7 +4,7 @@
  * Stalls are counted instead of summed, so that a suspended machine adds at most one, however long it slept.
  */
 import { readFileSync } from 'node:fs';
-import { performance } from 'node:perf_hooks';
+import type * as PerfHooks from 'node:perf_hooks';
 import type { Clock } from '../base/clock.ts';
 import { minuteMs } from '../base/durations.ts';
 import type { Service } from '../node/service.ts';
@@ -27,6 +27,9 @@ const stallMsMin = 500;
 const windowMs = 15 * minuteMs;
 /** A node that has just started compiles its code, replays its log and has a cold cache. */
 const startUpMs = minuteMs;
+
+/** The web pages import types that lead here, and are checked with the browser's `performance`. */
+declare const performance: typeof PerfHooks.performance;
 
 export function readThreadUse(): ThreadUse {
   const [ranNs, queuedNs] = procFields('schedstat');

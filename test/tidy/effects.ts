@@ -167,7 +167,7 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it reads the certificate and its key, and writes the self-signed one',
   },
-  { place: 'runtime/observe/core-stalls.ts', effects: ['files', 'time'], because: 'it measures the real thread' },
+  { place: 'runtime/observe/core-stalls.ts', effects: ['files'], because: 'it measures the real thread' },
   { place: 'runtime/observe/host.ts', effects: ['files', 'time'], because: 'it measures the machine and the process' },
   { place: 'actors/operations/kpis/', effects: ['files'], because: 'it holds the local KPI history' },
   {
