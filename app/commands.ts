@@ -23,6 +23,9 @@ const headings = new Map(
 
 /** Returns the commands that a command line needs. */
 export async function commandsFor([first = '', second]: readonly string[], facts: ProgramFacts): Promise<CommandTable> {
+  const ofOwner = await commandsOf(facts, ({ words = {} }) => Object.hasOwn(words, first));
+  if (ofOwner.rows.some(({ name }) => name === `${first} ${second}`)) return ofOwner;
+
   const own = await commandsOf(facts, ({ words = {}, extendsWords = [] }) =>
     [...Object.keys(words), ...extendsWords].includes(first),
   );

@@ -64,7 +64,7 @@ export interface Settings {
   readonly gigabytes: number;
   /** large-store: `mixed` fills `gigabytes`, and `small` fills `messages`. */
   readonly mix: 'mixed' | 'small';
-  /** large-store: the steps to run; empty for all. */
+  /** large-store, everyday: the steps to run; empty for all. */
   readonly steps: readonly string[];
   /** large-store: reads per second of each node, with a run for each value; 0 for no limit. */
   readonly readLimits: readonly number[];
@@ -96,10 +96,10 @@ export const usage = `npm run bench -- <scenario> [flags]
   --peer postfix|bare       also load this server, in alternating rounds (repeatable); imap: dovecot
   --rounds 5                rounds per server; medians are printed (3 for cluster-scaling and failover)
   --seconds 4               length of a round, after --warmup seconds (default 1)
-  --nodes 3                 smtp-in, cost, failover, actors, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
+  --nodes 3                 smtp-in, cost, failover, actors, everyday, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
   --cpu-share 0.25|off      cluster-scaling, cluster-overload: CPU quota of each node, in cores (default: fits this machine)
   --warmup-messages 5000    cost, failover (1000), cluster-scaling, cluster-overload: messages per node before the measurement
-  --compare DIR             cost, failover, cluster-scaling, large-store: also measure the Ringpost of this checkout
+  --compare DIR             cost, failover, cluster-scaling, large-store, everyday: also measure the Ringpost of this checkout
   --slow-clock              cluster-scaling: emulate one core per node by slowing its clock to --cpu-share (needs faketime)
   --without-roles           cluster-scaling: skip the placed rounds
   --content random|realistic   message text in cluster-scaling, emulation-check (random); cost, failover, small-machine (realistic)
@@ -111,7 +111,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --from ADDRESS            with --target: the sender (default: sender@load.example)
   --metrics URL,…           with --target: the metrics of every node, for CPU per message and entries per commit
   --recipients 100          distinct recipients (1000 for cluster-scaling); --pick round-robin|uniform
-  --messages 1000000        mailbox-scale, restart, imap, webmail (10000), imap-large (100000): messages in the mailbox;
+  --messages 1000000        mailbox-scale, restart, imap, webmail (10000), imap-large (100000), everyday (6046): messages in the mailbox;
                             campaign (10000): recipients of the long run
   --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts; actors: actors; groups: members; directory: people
   --connections 10000       idle-connections, imap-idle (2000); cluster-overload (18000): most sessions of the offer;
@@ -119,21 +119,22 @@ export const usage = `npm run bench -- <scenario> [flags]
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes
   --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes;
                             campaign (1000): recipients in each round beside the peer; message-work (2000): messages per load;
-                            cost (3000): messages per round
+                            cost (3000), everyday (250): messages per round
   --domains 10              smtp-out, queue-scale, campaign: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
   --suppressed 10000        campaign: addresses on the suppression list
   --backlog 5000            campaign: bulk messages that a transactional message has to pass; 0 skips that part
   --entries 50              campaign: recipients per SendBulkEmail call
   --round-trip 200          round-trips: milliseconds between regions and back; --mails (10): messages of each kind;
-                            webmail (50): between the browser and the server
+                            webmail (50): between the browser and the server; everyday (0): between the nodes
   --gigabytes 0.5           backup, object-storage, large-store (10): size of the stored mail
   --mix mixed|small         large-store: --gigabytes of realistic sizes, or --messages of 1.6 KB
-  --steps backup,join       large-store: run only these steps; --seconds (60) bounds each IMAP sync
+  --steps backup,join       large-store: run only these steps; --seconds (60) bounds each IMAP sync;
+                            everyday: any of read, bulk, save and receive
   --read-limit 0,500        large-store: disk reads per second of each node, with a run for each value; 0 is no limit
   --deliveries 20           large-store: messages per second during a backup, a join and the step elections; 0 for none
   --stores DIR              large-store: keep the filled stores there, and use them again
-  --corpus DIR              search, storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
+  --corpus DIR              everyday, search, storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
   --scale 10                search: also measure Ringpost with this many times the --messages (60460);
                             large-store: also measure a store this many times as large
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
@@ -279,7 +280,12 @@ export function parseSettings(
     suppressed: number('--suppressed', values.suppressed, 0, 5_000_000),
     backlog: number('--backlog', values.backlog, 0, 10_000_000),
     entries: number('--entries', values.entries, 1, 50),
-    roundTripMs: number('--round-trip', values['round-trip'] ?? String(defaults.roundTripMs ?? 200), 2, 2000),
+    roundTripMs: number(
+      '--round-trip',
+      values['round-trip'] ?? String(defaults.roundTripMs ?? 200),
+      Math.min(2, defaults.roundTripMs ?? 2),
+      2000,
+    ),
     gigabytes: number('--gigabytes', values.gigabytes ?? String(defaults.gigabytes ?? 0.5), 0.001, 1000),
     mix: oneOf('--mix', values.mix ?? 'mixed', ['mixed', 'small'] as const),
     steps: listOf(values.steps),
@@ -307,7 +313,7 @@ function parse(args: readonly string[]) {
 }
 
 const scenariosByFlag: Readonly<Record<string, readonly string[]>> = {
-  compare: ['cluster-scaling', 'cost', 'failover', 'large-store'],
+  compare: ['cluster-scaling', 'cost', 'failover', 'large-store', 'everyday'],
   target: ['cluster-scaling'],
   'slow-clock': ['cluster-scaling'],
   'without-roles': ['cluster-scaling'],
@@ -315,7 +321,7 @@ const scenariosByFlag: Readonly<Record<string, readonly string[]>> = {
   scale: ['search', 'large-store'],
   memory: ['small-machine', 'large-store'],
   mix: ['large-store'],
-  steps: ['large-store'],
+  steps: ['large-store', 'everyday'],
   'read-limit': ['large-store'],
   deliveries: ['large-store'],
   stores: ['large-store'],

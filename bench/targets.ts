@@ -105,6 +105,8 @@ export const targets = {
   idleGroups: { cpuShareMax: 0.02, rssAnonMibMax: 143, voteTransactions: 1, transactionsMax: 3 },
   /** search: the time after a restart over that of Dovecot. search-burst: the rate with the index over that without it. */
   search: { rareWord: 0.05, commonWord: 0.2, headers: 1, burstRatioMin: 0.9 },
+  /** everyday: the time of one node over that of Dovecot, and its CPU for real mail over that of Postfix, rspamd and Dovecot. */
+  everyday: { meanMax: 1.5, stepMax: 4, cpuRatioMax: 0.5 },
   /** jmap: the time of the first page with ten times the messages, and the CPU of a delivery into a prepared mailbox. */
   jmap: { growthMax: 2, deliveryCpuMax: 1.05 },
   /** webmail: each time over that of Roundcube, and all compressed script. */

@@ -19,17 +19,19 @@ import { programName } from './program-name.mjs';
 /** V8 options for the commands that run a node. The defaults suit long-lived data, but a message is garbage within milliseconds. */
 const v8Flags = [
   // A smaller initial heap triggers several full collections per second under load.
-  '--initial-heap-size=80',
+  '--initial-heap-size=40',
   // A larger young generation would only hold more garbage.
   '--max-semi-space-size=8',
   // Balances the CPU cost of full collections against the memory of a node with many accounts.
-  '--heap-growing-percent=80',
+  '--heap-growing-percent=40',
   // Otherwise every 64 MB of buffers, including dead ones, triggers a full collection.
   '--external-memory-accounted-in-global-limit',
   // Otherwise one slow checkpoint makes V8 allocate all later rows in the old generation, where they keep other garbage alive.
   '--no-allocation-site-pretenuring',
   // Lets an idle thread release its heap (`runtime/threads/resting-heap.ts`).
   '--expose-gc',
+  // V8's own collections for that purpose repeat the work, also under load.
+  '--no-memory-reducer',
   // The default of four GC and compiler threads competes with the node's own threads on a small machine.
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];

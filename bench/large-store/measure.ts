@@ -169,7 +169,7 @@ export async function withDeliveries(site: Site, step: () => Promise<Measurement
   mustBeClean('ringpost', await deliver(site, { mails: 300 }));
   await settle(site.first);
   const pace = { perSecond: deliveries, makesUp: true };
-  const before = mustBeClean('ringpost', await deliver(site, { ...pace, seconds: seconds / 3, warmupSeconds: 1 }));
+  const before = mustBeClean('ringpost', await deliver(site, { ...pace, seconds, warmupSeconds: 1 }));
 
   const end = new AbortController();
   const load = deliver(site, { ...pace, signal: end.signal, toleratesFailures: true });

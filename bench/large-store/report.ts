@@ -68,7 +68,7 @@ function verdictsOf(results: readonly StepResult[], result: StepResult): Verdict
   if (elections !== undefined) atMost(0, elections, 'shards held an election');
   if (delivery !== undefined && delivery.during.failures > 0)
     atMost(0, delivery.during.failures, `deliveries failed, first: ${delivery.during.failureTexts[0]}`);
-  if (step === 'backup' || step === 'join') {
+  if (step === 'backup' || step === 'join' || step === 'apart') {
     if (delivery !== undefined)
       atMost(
         aim.p99RatioMax,

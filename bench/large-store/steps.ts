@@ -1,5 +1,5 @@
 /** The steps of `large-store`. Each one can run alone, and prepares what it needs outside the measurement. */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { ImapClient } from '../../drill/harness/imap-client.ts';
 import { allFinished, pause, until } from '../../drill/harness/wait.ts';
@@ -44,14 +44,15 @@ export const steps: Readonly<Record<string, Step>> = {
   changed: (site) => laterBackup(site, changedMessages),
   restore,
   crash,
-  join: joinSecond,
+  join: (site) => joinSecond(site, false),
+  apart: (site) => joinSecond(site, true),
   elections,
   compact: overStore(['store', 'compact']),
   rekey: overStore(['store', 'rotate-key', '--reencrypt'], ['store', 'status', '--wait']),
 };
 
 /** These leave a cluster or a rewritten file, so the next step needs a new copy of the store. */
-export const stepsThatSpoilStore: ReadonlySet<string> = new Set(['join', 'elections', 'compact']);
+export const stepsThatSpoilStore: ReadonlySet<string> = new Set(['join', 'apart', 'elections', 'compact']);
 
 const remove = ({ place }: Site, name: string): void =>
   rmSync(join(place.folder, name), { recursive: true, force: true });
@@ -70,12 +71,8 @@ function coveringStore(site: Site, work: () => Promise<unknown>): () => Promise<
   return () => work().then(() => ({ bytes: site.stored.bytes }));
 }
 
-function onColdNode(
-  site: Site,
-  use: (measure: Measure) => Promise<Measurement>,
-  others: readonly StoreNode[] = [],
-): Promise<Measurement> {
-  return onColdMachines(site, [site.first, ...others], async (measure) => {
+function onColdNode(site: Site, use: (measure: Measure) => Promise<Measurement>): Promise<Measurement> {
+  return onColdMachines(site, [site.first], async (measure) => {
     await site.first.start();
     await settle(site.first);
     return use(measure);
@@ -195,10 +192,18 @@ async function crash(site: Site): Promise<Measurement> {
   return onColdMachines(site, [site.first], (measure) => measure(() => site.first.start().then(() => ({}))));
 }
 
-async function joinSecond(site: Site): Promise<Measurement> {
+/** @param isApart gives each node one core, so that they compete no more than two machines do */
+async function joinSecond(site: Site, isApart: boolean): Promise<Measurement> {
   const second = await StoreNode.at(site.place, 'n2');
   const work = coveringStore(site, () => grow(site.first, [second]));
-  return onColdNode(site, (measure) => withDeliveries(site, () => measure(work)), [second]);
+  const nodes = [site.first, second];
+  return onColdMachines(site, nodes, async (measure) => {
+    if (isApart)
+      for (const [core, node] of nodes.entries()) node.wrapper = ['taskset', '-c', `${core}`, ...node.wrapper];
+    await site.first.start();
+    await settle(site.first);
+    return withDeliveries(site, () => measure(work));
+  });
 }
 
 /** Adds `others`, and waits until every node has a replica of every shard. */
@@ -210,9 +215,14 @@ async function grow(first: StoreNode, others: readonly StoreNode[]): Promise<voi
 
   const nodes = [first, ...others];
   const startMs = performance.now();
+  const sizeOf = ({ dataDir }: StoreNode): number => statSync(join(dataDir, 'store.lmdb')).size;
   const isReplicated = async (): Promise<boolean> => {
     // A report takes time on the core thread, so a long join is checked less often.
     await pause(Math.max(1000, 0.03 * (performance.now() - startMs)));
+    // Reports would also delay the deliveries, so they are rare while a new store is clearly incomplete.
+    for (let waits = 0; waits < 60 && others.some((node) => sizeOf(node) < 0.75 * sizeOf(first)); waits++)
+      await pause(1000);
+
     const views = await Promise.all(nodes.map((node) => node.facts()));
     const shards = views.flatMap(({ report, shards }) => shards.map((shard) => ({ ...shard, by: report.self.id })));
     const assigned = shards.filter(({ desired }) => desired?.length === nodes.length);

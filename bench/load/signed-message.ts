@@ -15,19 +15,30 @@ export interface LoadKey {
 
 const signedNames = ['date', 'from', 'subject', 'mime-version', 'content-type'];
 
-export function signedMessage(template: LoadMessage, { domain, selector, privateKey }: LoadKey): LoadMessage {
-  const { fields, body } = relaxedMessage(template.bytes);
-  // Without the final dot and empty lines. The body has no blanks, so this is its relaxed form.
+/** @param message ends with CRLF */
+export function signatureField(message: Buffer, { domain, selector, privateKey }: LoadKey): Buffer {
+  const { fields, body } = relaxedMessage(message);
+  // RFC 6376 §3.4.4
   const canonicalBody = Buffer.from(body)
     .toString('latin1')
-    .replace(/(?:\r\n)+\.\r\n$/, '\r\n');
-  const bodyHash = hash('sha256', canonicalBody, 'base64');
+    .replace(/[ \t]+/g, ' ')
+    .replaceAll(' \r\n', '\r\n')
+    .replace(/(?:\r\n)+$/, '\r\n');
+  const bodyHash = hash('sha256', Buffer.from(canonicalBody, 'latin1'), 'base64');
   const tags = `v=1; a=rsa-sha256; c=relaxed/relaxed; d=${domain}; s=${selector}; h=${signedNames.join(':')}; bh=${bodyHash}; b=`;
-  const lines = signedNames.map((name) => fields.find((field) => field.name === name)?.line ?? '');
-  const signature = sign('sha256', Buffer.from(lines.join('') + relaxedField('dkim-signature', tags)), privateKey);
-  const field = Buffer.from(`DKIM-Signature: ${tags}${signature.toString('base64')}\r\n`);
+  const lines = signedNames.map((name) => fields.findLast((field) => field.name === name)?.line ?? '');
+  const signature = sign(
+    'sha256',
+    Buffer.from(lines.join('') + relaxedField('dkim-signature', tags), 'latin1'),
+    privateKey,
+  );
+  return Buffer.from(`DKIM-Signature: ${tags}${signature.toString('base64')}\r\n`);
+}
+
+export function signedMessage(template: LoadMessage, key: LoadKey): LoadMessage {
+  const field = signatureField(template.bytes.subarray(0, -'.\r\n'.length), key);
   const bytes = Buffer.concat([field, template.bytes]);
-  const headerBytes = template.bytes.length - body.length;
+  const headerBytes = template.bytes.length - relaxedMessage(template.bytes).body.length;
   return {
     bytes,
     next(recipient) {

@@ -8,21 +8,25 @@ import { rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { getEnvironmentData, isMainThread, MessagePort, setEnvironmentData } from 'node:worker_threads';
+import { type RangeBatch, readBodyRanges } from '../../runtime/threads/body-batches.ts';
 import { op } from '../../runtime/threads/core-wire.ts';
 
 const sharedKey = 'bench-thread-messages';
 if (isMainThread) setEnvironmentData(sharedKey, new Uint32Array(new SharedArrayBuffer(12)));
 const totals = getEnvironmentData(sharedKey) as Uint32Array;
 
-const isBodyRead = (item: unknown): boolean =>
-  Array.isArray(item) && item[1] === op.readBody && typeof item[2] === 'string';
+function bodyReadsIn(item: unknown): number {
+  if (!Array.isArray(item)) return 0;
+  if (item[1] === op.inspect && item[2] === readBodyRanges.name) return (item[3] as RangeBatch).ranges.length;
+  return Number(item[1] === op.readBody && typeof item[2] === 'string');
+}
 
 // `Worker` and `BroadcastChannel` also send through a `MessagePort`.
 const post = Reflect.get(MessagePort.prototype, 'postMessage') as (...parameters: unknown[]) => unknown;
 MessagePort.prototype.postMessage = function (this: MessagePort, ...parameters: unknown[]): unknown {
   Atomics.add(totals, isMainThread ? 0 : 1, 1);
   const [batch] = parameters;
-  if (!isMainThread && Array.isArray(batch)) Atomics.add(totals, 2, batch.filter(isBodyRead).length);
+  if (!isMainThread && Array.isArray(batch)) for (const item of batch) Atomics.add(totals, 2, bodyReadsIn(item));
   return post.apply(this, parameters);
 };
 

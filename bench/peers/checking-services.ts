@@ -11,6 +11,12 @@ import { answersTcp } from './bare.ts';
 /** Loopback clients are not checked. */
 export const clientAddress = '192.0.2.1';
 export const blockList = 'bl.example';
+/** The lines of main.cf with which Postfix takes mail from outside, and checks reverse DNS and the block list. */
+export const clientChecks: readonly string[] = [
+  'smtpd_peername_lookup = yes',
+  'smtpd_relay_restrictions = reject_unauth_destination',
+  `smtpd_client_restrictions = reject_rbl_client ${blockList}`,
+];
 const domain = 'load.example';
 const startMsMax = 20_000;
 const marker = 'RINGPOST_BENCH_OWN_NETWORK';
@@ -76,12 +82,7 @@ export async function startMilters(directory: string): Promise<{ children: Child
       await start('opendkim', '-x', ['Mode v', 'Nameservers 127.0.0.1']),
       await start('opendmarc', '-c', ['RejectFailures true', 'SPFSelfValidate true', 'SPFIgnoreResults true']),
     ],
-    postfixSettings: [
-      `smtpd_milters = unix:${socketOf('opendkim')}, unix:${socketOf('opendmarc')}`,
-      'smtpd_peername_lookup = yes',
-      'smtpd_relay_restrictions = reject_unauth_destination',
-      `smtpd_client_restrictions = reject_rbl_client ${blockList}`,
-    ],
+    postfixSettings: [`smtpd_milters = unix:${socketOf('opendkim')}, unix:${socketOf('opendmarc')}`, ...clientChecks],
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * The peer `dovecot`: a Dovecot of our own beside whatever Dovecot the machine runs, with mail in mdbox.
+ * The peer `dovecot`: a Dovecot of our own beside whatever Dovecot the machine runs, with mail in mdbox or a Maildir.
  *
  * Promises: touches nothing outside its data directory; works as root and as anybody else. What makes it durable and what
  * makes it fast is as Dovecot ships it.
@@ -18,7 +18,8 @@ const startMsMax = 20_000;
 /** `nobody`: Dovecot opens no mail as root. */
 const mailUid = 65534;
 
-export async function startDovecot({ dataDir, hasImap = false }: StartOptions): Promise<RunningServer> {
+export async function startDovecot(options: StartOptions): Promise<RunningServer> {
+  const { dataDir, hasImap = false, maildir } = options;
   if (!hasImap) throw new Error('--peer dovecot supports only the IMAP scenarios.');
   if (!existsSync(dovecotProgram)) throw new Error(`--peer dovecot: ${dovecotProgram} is not installed`);
   const imapPort = await freePort();
@@ -31,12 +32,12 @@ export async function startDovecot({ dataDir, hasImap = false }: StartOptions): 
     chmodSync(dataDir, 0o755);
   }
   const config = join(dataDir, 'dovecot.conf');
-  writeFileSync(config, configuration(dataDir, imapPort, owner));
+  writeFileSync(config, configuration(options, imapPort, owner));
   const child = new Child(dovecotProgram, ['-F', '-c', config], join(dataDir, 'dovecot.log'));
   const startMs = await child.ready('Dovecot is ready', () => answersTcp(imapPort), startMsMax);
   return {
     name: 'dovecot',
-    version: `${execFileSync(dovecotProgram, ['--version'], { encoding: 'utf8' }).split(' ')[0]} (mdbox)`,
+    version: `${execFileSync(dovecotProgram, ['--version'], { encoding: 'utf8' }).split(' ')[0]} (${maildir === undefined ? 'mdbox' : 'Maildir'})`,
     smtpPort: 0,
     rootPids: [child.pid],
     startMs,
@@ -48,7 +49,7 @@ export async function startDovecot({ dataDir, hasImap = false }: StartOptions): 
 }
 
 function configuration(
-  root: string,
+  { dataDir: root, maildir, hasLmtp = false }: StartOptions,
   port: number,
   { uid, gid }: { readonly uid: number; readonly gid: number },
 ): string {
@@ -56,11 +57,13 @@ function configuration(
     `base_dir = ${root}/run`,
     `state_dir = ${root}/run`,
     'log_path = /dev/stderr',
-    'protocols = imap',
+    hasLmtp ? 'protocols = imap lmtp' : 'protocols = imap',
     'listen = 127.0.0.1',
     'ssl = no',
     'disable_plaintext_auth = no',
-    `mail_location = mdbox:${root}/mail/%n`,
+    maildir === undefined
+      ? `mail_location = mdbox:${root}/mail/%n`
+      : `mail_location = maildir:${maildir}\nmail_fsync = always`,
     `first_valid_uid = ${uid}`,
     'mail_max_userip_connections = 1000',
     `passdb {\n  driver = static\n  args = password=${benchPassword}\n}`,

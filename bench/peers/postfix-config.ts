@@ -84,6 +84,7 @@ export function masterCf(port: number, { isHeld = false } = {}): string {
     'retry unix - - n - - error',
     'virtual unix - n n - - virtual',
     'smtp unix - - n - - smtp',
+    'lmtp unix - - n - - lmtp',
     'relay unix - - n - - smtp',
     'scache unix - - n - 1 scache',
     'postlog unix-dgram n - n - 1 postlogd',

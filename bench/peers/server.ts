@@ -24,6 +24,10 @@ export interface StartOptions {
   readonly outbound?: OutboundOptions;
   /** Its first account shall also be read over IMAP; Postfix and `bare` cannot. */
   readonly hasImap?: boolean;
+  /** Dovecot keeps its mail in this Maildir instead of mdbox, and syncs every change. */
+  readonly maildir?: string;
+  /** Dovecot takes mail on the socket `run/lmtp` in its directory. */
+  readonly hasLmtp?: boolean;
   /** Further lines of Postfix's main.cf. */
   readonly postfixSettings?: readonly string[];
 }

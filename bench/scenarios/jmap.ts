@@ -167,7 +167,7 @@ async function measureDeliveries(settings: Settings, server: RunningServer) {
     const isDone = async (): Promise<boolean> =>
       (JSON.parse(await adminCall(socketPath, 'mailbox-index', { address })) as { jmapBacklog: unknown })
         .jmapBacklog === null;
-    await until(`${address} has its previews`, isDone, 600_000, 500);
+    await until(`${address} has its previews`, isDone, 1_200_000, 500);
   }
   return { cpuUs, previewUs: ((costOf(server).cpuMs - before) * 1_000) / ((rounds + 1) * mails) };
 }

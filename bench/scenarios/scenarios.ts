@@ -11,6 +11,7 @@ import { clusterScaling } from './cluster-scaling.ts';
 import { cost } from './cost.ts';
 import { directory } from './directory.ts';
 import { emulationCheck } from './emulation-check.ts';
+import { everyday } from './everyday.ts';
 import { failover } from './failover.ts';
 import { groups } from './groups.ts';
 import { idleConnections, imapIdle } from './idle-connections.ts';
@@ -41,6 +42,7 @@ import { webmail } from './webmail.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['cost', cost],
+  ['everyday', everyday],
   ['actors', actors],
   ['smtp-in', smtpIn],
   ['smtp-checks', smtpChecks],

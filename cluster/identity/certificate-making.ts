@@ -1,54 +1,26 @@
 /**
- * Encodes the certificates of the cluster CA and of its nodes (RFC 5280 §4.1, in DER). Keys and signatures come from node:crypto.
+ * Makes the certificates of the cluster CA and of its nodes. Both forms are fixed.
  *
- * Both forms are fixed. @peculiar/x509 gives the same bytes, but loads 200 modules and changes the global `Reflect` of the process.
  * Leaves to others: checking certificates and keys (`certificates.ts`).
  */
-import { createPublicKey, hash, type KeyObject, sign, X509Certificate } from 'node:crypto';
+import { createPublicKey, hash, type KeyObject, X509Certificate } from 'node:crypto';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { systemRandom } from '../../runtime/base/random.ts';
+import {
+  attribute,
+  booleanTrue,
+  criticalExtension,
+  element,
+  extension,
+  hostExtensions,
+  keyUsages,
+  sequence,
+  signed,
+  tag,
+} from '../../runtime/codec/x509.ts';
 
 const caYears = 20;
 const dayMs = 24 * 3_600_000;
 const yearMs = 365.25 * dayMs;
-/** Clocks of nodes may be behind that of the one which signs. */
-const backdatedMs = dayMs;
-
-const tag = {
-  integer: 0x02,
-  bits: 0x03,
-  octets: 0x04,
-  oid: 0x06,
-  utf8: 0x0c,
-  printable: 0x13,
-  utcTime: 0x17,
-  generalizedTime: 0x18,
-  sequence: 0x30,
-  set: 0x31,
-  keyIdentifier: 0x80,
-  dnsName: 0x82,
-  version: 0xa0,
-  extensions: 0xa3,
-} as const;
-
-/** Object identifiers, already encoded. */
-const oids = {
-  ecdsaWithSha256: '2a8648ce3d040302',
-  commonName: '550403',
-  organization: '55040a',
-  subjectKeyIdentifier: '551d0e',
-  keyUsage: '551d0f',
-  subjectAltName: '551d11',
-  basicConstraints: '551d13',
-  authorityKeyIdentifier: '551d23',
-  extendedKeyUsage: '551d25',
-  serverAuth: '2b06010505070301',
-  clientAuth: '2b06010505070302',
-} as const;
-
-/** Each is the number of unused bits, then the bits. */
-const keyUsages = { digitalSignature: Buffer.of(7, 0x80), certificatesAndCrls: Buffer.of(1, 0x06) } as const;
-const booleanTrue = Buffer.of(0x01, 1, 0xff);
 
 /** PEM, both. */
 export interface CaPem {
@@ -102,78 +74,17 @@ export function makeNodeCertificate({ ca, caKey, node, publicKey, nowMs, days }:
     nowMs,
     lifeMs: days * dayMs,
     extensions: [
-      criticalExtension('basicConstraints', sequence()),
-      criticalExtension('keyUsage', element(tag.bits, keyUsages.digitalSignature)),
-      extension('extendedKeyUsage', sequence(oid('serverAuth'), oid('clientAuth'))),
-      extension('subjectAltName', sequence(element(tag.dnsName, Buffer.from(node)))),
+      ...hostExtensions(node),
       extension('subjectKeyIdentifier', element(tag.octets, keyIdentifierOf(publicKey))),
       extension('authorityKeyIdentifier', sequence(element(tag.keyIdentifier, keyIdentifierOf(authority.publicKey)))),
     ],
   });
 }
 
-interface CertificateFields {
-  readonly issuer: Buffer;
-  readonly subject: Buffer;
-  readonly publicKey: KeyObject;
-  readonly nowMs: number;
-  readonly lifeMs: number;
-  readonly extensions: readonly Buffer[];
-}
-
-/** Returns PEM. No simulation depends on a serial number, so its randomness is not injected. */
-function signed(
-  signingKey: string,
-  { issuer, subject, publicKey, nowMs, lifeMs, extensions }: CertificateFields,
-): string {
-  const algorithm = sequence(oid('ecdsaWithSha256'));
-  const body = sequence(
-    element(tag.version, element(tag.integer, Buffer.of(2))),
-    // The first byte makes the serial number positive, and its encoding minimal.
-    element(tag.integer, Buffer.of(1), systemRandom.bytes(15)),
-    algorithm,
-    issuer,
-    sequence(time(nowMs - backdatedMs), time(nowMs + lifeMs)),
-    subject,
-    publicKey.export({ type: 'spki', format: 'der' }),
-    element(tag.extensions, sequence(...extensions)),
-  );
-  const signature = element(tag.bits, Buffer.of(0), sign('sha256', body, signingKey));
-  return new X509Certificate(sequence(body, algorithm, signature)).toString();
-}
-
 /** RFC 5280 §4.2.1.2, method 1. */
 function keyIdentifierOf(publicKey: KeyObject): Buffer {
   const bits = contentAt(contentAt(publicKey.export({ type: 'spki', format: 'der' }), 0), 1);
   return hash('sha1', bits.subarray(1), 'buffer');
-}
-
-/** RFC 5280 §4.1.2.5: the years until 2049 have two digits. */
-function time(atMs: number): Buffer {
-  const text = new Date(atMs).toISOString().replace(/[-:T]|\.\d+/g, '');
-  return text < '2050'
-    ? element(tag.utcTime, Buffer.from(text.slice(2)))
-    : element(tag.generalizedTime, Buffer.from(text));
-}
-
-type OidName = keyof typeof oids;
-
-function attribute(name: OidName, value: string): Buffer {
-  const type = /^[a-z\d '()+,./:=?-]*$/i.test(value) ? tag.printable : tag.utf8;
-  return element(tag.set, sequence(oid(name), element(type, Buffer.from(value))));
-}
-
-const oid = (name: OidName): Buffer => element(tag.oid, Buffer.from(oids[name], 'hex'));
-const sequence = (...parts: Uint8Array[]): Buffer => element(tag.sequence, ...parts);
-const extension = (name: OidName, value: Buffer): Buffer => sequence(oid(name), element(tag.octets, value));
-const criticalExtension = (name: OidName, value: Buffer): Buffer =>
-  sequence(oid(name), booleanTrue, element(tag.octets, value));
-
-/** The content must be below 64 KiB. */
-function element(type: number, ...parts: Uint8Array[]): Buffer {
-  const size = parts.reduce((sum, { length }) => sum + length, 0);
-  const length = size < 0x80 ? [size] : size < 0x100 ? [0x81, size] : [0x82, size >> 8, size & 0xff];
-  return Buffer.concat([Buffer.of(type, ...length), ...parts]);
 }
 
 /** Returns the content of one of several consecutive elements. OpenSSL has encoded them, so they need no checks. */

@@ -145,6 +145,10 @@ export class GroupHost implements ShardLog {
     return 'handedOver';
   }
 
+  noteBulkTurn(isAlone: boolean): boolean {
+    return this.#parts.checkpoints.noteBulkTurn(isAlone);
+  }
+
   get pendingBytes(): number {
     return this.#parts.applying.pendingBytes;
   }

@@ -74,6 +74,10 @@ export class WatchedLog implements ShardLog {
     return this.#log.appliedTimeMs(shard);
   }
 
+  noteBulkTurn(isAlone: boolean): boolean {
+    return this.#log.noteBulkTurn?.(isAlone) ?? false;
+  }
+
   get pendingBytes(): number {
     return this.#log.pendingBytes;
   }

@@ -96,10 +96,10 @@ export class Activation {
   /** Everything up to `committed` is in the store: the cache may forget it. */
   trim(committed: LogIndex): void {
     for (const [key, row] of this.rows) {
-      const hasRoom = this.rows.size <= cachedRowsMax;
-      if (row.index <= committed) {
-        if (row.isNew || !hasRoom || this.kind.isLargeRow?.(row.value) === true) this.#forget(key, row);
-      } else if (hasRoom) return;
+      // Writes are in log order, and the commit of this one will trim the rest.
+      if (row.index > committed) return;
+      if (row.isNew || this.rows.size > cachedRowsMax || this.kind.isLargeRow?.(row.value) === true)
+        this.#forget(key, row);
     }
   }
 

@@ -107,6 +107,14 @@ export interface View extends TimeRange {
   bodyOutline?(hash: string): Uint8Array | null;
 }
 
+/** Some fields of a row. It is valid until that row is written. */
+export interface OpenRow<Fields> {
+  readonly fields: Fields;
+  readonly sizeBytes: number;
+  /** Writes the row with these values, and with its other fields as they are. */
+  put(fields: Fields): void;
+}
+
 /** A command's view and operations. Reads include the writes of earlier turns, whether committed or not. */
 export interface Turn extends View {
   /** Ties log lines and events to one request. */
@@ -119,6 +127,11 @@ export interface Turn extends View {
   newId(): string;
   put(key: readonly KeyPart[], value: unknown): void;
   delete(key: readonly KeyPart[]): void;
+  /** Reads a few fields of an object. For a large row that is much cheaper than `get` and `put`. */
+  open<Fields extends object>(
+    key: readonly KeyPart[],
+    names: readonly (keyof Fields & string)[],
+  ): OpenRow<Fields> | undefined;
   /** Sends a notice after this turn is committed. `bodies` stay referenced until it is delivered. */
   tell<P extends Protocol>(ref: ActorRef<P>, notice: P['notice'], bodies?: readonly BodyRef[]): void;
   /**
@@ -152,6 +165,9 @@ export class Continue<C> {
     this.command = command;
   }
 }
+
+/** Like `Continue`, but the next turn may run before this one is committed (`chain-pacer.ts`). The answer still waits for all. */
+export class ContinueAhead<C> extends Continue<C> {}
 
 /** A kind of actor. `A` is the in-memory state of an activation. It can be dropped at any time, so it is never authoritative. */
 export interface ActorKind<P extends Protocol = Protocol, A = unknown> {

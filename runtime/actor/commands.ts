@@ -15,7 +15,8 @@ import { CorruptRowError } from '../codec/row.ts';
 import { DeferrableRead, deferred } from '../store/cold-reads.ts';
 import type { Activation } from './activation.ts';
 import type { Activations } from './activations.ts';
-import { Continue } from './actor.ts';
+import { Continue, ContinueAhead } from './actor.ts';
+import { ChainPacer } from './chain-pacer.ts';
 import { busy, commandSettled, deadlinePassed, isRowDamaged, notLeader, rowDamaged } from './codes.ts';
 import type { EngineReports } from './engine.ts';
 import type { ShardLog } from './log.ts';
@@ -26,6 +27,7 @@ import type { TurnRunner } from './turn-runner.ts';
 export interface CommandLimits {
   readonly backlogCommandsMax: number;
   readonly shardBacklogCommandsMax: number;
+  readonly pendingBytesMax: number;
   readonly turnMsWarn: number;
 }
 
@@ -45,10 +47,22 @@ type Attempt = (handle: () => unknown) => unknown;
 
 const atOnce: Attempt = (handle) => handle();
 
+/** A multi-turn command in progress. */
+interface Chain {
+  /** The callers that have retried it since it started. */
+  readonly retries: Settle[];
+  pacer?: ChainPacer;
+}
+
+/** Chains run ahead of their commits only within this share of `pendingBytesMax`, so that they never pause the node. */
+const aheadShare = 1 / 16;
+/** Chains give way for this long after a turn of another actor. */
+const contendedMs = 100;
+
 export class Commands {
   readonly #o: CommandsOptions;
-  /** Multi-turn commands in progress, by ID, each with the callers that retried it meanwhile. */
-  readonly #chains = new Map<string, Settle[]>();
+  /** By command ID. */
+  readonly #chains = new Map<string, Chain>();
 
   constructor(options: CommandsOptions) {
     this.#o = options;
@@ -120,7 +134,7 @@ export class Commands {
     if (!state.isServed) return settle(ledElsewhere);
     const again = this.#chains.size === 0 ? undefined : this.#chains.get(chainName(request.id));
     if (again !== undefined) {
-      again.push(settle);
+      again.retries.push(settle);
       return;
     }
     if (this.#o.clock.monotonicMs() > deadlineMs) {
@@ -145,7 +159,7 @@ export class Commands {
     this.#run(activation, state, request, request.command, settle, attempt);
   }
 
-  /** @param chain in a continued turn, the callers that retried the command since it started */
+  /** @param chain present in a continued turn */
   #run(
     activation: Activation,
     state: ShardState,
@@ -153,7 +167,7 @@ export class Commands {
     command: { readonly kind: string },
     settle: Settle,
     attempt: Attempt,
-    chain?: Settle[],
+    chain?: Chain,
   ): void {
     const { log, clock, limits } = this.#o;
     const begunMs = clock.monotonicMs();
@@ -161,7 +175,7 @@ export class Commands {
       const result = this.#turn(activation, state, request, command, chain !== undefined, attempt);
       if (result === undefined) return;
       const { index, answer, isRecorded } = result;
-      if (answer instanceof Continue) this.#goOn(state, request, index, answer, settle, chain ?? []);
+      if (answer instanceof Continue) this.#goOn(activation, request, index, answer, settle, chain ?? { retries: [] });
       else {
         if (chain !== undefined) this.#chains.delete(chainName(request.id));
         this.#answerAfter(state, index, { ok: true, answer }, isRecorded, settle, chain);
@@ -180,31 +194,53 @@ export class Commands {
 
   /**
    * Schedules the next turn of a chain. A started chain ignores its deadline, because stopping would leave it half done. The
-   * next turn waits for the previous commit, so that other messages never queue behind an entire chain on the way to disk.
+   * next turn waits for the previous commit or for the pacer, so that other messages never queue behind an entire chain on the way
+   * to disk.
    */
   #goOn(
-    state: ShardState,
+    { shard, prefix }: Activation,
     request: CommandRequest,
     index: LogIndex,
-    { command }: Continue<unknown>,
+    next: Continue<unknown>,
     settle: Settle,
-    chain: Settle[],
+    chain: Chain,
   ): void {
     this.#chains.set(chainName(request.id), chain);
-    const { kind, key } = request;
+    const state = this.#o.shards.of(shard);
+    const command = next.command as { readonly kind: string };
     const failAsLost = (): void => {
       this.#chains.delete(chainName(request.id));
       tell(ledElsewhere, settle, chain);
     };
-    state.gate.afterOrLost(index, (isCommitted) => {
-      if (!isCommitted) return failAsLost();
+    const enqueue = (): void => {
+      if (!state.isServed) return failAsLost();
       // The earlier activation may have been evicted while it was idle.
-      const activation = this.#o.activations.of(kind, key);
+      const activation = this.#o.activations.of(request.kind, request.key);
       this.#enqueue(activation, state, (attempt) => {
         state.backlogCommands--;
         if (!state.isServed) return failAsLost();
-        this.#run(activation, state, request, command as { readonly kind: string }, settle, attempt, chain);
+        this.#run(activation, state, request, command, settle, attempt, chain);
       });
+    };
+    if (!(next instanceof ContinueAhead)) return state.gate.afterOrLost(index, enqueue);
+
+    // The shard must not count as drained between two turns.
+    state.backlogCommands++;
+    chain.pacer ??= this.#newPacer(state, prefix);
+    chain.pacer.schedule(index, () => {
+      state.backlogCommands--;
+      enqueue();
+    });
+  }
+
+  #newPacer({ gate }: ShardState, prefix: string): ChainPacer {
+    const { clock, log, limits, runner } = this.#o;
+    return new ChainPacer({
+      clock,
+      gate,
+      log,
+      hasRoom: () => log.pendingBytes < aheadShare * limits.pendingBytesMax,
+      isContended: () => clock.monotonicMs() - runner.otherTurnMs(prefix) < contendedMs,
     });
   }
 
@@ -245,7 +281,7 @@ export class Commands {
     outcome: Outcome,
     isOwn: boolean,
     settle: Settle,
-    chain: readonly Settle[] | undefined,
+    chain: Chain | undefined,
   ): void {
     state.gate.afterOrLost(index, (isCommitted) => {
       if (!isCommitted) return tell(ledElsewhere, settle, chain);
@@ -274,8 +310,7 @@ const chainName = ({ caller, seq }: CommandRequest['id']): string => `${caller} 
 /** Created once, because thousands of callers may receive it at the same time. */
 export const ledElsewhere: Outcome = { ok: false, error: notLeader().data };
 
-/** @param chain the callers that retried the command while it was in progress */
-function tell(outcome: Outcome, settle: Settle, chain: readonly Settle[] | undefined): void {
+function tell(outcome: Outcome, settle: Settle, chain: Chain | undefined): void {
   settle(outcome);
-  if (chain !== undefined) for (const other of chain) other(outcome);
+  if (chain !== undefined) for (const other of chain.retries) other(outcome);
 }

@@ -86,6 +86,11 @@ export interface ShardLog {
   append(shard: ShardId, writeSet: WriteSet): LogIndex;
   /** Marks the end of a dispatcher slice. The appended entries may now be written as one transaction. */
   flush(): void;
+  /**
+   * Reports a turn of a bulk change. Returns true if checkpoints are behind, so that the change must slow down.
+   * @param isAlone true if no other actor has commands. The running checkpoint may then give way to the change.
+   */
+  noteBulkTurn?(isAlone: boolean): boolean;
   /** Reports that a local row of the shard is corrupt. */
   damaged(shard: ShardId): Damage;
   /**

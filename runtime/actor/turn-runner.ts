@@ -11,7 +11,7 @@ import type { Random } from '../base/random.ts';
 import { encodeRow } from '../codec/row.ts';
 import { isCoveredKind } from '../store/body-locations.ts';
 import { bodyHeadKey } from '../store/body-rows.ts';
-import { requireInMemory } from '../store/cold-reads.ts';
+import { runningAttempt, skipIfCold } from '../store/cold-reads.ts';
 import { keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { keyBytesMax } from '../store/check-ops.ts';
@@ -22,7 +22,7 @@ import { bodyNotHere, nameTooLong, turnTooLarge } from './codes.ts';
 import type { ShardLog } from './log.ts';
 import type { CommandId } from './request.ts';
 import type { ShardTable } from './shard-state.ts';
-import { ActorTurn, runtimeRowVersion } from './turn.ts';
+import { ActorTurn, rowOf, runtimeRowVersion } from './turn.ts';
 import type { EventListener } from './watchers.ts';
 
 export interface TurnLimits {
@@ -87,6 +87,8 @@ export interface StoredEvents {
 export class TurnRunner {
   readonly #o: TurnRunnerOptions;
   readonly #startedMs: number;
+  /** The latest turn, and the time of the latest one of any other actor. */
+  readonly #latest = { prefix: '', atMs: Number.NEGATIVE_INFINITY, otherMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: TurnRunnerOptions) {
     this.#o = options;
@@ -97,6 +99,12 @@ export class TurnRunner {
     const { log, clock, random, store, limits, shards } = this.#o;
     const time = shards.of(activation.shard).time();
     activation.lastUsedMs = clock.monotonicMs();
+
+    const latest = this.#latest;
+    if (latest.prefix !== activation.prefix) latest.otherMs = latest.atMs;
+    latest.prefix = activation.prefix;
+    latest.atMs = activation.lastUsedMs;
+
     // Read-only turns leave rows in the cache and have no commit that would trim it.
     if (activation.uncommittedEntries === 0) activation.trim(log.committedIndex(activation.shard));
     return new ActorTurn({
@@ -113,9 +121,16 @@ export class TurnRunner {
     });
   }
 
+  /** Returns when an actor with another prefix last began a turn. */
+  otherTurnMs(prefix: string): number {
+    return this.#latest.prefix === prefix ? this.#latest.otherMs : this.#latest.atMs;
+  }
+
   /** Within a deferrable read, waits for the rows that `seal` looks up for a turn with several bodies. */
   requireBodyHeads({ bodiesNeeded }: ActorTurn): void {
-    if (bodiesNeeded.size > 1) requireInMemory(this.#o.store, Array.from(bodiesNeeded, bodyHeadKey));
+    if (bodiesNeeded.size <= 1 || runningAttempt() === 0) return;
+
+    for (const hash of bodiesNeeded) skipIfCold(() => this.#o.store.has(bodyHeadKey(hash)));
   }
 
   /** Returns the next entry time, which strictly increases within a shard even if the wall clock does not. */
@@ -137,7 +152,7 @@ export class TurnRunner {
     const rows: StoreOp[] = [];
     let bytes = 0;
     for (const [key, value] of turn.puts) {
-      const row = value === undefined ? null : encodeRow(activation.kind.rowVersion, value);
+      const row = rowOf(activation.kind.rowVersion, value);
       bytes += key.length + (row?.byteLength ?? 0);
       rows.push({ key, value: row });
     }

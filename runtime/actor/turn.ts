@@ -3,12 +3,24 @@
  * turns them into a log entry.
  */
 import type { LogIndex, ShardId } from '../base/ids.ts';
+import { RowFields } from '../codec/row-fields.ts';
+import { CorruptRowError, decodeRow, encodeRow, rowHeaderBytes } from '../codec/row.ts';
 import { joinKey, type KeyPart, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoredRow } from '../store/store.ts';
 import type { Activation } from './activation.ts';
-import type { ActorEvent, ActorRef, ActorRow, BodyRef, Principal, Protocol, RangeQuery, Turn } from './actor.ts';
-import { turnTooLarge } from './codes.ts';
+import type {
+  ActorEvent,
+  ActorRef,
+  ActorRow,
+  BodyRef,
+  OpenRow,
+  Principal,
+  Protocol,
+  RangeQuery,
+  Turn,
+} from './actor.ts';
+import { rowDamaged, turnTooLarge } from './codes.ts';
 import type { BodyHold } from './log.ts';
 import type { CommandId } from './request.ts';
 import { decodeActorRow, keyRange, ownParts } from './reader.ts';
@@ -48,6 +60,24 @@ export interface TurnOptions {
   readonly commandId: CommandId | null;
   readonly newId: () => string;
   readonly rowsReadMax: number;
+}
+
+/** A written value that exists only as the bytes of its row. */
+class EncodedRow {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+}
+
+const valueOf = (written: unknown): unknown =>
+  written instanceof EncodedRow ? decodeRow(written.bytes).value : written;
+
+/** Returns the row for a value of `ActorTurn.puts`, or null for a deletion. */
+export function rowOf(version: number, written: unknown): Uint8Array | null {
+  if (written === undefined) return null;
+  return written instanceof EncodedRow ? written.bytes : encodeRow(version, written);
 }
 
 export class ActorTurn implements Turn {
@@ -110,9 +140,9 @@ export class ActorTurn implements Turn {
 
   get<T>(key: readonly KeyPart[]): T | undefined {
     const full = joinKey(this.#activation.prefix, key);
-    if (this.puts.has(full)) return this.puts.get(full) as T | undefined;
+    if (this.puts.has(full)) return valueOf(this.puts.get(full)) as T | undefined;
     const cached = this.#activation.rows.get(full);
-    if (cached !== undefined) return cached.value as T | undefined;
+    if (cached !== undefined) return valueOf(cached.value) as T | undefined;
     this.#spend(1);
     const bytes = full === this.#missing ? undefined : this.#store.get(full);
     if (bytes === undefined) {
@@ -124,6 +154,41 @@ export class ActorTurn implements Turn {
     const value = decodeActorRow(this.#activation.kind, full, bytes);
     if (this.#activation.kind.isLargeRow?.(value) !== true) this.#activation.remember(full, value, 0 as LogIndex);
     return value as T;
+  }
+
+  open<Fields extends object>(
+    key: readonly KeyPart[],
+    names: readonly (keyof Fields & string)[],
+  ): OpenRow<Fields> | undefined {
+    const full = joinKey(this.#activation.prefix, key);
+    const bytes = this.#currentRow(full);
+    if (bytes === null) return undefined;
+
+    try {
+      const row = new RowFields(bytes, names);
+      return {
+        fields: row.values as Fields,
+        sizeBytes: bytes.length,
+        put: (fields) => void this.puts.set(full, new EncodedRow(row.with(fields as Record<string, unknown>))),
+      };
+    } catch (error) {
+      throw error instanceof CorruptRowError ? rowDamaged(error) : error;
+    }
+  }
+
+  /** Returns the bytes of a row in the kind's present version, including uncommitted writes. */
+  #currentRow(key: RowKey): Uint8Array | null {
+    const { kind, rows } = this.#activation;
+    if (this.puts.has(key)) return rowOf(kind.rowVersion, this.puts.get(key));
+    const cached = rows.get(key);
+    if (cached !== undefined) return rowOf(kind.rowVersion, cached.value);
+
+    this.#spend(1);
+    const bytes = this.#store.get(key);
+    if (bytes === undefined) return null;
+    return bytes[rowHeaderBytes - 1] === kind.rowVersion
+      ? bytes
+      : rowOf(kind.rowVersion, decodeActorRow(kind, key, bytes));
   }
 
   range<T>(query: RangeQuery): ActorRow<T>[] {
@@ -149,7 +214,7 @@ export class ActorTurn implements Turn {
     }
     const keys = [...merged.keys()].filter((key) => merged.get(key) !== undefined).sort();
     if (reverse) keys.reverse();
-    return keys.slice(0, query.limit).map((key) => ({ key: ownParts(key), value: merged.get(key) as T }));
+    return keys.slice(0, query.limit).map((key) => ({ key: ownParts(key), value: valueOf(merged.get(key)) as T }));
   }
 
   put(key: readonly KeyPart[], value: unknown): void {

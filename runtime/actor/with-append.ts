@@ -14,6 +14,7 @@ export function withAppend(log: ShardLog, append: ShardLog['append']): ShardLog 
     lastTimeMs: (shard) => log.lastTimeMs(shard),
     appliedTimeMs: (shard) => log.appliedTimeMs(shard),
     flush: () => log.flush(),
+    noteBulkTurn: (isAlone) => log.noteBulkTurn?.(isAlone) ?? false,
     damaged: (shard) => log.damaged(shard),
     onCommitted: (listener) => log.onCommitted(listener),
     get pendingBytes() {

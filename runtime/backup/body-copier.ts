@@ -4,8 +4,9 @@
  * A body that the node does not store, or whose bytes do not match, is read by its hash, from any node or the object store.
  * Memory is bounded by a batch for each stream, and about 60 bytes for each wanted body.
  */
-import { zstdDecompressSync } from 'node:zlib';
 import { fallback } from '../base/errors.ts';
+import { freeBytes } from '../base/memory.ts';
+import { zstdDecompressor } from '../codec/zstd.ts';
 import { type BodyPlace, chunkLengthBytes } from '../node/stored-bodies.ts';
 import { chunkBytesMax } from '../store/body-rows.ts';
 import { decompressChunk } from '../store/compression/chunk-codec.ts';
@@ -18,6 +19,7 @@ import { type BackupSource, bodiesPerRequest } from './source.ts';
 const batchBytesMax = 2 * 2 ** 20;
 /** Attachments keep the frames of the store. Text and small chunks shrink more when they are compressed together. */
 const keptFrame = { bytesMin: 12 * 1024, shareMin: 0.6 };
+const decompressAlone = zstdDecompressor();
 
 export interface BodyCopySpec {
   readonly source: BackupSource;
@@ -126,6 +128,7 @@ export class BodyCopier {
         parts.push(partOf(joined.subarray(start, at), Math.min(left, chunkBytesMax)));
       }
       await this.#store(this.#wanted.hash(body), parts).catch(fallback(undefined, 'backupBodyCorrupt'));
+      for (const { bytes, frame } of parts) if (frame !== undefined) freeBytes(bytes);
     }
   }
 
@@ -159,10 +162,7 @@ function partOf(stored: Uint8Array, sizeBytes: number): BodyPart {
 
   if (stored.length >= Math.max(keptFrame.bytesMin, keptFrame.shareMin * sizeBytes)) {
     try {
-      return {
-        bytes: zstdDecompressSync(stored, { chunkSize: sizeBytes + 1, maxOutputLength: sizeBytes }),
-        frame: stored,
-      };
+      return { bytes: decompressAlone(stored, sizeBytes), frame: stored };
     } catch {
       // It may need the dictionary of the store.
     }

@@ -17,7 +17,7 @@ import type { BackupRow, BackupSource, ChangePage, CutChanges, RowPage, Section 
 /** A shard takes several round trips, so slow links need many shards in flight. */
 export const shardsAtOnce = 16;
 /** Fewer than shards, because each stream can hold a message of the largest size. */
-const bodyStreamsAtOnce = 3;
+const bodyStreamsAtOnce = 4;
 /** The changes of a section are held in memory. */
 const changeBytesMax = 8 * 2 ** 20;
 /** A release costs a commit, which pays only if it saves the before-images of a long backup. */

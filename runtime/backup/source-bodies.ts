@@ -9,7 +9,7 @@ import { countPassingBytes } from '../base/memory.ts';
 import { type BodyPlace, type ChunkPlace, storedBodies } from '../node/stored-bodies.ts';
 import { chunkBytesMax } from '../store/body-rows.ts';
 import type { CoreApi } from '../threads/core-api.ts';
-import { readAhead } from './repository/concurrency.ts';
+import { readAhead } from '../base/concurrency.ts';
 import type { SourceBody } from './source.ts';
 
 type BodyReader = Pick<CoreApi, 'readBody' | 'inspect'>;

@@ -6,3 +6,21 @@ import { crc32 as sumOf } from '@node-rs/crc32';
 
 /** @returns 0 … 2^32 - 1 */
 export const crc32 = (bytes: Uint8Array): number => sumOf(bytes);
+
+/** Up to this size, a loop takes less time than a view and a native call. */
+const loopBytesMax = 128;
+const remainders = Int32Array.from({ length: 256 }, (_, byte) => {
+  let remainder = byte;
+  for (let bit = 0; bit < 8; bit++) remainder = (remainder >>> 1) ^ (remainder & 1 ? 0xedb88320 : 0);
+  return remainder;
+});
+
+/** Returns the CRC-32 of the bytes from `start` on. */
+export function crc32From(bytes: Uint8Array, start: number): number {
+  const { length } = bytes;
+  if (length > loopBytesMax) return sumOf(bytes.subarray(start));
+
+  let sum = -1;
+  for (let at = start; at < length; at++) sum = (sum >>> 8) ^ remainders[(sum ^ bytes[at]!) & 0xff]!;
+  return ~sum >>> 0;
+}

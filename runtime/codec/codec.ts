@@ -1,5 +1,6 @@
 /** How values become bytes: the only importer of msgpackr. */
 import { Packr, Unpackr } from 'msgpackr';
+import { type Field, PlainDecoder } from './plain-decoder.ts';
 import { PlainEncoder } from './plain-encoder.ts';
 
 /**
@@ -9,6 +10,7 @@ import { PlainEncoder } from './plain-encoder.ts';
 const packr = new Packr({ useRecords: false, copyBuffers: true, variableMapSize: true });
 const viewer = new Unpackr({ useRecords: false, copyBuffers: false });
 const encoder = new PlainEncoder((value) => packr.pack(value));
+let decoder: PlainDecoder | undefined;
 
 /**
  * Small values share a buffer of this size, each its own stretch of it. The last 2 KiB are left over, and a new buffer costs some
@@ -60,6 +62,19 @@ export function packAgain(room: number, value: unknown, into: PackBuffer = share
 /** @throws RangeError or Error on bytes that are no packed value */
 export function unpack(bytes: Uint8Array): unknown {
   return packr.unpack(bytes);
+}
+
+/** As `unpack`, for the result of `packBehind`. It is faster for small values. */
+export function unpackBehind(room: number, bytes: Uint8Array): unknown {
+  if (bytes.length > sharedBytes || !Buffer.isBuffer(bytes)) return unpack(bytes.subarray(room));
+  decoder ??= new PlainDecoder(unpack);
+  return decoder.decode(bytes, room);
+}
+
+/** Returns the named fields of a packed object, in their stored order. Undefined if only `unpack` can read it. */
+export function unpackFields(room: number, bytes: Uint8Array, names: readonly string[]): readonly Field[] | undefined {
+  decoder ??= new PlainDecoder(unpack);
+  return Buffer.isBuffer(bytes) ? decoder.fields(bytes, room, names) : undefined;
 }
 
 /**

@@ -9,7 +9,7 @@ import { invariant } from '../base/invariant.ts';
 /** The longest header or number. */
 const headerBytesMax = 9;
 /** A longer string is encoded by a native call. */
-const loopLengthMax = 100;
+const loopLengthMax = 18;
 
 export class PlainEncoder {
   readonly #encodeOther: (value: unknown) => Uint8Array;
@@ -78,21 +78,26 @@ export class PlainEncoder {
 
   #string(text: string, at: number): number {
     const { length } = text;
-    if (length > loopLengthMax) return this.#anyString(text, at);
-    const bytes = this.#reserve(at, 2 + 2 * length);
-    const from = at + (length < 32 ? 1 : 2);
-    let end = from;
+    if (length > loopLengthMax) return this.#longString(text, at);
+    const bytes = this.#reserve(at, 1 + length);
     for (let index = 0; index < length; index++) {
       // V8 has many kinds of strings, so `text.charCodeAt` would be a slow property lookup for each character.
       const code = String.prototype.charCodeAt.call(text, index);
-      if (code < 0x80) bytes[end++] = code;
-      else if (code < 0x800) {
-        bytes[end++] = 0xc0 | (code >> 6);
-        bytes[end++] = 0x80 | (code & 0x3f);
-      } else return this.#anyString(text, at);
+      if (code >= 0x80) return this.#anyString(text, at);
+      bytes[at + 1 + index] = code;
     }
-    // The header is longer than expected if two-byte characters took the size past 31.
-    return writeStringSize(bytes, at, end - from) === from ? end : this.#anyString(text, at);
+    return writeStringSize(bytes, at, length) + length;
+  }
+
+  /** Writes the text before its size is known, which saves a native call. A character takes at most three bytes. */
+  #longString(text: string, at: number): number {
+    const bytes = this.#bytes;
+    if (at + headerBytesMax + 3 * text.length > bytes.length) return this.#anyString(text, at);
+
+    const from = writeStringSize(bytes, at, text.length);
+    const size = bytes.write(text, from);
+    // Characters of several bytes can make the header longer than expected.
+    return writeStringSize(bytes, at, size) === from ? from + size : this.#anyString(text, at);
   }
 
   #anyString(text: string, at: number): number {

@@ -62,7 +62,6 @@ export async function openCertificate(options: CertificateOptions): Promise<Node
     throw certificateUnreadable(`${paths.certificate} and ${paths.key}`, why);
   }
   if (pem === undefined) {
-    // Some two hundred modules, of which only the first start has any use.
     const { makeSelfSigned } = await import('./self-signed.ts');
     pem = await makeSelfSigned(options.hostname, options.clock.nowMs(), options.random);
     await writeCertificate(paths, { ...pem, key: sealText(options.dataPath, ownKeyName, pem.key) });

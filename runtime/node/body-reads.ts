@@ -1,12 +1,17 @@
 /** Reads bodies for the edges, from the store or the object store. The core thread does not wait for the disk. */
 import type { Clock } from '../base/clock.ts';
 import { OperationError, refused } from '../base/errors.ts';
+import { countPassingBytes } from '../base/memory.ts';
 import { CorruptRowError } from '../codec/row.ts';
-import { bodyInfo, bodyKeysOf, bodyReadBytesMax, readBody } from '../store/body-rows.ts';
-import { readWithoutBlocking } from '../store/cold-reads.ts';
+import { bodyInfo, bodyKeysOf, bodyReadBytesMax, chunkBytesMax, readBody } from '../store/body-rows.ts';
+import { readWithoutBlocking, skipIfCold } from '../store/cold-reads.ts';
+import type { ReadableStore } from '../store/layered-store.ts';
 import { warmed } from '../store/store.ts';
+import type { JoinedRanges, RangeBatch } from '../threads/body-batches.ts';
 import type { BodyRange } from '../threads/core-target.ts';
 import type { Core } from './core.ts';
+
+const turnMsMax = 2;
 
 interface BodyRead {
   readonly hash: string;
@@ -66,6 +71,42 @@ async function readInPieces(core: Core, { hash, range, client }: BodyRead, clock
     return whole;
   } catch (error) {
     if (error instanceof CorruptRowError) throw bodyDamaged(hash, error);
+    throw error;
+  }
+}
+
+/** Reads the ranges that this node stores intact. Their reads from the disk overlap. */
+export async function readLocalRanges(
+  store: ReadableStore,
+  { ranges, client }: RangeBatch,
+  clock: Clock,
+): Promise<JoinedRanges> {
+  const infos = await readWithoutBlocking(client, () =>
+    ranges.map(([hash]) => skipIfCold(() => unlessDamaged(() => bodyInfo(store, hash)))),
+  );
+  const keys = ranges.flatMap(([, offset, length], at) => (infos[at] ? bodyKeysOf(infos[at], offset, length) : []));
+  await warmed(store, keys, client);
+
+  const pieces: (Uint8Array | undefined)[] = [];
+  let turnEndMs = clock.monotonicMs() + turnMsMax;
+  for (const [at, [hash, offset, length]] of ranges.entries()) {
+    const info = infos[at];
+    pieces.push(info && unlessDamaged(() => readBody(store, hash, { offset, length }, info)));
+    countPassingBytes(Math.min(chunkBytesMax, info?.sizeBytes ?? 0));
+    if (clock.monotonicMs() < turnEndMs) continue;
+    await new Promise<void>((resolve) => clock.soon(resolve));
+    turnEndMs = clock.monotonicMs() + turnMsMax;
+  }
+
+  const bytes = Buffer.concat(pieces.filter((piece) => piece !== undefined));
+  return { bytes, lengths: pieces.map((piece) => piece?.length ?? -1) };
+}
+
+function unlessDamaged<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof CorruptRowError || error instanceof OperationError) return undefined;
     throw error;
   }
 }

@@ -13,8 +13,9 @@ import type { Clock } from '../base/clock.ts';
 import { readWithoutBlocking } from '../store/cold-reads.ts';
 import { isKeyText } from '../store/keys.ts';
 import type { NodeCounts } from '../observe/metric-table.ts';
+import { readBodyRanges } from '../threads/body-batches.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
-import { readStoredOrTiered } from './body-reads.ts';
+import { readLocalRanges, readStoredOrTiered } from './body-reads.ts';
 import type { Core } from './core.ts';
 import type { RuntimeMetrics } from './metrics.ts';
 import { storedBodyMethods } from './stored-bodies.ts';
@@ -43,6 +44,7 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
   const inspections = new Map([
     ...historyInspections(core, options.clock),
     ...storedBodyMethods(core.store, core.framed),
+    readBodyRanges.handledBy((batch) => readLocalRanges(core.store, batch, options.clock)),
     ...options.inspections,
   ]);
   return {

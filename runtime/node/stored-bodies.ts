@@ -10,6 +10,7 @@ import { bodyHeadKey, bodyInfo, bodyKey } from '../store/body-rows.ts';
 import type { RowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { FramedStore } from '../store/sealing/framed-store.ts';
+import { warmed } from '../store/store.ts';
 import { coreMethod } from '../threads/core-method.ts';
 
 export type BodyPlace = [number: number, sizeBytes: number];
@@ -33,7 +34,7 @@ type Frames = Pick<FramedStore, 'getContent'>;
 const client = 'background';
 
 export function storedBodyMethods(store: ReadableStore, frames: Frames): [string, (argument: unknown) => unknown][] {
-  const warm = (keys: readonly RowKey[]): Promise<void> => new Promise((done) => store.warm(keys, done, client));
+  const warm = (keys: readonly RowKey[]): Promise<void> => warmed(store, keys, client);
   return [
     storedBodies.locate.handledBy(async (hashes) => {
       await warm(hashes.map(bodyHeadKey));

@@ -170,9 +170,13 @@ export class BodyTracker {
   }
 
   release(hash: string, owner: readonly KeyPart[]): StoreOp[] {
-    this.#becomeCandidate(hash);
-    if (this.#entries.has(hash)) this.#released.add(hash);
-    return referenceOps(hash, owner, false);
+    const removal = { key: referenceKey(hash, owner), value: null };
+    if (!this.#entries.has(hash)) return [removal, this.#becomeCandidate(hash)];
+
+    // The log keeps the body, as in every move. A candidate row would only be written and swept again.
+    this.#suspects.add(hash);
+    this.#released.add(hash);
+    return [removal];
   }
 
   /** Counts a reference from a new log entry, so that an existing body is not deleted before the entry reaches a batch. */
@@ -386,7 +390,7 @@ export class BodyTracker {
 }
 
 /**
- * Returns the ops that `hold` and `release` write. Replay at startup calls it directly, because later batches may already be
+ * Returns the ops that `hold` and `release` write at most. Replay at startup calls it directly, because later batches may already be
  * in the tree and may have deleted the body.
  */
 export function referenceOps(hash: string, owner: readonly KeyPart[], held: boolean): StoreOp[] {

@@ -95,11 +95,11 @@ export class KeyTable {
     const at = this.#usedBytes;
     if (at + length + wordBytes > this.#bytes.length) this.#makeRoom(at + length + wordBytes);
     const words = this.#words;
+    this.#bytes.write(key, at, 'latin1');
+    words.setInt32(at + length, 0);
     let hash = this.#seed ^ length;
     for (let i = 0; i < length; i += wordBytes) {
-      const word = i + wordBytes <= length ? wordAt(key, i) : lastWord(key, i);
-      words.setInt32(at + i, word);
-      hash = Math.imul(hash ^ word, 0x9e3779b1);
+      hash = Math.imul(hash ^ words.getInt32(at + i), 0x9e3779b1);
       hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b);
       hash ^= hash >>> 13;
     }
@@ -146,15 +146,3 @@ export class KeyTable {
 
 const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 const inWords = (bytes: number): number => (bytes + wordBytes - 1) & -wordBytes;
-
-/** V8 has many kinds of strings, so `key.charCodeAt` would be a slow property lookup for each character. */
-const byteAt = (key: RowKey, at: number): number => String.prototype.charCodeAt.call(key, at);
-
-const wordAt = (key: RowKey, at: number): number =>
-  (byteAt(key, at) << 24) | (byteAt(key, at + 1) << 16) | (byteAt(key, at + 2) << 8) | byteAt(key, at + 3);
-
-function lastWord(key: RowKey, at: number): number {
-  let word = 0;
-  for (let i = at; i < key.length; i++) word |= byteAt(key, i) << (24 - 8 * (i - at));
-  return word;
-}

@@ -73,31 +73,48 @@ export function isKeyNumber(value: number): boolean {
  * since a call of the library takes a pooled buffer, a view of it and a decoding: a mail has some thirty keys on each node.
  */
 export function rowKey(parts: readonly KeyPart[]): RowKey {
-  return encodeParts([], parts);
+  return encodeParts(wholeKey, 0, parts) ?? encodeAnyParts(parts);
 }
 
-/** `join` makes a flat string. A concatenated one would be flattened at its first use, and stay slower to read and to compare. */
-function encodeParts(encoded: string[], parts: readonly KeyPart[]): RowKey {
-  for (let at = 0; at < parts.length; at++) {
-    const part = parts[at]!;
-    encoded.push(typeof part === 'number' ? (smallNumberInKey(part) ?? numberInKey(part)) : textInKey(part));
+const numberBytes = 9;
+const wholeKey = Buffer.alloc(512);
+/** Keeps the prefix of the last `joinKey`, which is the same for all rows of a turn. */
+const joinedKey = Buffer.alloc(512);
+let joinedPrefix = '';
+
+/** Appends the parts to the first `start` bytes. Returns undefined if a part is unusual, or does not fit. */
+function encodeParts(bytes: Buffer, start: number, parts: readonly KeyPart[]): RowKey | undefined {
+  let end = start;
+  for (let index = 0; index < parts.length; index++) {
+    const part = parts[index]!;
+    const size = typeof part === 'number' ? numberBytes : part.length;
+    if (end + size >= bytes.length) return undefined;
+
+    if (end > 0) bytes[end++] = 0;
+    if (!(typeof part === 'number' ? writeNumber(bytes, end, part) : writeText(bytes, end, part))) return undefined;
+    end += size;
   }
+  return bytes.toString('latin1', 0, end) as RowKey;
+}
+
+function encodeAnyParts(parts: readonly KeyPart[]): RowKey {
+  const encoded = parts.map((part) => {
+    if (typeof part === 'number') invariant(isKeyNumber(part), 'a number in a key is finite and not -0');
+    else if (/^[ -~]+$/.test(part)) return part;
+    else invariant(isKeyText(part), 'a text in a key is well-formed and without U+0000 to U+0004');
+    return encodeParts(wholeKey, 0, [part]) ?? toBufferKey([part]).toString('latin1');
+  });
   return encoded.join('\0') as RowKey;
 }
 
-function textInKey(text: string): string {
-  if (isPrintable(text)) return text;
-  invariant(isKeyText(text), 'a text in a key is well-formed and without U+0000 to U+0004');
-  return toBufferKey([text]).toString('latin1');
-}
-
-/** Such a text is its own bytes. An empty one is not. */
-function isPrintable(text: string): boolean {
+/** A printable text is its own bytes. Returns false for any other, and for an empty one. */
+function writeText(bytes: Buffer, at: number, text: string): boolean {
   const { length } = text;
-  for (let at = 0; at < length; at++) {
+  for (let index = 0; index < length; index++) {
     // V8 has many kinds of string. After it has seen five here, `text.charCodeAt` would be a slow lookup.
-    const code = String.prototype.charCodeAt.call(text, at);
+    const code = String.prototype.charCodeAt.call(text, index);
     if (code < 0x20 || code > 0x7e) return false;
+    bytes[at + index] = code;
   }
   return length > 0;
 }
@@ -105,29 +122,26 @@ function isPrintable(text: string): boolean {
 const float = new DataView(new ArrayBuffer(8));
 
 /** Nine bytes: four bits that say "not negative", and those of the number as a double, the highest first. */
-function numberInKey(value: number): string {
-  invariant(isKeyNumber(value), 'a number in a key is finite and not -0');
-  if (value < 0) return toBufferKey([value]).toString('latin1');
+function writeNumber(bytes: Buffer, at: number, value: number): boolean {
+  if (value < 0 || !isKeyNumber(value)) return false;
+
   float.setFloat64(0, value);
-  const high = float.getUint32(0);
-  const low = float.getUint32(4);
-  // biome-ignore format: one byte after the other
-  return String.fromCharCode(
-    0x10 | (high >>> 28), (high >>> 20) & 0xff, (high >>> 12) & 0xff, (high >>> 4) & 0xff, ((high << 4) | (low >>> 28)) & 0xff,
-    (low >>> 20) & 0xff, (low >>> 12) & 0xff, (low >>> 4) & 0xff, (low << 4) & 0xff,
-  );
+  let carried = 1;
+  for (let index = 0; index < numberBytes - 1; index++) {
+    const byte = float.getUint8(index);
+    bytes[at + index] = (carried << 4) | (byte >> 4);
+    carried = byte & 0xf;
+  }
+  bytes[at + numberBytes - 1] = carried << 4;
+  return true;
 }
-
-/** Shards and folders have such numbers, and nearly every key has one of them. */
-const smallNumbers: readonly string[] = Array.from({ length: 257 }, (_, value) => numberInKey(value));
-
-/** Leaves out 0, which cannot be told from -0 as an index. */
-const smallNumberInKey = (value: number): string | undefined =>
-  value > 0 && value < smallNumbers.length && Number.isInteger(value) ? smallNumbers[value] : undefined;
 
 /** The key whose parts are those of `prefix` and then `parts`. */
 export function joinKey(prefix: RowKey, parts: readonly KeyPart[]): RowKey {
-  return parts.length === 0 ? after(prefix) : encodeParts([prefix], parts);
+  if (prefix !== joinedPrefix) joinedKey.write(prefix, 0, 'latin1');
+  joinedPrefix = prefix;
+  const key = parts.length === 0 || prefix === '' ? undefined : encodeParts(joinedKey, prefix.length, parts);
+  return key ?? (`${prefix}\0${encodeAnyParts(parts)}` as RowKey);
 }
 
 export function keyParts(key: RowKey): KeyPart[] {

@@ -82,7 +82,7 @@ export function compareKeyAt(page: Buffer, index: number, key: string): number {
   const length = page.readUInt16LE(node + 6);
   const shared = Math.min(length, key.length);
   for (let at = 0; at < shared; at++) {
-    const difference = page[node + nodeHeaderBytes + at]! - key.charCodeAt(at);
+    const difference = page[node + nodeHeaderBytes + at]! - String.prototype.charCodeAt.call(key, at);
     if (difference !== 0) return difference;
   }
   return length - key.length;

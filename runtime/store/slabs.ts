@@ -1,4 +1,6 @@
 /** A pool of large reusable buffers. The page faults of a new buffer for each write would cost more than filling it. */
+import { freeBytes } from '../base/memory.ts';
+
 const slabBytes = 2 * 1024 * 1024;
 /** Free ones that are kept. */
 const keptMax = 8;
@@ -11,7 +13,11 @@ export class Slabs {
 
   /** Bytes of the caller's until what `endTurn` gave is handed back. */
   take(bytes: number): Buffer {
-    if (bytes > slabBytes) return Buffer.allocUnsafeSlow(bytes);
+    if (bytes > slabBytes) {
+      const large = Buffer.allocUnsafeSlow(bytes);
+      this.#taken.push(large);
+      return large;
+    }
     if (this.#current === undefined || this.#used + bytes > slabBytes) {
       this.#current = this.#free.pop() ?? Buffer.allocUnsafeSlow(slabBytes);
       this.#taken.push(this.#current);
@@ -31,11 +37,14 @@ export class Slabs {
   }
 
   giveBack(slabs: readonly Buffer[]): void {
-    this.#free = [...this.#free, ...slabs].slice(0, keptMax);
+    for (const slab of slabs) {
+      if (slab.length === slabBytes && this.#free.length < keptMax) this.#free.push(slab);
+      else freeBytes(slab);
+    }
   }
 
   /** Lets go of those that are free. */
   release(): void {
-    this.#free = [];
+    for (const slab of this.#free.splice(0)) freeBytes(slab);
   }
 }

@@ -102,5 +102,5 @@ export interface Store {
   close(): Promise<void>;
 }
 
-export const warmed = (store: Pick<Store, 'warm'>, reads: readonly StoreRead[], client: string): Promise<void> =>
+export const warmed = (store: Pick<Store, 'warm'>, reads: readonly StoreRead[], client?: string): Promise<void> =>
   new Promise((done) => store.warm(reads, done, client));

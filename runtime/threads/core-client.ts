@@ -12,6 +12,7 @@ import { limits } from '../base/limits.ts';
 import { countPassingBytes } from '../base/memory.ts';
 import type { Random } from '../base/random.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
+import { batchedBytesMax, BodyBatches, readBodyRanges } from './body-batches.ts';
 import { CommandIds } from './command-ids.ts';
 import type { CoreApi } from './core-api.ts';
 import type { BodyRange } from './core-target.ts';
@@ -50,6 +51,14 @@ export class CoreClient implements CoreApi {
   readonly #port: BatchPort;
   readonly #ids: CommandIds;
   readonly #topics: Topics;
+  readonly #batches = new BodyBatches({
+    readOne: (hash, range, client) => this.#readOne(hash, range, client),
+    readMany: async (batch) => {
+      const joined = await readBodyRanges.call(this, batch);
+      countPassingBytes(joined.bytes.byteLength);
+      return joined;
+    },
+  });
 
   constructor(options: CoreClientOptions) {
     this.#o = options;
@@ -106,7 +115,12 @@ export class CoreClient implements CoreApi {
     });
   }
 
-  readBody(hash: string, range?: BodyRange, client?: string): Promise<Uint8Array> {
+  readBody(hash: string, range?: BodyRange, client = ''): Promise<Uint8Array> {
+    const isSmall = range !== undefined && range.length <= batchedBytesMax;
+    return isSmall ? this.#batches.read(hash, range, client) : this.#readOne(hash, range, client);
+  }
+
+  #readOne(hash: string, range: BodyRange | undefined, client: string): Promise<Uint8Array> {
     return promised((settle) => {
       const item: Item = [
         0,
@@ -115,7 +129,7 @@ export class CoreClient implements CoreApi {
         range?.offset ?? null,
         range?.length ?? null,
         client === 'background',
-        client ?? '',
+        client,
       ];
       this.#port.call(item, limits.askTimeoutMs, (outcome) => {
         if (outcome.ok) countPassingBytes((outcome.answer as Uint8Array).byteLength);

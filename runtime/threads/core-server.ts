@@ -16,6 +16,7 @@ import { countPassingBytes } from '../base/memory.ts';
 import { storedBodies } from '../node/stored-bodies.ts';
 import { BackgroundCalls } from './background-calls.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
+import { type JoinedRanges, type RangeBatch, readBodyRanges } from './body-batches.ts';
 import type { BodyRange, CoreTarget } from './core-target.ts';
 import { op } from './core-wire.ts';
 import { sendable } from './sendable.ts';
@@ -34,6 +35,8 @@ export interface CoreServerOptions {
 const backgroundByTarget = new WeakMap<CoreTarget, BackgroundCalls>();
 const smallCallMs = 0.1;
 const pageOfRowsMs = 0.5;
+/** A command runs after its slice. With too low an estimate, that delay would make each slice longer than the one before. */
+const commandMs = 1;
 const bodyMethods: ReadonlySet<unknown> = new Set(Object.values(storedBodies).map(({ name }) => name));
 /** Notices are paused until these steps of a cut are done. */
 const pausedSteps: ReadonlySet<string> = new Set(['claim', 'prepare', 'resume', 'abort']);
@@ -77,7 +80,7 @@ export class CoreServer {
   #admit(item: Item, settle: Settle): void {
     const costMs = backgroundCostMs(item);
     if (costMs === null) {
-      if (item[1] === op.readBody) this.#background.noteRead();
+      if (item[1] === op.readBody || isRangeBatch(item)) this.#background.noteRead();
       const isOfClient = item[1] === op.ask && item[2] !== cutActors.kind;
       return this.#serve(item, isOfClient ? this.#background.timed(settle) : settle);
     }
@@ -116,9 +119,12 @@ export class CoreServer {
         break;
       }
       case op.inspect:
-        this.#settleLater(this.#target.inspect(item[2] as string, item[3]), settle, (value) =>
-          item[2] === storedBodies.read.name ? this.#port.giveAway(value as Uint8Array) : value,
-        );
+        this.#settleLater(this.#target.inspect(item[2] as string, item[3]), settle, (value) => {
+          if (item[2] === storedBodies.read.name) return this.#port.giveAway(value as Uint8Array);
+          if (!isRangeBatch(item)) return value;
+          const { bytes, lengths } = value as JoinedRanges;
+          return { bytes: this.#port.giveAway(bytes), lengths };
+        });
         break;
       default:
         invariant(false, `a worker calls only known operations, not ${String(item[1])}`);
@@ -204,14 +210,21 @@ export class CoreServer {
   }
 }
 
+const isRangeBatch = (item: Item): boolean => item[1] === op.inspect && item[2] === readBodyRanges.name;
+
 /** Returns the estimated cost of a call of a backup, or null for a call that must not wait. */
 function backgroundCostMs(item: Item): number | null {
   if (item[1] === op.readBody) return item[5] === true ? smallCallMs : null;
+  if (isRangeBatch(item)) {
+    const { ranges, client } = item[3] as RangeBatch;
+    return client === 'background' ? (ranges.length * smallCallMs) / 2 : null;
+  }
   if (item[1] === op.inspect) return bodyMethods.has(item[2]) ? pageOfRowsMs : null;
   if (item[2] !== cutActors.kind) return null;
   const { kind } = item[4] as Kinded;
   // The marks of all shards must be close together in time.
   if (kind === 'mark') return null;
+  if (item[1] === op.ask) return pausedSteps.has(kind) ? commandMs / 2 : commandMs;
   return kind === 'read' || kind === 'readChanges' ? pageOfRowsMs : smallCallMs;
 }
 

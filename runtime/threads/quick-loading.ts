@@ -8,6 +8,14 @@
 import { registerHooks } from 'node:module';
 
 const relativeFile = /^\.\.?\/.*\.(?:ts|js|mjs)$/;
+const homeUrl = new URL('../../', import.meta.url).href;
+/** A package has its types stripped in advance. */
+const extension = import.meta.url.slice(-3);
+const ownFormat = extension === '.js' ? 'module' : 'module-typescript';
+
+/** Two thirds of zod's modules are translations, which it only re-exports as `z.locales`. */
+const isZodLocales = (specifier: string, parentUrl: string): boolean =>
+  specifier === '../locales/index.js' && parentUrl.includes('/node_modules/zod/');
 
 registerHooks({
   resolve(specifier, context, next) {
@@ -15,6 +23,8 @@ registerHooks({
     if (parentURL === undefined || !relativeFile.test(specifier) || !conditions.includes('import')) {
       return next(specifier, context);
     }
-    return { url: new URL(specifier, parentURL).href, shortCircuit: true };
+    const url = new URL(isZodLocales(specifier, parentURL) ? '../locales/en.js' : specifier, parentURL).href;
+    const isOwn = url.startsWith(homeUrl) && url.endsWith(extension) && !url.includes('node_modules/', homeUrl.length);
+    return { url, format: isOwn ? ownFormat : undefined, shortCircuit: true };
   },
 });

@@ -7,8 +7,8 @@
  *
  * V8 collects only when the program allocates, so a thread that becomes idle would keep the garbage of its last load indefinitely.
  *
- * A heap is collected again only after it has grown by a quarter, and never when it is so large that other nodes would notice the pause
- * (about 0.7 ms per megabyte in use). Collection needs `--expose-gc`, which the launcher sets. Without it, V8 decides alone.
+ * A heap is collected again only after it has grown by a quarter, and the core's never when it is so large that other nodes would notice
+ * the pause (about 0.7 ms per megabyte in use). The launcher sets `--expose-gc` for this, and turns off V8's own memory reducer.
  */
 import { flushCompileCache } from 'node:module';
 import type * as PerfHooks from 'node:perf_hooks';
@@ -50,14 +50,14 @@ const checkMs = 5_000;
 const idleChecksMin = 6;
 /** The first check includes the start itself. */
 const earlyChecksMax = 2;
-/** The trim runs one check after the collection, and then every minute, because other threads may become idle later. */
+/** The trim runs one check after the collection, and every minute, because other threads free memory while the core works or rests. */
 const trimChecks = 12;
 const mebibyte = 1024 * 1024;
 /**
  * Pings, timers and metric scrapes keep an idle node about 2 % busy. Heap growth would be a worse signal, because scavenges hide
- * the allocations of a light load.
+ * the allocations of a light load. A worker has no pings, and 20 messages a second keep it only 4 % busy.
  */
-const idleShareMax = 0.05;
+const idleShareMax = { core: 0.05, worker: 0.015 };
 const gainBytesMin = 8 * mebibyte;
 /** A pause of 100 ms. */
 const usedBytesMax = 150 * mebibyte;
@@ -96,11 +96,14 @@ export class RestingHeap {
     // Code that was loaded on demand stays buffered until this call. Without it, each start loads the type stripper for that code.
     flushCompileCache();
     const used = this.#heap.used();
-    this.#idleChecks = this.#heap.busy() < idleShareMax ? this.#idleChecks + 1 : 0;
+    this.#idleChecks = this.#heap.busy() < idleShareMax[this.#isCore ? 'core' : 'worker'] ? this.#idleChecks + 1 : 0;
     if (++this.#checks > earlyChecksMax) this.#idleChecksMin = idleChecksMin;
-    const isDue = this.#idleChecks >= this.#idleChecksMin || used > this.#workingBytesMax;
-    if (!isDue || used > usedBytesMax) return;
-    if (this.#isCore && this.#idleChecks % trimChecks === idleChecksMin + 1) this.#heap.trim();
+    const isResting = this.#idleChecks >= this.#idleChecksMin;
+    const isTrimDue = isResting ? this.#idleChecks % trimChecks === idleChecksMin + 1 : this.#checks % trimChecks === 0;
+    if (this.#isCore && isTrimDue) this.#heap.trim();
+
+    const isDue = used > usedBytesMax ? isResting && !this.#isCore : isResting || used > this.#workingBytesMax;
+    if (!isDue) return;
     const committed = this.#heap.committed();
     if (committed < Math.max(1.25 * this.#needed, this.#needed + gainBytesMin)) return;
     this.#heap.collect();

@@ -38,7 +38,7 @@ export interface WorkerSeed {
  */
 export function runEdgeWorker<Config>(
   begin: (core: CoreApi, config: Config, name: string) => Promise<EdgeControl>,
-  heap: Pick<RestingHeapOptions, 'workingBytesMax' | 'collectsEarly'> = {},
+  heap: Pick<RestingHeapOptions, 'workingBytesMax'> = {},
 ): void {
   const { name, core: port, control: controlPort, permits, heap: givenHeap } = workerData as WorkerSeed;
   borrowPermits(permits);

@@ -80,19 +80,17 @@ void test('two features cannot declare the same name', () => {
   assert.throws(() => merged([{ a: 1 }, { a: 2 }]), /only one feature declares a/);
 });
 
-void test('the first word of a command line loads all commands under it', async () => {
+void test('a command line loads its command, without the commands of all features', async () => {
   assert.deepEqual([...rowsByWord.keys()], [...commandTable.headings!.keys()]);
   for (const [word, expected] of rowsByWord) {
-    const { rows } = await commandsFor(expected[0]!.name.split(' '), {
-      version: '0',
-      program: 'ringpost',
-      io: systemIo(),
-    });
-    for (const { name } of expected)
+    for (const { name } of expected) {
+      const { rows } = await commandsFor(name.split(' '), { version: '0', program: 'ringpost', io: systemIo() });
       assert.ok(
         rows.some((row) => row.name === name),
-        `${name}: add ${word} to extendsWords`,
+        name,
       );
+      assert.ok(rows.length < commandTable.rows.length, `${name}: add ${word} to extendsWords`);
+    }
   }
 });
 

@@ -50,7 +50,7 @@ export async function assertSearches(
   assert.deepEqual(uidsIn(expectDone(result, 'mailbox search').toString()), newestFirst, `command on ${node.id}`);
 }
 
-/** Makes enough changes for the mailbox to be indexed at once, and leaves its flags as they were. */
+/** Makes enough changes for the mailbox to be indexed at once or by the next sweep, and leaves its flags as they were. */
 export function makeIndexDue(node: ClusterNode, user: string): Promise<void> {
   return withImap(node, user, async (imap) => {
     await imap.mailboxOpen('INBOX');

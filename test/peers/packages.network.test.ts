@@ -204,9 +204,7 @@ async function testTarball(t: TestContext, shared: string): Promise<void> {
   // The editor loads only in a browser, and `assertServesWebPages` fetches it.
   const names = Object.keys(manifest.dependencies).filter((name) => name !== 'squire-rte');
   const imports = names.map((name) => `import "${name}";`);
-  await system.run(
-    `cd /opt/unpacked/usr/lib/ringpost; libexec/node --input-type=module -e 'import "reflect-metadata"; ${imports.join(' ')}'`,
-  );
+  await system.run(`cd /opt/unpacked/usr/lib/ringpost; libexec/node --input-type=module -e '${imports.join(' ')}'`);
   await system.run('ln -sf /usr/bin/false /usr/sbin/sendmail');
   await assertRefused(system, '/opt/unpacked/install.sh --sendmail', /belongs to another mail server/);
   await system.run(`/opt/unpacked/install.sh; ${setup} --no-acme`);

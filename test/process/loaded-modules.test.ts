@@ -9,7 +9,7 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { ann, ownedBy, tempDir } from '../support/process-place.ts';
 
 /** Modules by thread, after the node has created an account and received a message. */
-const expectedCounts = { core: 1299, 'smtp-1': 342, http: 527, courier: 218, logs: 84 };
+const expectedCounts = { core: 1123, 'smtp-1': 347, http: 476, courier: 218, logs: 84 };
 
 const toleranceOf = (count: number): number => 5 + 0.03 * count;
 
@@ -35,16 +35,24 @@ const unused = [
   'actors/operations/certificates/acme/client.ts',
   'actors/tracking/webhooks/runner.ts',
   'cluster/discovery/registrar.ts',
+  'node_modules/zod/v4/locales/index.js',
   'runtime/objects/tier/threaded-transfers.ts',
   'runtime/observe/shipping/shipper.ts',
   'runtime/observe/tracing/node-tracing.ts',
-  ...['@hono/zod-openapi', '@opentelemetry', '@simplewebauthn', 'imapflow', 'jose', 'prom-client', 'saxes'].map(
-    (name) => `node_modules/${name}/`,
-  ),
+  ...[
+    '@hono/zod-openapi',
+    '@opentelemetry',
+    '@peculiar',
+    '@simplewebauthn',
+    'imapflow',
+    'jose',
+    'prom-client',
+    'saxes',
+  ].map((name) => `node_modules/${name}/`),
 ];
 
 /** Large libraries, with the only thread that may load each. */
-const threadOfLibrary = { zod: 'http', hono: 'http', lmdb: 'core', '@peculiar': 'core' };
+const threadOfLibrary = { zod: 'http', hono: 'http', lmdb: 'core' };
 
 const fix = 'Fix: load new code with import() where it is first used, or behind OnDemand.';
 

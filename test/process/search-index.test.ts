@@ -72,6 +72,11 @@ void test('with the bucket down, words and phrases are found in all mail, also a
     await ask(`MOVE 1:3 ${next}`);
     await ask(`SELECT ${next}`);
   }
+
+  // So few changes wait for minutes, unless a search meets them.
+  for (let doubled = 0; doubled < 5; doubled++) await ask('COPY 1:* Junk');
+  await ask('SEARCH BODY heron');
+  await waitFor('the searched mail is indexed', async () => (await indexOf(node)).indexed === 96);
 });
 
 const zstdMagic = Buffer.from('28b52ffd', 'hex');
@@ -122,9 +127,9 @@ for (const isEncrypted of [true, false]) {
 
 void test('mail is indexed by itself, off removes the index, and a sweep builds it again', onlyInLongRun, async (t) => {
   const { node, append } = await start(t);
-  for (let count = 0; count < 60; count++) await append(`Subject: ${count}\r\n\r\nword${count}\r\n`);
+  for (let count = 0; count < 500; count++) await append(`Subject: ${count}\r\n\r\nword${count}\r\n`);
   await waitFor('new mail is indexed', async () => (await indexOf(node)).indexed > 0);
-  assert.equal((await indexOf(node, '--rebuild', '--wait')).indexed, 60);
+  assert.equal((await indexOf(node, '--rebuild', '--wait')).indexed, 500);
 
   await run(node, 'set', 'search.index', 'off');
   assert.match((await say(['mailbox', 'index', bob, '--wait', '--data', node.spec.dataDir])).err, /searchIndexOff/);
@@ -136,7 +141,7 @@ void test('mail is indexed by itself, off removes the index, and a sweep builds 
   const restarted = ownedBy(t, await node.restart({ sets: ['limits.memoryBytes=512M'] }));
   const metrics = async () => await (await fetch(`http://127.0.0.1:${restarted.httpPort}/metrics`)).text();
   await waitFor('old mail is indexed', async () => /^ringpost_search_index_bytes\S* [1-9]/m.test(await metrics()));
-  assert.match(await metrics(), /^ringpost_search_indexed_messages_total\S* 60$/m);
+  assert.match(await metrics(), /^ringpost_search_indexed_messages_total\S* 500$/m);
   assert.match(await metrics(), /^ringpost_search_unindexed_messages\S* 0$/m);
 });
 

@@ -67,6 +67,10 @@ export class MailboxWorld {
     return this.core.query(this.#ref, query, asOperator);
   }
 
+  setLinkDelay(delayMs: number): void {
+    this.#world.network.distanceMs = () => delayMs;
+  }
+
   sleep(ms: number) {
     return this.#world.timeline.sleep(ms);
   }

@@ -20,6 +20,8 @@ import type {
   View,
 } from '../../runtime/actor/actor.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
+import { RowFields } from '../../runtime/codec/row-fields.ts';
+import { decodeRow, encodeRow } from '../../runtime/codec/row.ts';
 import { pack, unpack } from '../../runtime/codec/codec.ts';
 import { abandonAttempt, DeferrableRead } from '../../runtime/store/cold-reads.ts';
 import { after, below, joinKey, type KeyPart, keyParts, type RowKey, rowKey } from '../../runtime/store/keys.ts';
@@ -228,6 +230,14 @@ export class ActorBench<P extends Protocol> {
       clearTimer: (name) => void timers.delete(name),
       record: (event) => void kept.push(() => this.events.push(event)),
       announce: () => void kept.push(() => this.announcements++),
+      open: (key, names) => {
+        const value = turn.get(key);
+        if (value === undefined) return undefined;
+        const bytes = encodeRow(1, value);
+        const row = new RowFields(bytes, names);
+        const put = (fields: object): void => turn.put(key, decodeRow(row.with({ ...fields })).value);
+        return { fields: row.values as never, sizeBytes: bytes.length, put };
+      },
       holdBody: (body, tag) => {
         invariant(!this.holds.has(tag), `tag ${tag} is held once`);
         undo.push(() => void this.holds.delete(tag));

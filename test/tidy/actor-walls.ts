@@ -41,6 +41,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/delivery/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
   ['actors/delivery/delivery-domain/providers.ts', 'the courier looks up which provider runs the MX hosts of a domain'],
   ['actors/delivery/delivery-domain/slowdown.ts', 'the courier tells a site about throttling replies'],
+  ['actors/user-data/mailbox/flag-names.ts', 'IMAP applies its own STORE to the mirror as the mailbox does'],
   ['actors/user-data/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
   ['actors/user-data/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],
   [

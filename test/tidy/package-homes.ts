@@ -13,7 +13,6 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   '@opentelemetry/exporter-trace-otlp-proto': 'runtime/observe/tracing/otlp-exporter.ts',
   '@opentelemetry/resources': 'runtime/observe/tracing/otlp-exporter.ts',
   '@opentelemetry/sdk-trace': 'runtime/observe/tracing/otlp-exporter.ts',
-  '@peculiar/x509': 'runtime/lifecycle/self-signed.ts',
   '@simplewebauthn/server': 'actors/edge/http/auth/passkeys.ts',
   bcryptjs: 'actors/directory/account/crypt-worker.ts',
   comlink: 'runtime/threads/',
@@ -44,7 +43,6 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   pino: 'runtime/observe/',
   preact: 'web/',
   'prom-client': 'runtime/observe/',
-  'reflect-metadata': 'runtime/lifecycle/self-signed.ts',
   // The examples import this package by its name, as an application does.
   ringpost: 'docs/examples/',
   // The only XML parser. No HTTP client belongs in this table either: runtime/http/ uses node:http.
@@ -75,6 +73,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   ],
   // For tests only.
   '@elastic/mockotlpserver': 'test/',
+  '@peculiar/x509': 'test/',
   'axe-core': 'test/',
   'fast-check': 'test/',
   'oidc-provider': 'test/',
@@ -83,6 +82,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'jmap-jam': 'test/',
   'playwright-core': 'test/',
   'postal-mime': 'test/',
+  'reflect-metadata': 'test/',
   standardwebhooks: 'test/',
   watr: 'test/',
 };

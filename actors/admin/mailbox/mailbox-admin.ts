@@ -1,13 +1,12 @@
 /** The admin API endpoints that read mailboxes and set quotas. Bulk import and export are in `mailbox-transfer.ts`. */
 import { z } from 'zod';
+import { bodySlices, sliceBytes } from '../../../runtime/threads/body-slices.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../user-data/mailbox/protocol.ts';
 import { noSuchFolder, noSuchMessage } from '../codes.ts';
 import { ask, mailboxOf, query } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 
-/** Bytes that are read of a body, and sent, at a time. */
-const sliceBytes = 1024 * 1024;
 const pageMessagesMax = 1_000;
 
 export interface ListedMessage {
@@ -166,15 +165,14 @@ export async function* messageBytes(
   { core }: { readonly core: Pick<AdminContext['core'], 'readBody'> },
   { prefix, body }: Pick<Message, 'prefix' | 'body'>,
   asReceived: boolean,
-  priority?: 'background',
+  client?: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const slice = (offset: number): Promise<Uint8Array> =>
-    core.readBody(body.hash, { offset, length: Math.min(sliceBytes, body.sizeBytes - offset) }, priority);
+  const slices = bodySlices(core, body.hash, { offset: 0, length: body.sizeBytes }, client, 4 * sliceBytes);
   // Before anything is given: a damaged body is then a clear error and not an answer that ends short.
-  const first = body.sizeBytes > 0 ? await slice(0) : null;
+  const first = await slices.next();
   if (!asReceived && prefix.length > 0) yield prefix;
-  if (first !== null) yield first;
-  for (let offset = sliceBytes; offset < body.sizeBytes; offset += sliceBytes) yield await slice(offset);
+  if (first.done !== true) yield first.value;
+  yield* slices;
 }
 
 export const mailboxQuota = adminRow({

@@ -5,6 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { readAhead } from '../../../runtime/base/concurrency.ts';
 import { type ErrorData, errorData } from '../../../runtime/base/errors.ts';
 import { importedMessage } from '../../mail/imported-message.ts';
 import { mailboxes, type Message, messagesBehind } from '../../user-data/mailbox/protocol.ts';
@@ -140,13 +141,15 @@ export const mailboxExport = adminRow({
   },
 });
 
+const exportAhead = { bytes: 2 * 1024 * 1024, messages: 64 };
+
 async function* exportPage(
   context: AdminContext,
   page: readonly Message[],
   uidValidity: number,
   asReceived: boolean,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  for (const message of page) {
+  const frameOf = async (message: Message): Promise<Uint8Array[]> => {
     const { uid, flags, internalDateMs: dateMs, reversePath, prefix, body } = message;
     const facts = { uid, uidValidity, flags, dateMs, reversePath };
     const slices: Uint8Array[] = [];
@@ -154,10 +157,11 @@ async function* exportPage(
       // All of them before a size is promised: damage at the end of one mail would break off those behind it, too.
       for await (const slice of messageBytes(context, message, asReceived)) slices.push(slice);
     } catch (error) {
-      yield encodeFrameHead({ ...facts, error: errorData(error) }, 0);
-      continue;
+      return [encodeFrameHead({ ...facts, error: errorData(error) }, 0)];
     }
-    yield encodeFrameHead({ ...facts, error: null }, body.sizeBytes + (asReceived ? 0 : prefix.length));
-    yield* slices;
-  }
+    return [encodeFrameHead({ ...facts, error: null }, body.sizeBytes + (asReceived ? 0 : prefix.length)), ...slices];
+  };
+
+  const weightOf = ({ sizeBytes }: Message): number => Math.max(sizeBytes, exportAhead.bytes / exportAhead.messages);
+  for await (const frame of readAhead(page, exportAhead.bytes, frameOf, weightOf)) yield* frame;
 }

@@ -46,7 +46,9 @@ function base64Lines(content: Buffer): Buffer {
 
 function countBareLineFeeds(bytes: Buffer): number {
   let count = 0;
-  for (let at = 0; at < bytes.length; at++) if (bytes[at] === lineFeed && bytes[at - 1] !== carriageReturn) count++;
+  for (let at = bytes.indexOf(lineFeed); at >= 0; at = bytes.indexOf(lineFeed, at + 1)) {
+    if (bytes[at - 1] !== carriageReturn) count++;
+  }
   return count;
 }
 

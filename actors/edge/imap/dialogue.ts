@@ -3,6 +3,7 @@ import type { ServerTls } from '../listener/certificate.ts';
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Random } from '../../../runtime/base/random.ts';
+import type { SliceCache } from '../../../runtime/threads/body-slices.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../directory/account/authenticate.ts';
 import type { LoginThrottle } from '../../directory/account/login-throttle.ts';
@@ -33,6 +34,7 @@ export interface ImapEdge {
   readonly logins: LoginLog;
   readonly mirrors: Mirrors;
   readonly structures: StructureCache;
+  readonly slices: SliceCache;
   readonly searches: SearchEngine;
   readonly stats: ImapStats;
   /** Of mails that are being uploaded or committed; an account has its share. */

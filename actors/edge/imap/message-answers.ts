@@ -9,17 +9,30 @@ import { scaledToMemory } from '../../../runtime/base/memory.ts';
 import { bodyStructureText, envelopeText, type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { readPreview } from '../../mail/mime/preview.ts';
 import { type Dialogue, Refusal, type Selection } from './dialogue.ts';
-import { type ContentItem, isContent, needsStructure, type Piece, PieceReader } from './message-pieces.ts';
+import { heldBytesOf, isContent, isOfListedFields, needsStructure, type Piece, PieceReader } from './message-pieces.ts';
 import type { MessageFacts, NumberRange } from './mirror/selected-folder.ts';
 import { formatDateTime } from './syntax/date-time.ts';
 import type { FetchItem } from './syntax/fetch-items.ts';
 import { formatString } from './syntax/response.ts';
 
-/** Messages whose pieces are read while those before them are sent. */
-const aheadMax = 32;
-/** Bytes of small pieces that are held for that, about. */
-const aheadBytesMax = 4 * 1024 * 1024;
+/** The messages of a group are read together, while earlier groups are sent. */
+const groupMessagesMax = 32;
+const groupBytesMax = 1024 * 1024;
+const groupsAhead = 2;
 
+/** The pieces between the parentheses of a response. */
+type Answer = readonly Piece[];
+
+interface Group {
+  readonly numbers: number[];
+  readonly messages: MessageFacts[];
+  readonly answers: (Answer | Promise<Answer | { readonly error: unknown }>)[];
+  bytes: number;
+}
+
+const newGroup = (): Group => ({ numbers: [], messages: [], answers: [], bytes: 0 });
+
+/** @throws {OperationError} or {Refusal} of the first message that could not be read. The others are sent all the same. */
 export async function tellMessages(
   dialogue: Dialogue,
   selection: Selection,
@@ -28,72 +41,34 @@ export async function tellMessages(
 ): Promise<void> {
   const { folder } = selection;
   const writer = new MessageWriter(dialogue, selection, items);
-  const hasContent = items.some((item) => isContent(item) || item.kind === 'preview');
-  const line = new WaitingAnswers(writer);
+  const bytesMax = scaledToMemory(groupBytesMax);
+  const waiting: Group[] = [];
+  let group = newGroup();
   for await (const page of folder.read(chosen)) {
     for (const message of page) {
       const number = folder.sequenceOf(message.uid);
       if (number === 0) continue;
-      const known = hasContent ? null : writer.writeNow(number, message);
-      // Behind one that is still read, it waits too.
-      if (known !== null && line.isEmpty) {
-        dialogue.send(selection.flags.takeAnnouncement() + known);
-        await dialogue.rest();
-      } else await line.add(number, writer.prepare(number, message), hasContent ? message.sizeBytes : 0);
+      writer.add(group, number, message);
+      if (group.messages.length < groupMessagesMax && group.bytes < bytesMax) continue;
+
+      waiting.push(group);
+      const aheadMax = group.bytes > 2 * bytesMax ? 1 : groupsAhead;
+      while (waiting.length > aheadMax) await writer.send(waiting.shift()!);
+      group = newGroup();
     }
   }
-  await line.end();
-}
 
-/** Answers whose pieces are being read: told in their order. */
-class WaitingAnswers {
-  readonly #writer: MessageWriter;
-  readonly #answers: { readonly number: number; readonly pieces: Promise<readonly Piece[]>; readonly bytes: number }[] =
-    [];
-  #bytes = 0;
-  #failure: OperationError | Refusal | null = null;
-
-  constructor(writer: MessageWriter) {
-    this.#writer = writer;
-  }
-
-  get isEmpty(): boolean {
-    return this.#answers.length === 0;
-  }
-
-  async add(number: number, pieces: Promise<readonly Piece[]>, bytes: number): Promise<void> {
-    // It is awaited in its turn; until then nobody may call it unhandled.
-    pieces.catch(() => undefined);
-    this.#answers.push({ number, pieces, bytes });
-    this.#bytes += bytes;
-    while (this.#answers.length > aheadMax || (this.#bytes > scaledToMemory(aheadBytesMax) && this.#answers.length > 1))
-      await this.#tellFirst();
-  }
-
-  /** @throws {OperationError} or {Refusal} of the first message that could not be read; the others are told all the same */
-  async end(): Promise<void> {
-    while (!this.isEmpty) await this.#tellFirst();
-    if (this.#failure !== null) throw this.#failure;
-  }
-
-  async #tellFirst(): Promise<void> {
-    const first = this.#answers.shift();
-    if (first === undefined) return;
-    this.#bytes -= first.bytes;
-    try {
-      await this.#writer.tell(first.number, await first.pieces);
-    } catch (error) {
-      if (!(error instanceof OperationError || error instanceof Refusal)) throw error;
-      this.#failure ??= error;
-    }
-  }
+  for (const each of [...waiting, group]) await writer.send(each);
+  if (writer.failure !== null) throw writer.failure;
 }
 
 /** Writes the answer of one message after another. */
 class MessageWriter {
+  failure: OperationError | Refusal | null = null;
   readonly #dialogue: Dialogue;
   readonly #selection: Selection;
   readonly #items: readonly FetchItem[];
+  readonly #listed: ReadonlySet<FetchItem>;
   readonly #reader: PieceReader;
   readonly #needsStructure: boolean;
 
@@ -101,56 +76,111 @@ class MessageWriter {
     this.#dialogue = dialogue;
     this.#selection = selection;
     this.#items = items;
-    this.#reader = new PieceReader(dialogue.edge.core, dialogue.options.principal.id);
+    this.#listed = new Set(items.filter(isOfListedFields));
+    this.#reader = new PieceReader(dialogue.edge, selection.folder, dialogue.options.principal.id);
     this.#needsStructure = items.some((item) =>
       isContent(item) ? needsStructure(item) : ['envelope', 'body', 'bodyStructure', 'preview'].includes(item.kind),
     );
   }
 
-  /** The whole answer, where nothing has to be read for it; else null. */
-  writeNow(number: number, message: MessageFacts): string | null {
-    const packed = this.#needsStructure ? this.#dialogue.edge.structures.known(message) : null;
-    if (this.#needsStructure && packed === null) return null;
-    let text = `* ${number} FETCH (`;
-    for (let i = 0; i < this.#items.length; i++) {
-      if (i > 0) text += ' ';
-      text += this.#fact(this.#items[i] as FetchItem, number, message, packed);
-    }
-    return `${text})\r\n`;
-  }
-
-  async prepare(number: number, message: MessageFacts): Promise<readonly Piece[]> {
+  /** Starts the reads that the response needs. */
+  add(group: Group, number: number, message: MessageFacts): void {
+    group.numbers.push(number);
+    group.messages.push(message);
     const { structures } = this.#dialogue.edge;
-    const { folder } = this.#selection;
-    const packed = this.#needsStructure
-      ? (structures.known(message) ?? (await structures.read(message, folder)))
-      : null;
-    const pieces = await Promise.all(
-      this.#items.map(async (item): Promise<readonly Piece[]> => {
-        if (item.kind === 'preview') return [`PREVIEW ${await this.#preview(message, packed)}`];
-        if (!isContent(item)) return [this.#fact(item, number, message, packed)];
-        return [`${item.label} `, ...(await this.#reader.read(message, item, structureFor(item, packed)))];
-      }),
-    );
-    return pieces.flatMap((each, i) => (i === 0 ? each : [' ', ...each]));
+    const withFields = this.#listed.size > 0;
+    const packed = this.#needsStructure ? structures.known(message, withFields) : null;
+    let answer: Answer | Promise<Answer>;
+    if (this.#needsStructure && packed === null) {
+      answer = structures
+        .read(message, withFields, this.#selection.folder, this.#dialogue.options.principal.id)
+        .then((found) => this.#answer(number, message, found));
+    } else answer = this.#answer(number, message, packed);
+
+    if (answer instanceof Promise) {
+      group.answers.push(answer.catch((error: unknown) => ({ error })));
+      group.bytes += this.#heldBytes(message, this.#needsStructure ? structures.known(message, false) : null);
+    } else {
+      group.answers.push(answer);
+      group.bytes += (answer[0] as string).length;
+    }
   }
 
-  async tell(number: number, pieces: readonly Piece[]): Promise<void> {
+  async send({ numbers, messages, answers }: Group): Promise<void> {
     const dialogue = this.#dialogue;
-    await dialogue.inOnePiece(async () => {
-      dialogue.send(`${this.#selection.flags.takeAnnouncement()}* ${number} FETCH (`);
-      for (const piece of pieces) {
-        if (typeof piece === 'string' || piece instanceof Uint8Array) dialogue.send(piece);
-        else {
-          for await (const slice of piece) {
-            dialogue.send(slice);
-            await dialogue.rest();
-          }
+    for (const [at, pending] of answers.entries()) {
+      const answer = pending instanceof Promise ? await pending : pending;
+      if ('error' in answer) {
+        if (!(answer.error instanceof OperationError || answer.error instanceof Refusal)) throw answer.error;
+        this.failure ??= answer.error;
+        continue;
+      }
+
+      const pieces = [`${this.#selection.flags.takeAnnouncement()}* ${numbers[at]} FETCH (`, ...answer, ')\r\n'];
+      if (pieces.every(isReady)) for (const piece of pieces) dialogue.send(piece);
+      else await dialogue.inOnePiece(() => this.#stream(pieces));
+      if (pending instanceof Promise) await dialogue.rest();
+    }
+
+    if (this.#needsStructure) dialogue.edge.structures.save(this.#selection.folder, messages);
+    await dialogue.rest();
+  }
+
+  async #stream(pieces: readonly Piece[]): Promise<void> {
+    for (const piece of pieces) {
+      if (isReady(piece)) this.#dialogue.send(piece);
+      else {
+        for await (const slice of piece) {
+          this.#dialogue.send(slice);
+          await this.#dialogue.rest();
         }
       }
-      dialogue.send(')\r\n');
-    });
-    await dialogue.rest();
+    }
+  }
+
+  #heldBytes(message: MessageFacts, packed: PackedStructure | null): number {
+    let bytes = this.#needsStructure && packed === null ? message.sizeBytes : 0;
+    for (const item of this.#items) {
+      if (isContent(item)) bytes += heldBytesOf(item, message, packed);
+      else if (item.kind === 'preview') bytes += message.sizeBytes;
+    }
+    return bytes;
+  }
+
+  /** Returns one text if nothing has to be read. */
+  #answer(number: number, message: MessageFacts, packed: PackedStructure | null): Answer | Promise<Answer> {
+    const reads: Promise<Answer>[] = [];
+    let text = '';
+    for (const [at, item] of this.#items.entries()) {
+      if (at > 0) text += ' ';
+      if (item.kind === 'preview') text += 'PREVIEW ';
+      else if (isContent(item)) text += `${item.label} `;
+
+      const value = this.#valueOf(item, number, message, packed);
+      if (typeof value === 'string') text += value;
+      else {
+        const before = text;
+        reads.push(value.then((pieces) => [before, ...pieces]));
+        text = '';
+      }
+    }
+
+    if (reads.length === 0) return [text];
+    return reads.length === 1 && text === '' ? reads[0]! : Promise.all(reads).then((all) => [...all.flat(), text]);
+  }
+
+  #valueOf(
+    item: FetchItem,
+    number: number,
+    message: MessageFacts,
+    packed: PackedStructure | null,
+  ): string | Promise<Answer> {
+    if (item.kind === 'preview') return this.#preview(message, packed).then((text) => [text]);
+    if (!isContent(item)) return this.#fact(item, number, message, packed);
+
+    const listed =
+      item.kind === 'section' && this.#listed.has(item) ? this.#reader.listed(message, item, packed!) : null;
+    return listed ?? this.#reader.read(message, item, needsStructure(item) ? packed : null);
   }
 
   async #preview(message: MessageFacts, packed: PackedStructure | null): Promise<string> {
@@ -187,5 +217,5 @@ class MessageWriter {
   }
 }
 
-const structureFor = (item: ContentItem, packed: PackedStructure | null): PackedStructure | null =>
-  needsStructure(item) ? packed : null;
+const isReady = (piece: Piece): piece is string | Uint8Array =>
+  typeof piece === 'string' || piece instanceof Uint8Array;

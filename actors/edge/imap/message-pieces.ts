@@ -4,13 +4,19 @@
  * Only the requested bytes are read: at once if they are few, and otherwise at the client's pace. Content that cannot be
  * served is detected before the response starts. `mail/mime/sections.ts` locates the parts.
  */
-import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { bodySlices, sliceBytes } from '../../../runtime/threads/body-slices.ts';
 import { type ContentDecoder, contentDecoder } from '../../mail/mime/content-decoder.ts';
-import { type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';
-import { type ByteRange, chosenFields, partAt, partOfRange, sectionRange } from '../../mail/mime/sections.ts';
+import {
+  headerBytesOf,
+  listedFields,
+  listedFieldsOf,
+  type PackedStructure,
+  unpackStructure,
+} from '../../mail/mime/packed.ts';
+import { type ByteRange, fieldChooser, latin1Of, partAt, partOfRange, sectionRange } from '../../mail/mime/sections.ts';
 import type { Structure } from '../../mail/mime/structure.ts';
-import { Refusal } from './dialogue.ts';
-import type { MessageFacts } from './mirror/selected-folder.ts';
+import { type ImapEdge, Refusal } from './dialogue.ts';
+import type { MessageFacts, SelectedFolder } from './mirror/selected-folder.ts';
 import type { FetchItem } from './syntax/fetch-items.ts';
 
 export type ContentItem = Extract<FetchItem, { readonly kind: 'section' | 'binary' | 'binarySize' }>;
@@ -18,9 +24,12 @@ export type ContentItem = Extract<FetchItem, { readonly kind: 'section' | 'binar
 /** What stands behind the name of an item: text, bytes, or bytes that are read while they are sent. */
 export type Piece = string | Uint8Array | AsyncIterable<Uint8Array>;
 
-const sliceBytes = 256 * 1024;
+type SectionItem = Extract<ContentItem, { readonly kind: 'section' }>;
+
 /** Up to here a piece is read at once, and several messages ahead. */
-const readWholeBytesMax = sliceBytes;
+const readWholeBytesMax = 256 * 1024;
+/** A smaller body is rarely in object storage, and reading it costs less than asking for its outline. */
+const outlinedBytesMin = 128 * 1024;
 
 export function isContent(item: FetchItem): item is ContentItem {
   return item.kind === 'section' || item.kind === 'binary' || item.kind === 'binarySize';
@@ -29,6 +38,25 @@ export function isContent(item: FetchItem): item is ContentItem {
 /** The message itself: no structure is needed to know where it is. */
 export function needsStructure(item: ContentItem): boolean {
   return item.kind !== 'section' || item.section.part.length > 0 || item.section.text !== null;
+}
+
+const isTopHeader = (item: FetchItem): boolean =>
+  item.kind === 'section' && item.section.part.length === 0 && item.section.text?.startsWith('HEADER') === true;
+
+/** True if the structure in a message's row normally has the answer. */
+export const isOfListedFields = (item: FetchItem): boolean =>
+  item.kind === 'section' &&
+  item.section.part.length === 0 &&
+  item.section.text === 'HEADER.FIELDS' &&
+  item.section.fields.every((name) => listedFields.has(name.toLowerCase()));
+
+/** Estimates the memory that an item takes until its response is sent. */
+export function heldBytesOf(item: ContentItem, message: MessageFacts, packed: PackedStructure | null): number {
+  if (packed === null && needsStructure(item)) return message.sizeBytes;
+  if (item.kind !== 'section') return message.sizeBytes;
+  if (isTopHeader(item)) return headerBytesOf(packed!);
+  const isShort = item.partial?.offset === 0 && item.section.fields.length === 0;
+  return isShort ? Math.min(message.sizeBytes, item.partial.length) : message.sizeBytes;
 }
 
 /**
@@ -41,35 +69,85 @@ function withoutNul(bytes: Uint8Array): Uint8Array {
 }
 
 export class PieceReader {
-  readonly #core: Pick<CoreApi, 'readBody'>;
-  readonly #user: string | undefined;
+  readonly #edge: Pick<ImapEdge, 'core' | 'slices'>;
+  readonly #folder: Pick<SelectedFolder, 'outlineOf'>;
+  readonly #user: string;
+  readonly #choosers = new Map<ContentItem, (header: string) => string>();
+  readonly #decodings = new WeakMap<MessageFacts, Promise<void>>();
 
   /** @param user has one share of the disk, however many connections it opens */
-  constructor(core: Pick<CoreApi, 'readBody'>, user?: string) {
+  constructor(edge: Pick<ImapEdge, 'core' | 'slices'>, folder: Pick<SelectedFolder, 'outlineOf'>, user: string) {
+    this.#edge = edge;
+    this.#folder = folder;
     this.#user = user;
-    this.#core = core;
+  }
+
+  /** Answers an item for which `isOfListedFields` holds. Returns null if it must be `read`. */
+  listed(message: MessageFacts, item: SectionItem, packed: PackedStructure): string | null {
+    const fields = listedFieldsOf(packed);
+    return fields === null ? null : this.#headerLiteral(item, latin1Of(message.prefix) + fields);
   }
 
   /** @param packed null where `needsStructure` says that it is not needed */
   async read(message: MessageFacts, item: ContentItem, packed: PackedStructure | null): Promise<readonly Piece[]> {
+    if (item.kind === 'section' && isTopHeader(item)) {
+      const length = headerBytesOf(packed!);
+      if (length <= readWholeBytesMax) return [this.#headerLiteral(item, await this.#topHeader(message, length))];
+    }
+
     const structure = packed === null ? null : unpackStructure(packed);
-    if (item.kind !== 'section') return await this.#readBinary(message, item, structure);
+    if (item.kind !== 'section') {
+      // Each decodes an entire part with read-ahead, so those of a large message run in turn.
+      const before = message.sizeBytes > readWholeBytesMax ? this.#decodings.get(message) : undefined;
+      const decoding = Promise.resolve(before).then(() => this.#readBinary(message, item, structure));
+      this.#decodings.set(
+        message,
+        decoding.then(
+          () => undefined,
+          () => undefined,
+        ),
+      );
+      return await decoding;
+    }
     const range = rangeOf(message, item, structure);
     if (range === null) return ['NIL'];
-    const { text, fields } = item.section;
-    if (text !== 'HEADER.FIELDS' && text !== 'HEADER.FIELDS.NOT') {
-      const part = item.partial === null ? range : partOfRange(range, item.partial.offset, item.partial.length);
-      return [`{${part.to - part.from}}\r\n`, ...(await this.#bytes(message, part))];
-    }
-    const header = Buffer.concat(await this.#whole(message, range));
-    return literal(withoutNul(cut(chosenFields(header, fields, text === 'HEADER.FIELDS.NOT'), item.partial)));
+    if (item.section.text?.startsWith('HEADER.FIELDS') === true)
+      return [this.#headerLiteral(item, (await this.#whole(message, range)).map(latin1Of).join(''))];
+
+    const part = item.partial === null ? range : partOfRange(range, item.partial.offset, item.partial.length);
+    const length = part.to - part.from;
+    const offset = part.from - message.prefix.length;
+    const isLaterPiece = part.from > range.from && offset >= 0 && range.to - range.from > sliceBytes;
+    if (!isLaterPiece || length > readWholeBytesMax) return [`{${length}}\r\n`, ...(await this.#bytes(message, part))];
+
+    const end = range.to - message.prefix.length;
+    const pieces = await this.#edge.slices.read(message.body.hash, { offset, length }, end, this.#user);
+    return [`{${length}}\r\n`, ...pieces.map(withoutNul)];
   }
 
   /** A piece of a long message, slice by slice. */
-  async *slices(message: MessageFacts, { from, to }: ByteRange): AsyncIterable<Uint8Array> {
-    for (let at = from; at < to; at += sliceBytes) {
-      yield* await this.#whole(message, { from: at, to: Math.min(to, at + sliceBytes) });
-    }
+  async *slices({ prefix, body }: MessageFacts, { from, to }: ByteRange): AsyncIterable<Uint8Array> {
+    if (from < prefix.length) yield prefix.subarray(from, to);
+    const offset = Math.max(0, from - prefix.length);
+    yield* bodySlices(this.#edge.core, body.hash, { offset, length: to - prefix.length - offset }, this.#user);
+  }
+
+  async #topHeader(message: MessageFacts, length: number): Promise<string> {
+    const { prefix, body } = message;
+    // A local body is readable without the leader.
+    const outline = body.sizeBytes < outlinedBytesMin ? null : await this.#folder.outlineOf(message).catch(() => null);
+    if (outline?.header !== undefined) return latin1Of(prefix) + outline.header;
+    return (await this.#whole(message, { from: 0, to: prefix.length + length })).map(latin1Of).join('');
+  }
+
+  #headerLiteral(item: SectionItem, header: string): string {
+    const { section, partial } = item;
+    if (section.text !== 'HEADER' && !this.#choosers.has(item))
+      this.#choosers.set(item, fieldChooser(section.fields, section.text === 'HEADER.FIELDS.NOT'));
+
+    const chosen = this.#choosers.get(item)?.(header) ?? header;
+    const text = partial === null ? chosen : chosen.slice(partial.offset, partial.offset + partial.length);
+    return `{${text.length}}\r\n${text.replaceAll('\0', '\x80')}`;
   }
 
   async #bytes(message: MessageFacts, range: ByteRange): Promise<readonly Piece[]> {
@@ -90,8 +168,7 @@ export class PieceReader {
     const offset = Math.max(0, from - before);
     const length = to - before - offset;
     if (length === 0) return own;
-    const isAll = offset === 0 && length === body.sizeBytes;
-    const bytes = await this.#core.readBody(body.hash, isAll ? undefined : { offset, length }, this.#user);
+    const bytes = await this.#edge.core.readBody(body.hash, { offset, length }, this.#user);
     return [...own, bytes];
   }
 
@@ -148,14 +225,9 @@ async function* decoded(
 
 type Partial = { readonly offset: number; readonly length: number } | null;
 
-const literal = (bytes: Uint8Array): readonly Piece[] => [`{${bytes.length}}\r\n`, bytes];
-
-const cut = (bytes: Uint8Array, part: Partial): Uint8Array =>
-  part === null ? bytes : bytes.subarray(part.offset, part.offset + part.length);
-
 function rangeOf(
   { prefix, sizeBytes }: MessageFacts,
-  { section }: Extract<ContentItem, { readonly kind: 'section' }>,
+  { section }: SectionItem,
   structure: Structure | null,
 ): ByteRange | null {
   if (structure === null) return { from: 0, to: sizeBytes };

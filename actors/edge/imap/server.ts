@@ -2,6 +2,7 @@
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
+import { SliceCache } from '../../../runtime/threads/body-slices.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import { Admission, type RejectionReason } from '../listener/admission.ts';
@@ -131,6 +132,7 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
     throttle: new LoginThrottle(clock),
     logins: new LoginLog('imap', options.log, clock),
     structures: new StructureCache(core),
+    slices: new SliceCache(core),
     searches: new SearchEngine({ core, clock }),
     stats: newStats(),
     uploads: new MailMemory(limits.uploadBytesMax, limits.messageBytesMax),

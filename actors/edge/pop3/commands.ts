@@ -1,5 +1,4 @@
 /** The commands of POP3 as a table (RFC 1939 §9, RFC 2449, RFC 2595 §4, RFC 5034, RFC 6856). */
-import { messageBytes } from '../../admin/mailbox/mailbox-admin.ts';
 import { bearerMechanisms } from '../listener/sasl-bearer.ts';
 import { authCommand, passCommand, userCommand } from './auth.ts';
 import type { Command, Dialogue } from './dialogue.ts';
@@ -137,13 +136,11 @@ async function sendMail(dialogue: Dialogue, drop: Maildrop, text: string, lines:
 async function sendNumber(dialogue: Dialogue, drop: Maildrop, number: number, lines: MessageLines): Promise<void> {
   const message = await drop.message(number);
   if (message === null) return dialogue.refuse(noSuchMail);
-  const pieces = messageBytes(dialogue.edge, message, false);
-  // Read before the reply starts, so that an unreadable message gets an error instead of a closed connection.
-  let piece = await pieces.next();
+  let piece = message.first;
   dialogue.ok(`${message.sizeBytes} octets`);
   while (!piece.done && !lines.isDone) {
     if (!(await dialogue.send(lines.push(piece.value)))) return;
-    piece = await pieces.next();
+    piece = await message.pieces.next();
   }
   await dialogue.send(lines.end());
 }

@@ -6,14 +6,24 @@
  * session has removed gets an error.
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
+import { awaitedLater } from '../../../runtime/base/concurrency.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { sliceBytes } from '../../../runtime/threads/body-slices.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { mailboxes, type Message } from '../../user-data/mailbox/protocol.ts';
+import { messageBytes } from '../../admin/mailbox/mailbox-admin.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { InboxList, KnownLists } from './known-lists.ts';
 
 /** Of one command of removal. */
 const removedMax = 1_000;
 const askMsMax = 30_000;
+
+interface OpenMessage {
+  readonly sizeBytes: number;
+  /** Read before the reply starts, so that an unreadable message gets an error instead of a closed connection. */
+  readonly first: IteratorResult<Uint8Array, void>;
+  readonly pieces: AsyncIterator<Uint8Array, void>;
+}
 
 export class Maildrop {
   readonly #core: CoreApi;
@@ -25,6 +35,8 @@ export class Maildrop {
   readonly #deleted = new Set<number>();
   /** Messages whose last RETR or TOP failed temporarily. */
   readonly #unavailable = new Set<number>();
+  #lastNumber = -1;
+  #ahead: Promise<OpenMessage | null> | undefined;
 
   private constructor(
     core: CoreApi,
@@ -79,10 +91,27 @@ export class Maildrop {
     return `${this.#uidValidity}.${this.#uidOf(number)}`;
   }
 
-  /** Null: another session has removed it. */
-  async message(number: number): Promise<Message | null> {
+  /** Returns null if another session has removed the message. A client that reads in order gets the next one read ahead. */
+  async message(number: number): Promise<OpenMessage | null> {
+    if (number === this.#lastNumber) return await this.#open(number);
+
+    const isInOrder = number === this.#lastNumber + 1;
+    const ahead = isInOrder ? this.#ahead : undefined;
+    const opened = ahead?.catch(() => this.#open(number)) ?? this.#open(number);
+
+    const readsAhead = isInOrder && this.has(number + 1) && this.sizeOf(number + 1) <= sliceBytes;
+    this.#ahead = readsAhead ? awaitedLater(this.#open(number + 1)) : undefined;
+    this.#lastNumber = number;
+    return await opened;
+  }
+
+  async #open(number: number): Promise<OpenMessage | null> {
     const query = { kind: 'message', folderId: this.#folderId, uid: this.#uidOf(number) } as const;
-    return await this.#core.query(mailboxes.ref(this.#mailboxId), query, this.#options);
+    const message = await this.#core.query(mailboxes.ref(this.#mailboxId), query, this.#options);
+    if (message === null) return null;
+
+    const pieces = messageBytes({ core: this.#core }, message, false, this.#principal.id);
+    return { sizeBytes: message.sizeBytes, first: await pieces.next(), pieces };
   }
 
   /** Runs RETR or TOP of a message, and remembers a temporary failure. */

@@ -41,9 +41,6 @@ function settingsOf(all: SettingsAnswers['all']): Partial<SmtpSettings> {
   };
 }
 
-/** V8 would repeat an early collection 100 seconds later, even under load, and discard the optimised code. */
-const heap = { collectsEarly: false };
-
 runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
   const edge = await startSmtpEdge({
     core,
@@ -73,4 +70,4 @@ runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
     stats: () => Promise.resolve(flatStats(edge.stats())),
     reloadCertificate: (pem) => Promise.resolve(edge.reloadCertificate(pem)),
   };
-}, heap);
+});

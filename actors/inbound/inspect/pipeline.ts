@@ -75,6 +75,23 @@ const unchecked: Objection = {
   text: 'The message could not be checked, try again later',
 };
 
+/** Node creates a signal when it is first read. That costs more than most hooks do, and only the external scanners read it. */
+class HookStep implements Step {
+  readonly findings: Step['findings'];
+  readonly score: number;
+  readonly #deadline: AbortController;
+
+  constructor(deadline: AbortController, { findings, score }: Assessment) {
+    this.findings = findings;
+    this.score = score;
+    this.#deadline = deadline;
+  }
+
+  get signal(): AbortSignal {
+    return this.#deadline.signal;
+  }
+}
+
 export class InspectionPipeline {
   readonly client: InspectedClient;
   readonly #context: PipelineContext;
@@ -225,14 +242,14 @@ export class InspectionPipeline {
   async #inTime(
     { timeoutMs = defaultTimeoutMs }: Inspector,
     endMs: number,
-    { findings, score }: Assessment,
+    assessment: Assessment,
     call: (step: Step) => HookResult | undefined,
   ): Promise<Verdict | null> {
     const { clock } = this.#context;
     const msMax = Math.min(timeoutMs, Math.ceil(endMs - clock.monotonicMs()));
     if (msMax <= 0) throw new Error('earlier checks used up the time for this command');
     const deadline = new AbortController();
-    const result = call({ signal: deadline.signal, findings, score });
+    const result = call(new HookStep(deadline, assessment));
     if (!(result instanceof Promise)) return result ?? null;
     const aborted = Promise.withResolvers<never>();
     const abort = (reason: Error): void => {

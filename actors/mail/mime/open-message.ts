@@ -1,5 +1,6 @@
 /** Reads the header and the decoded parts of a message by range. Reads throw the errors of `CoreApi.readBody`. */
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
+import { readAhead } from '../../../runtime/base/concurrency.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { headerBytesMax } from '../header-fields.ts';
 import { type RawField, rawFields } from '../header-forms.ts';
@@ -19,7 +20,11 @@ export interface OpenMessage extends Structure {
   readonly prefix: Uint8Array;
   /** Returns a range of the body, at the offsets of the parts. */
   readonly read: (from: number, to: number) => Promise<Uint8Array>;
+  /** The parts whose entire `partText` is known already. */
+  readonly decoded?: ReadonlyMap<Part, string>;
 }
+
+export type MessageParts = Omit<OpenMessage, 'envelope'>;
 
 export const noBytes = new Uint8Array(0);
 /** One read of this size costs less than a second call to the core. */
@@ -49,10 +54,10 @@ export async function openStored(core: Pick<CoreApi, 'readBody'>, message: Store
 }
 
 export const readAll = (core: Pick<CoreApi, 'readBody'>, { hash, sizeBytes }: BodyRef): Promise<Uint8Array> =>
-  sizeBytes === 0 ? Promise.resolve(noBytes) : core.readBody(hash);
+  sizeBytes === 0 ? Promise.resolve(noBytes) : core.readBody(hash, { offset: 0, length: sizeBytes });
 
 /** Ignores the header beyond `headerBytesMax`, which could be millions of fields. */
-export async function readFields({ root, prefix, read }: OpenMessage, part: Part): Promise<readonly RawField[]> {
+export async function readFields({ root, prefix, read }: MessageParts, part: Part): Promise<readonly RawField[]> {
   const header = await read(part.headerFrom, Math.min(part.contentFrom, part.headerFrom + headerBytesMax));
   return rawFields(Buffer.concat(part === root ? [prefix, header] : [header]));
 }
@@ -85,8 +90,10 @@ export async function readContentSize(message: OpenMessage, part: Part): Promise
 
 async function decode({ read }: OpenMessage, part: Part, to: number, take: (piece: Uint8Array) => void): Promise<void> {
   const decoder = contentDecoder(part.encoding)!;
-  for (let at = part.contentFrom; at < to; at += sliceBytes)
-    take(decoder.write(await read(at, Math.min(to, at + sliceBytes))));
+  const starts: number[] = [];
+  for (let at = part.contentFrom; at < to; at += sliceBytes) starts.push(at);
+  for await (const slice of readAhead(starts, 2, (at) => read(at, Math.min(to, at + sliceBytes))))
+    take(decoder.write(slice));
   take(decoder.end());
 }
 

@@ -13,11 +13,13 @@ const htmlBytesMax = 128 * 1024;
 export async function readPreview(
   read: (from: number, to: number) => Promise<Uint8Array>,
   root: Part,
+  decoded?: ReadonlyMap<Part, string>,
 ): Promise<string> {
   for (const part of previewParts(root)) {
     const to = Math.min(part.contentTo, part.contentFrom + (part.subtype === 'html' ? htmlBytesMax : plainBytesMax));
     if (to === part.contentFrom) continue;
-    const preview = previewOf(partText(await read(part.contentFrom, to), part), part);
+    const known = to === part.contentTo ? decoded?.get(part) : undefined;
+    const preview = previewOf(known ?? partText(await read(part.contentFrom, to), part), part);
     if (preview !== '') return preview;
   }
   return '';
@@ -36,19 +38,25 @@ function inlineTexts(part: Part): readonly Part[] {
 
 /** One line without markup. Quoted text is used only if there is nothing else. @param text the part's decoded content */
 function previewOf(text: string, { subtype }: Part): string {
-  const lines = (subtype === 'html' ? htmlText(text) : text).split('\n');
-  return oneLine(lines.filter((line) => !line.startsWith('>'))) || oneLine(lines);
+  // The line from the start of a text is the start of its entire line, unless the cut splits a tag's name or a reference.
+  for (let length = 4 * charactersMax; ; length *= 4) {
+    const end = subtype === 'html' ? text.indexOf('<', length) : length;
+    const start = end < 0 ? text : text.slice(0, end);
+    const lines = (subtype === 'html' ? htmlText(start) : start).split('\n');
+    const unquoted = oneLine(lines.filter((line) => !line.startsWith('>')));
+    if (unquoted.length > 2 * charactersMax || start.length === text.length)
+      return shortened(unquoted || oneLine(lines));
+  }
 }
 
 function oneLine(lines: readonly string[]): string {
-  const text = lines
+  // Newsletters pad their first line with invisible characters.
+  return lines
     .join(' ')
-    // Newsletters pad their first line with invisible characters.
     .replace(/\u034f|[\u00ad\u200b\ufeff]|(?<!\S)\u200c/g, '')
     .replace(/[\s\p{Cc}]+/gu, ' ')
     .trim();
-  return Array.from(text.slice(0, 2 * charactersMax))
-    .slice(0, charactersMax)
-    .join('')
-    .trimEnd();
 }
+
+const firstCharacters = new RegExp(`^[^]{0,${charactersMax}}`, 'u');
+const shortened = (line: string): string => firstCharacters.exec(line)![0].trimEnd();

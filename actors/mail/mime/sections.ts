@@ -3,13 +3,12 @@
  *
  * A message is its per-recipient prefix followed by its body. Offsets count from the start of the prefix.
  */
-import { headerFields } from '../header-fields.ts';
 import type { Part, Structure } from './structure.ts';
 
 export interface Section {
   /** `[]` is the mail itself, `[4, 2]` the second part of its fourth. */
   readonly path: readonly number[];
-  /** For HEADER.FIELDS take the `header`, and of it `chosenFields`. */
+  /** For HEADER.FIELDS take the `header`, and of it a `fieldChooser`. */
   readonly what: 'all' | 'header' | 'text' | 'mime';
 }
 
@@ -65,12 +64,31 @@ export function partAt({ root }: Structure, path: readonly number[]): Part | nul
   return part;
 }
 
+/** RFC 5322 §3.6.8 and §4.5, within the limit of `headerFields`. */
+const fieldName = /[!-9;-~]{1,128}(?=[ \t]*:)/y;
+
 /**
- * HEADER.FIELDS and HEADER.FIELDS.NOT: the fields of these names, or all others, and an empty line.
+ * HEADER.FIELDS and HEADER.FIELDS.NOT: returns a function that gives the fields of these names, or all others, and an empty line. In
+ * its texts, one character is one byte.
  * @param names in any case
  */
-export function chosenFields(header: Uint8Array, names: readonly string[], isNot: boolean): Uint8Array {
-  const wanted = new Set(names.map((name) => name.toLowerCase()));
-  const chosen = headerFields(header).fields.filter(({ name }) => wanted.has(name) !== isNot);
-  return Buffer.concat([...chosen.map(({ from, to }) => header.subarray(from, to)), Buffer.from('\r\n')]);
+export function fieldChooser(names: Iterable<string>, isNot: boolean): (header: string) => string {
+  const wanted = new Set(Array.from(names, (name) => name.toLowerCase()));
+  return (header) => {
+    let chosen = '';
+    for (let at = 0; at < header.length && header[at] !== '\n' && !header.startsWith('\r\n', at); ) {
+      let end = at;
+      do end = header.indexOf('\n', end) + 1 || header.length;
+      while (header[end] === ' ' || header[end] === '\t');
+
+      fieldName.lastIndex = at;
+      const name = fieldName.test(header) ? header.slice(at, fieldName.lastIndex).toLowerCase() : '';
+      if (wanted.has(name) !== isNot) chosen += header.slice(at, end);
+      at = end;
+    }
+    return `${chosen}\r\n`;
+  };
 }
+
+export const latin1Of = (bytes: Uint8Array): string =>
+  bytes.length === 0 ? '' : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');

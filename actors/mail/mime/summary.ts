@@ -9,7 +9,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { flatAddresses, headerForms, type NamedField, namedFields } from '../header-forms.ts';
 import { summaryBytesMax } from '../message.ts';
 import { hasAttachment } from './body-lists.ts';
-import { type OpenMessage, openStored, readFields, type StoredMessage, usableStructure } from './open-message.ts';
+import { type MessageParts, openStored, readFields, type StoredMessage, usableStructure } from './open-message.ts';
 import { envelopeText, type PackedStructure } from './packed.ts';
 import { readPreview } from './preview.ts';
 import type { AddressEntry, EnvelopeFields } from './structure.ts';
@@ -34,7 +34,7 @@ export async function readSummary(core: Pick<CoreApi, 'readBody'>, message: Stor
 }
 
 /** @param structure what the message's row has */
-export async function summaryOf(message: OpenMessage, structure: PackedStructure | null): Promise<string> {
+export async function summaryOf(message: MessageParts, structure: PackedStructure | null): Promise<string> {
   const { root, read } = message;
   const fields = await readFields(message, root);
   const envelope = structure === null ? null : envelopeOf(structure);
@@ -48,7 +48,7 @@ export async function summaryOf(message: OpenMessage, structure: PackedStructure
     values[name] = value;
     sizes.push([name, Buffer.byteLength(JSON.stringify(value))]);
   }
-  const preview = (await readPreview(read, root)).toWellFormed();
+  const preview = (await readPreview(read, root, message.decoded)).toWellFormed();
   const stored: Stored = [preview, Number(hasAttachment(root)), Number(envelope !== null), values];
   for (sizes.sort((a, b) => a[1] - b[1]); ; values[sizes.pop()![0]] = omitted) {
     const text = version + JSON.stringify(stored);

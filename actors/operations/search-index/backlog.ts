@@ -9,20 +9,25 @@ import { hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import type { ErrorData } from '../../../runtime/base/errors.ts';
 import { isFuture } from '../../../runtime/base/time-range.ts';
 import { backoffMs } from '../../../runtime/base/waiting.ts';
-import type { IndexState } from '../../user-data/mailbox/protocol.ts';
-import { hasIndexWork } from '../../user-data/search/indexer/schedule.ts';
+import type { BlockId, FolderId, IndexState, ModSeq } from '../../user-data/mailbox/protocol.ts';
+import { fewMessages, hasIndexWork, searchedBlocksMax } from '../../user-data/search/indexer/schedule.ts';
 import { type EmailWork, emailWorkOf, type Job } from './protocol.ts';
 
 export interface Entry {
   readonly mailboxId: string;
   dueMs: number;
+  /** An earlier deadline for much new mail. Each change of the mailbox replaces it. */
+  quietDueMs: number;
+  seenModSeq: ModSeq;
+  /** The blocks that searches have found unindexed. The newest of each folder has rank 0. */
+  searched: readonly { readonly id: BlockId; readonly rank: number }[];
   /** The end of the back-off. */
   notBeforeMs: number;
   unindexed: number;
   /** False if it is here only for JMAP. */
   isForIndex: boolean;
   emailWork: EmailWork | null;
-  /** An operator or object storage waits for it. */
+  /** An operator, a search or object storage waits for it. */
   isUrgent: boolean;
   /** The requests of operators that no finished job has covered. */
   requests: number;
@@ -43,10 +48,14 @@ export interface BacklogOptions {
 
 type BackOff = Pick<Entry, 'notBeforeMs' | 'failures' | 'error'>;
 
-/** A search scans a shorter tail in a few milliseconds. */
-const batchChanges = 48;
-const batchMs = 2_000;
-const trickleMs = 5 * minuteMs;
+/** Starting the thread and compiling its code cost about as much as indexing this many messages. */
+const batchChanges = 500;
+const soonMs = 2_000;
+/** Just below the time between two checks of a mailbox. */
+const quietMs = 1_900;
+/** One bulk change often follows another, and makes indexing the first pointless. */
+const batchMs = minuteMs;
+const roundMs = 15 * minuteMs;
 export const purgeAfterMs = 6 * hourMs;
 const backOffMs = { first: 5_000, max: hourMs } as const;
 const failingFrom = 3;
@@ -64,6 +73,7 @@ export class Backlog {
   /** The due entries in the order of their turns. The queues of purges, urgent work and the rest alternate. */
   readonly #queues = [new Set<Entry>(), new Set<Entry>(), new Set<Entry>()] as const;
   #turns = 0;
+  #nextRoundMs = -Infinity;
 
   constructor(options: BacklogOptions) {
     this.#o = options;
@@ -84,13 +94,35 @@ export class Backlog {
     if (indexDelayMs !== null) this.schedule(mailboxId, indexDelayMs);
     if (emailWork !== null) {
       const isMuch = emailWork.unpreparedMessages > 0 || emailWork.missingPreviews >= batchChanges;
-      this.schedule(mailboxId, Math.max(isMuch ? batchMs : trickleMs, this.#emailWaitMs(mailboxId)));
+      const delayMs = this.emailBackOffs.has(mailboxId) ? soonMs : isMuch ? batchMs : this.#untilRoundMs();
+      this.schedule(mailboxId, Math.max(delayMs, this.#emailWaitMs(mailboxId)));
     }
     const entry = this.#entries.get(mailboxId);
     if (entry === undefined) return;
     entry.unindexed = isOn ? Math.max(0, state.messages - state.manifest.indexedMessages) : 0;
     entry.emailWork = emailWork;
     entry.isForIndex = isOn && (indexDelayMs !== null || emailWork === null);
+
+    if (entry.seenModSeq !== state.highestModSeq) entry.quietDueMs = Infinity;
+    entry.seenModSeq = state.highestModSeq;
+    const isNewToJmap = state.emailBacklog?.checkpoint === 0 && (emailWork?.missingPreviews ?? 0) >= fewMessages;
+    const hasMuchMail = Math.min(entry.unindexed, state.highestModSeq - state.manifest.checkpoint) >= batchChanges;
+    if (hasMuchMail || (isNewToJmap && this.#emailWaitMs(mailboxId) <= 0))
+      entry.quietDueMs = Math.min(entry.quietDueMs, this.#clock.monotonicMs() + quietMs);
+  }
+
+  /** Changes that a sweep finds may have waited through a restart, a failover or an upgrade already. */
+  noteSwept(mailboxId: string, { highestModSeq, manifest }: IndexState): void {
+    const isLong = highestModSeq - manifest.checkpoint >= fewMessages;
+    if (isLong && this.#entries.get(mailboxId)?.isForIndex === true) this.schedule(mailboxId, soonMs);
+  }
+
+  /** Makes the mailbox due now. The searched folders take turns. @param blocks newest first */
+  noteSearch(mailboxId: string, folderId: FolderId, blocks: readonly number[]): void {
+    const entry = this.hurry(mailboxId);
+    const own = blocks.map((block, rank) => ({ id: [folderId, block] as const, rank }));
+    const others = entry.searched.filter(({ id }) => id[0] !== folderId);
+    entry.searched = [...others, ...own].sort((a, b) => a.rank - b.rank).slice(0, searchedBlocksMax);
   }
 
   /** Returns the part of a job that is for JMAP. */
@@ -112,6 +144,9 @@ export class Backlog {
     const entry = this.#entries.get(mailboxId) ?? {
       mailboxId,
       dueMs: Infinity,
+      quietDueMs: Infinity,
+      seenModSeq: 0,
+      searched: [],
       notBeforeMs: 0,
       unindexed: 0,
       isForIndex: this.#o.isOn,
@@ -137,6 +172,7 @@ export class Backlog {
   }
 
   enqueueIfDue(entry: Entry, nowMs: number = this.#clock.monotonicMs()): void {
+    if (entry.quietDueMs <= nowMs) entry.dueMs = Math.min(entry.dueMs, entry.quietDueMs);
     if (Math.max(entry.dueMs, entry.notBeforeMs) > nowMs) return;
     const [purging, urgent, usual] = this.#queues;
     (entry.mustPurge ? purging : entry.isUrgent ? urgent : usual).add(entry);
@@ -181,16 +217,23 @@ export class Backlog {
     return (this.emailBackOffs.get(mailboxId)?.notBeforeMs ?? -Infinity) - this.#clock.monotonicMs();
   }
 
+  /** All mailboxes with few changes have one deadline, so that they share one start of the thread. */
+  #untilRoundMs(): number {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#nextRoundMs <= nowMs) this.#nextRoundMs = nowMs + roundMs;
+    return this.#nextRoundMs - nowMs;
+  }
+
   #delayMs(state: IndexState): number | null {
     const { messages, manifest, highestModSeq } = state;
     if (state.version === '' && messages === 0) return null;
     const changes = highestModSeq - manifest.checkpoint;
-    if (changes >= batchChanges || state.mustDrop !== null || this.isPurgeDue(state)) return batchMs;
-    // The tail is short, and must not hide other work, such as a lost segment.
+    if (state.mustDrop !== null || this.isPurgeDue(state)) return soonMs;
+    // The tail can wait, and must not hide other work, such as a lost segment.
     const withoutTail = { ...state, highestModSeq: manifest.checkpoint };
     const now = { nowMs: this.#clock.nowMs(), keepTextBytesMin: this.#o.keepTextBytesMin() };
-    if (state.version !== '' && hasIndexWork(withoutTail, now)) return batchMs;
-    if (changes > 0) return trickleMs;
-    return manifest.retry?.atMs == null ? null : Math.max(batchMs, manifest.retry.atMs - now.nowMs);
+    if (state.version !== '' && hasIndexWork(withoutTail, now)) return soonMs;
+    if (changes > 0) return changes >= batchChanges ? batchMs : this.#untilRoundMs();
+    return manifest.retry?.atMs == null ? null : Math.max(soonMs, manifest.retry.atMs - now.nowMs);
   }
 }

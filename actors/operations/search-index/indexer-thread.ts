@@ -8,6 +8,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { dayMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import { scaledToMemory } from '../../../runtime/base/memory.ts';
+import { readBodyRanges } from '../../../runtime/threads/body-batches.ts';
 import { workerLost } from '../../../runtime/threads/codes.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { EdgeWorker, type ThreadLog } from '../../../runtime/threads/edge-worker.ts';
@@ -39,7 +40,7 @@ export class IndexerThread {
   readonly #o: IndexerThreadOptions;
   #worker: EdgeWorker | null = null;
   #job = Promise.withResolvers<Job>();
-  #outcome: PromiseWithResolvers<JobOutcome> | null = null;
+  #outcome: PromiseWithResolvers<JobOutcome | null> | null = null;
   #isLate = false;
   /** By mailbox. */
   readonly #crashes = new Map<string, Crashes>();
@@ -50,8 +51,8 @@ export class IndexerThread {
     this.#o = options;
   }
 
-  /** The previous job must have settled. Never rejects. */
-  async run(job: Job, isLate: boolean): Promise<JobOutcome> {
+  /** The previous job must have settled. Never rejects. Returns null after `interrupt`. */
+  async run(job: Job, isLate: boolean): Promise<JobOutcome | null> {
     const outcome = (this.#outcome = Promise.withResolvers());
     this.#isLate = isLate;
     this.#endAfter(silentMsMax);
@@ -76,6 +77,12 @@ export class IndexerThread {
     await worker?.kill();
   }
 
+  /** Ends the thread without blaming its job, which loses its current step. */
+  interrupt(): void {
+    this.#finish(null);
+    void this.end();
+  }
+
   #recordCrash(): void {
     if (this.#running === null) return;
     const { mailboxId, lastHash } = this.#running;
@@ -86,7 +93,7 @@ export class IndexerThread {
     this.#o.log.warn({ mailboxId }, 'the indexer thread ended while it read a message, which stays unindexed');
   }
 
-  #finish(outcome: JobOutcome): void {
+  #finish(outcome: JobOutcome | null): void {
     this.#running = null;
     this.#job = Promise.withResolvers();
     this.#outcome?.resolve(outcome);
@@ -129,6 +136,7 @@ export class IndexerThread {
         running.lastHash = hash;
         return true;
       }),
+      readBodyRanges.handledBy(({ ranges }) => readBodyRanges.call(target, { ranges, client: 'indexer' })),
       threadPort.rest.handledBy((workMs) => {
         if (this.#outcome !== null) this.#endAfter(silentMsMax);
         return isOutOfMemory() ? this.end() : pace.rest(workMs, this.#isLate);

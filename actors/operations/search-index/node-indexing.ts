@@ -50,6 +50,7 @@ export class NodeIndexing {
       mailboxes: this.#ledMailboxes(),
       shortage: () => (guard.isLow() ? 'disk space' : usesMoreMemoryThan(memoryShare.start) ? 'memory' : null),
       run: (job, isLate) => this.#thread.run(job, isLate),
+      interrupt: () => this.#thread.interrupt(),
     });
     this.#watches = [engine.watchServed((shard) => this.scheduler.gained(shard))];
     if (options.isOn || options.preparesEmails) {

@@ -6,6 +6,7 @@
  *
  * The last column is a burst. Indexing could not keep up with it, and part of its cost escapes pacing: the start of the thread, and
  * the compiler and the garbage collector on other threads. So during a burst the scheduler starts only jobs that cannot wait.
+ * A long burst also ends the other jobs, which frees the memory of the thread.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
@@ -16,6 +17,7 @@ const restPerWorkMax = { usual: 49, late: 4 } as const;
 const burstRate = 200;
 /** A slow write to disk stops the changes for a moment, and does not end a burst. */
 const burstGapMsMax = 2_500;
+const longBurstMs = 2_000;
 const decayMs = 500;
 const checkMs = 100;
 /** Below the deadline of a call from a worker. */
@@ -27,6 +29,7 @@ export class Pace {
   #weight = 0;
   #weighedMs = 0;
   #burstMs = -Infinity;
+  #burstStartMs = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -37,11 +40,21 @@ export class Pace {
     const nowMs = this.#clock.monotonicMs();
     this.#weight = Math.max(0, this.#weight * Math.exp((this.#weighedMs - nowMs) / decayMs) + changes);
     this.#weighedMs = nowMs;
-    if (changes > 0 && this.#rate >= burstRate) this.#burstMs = nowMs;
+    if (changes <= 0 || this.#rate < burstRate) return;
+    if (nowMs - this.#burstMs >= burstGapMsMax) this.#burstStartMs = nowMs;
+    this.#burstMs = nowMs;
   }
 
   get isBurst(): boolean {
-    return this.#clock.monotonicMs() - this.#burstMs < burstGapMsMax;
+    return this.sinceBurstMs < burstGapMsMax;
+  }
+
+  get isLongBurst(): boolean {
+    return this.isBurst && this.#burstMs - this.#burstStartMs >= longBurstMs;
+  }
+
+  get sinceBurstMs(): number {
+    return this.#clock.monotonicMs() - this.#burstMs;
   }
 
   get #rate(): number {

@@ -2,7 +2,8 @@
 import { type ErrorData, type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { coreMethod } from '../../../runtime/threads/core-method.ts';
-import type { IndexState } from '../../user-data/mailbox/protocol.ts';
+import type { BlockId, IndexState } from '../../user-data/mailbox/protocol.ts';
+import type { SearchedBlocks } from '../../user-data/search/indexer/schedule.ts';
 
 export type Shortage = 'memory' | 'disk space';
 
@@ -33,6 +34,8 @@ export interface IndexRequest {
   readonly mailboxId: string;
   /** False only asks about an earlier request. */
   readonly isNew: boolean;
+  /** Set by the search engine. A node of release 0.2.0 ignores it. */
+  readonly searched?: SearchedBlocks;
 }
 
 export interface RequestState {
@@ -58,6 +61,8 @@ export interface Job {
   readonly purgeDead: boolean;
   /** Where the check of all segments continues. Undefined checks none. */
   readonly verifyFrom: number | undefined;
+  /** The blocks that searches wait for, the most urgent first. */
+  readonly firstBlocks?: readonly BlockId[];
   /** True while the index is off. */
   readonly skipsIndex?: boolean;
   /** Present if the job also does the work for JMAP. */
@@ -69,6 +74,8 @@ export interface Job {
 interface JobResult extends Pick<Job, 'verifyFrom'> {
   readonly isDone: boolean;
   readonly indexed: number;
+  /** The number of `firstBlocks` that need no further priority. */
+  readonly filledBlocks?: number;
 }
 
 /** The two parts of a job fail apart, so that neither holds up the other. A failed part for JMAP counts as done. */

@@ -9,12 +9,13 @@
  * The words of deleted mail are gone within 24 hours. A purge is due after 6, a sweep notices that within 3, and an index that still
  * fails after 18 is removed. These ages come from stored times, so a restart or failover does not extend them.
  */
-import { hourMs } from '../../../runtime/base/durations.ts';
+import { hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { type ErrorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import { Sleeper } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import { readWithoutBlocking } from '../../../runtime/store/cold-reads.ts';
 import type { IndexState } from '../../user-data/mailbox/protocol.ts';
+import { isBehind, type SearchedBlocks } from '../../user-data/search/indexer/schedule.ts';
 import { Backlog, type BacklogOptions, type Entry, isFailing, purgeAfterMs } from './backlog.ts';
 import type { Pace } from './pace.ts';
 import {
@@ -45,7 +46,9 @@ export interface SchedulerOptions extends BacklogOptions {
   /** True once all nodes know the rows of the index. */
   readonly isSupported: () => boolean;
   readonly shortage: () => Shortage | null;
-  readonly run: (job: Job, isLate: boolean) => Promise<JobOutcome>;
+  readonly run: (job: Job, isLate: boolean) => Promise<JobOutcome | null>;
+  /** Ends the running job, which then returns null. */
+  readonly interrupt: () => void;
 }
 
 interface Sweep {
@@ -63,6 +66,8 @@ const checksPerTick = 50;
 const firstSweepMs = 15_000;
 const sweepEveryMs = 3 * hourMs;
 const lateMs = hourMs;
+/** A burst that has interrupted a job is likely to return, so the next job waits until none has come for this long. */
+const calmMs = minuteMs;
 const dropAfterMs = 18 * hourMs;
 
 export class Scheduler {
@@ -74,6 +79,8 @@ export class Scheduler {
   readonly #sweeps = new Map<number, Sweep>();
   #reviewedMs = -Infinity;
   #isWorking = false;
+  #running: Entry | null = null;
+  #awaitsCalm = false;
   #isStopped = false;
   #indexed = 0;
 
@@ -116,6 +123,14 @@ export class Scheduler {
   /** Like `hurry`, for a caller that waits only for summaries. */
   hurrySummaries(mailboxId: string): boolean {
     return !this.#backlog.emailBackOffs.has(mailboxId) && this.hurry(mailboxId);
+  }
+
+  /** Indexes those blocks next. Mail that has failed keeps waiting for its retry. */
+  searched(mailboxId: string, { folderId, blocks }: SearchedBlocks): void {
+    const state = this.#o.isOn && this.#o.isSupported() ? this.#check(mailboxId) : null;
+    if (state === null || !isBehind(state)) return;
+    this.#backlog.noteSearch(mailboxId, folderId, blocks);
+    if (!this.#isWorking) this.#sleeper.wake();
   }
 
   /** Like `hurry`, but also ends the back-off, verifies the segments and purges deleted mail. */
@@ -187,6 +202,7 @@ export class Scheduler {
       this.#check(mailboxId);
     }
     if (nowMs >= this.#reviewedMs + tickMs.idle / 2) this.#review(nowMs);
+    this.#yieldToBurst();
     const isSweeping = await this.#sweep(nowMs);
     if (!this.#isWorking) void this.#work();
     return isSweeping || this.#changed.size > 0;
@@ -226,6 +242,7 @@ export class Scheduler {
           Object.assign(sweep, { dueMs: nowMs + sweepEveryMs, bytes: sweep.sweptBytes, sweptBytes: 0 });
           break;
         }
+        if (state !== null) this.#backlog.noteSwept(mailboxId, state);
         if (state === null || state.version === '') continue;
         if (!this.#o.isOn || !this.#ensurePurge(mailboxId, state)) await this.#drop(mailboxId);
         else sweep.sweptBytes += segmentBytesOf(state);
@@ -276,13 +293,25 @@ export class Scheduler {
     this.#isWorking = false;
   }
 
+  #canWait(entry: Entry): boolean {
+    return !entry.mustPurge && !entry.isUrgent && this.#overdueMs(entry) <= lateMs;
+  }
+
   #mayRun(entry: Entry): boolean {
-    const canWait = !entry.isUrgent && this.#overdueMs(entry) <= lateMs;
-    return entry.mustPurge || (!(canWait && this.#o.pace.isBurst) && this.#o.shortage() === null);
+    if (this.#canWait(entry) && (this.#o.pace.isBurst || this.#awaitsCalm)) return false;
+    return entry.mustPurge || this.#o.shortage() === null;
+  }
+
+  #yieldToBurst(): void {
+    const { pace } = this.#o;
+    if (pace.sinceBurstMs >= calmMs) this.#awaitsCalm = false;
+    if (this.#running === null || !pace.isLongBurst || !this.#canWait(this.#running)) return;
+    this.#awaitsCalm = true;
+    this.#o.interrupt();
   }
 
   async #runTurn(entry: Entry, before: IndexState): Promise<void> {
-    const { mailboxId, requests, verifyFrom } = entry;
+    const { mailboxId, requests, verifyFrom, searched } = entry;
     const purgeDead = requests > 0 || entry.mustPurge || this.#backlog.isPurgeDue(before);
     const job: Job = {
       mailboxId,
@@ -290,11 +319,15 @@ export class Scheduler {
       verifyFrom,
       keepTextBytesMin: this.#o.keepTextBytesMin(),
       skipsIndex: !this.#o.isOn,
+      // Only the feed shows what to purge, so searches must not keep the indexer from it.
+      firstBlocks: entry.mustPurge ? [] : searched.map(({ id }) => id),
       // A purge also runs during a shortage.
       ...(this.#o.shortage() === null && this.#backlog.emailJobOf(entry)),
     };
+    this.#running = entry;
     const outcome = await this.#o.run(job, this.#overdueMs(entry) > lateMs);
-    if (this.#isStopped || this.#backlog.entries.get(mailboxId) !== entry) return;
+    this.#running = null;
+    if (outcome === null || this.#isStopped || this.#backlog.entries.get(mailboxId) !== entry) return;
     if (job.emails !== undefined && this.#backlog.endEmailTurn(mailboxId, outcome.emailError ?? null))
       this.#o.log.warn({ mailboxId, code: outcome.emailError!.code }, 'could not prepare a mailbox for JMAP');
     if ('error' in outcome) {
@@ -302,6 +335,8 @@ export class Scheduler {
       if (isFailing(entry)) this.#o.log.warn({ mailboxId, code: outcome.error.code }, 'could not index a mailbox');
     } else {
       this.#indexed += outcome.indexed;
+      const filled = new Set(searched.slice(0, outcome.filledBlocks ?? 0));
+      entry.searched = entry.searched.filter((each) => !filled.has(each));
       this.#backlog.endTurn(entry, null);
       // A request that came during the job needs another one.
       if (entry.requests === requests) {

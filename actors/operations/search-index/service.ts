@@ -30,7 +30,8 @@ export class SearchService implements Service<SettingsAnswers['all']> {
   readonly inspections = [
     searchIndexPort.progress.handledBy(() => this.#indexing?.scheduler.progress() ?? null),
     searchIndexPort.preparation.handledBy(() => this.#indexing?.scheduler.preparation() ?? null),
-    searchIndexPort.request.handledBy(({ mailboxId, isNew }) => {
+    searchIndexPort.request.handledBy(({ mailboxId, isNew, searched }) => {
+      if (searched !== undefined) this.#indexing?.scheduler.searched(mailboxId, searched);
       if (isNew && (this.#isOn || this.#preparesEmails)) this.#indexing?.scheduler.request(mailboxId);
       return this.#indexing?.scheduler.requestState(mailboxId) ?? { isPending: false, error: null };
     }),

@@ -6,7 +6,7 @@ import { systemRandom as random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import { indexMailbox } from '../../user-data/search/indexer/index-mailbox.ts';
-import { prepareMailbox } from '../../user-data/search/indexer/prepare-mailbox.ts';
+import { Preparation } from '../../user-data/search/indexer/prepare-mailbox.ts';
 import { type Job, type JobOutcome, threadPort } from './protocol.ts';
 
 const sliceMs = 10;
@@ -26,6 +26,9 @@ async function runJob(core: CoreApi, job: Job): Promise<JobOutcome> {
     pace: () => rest(sliceMs),
     ...(hasCrashed === true && { mayRead: (hash: string) => threadPort.mayRead.call(core, hash) }),
   };
+  const isSearched = (job.firstBlocks ?? []).length > 0;
+  const preparation =
+    emails && new Preparation(core, mailboxId, { ...emails, ...pacing, stepsMax: isSearched ? 1 : stepsMax.emails });
   const index = async (): Promise<JobOutcome> => {
     const result = await indexMailbox(core, mailboxId, {
       ...options,
@@ -33,18 +36,23 @@ async function runJob(core: CoreApi, job: Job): Promise<JobOutcome> {
       clock,
       random,
       stepsMax: stepsMax.index,
+      ...(preparation && { onRead: (message, source) => preparation.offer(message, source) }),
     });
-    const { isDone, indexed, verifyFrom } = result;
+    const { isDone, indexed, verifyFrom, filledBlocks } = result;
     core.count('ringpost_search_indexed_messages_total', {}, indexed);
     core.count('ringpost_search_skipped_attachments_total', {}, result.skippedAttachments);
     core.count('ringpost_search_rebuilt_segments_total', {}, result.rebuiltSegments);
-    return { isDone, indexed, verifyFrom };
+    return { isDone, indexed, verifyFrom, filledBlocks };
   };
-  const outcome =
-    skipsIndex === true ? { isDone: true, indexed: 0, verifyFrom: undefined } : await index().catch(failure);
-  const prepared =
-    emails === undefined ||
-    (await prepareMailbox(core, mailboxId, { ...emails, ...pacing, stepsMax: stepsMax.emails }).catch(failure));
+
+  // The rows for JMAP come first, so that one read of a message gives both its words and its summary.
+  let prepared = (await preparation?.prepareEmails().catch(failure)) ?? true;
+  let outcome: JobOutcome = { isDone: true, indexed: 0, verifyFrom: skipsIndex === true ? undefined : job.verifyFrom };
+  if (skipsIndex !== true && (prepared !== false || isSearched || job.purgeDead))
+    outcome = await index().catch(failure);
+  if (preparation !== undefined && prepared === true)
+    prepared = await preparation.storeSummaries(!('error' in outcome) && !outcome.isDone).catch(failure);
+
   await rest(0).catch(failure);
   if (typeof prepared === 'object') return { ...outcome, emailError: prepared.error };
   return 'error' in outcome ? outcome : { ...outcome, isDone: outcome.isDone && prepared };

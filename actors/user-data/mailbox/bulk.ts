@@ -13,6 +13,8 @@ import type { MessageRow } from './rows.ts';
  * mail took 12 ms with 100, and 7 with this. A message costs a quarter more.
  */
 export const messagesPerTurnMax = 25;
+/** A change of flags costs half as much as a move. */
+export const flaggedPerTurnMax = 2 * messagesPerTurnMax;
 /** Of rows that are only taken away. */
 export const rowsRemovedPerTurnMax = 100;
 /** Finding a row reads its value, and the rows of the search index are large. */
@@ -29,13 +31,19 @@ const rowsAskedMax = 1000;
  * @param step answers how many bytes it wrote, about
  * @returns the first item that is still to do; `count` when none is
  */
-export function runBulk(turn: Turn, from: number, count: number, step: (item: number) => number): number {
+export function runBulk(
+  turn: Turn,
+  from: number,
+  count: number,
+  step: (item: number) => number,
+  itemsMax: number = messagesPerTurnMax,
+): number {
   let bytes = 0;
   let at = from;
   while (at < count) {
     const item = at++;
     bytes += skipIfCold(() => step(item)) ?? 0;
-    if (at - from >= messagesPerTurnMax || bytes >= bytesPerTurnMax || turn.rowsLeft <= rowsKept) break;
+    if (at - from >= itemsMax || bytes >= bytesPerTurnMax || turn.rowsLeft <= rowsKept) break;
   }
   return at;
 }

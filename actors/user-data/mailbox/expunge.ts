@@ -1,5 +1,5 @@
 /** Removes messages from a folder: EXPUNGE and UID EXPUNGE (RFC 9051 §6.4.3, §6.4.9), and deletion by other protocols. */
-import { Continue, type Turn } from '../../../runtime/actor/actor.ts';
+import { type Continue, ContinueAhead, type Turn } from '../../../runtime/actor/actor.ts';
 import { distinct, messagesPerTurnMax, rowBytes, runBulk } from './bulk.ts';
 import { fullNameOf } from './folder-names.ts';
 import { removeMessage } from './messages.ts';
@@ -33,10 +33,10 @@ export function expunge(
   });
   box.save();
   if (at === uids.length && (flagged === null || flagged.length < messagesPerTurnMax)) {
-    return { removed: progress.removed };
+    return { removed: progress.removed, modSeq: box.head.modSeq };
   }
   const next = flagged === null ? { uids, at } : { uids: null, at: flagged[at - 1] as Uid };
-  return new Continue<MailboxCommand>({ ...command, uids: next.uids, progress: { ...progress, at: next.at } });
+  return new ContinueAhead<MailboxCommand>({ ...command, uids: next.uids, progress: { ...progress, at: next.at } });
 }
 
 /** Behind a UID, so that what an earlier turn removed, and has not committed yet, is not read again. */

@@ -30,14 +30,20 @@ const forgottenPerTurnMax = 500;
 
 export const tombstoneTimer = 'tombstones';
 
-export function rememberTombstone(box: OpenMailbox, folderId: FolderId, uid: Uid, message: MessageRow): ModSeq {
+export function rememberTombstone(
+  box: OpenMailbox,
+  folderId: FolderId,
+  uid: Uid,
+  message: MessageRow,
+  emailId: string,
+): ModSeq {
   const { turn, head } = box;
   const modSeq = box.nextModSeq();
   turn.put(tombstoneKey(modSeq), [
     folderId,
     uid,
     turn.nowMs,
-    message.emailId,
+    emailId,
     message.threadId,
     createdModSeqOf(message),
   ] satisfies TombstoneRow);

@@ -99,6 +99,7 @@ import {
 import { isIndexKey } from './rows.ts';
 import { folderTouched, linkShare, listing, receiveShare, subscribeShared, unlinkShare } from './share-links.ts';
 import { storedMessages } from './stored-messages.ts';
+import { putStructures } from './structures.ts';
 import { reportSubmissions } from './submission-reports.ts';
 import { subscribe, subscriptions } from './subscriptions.ts';
 import { syncAppend, syncForget, syncLink, syncLinks, syncOrigins, syncUpdate } from './sync.ts';
@@ -165,6 +166,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   addEmail,
   changeEmails,
   putSummaries,
+  putStructures,
   setRecords,
   clearIdentity,
   clearRemoteSenders,

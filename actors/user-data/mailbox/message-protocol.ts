@@ -48,6 +48,11 @@ export interface Uids {
   /** Pairs of old and new UID, in the order given. */
   readonly pairs: readonly (readonly [Uid, Uid])[];
   readonly uidValidity: number;
+  /**
+   * The mailbox's MODSEQ afterwards, which an older leader omits. Mirrors rely on this: in `setFlags`, `expunge` and `copy`, each
+   * message takes one MODSEQ, in the order of the answer. In `move` it takes two, the first for its removal.
+   */
+  readonly modSeq?: ModSeq;
 }
 
 /** Never sent by others: how far a command that takes several turns has come. `at` is the first item still to do. */
@@ -106,6 +111,13 @@ export type MessageCommand =
       readonly rights?: Rights;
       readonly progress?: Progress & { readonly pairs: (readonly [Uid, Uid])[] };
     }
+  /** One structure for each UID. They must fit into one turn. A leader before version 0.3.0 answers `unknownCommand`. */
+  | {
+      readonly kind: 'putStructures';
+      readonly folderId: FolderId;
+      readonly uids: readonly Uid[];
+      readonly structures: readonly (readonly [bodyHash: string, structure: PackedStructure])[];
+    }
   /** `uids` null: all messages that have \Deleted. */
   | {
       readonly kind: 'expunge';
@@ -152,9 +164,10 @@ export interface MessageAnswers {
   /** Null if the original is gone. Nothing is stored then. */
   replace: MessageAnswers['append'] | null;
   setFlags: { readonly changed: readonly Uid[]; readonly modified: readonly Uid[]; readonly modSeq: ModSeq };
+  putStructures: null;
   copy: Uids;
   move: Uids;
-  expunge: { readonly removed: readonly Uid[] };
+  expunge: { readonly removed: readonly Uid[]; readonly modSeq?: ModSeq };
   messages: readonly Message[];
   message: Message | null;
   bodyOutline: Uint8Array | null;

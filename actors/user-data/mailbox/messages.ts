@@ -5,6 +5,7 @@
  * result, the counters always match a recount, the feed has exactly one row per message, and a body is held exactly as long as
  * its message exists. UIDs strictly increase and are never reused (RFC 9051 §2.3.1.1).
  */
+import type { OpenRow } from '../../../runtime/actor/actor.ts';
 import { rememberTombstone } from './feed.ts';
 import { nextOwnUid } from './kept-uids.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
@@ -14,9 +15,11 @@ import { checkMessageCount, checkRoom } from './quota.ts';
 import { folderSpent } from './refusals.ts';
 import {
   bodyTag,
+  createdModSeqOf,
   deletedKey,
   type FeedRow,
   feedKey,
+  type FlagFields,
   type FolderRow,
   type HeadRow,
   isDeleted,
@@ -65,6 +68,32 @@ export function addMessage(
   uid: Uid = nextOwnUid(folder.row),
   createdModSeq?: ModSeq,
 ): Uid {
+  indexThread(box.turn, enterFolder(box, folder, content, uid, createdModSeq));
+  return uid;
+}
+
+/** Returns the new UID. The thread index does not depend on folders, so it stays as it is. */
+export function moveMessage(
+  box: OpenMailbox,
+  from: OpenFolder,
+  uid: Uid,
+  message: MessageRow,
+  to: OpenFolder,
+  flags: readonly string[],
+): Uid {
+  const newUid = nextOwnUid(to.row);
+  leaveFolder(box, from, uid, message, [to]);
+  enterFolder(box, to, flags === message.flags ? message : { ...message, flags }, newUid, createdModSeqOf(message));
+  return newUid;
+}
+
+function enterFolder(
+  box: OpenMailbox,
+  folder: OpenFolder,
+  content: Omit<MessageRow, 'modSeq'>,
+  uid: Uid,
+  createdModSeq: ModSeq | undefined,
+): MessageRow {
   const { turn, head } = box;
   if (uid > uidMax) throw folderSpent();
   const modSeq = box.nextModSeq();
@@ -74,13 +103,12 @@ export function addMessage(
   turn.put(messageKey(folder.id, uid), message);
   turn.put(feedKey(message.modSeq), [folder.id, uid, 'added', message.flags] satisfies FeedRow);
   if (isDeleted(message)) turn.put(deletedKey(folder.id, uid), true);
-  indexThread(turn, message);
   turn.holdBody(message.body, bodyTag(folder.id, uid));
   count(box, folder, message, 1);
   box.emails?.add(folder.id, uid, message);
   folder.row.highestModSeq = head.modSeq;
   box.changed(folder);
-  return uid;
+  return message;
 }
 
 /** For a message that may be a copy of one in this mailbox. @throws {OperationError} `overQuota` */
@@ -97,9 +125,22 @@ export function changeFlags(
   message: MessageRow,
   flags: readonly string[],
 ): void {
+  const put = (changed: FlagFields): void => box.turn.put(messageKey(folder.id, uid), { ...message, ...changed });
+  changeFlagsOf(box, folder, uid, { fields: message, put }, flags);
+}
+
+/** Like `changeFlags`, for a message of which only some fields were read. */
+export function changeFlagsOf(
+  box: OpenMailbox,
+  folder: OpenFolder,
+  uid: Uid,
+  row: Pick<OpenRow<FlagFields>, 'fields' | 'put'>,
+  flags: readonly string[],
+): void {
   const { turn } = box;
-  const changed = { ...message, flags, modSeq: box.nextModSeq() };
-  turn.put(messageKey(folder.id, uid), changed);
+  const message = row.fields;
+  const changed: FlagFields = { modSeq: box.nextModSeq(), emailId: message.emailId, flags };
+  row.put(changed);
   turn.delete(feedKey(message.modSeq));
   turn.put(feedKey(changed.modSeq), [folder.id, uid, 'flags', flags] satisfies FeedRow);
   if (isDeleted(changed) && !isDeleted(message)) turn.put(deletedKey(folder.id, uid), true);
@@ -121,14 +162,24 @@ export function removeMessage(
   message: MessageRow,
   movedTo?: readonly OpenFolder[],
 ): void {
+  leaveFolder(box, folder, uid, message, movedTo);
+  unindexThread(box.turn, message);
+}
+
+function leaveFolder(
+  box: OpenMailbox,
+  folder: OpenFolder,
+  uid: Uid,
+  message: MessageRow,
+  movedTo: readonly OpenFolder[] | undefined,
+): void {
   const { turn } = box;
   preserveRemoved(box, folder, message, movedTo);
   turn.delete(messageKey(folder.id, uid));
   turn.delete(feedKey(message.modSeq));
   if (isDeleted(message)) turn.delete(deletedKey(folder.id, uid));
-  unindexThread(turn, message);
   const emailId = box.emails?.remove(folder.id, uid, message) ?? message.emailId;
-  folder.row.highestModSeq = rememberTombstone(box, folder.id, uid, { ...message, emailId });
+  folder.row.highestModSeq = rememberTombstone(box, folder.id, uid, message, emailId);
   turn.releaseBody(message.body.hash, bodyTag(folder.id, uid));
   count(box, folder, message, -1);
   box.changed(folder);

@@ -207,6 +207,10 @@ export interface MessageRow {
   readonly added?: readonly [...Place, savedAfterMs: number, createdModSeq: ModSeq];
 }
 
+/** The fields of a message that a change of its flags needs. */
+export const flagFields = ['modSeq', 'emailId', 'flags'] as const;
+export type FlagFields = Pick<MessageRow, (typeof flagFields)[number]>;
+
 export interface IndexRow extends Pick<IndexState, 'version' | 'epoch' | 'mustDrop'> {
   readonly manifest: IndexManifest;
   /** Segments that have chunks and are not in the manifest. */
@@ -273,8 +277,8 @@ export const sizeOf = (row: MessageRow): number => row.prefix.byteLength + row.b
 export const contentKeyOf = ({ body, prefix, internalDateMs }: MessageRow): string =>
   hash('sha256', Buffer.concat([Buffer.from(`${body.hash} ${internalDateMs} `), prefix]), 'base64url').slice(0, 22);
 
-export const isSeen = (row: MessageRow): boolean => row.flags.includes('\\Seen');
-export const isDeleted = (row: MessageRow): boolean => row.flags.includes('\\Deleted');
+export const isSeen = (row: FlagFields): boolean => row.flags.includes('\\Seen');
+export const isDeleted = (row: FlagFields): boolean => row.flags.includes('\\Deleted');
 
 export function messageOf(folderId: FolderId, uid: Uid, row: MessageRow): Message {
   const {

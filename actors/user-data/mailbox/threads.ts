@@ -33,7 +33,7 @@ function indexEarlierMessages(turn: Turn): void {
   for (const { value } of turn.range<FeedRow>({ prefix: ['c'], limit: earlierMessagesMax, reverse: true })) {
     const message = turn.get<MessageRow>(messageKey(value[0], value[1]));
     const [idKey] = message === undefined ? [] : ownKey(message.header);
-    // One that was moved or copied since the upgrade is counted already.
+    // One that was copied since the upgrade is counted already.
     if (idKey !== undefined && turn.get(threadKey(idKey)) === undefined) indexThread(turn, message!);
   }
 }

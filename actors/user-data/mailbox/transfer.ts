@@ -3,11 +3,11 @@
  *
  * A command interrupted by a failover resumes where it stopped when it is retried, and returns the complete result.
  */
-import { type BodyRef, Continue, type Turn } from '../../../runtime/actor/actor.ts';
+import { type BodyRef, type Continue, ContinueAhead, type Turn } from '../../../runtime/actor/actor.ts';
 import { distinct, rowBytes, runBulk } from './bulk.ts';
 import { knownTransfer, rememberTransfer } from './fingerprints.ts';
 import { isTeachingItem, type MayTeach, meaningOfTransfer, teach } from './lessons.ts';
-import { addMessage, checkRoomFor, removeMessage } from './messages.ts';
+import { addMessage, checkRoomFor, moveMessage } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
 import { allRights, type MailboxCommand, permittedFlags, type Uid, type Uids } from './protocol.ts';
 import { createdModSeqOf, type MessageRow, messageKey } from './rows.ts';
@@ -27,7 +27,7 @@ export function transfer(
   if (known !== null) {
     const [at, done] = known;
     pairs.push(...done);
-    return new Continue<MailboxCommand>({ ...command, uids, progress: { at, pairs } });
+    return new ContinueAhead<MailboxCommand>({ ...command, uids, progress: { at, pairs } });
   }
   const before = pairs.length;
   const taught: BodyRef[] = [];
@@ -35,10 +35,12 @@ export function transfer(
     const uid = uids[item] as Uid;
     const message = turn.get<MessageRow>(messageKey(from.id, uid));
     if (message === undefined) return 0;
-    if (command.kind === 'move') removeMessage(box, from, uid, message, [to]);
-    else checkRoomFor(box, message);
     const flags = permittedFlags(command.rights ?? allRights, message.flags);
-    pairs.push([uid, addMessage(box, to, { ...message, flags }, undefined, createdModSeqOf(message))]);
+    if (command.kind === 'move') pairs.push([uid, moveMessage(box, from, uid, message, to, flags)]);
+    else {
+      checkRoomFor(box, message);
+      pairs.push([uid, addMessage(box, to, { ...message, flags }, undefined, createdModSeqOf(message))]);
+    }
     if (isTeachingItem(item, uids.length)) taught.push(message.body);
     return rowBytes(message);
   });
@@ -46,6 +48,6 @@ export function transfer(
   // Of the last turn the engine itself keeps the answer.
   if (at < uids.length) rememberTransfer(box, progress.at, [at, pairs.slice(before)]);
   box.save();
-  if (at < uids.length) return new Continue<MailboxCommand>({ ...command, uids, progress: { at, pairs } });
-  return { pairs, uidValidity: to.row.uidValidity };
+  if (at < uids.length) return new ContinueAhead<MailboxCommand>({ ...command, uids, progress: { at, pairs } });
+  return { pairs, uidValidity: to.row.uidValidity, modSeq: box.head.modSeq };
 }

@@ -43,6 +43,9 @@ export interface MirroredFolder {
   readonly views: Set<() => MessageColumns>;
 }
 
+/** The flags are null for a removal. */
+export type KnownChange = readonly [folderId: FolderId, uid: Uid, flags: readonly string[] | null];
+
 interface Pull {
   readonly folderName: string | null;
   readonly done: Promise<Folder | null>;
@@ -64,6 +67,8 @@ export class MailboxMirror {
   /** All up to here is in the folders. */
   #modSeq: ModSeq = 0;
   #last: Pull | null = null;
+  /** False while a pull runs, and after one has failed. */
+  #isComplete = false;
   /** `over` once the first pull has ended, or the blocks have proved unusable. */
   #blocks: 'wanted' | 'used' | 'over' = 'wanted';
 
@@ -129,7 +134,30 @@ export class MailboxMirror {
     }
   }
 
+  /** True if the mirror rests at `from`, and `count` changes are all that lies between there and `to`. */
+  canAdvance(from: ModSeq, count: number, to: ModSeq | undefined): boolean {
+    return this.#isComplete && this.#modSeq === from && from + count === to;
+  }
+
+  /** Applies the changes that have the next MODSEQs, without reading the feed. Check `canAdvance` first. */
+  advance(changes: readonly KnownChange[]): void {
+    let lastFlags: KnownChange[2] = null;
+    let lastSet = gone;
+    for (const [folderId, uid, flags] of changes) {
+      if (flags !== null && flags !== lastFlags) {
+        lastFlags = flags;
+        lastSet = this.#sets.indexOf(flags);
+      }
+      this.#changesOf(folderId).push(uid, ++this.#since, flags === null ? gone : lastSet);
+    }
+
+    this.#removedSince = this.#since;
+    if (changes.length > 0) this.#apply();
+    this.#modSeq = this.#since;
+  }
+
   async #pull(folder: string | null): Promise<Folder | null> {
+    this.#isComplete = false;
     for (;;) {
       const [since, removedSince] = [this.#since, this.#removedSince];
       const query = {
@@ -147,6 +175,7 @@ export class MailboxMirror {
         // A missing block must not hide its messages. An older leader sends no count to rule that out.
         if (this.#blocks !== 'used' || page.messages === this.messages) {
           this.#blocks = 'over';
+          this.#isComplete = true;
           return page.folder;
         }
         this.#beginAgain();

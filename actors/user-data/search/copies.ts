@@ -1,5 +1,5 @@
 /** Finds the document of a moved or copied message. The indexer and the search engine both use it, so neither reads its body. */
-import type { SegmentEntry } from '../mailbox/protocol.ts';
+import type { Message, SegmentEntry } from '../mailbox/protocol.ts';
 import type { DocumentId } from './index-types.ts';
 import type { SegmentReader } from './segment/reader.ts';
 
@@ -7,8 +7,11 @@ import type { SegmentReader } from './segment/reader.ts';
 export const createdOf = (emailId: string): string => emailId.slice(0, 10);
 
 /** Copies keep all of these. The email id alone is not enough, because the `restore` command accepts any. */
-export const identityFrom = (emailId: string, threadId: string, sizeBytes: number, arrivalSeconds: number): string =>
+const identityFrom = (emailId: string, threadId: string, sizeBytes: number, arrivalSeconds: number): string =>
   `${emailId} ${threadId} ${sizeBytes} ${arrivalSeconds}`;
+
+export const identityOf = ({ emailId, threadId, sizeBytes, internalDateMs }: Message): string =>
+  identityFrom(emailId, threadId, sizeBytes, Math.floor(internalDateMs / 1_000));
 
 /** The email ids that are sought, each with its `createdOf`. */
 type Wanted = Map<string, string>;

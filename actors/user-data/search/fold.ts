@@ -41,9 +41,31 @@ export function foldedField(text: string, charactersMax = fieldCharactersMax): s
 /** Both the text that is searched for and the one that is searched in. */
 export const folded = (text: string): string => foldedPiece(text.replaceAll(textSeparator, ' '));
 
-function foldedPiece(text: string): string {
-  const plain = /[^\0-\x7f]/.test(text) ? withoutAccents(text) : text.toLowerCase();
-  return plain.replace(/[\x01-\x20\x7f]{2,}|[\x01-\x1f\x7f]/g, ' ');
+const foldedPiece = (text: string): string => foldedLetters(text).replace(/[\x01-\x20\x7f]{2,}|[\x01-\x1f\x7f]/g, ' ');
+
+/** Returns the test `foldedField(text).includes(term)` for folded terms. Most terms need only the cheaper half of folding. */
+export function termTest(text: string): (term: string) => boolean {
+  const letters = text.length <= pieceCharacters ? foldedLetters(text).toWellFormed() : null;
+  let field: string | undefined;
+  return (term) => {
+    if (letters !== null && !term.includes(' ')) return letters.includes(term);
+    if (letters !== null && !term.split(' ').every((word) => letters.includes(word))) return false;
+    return (field ??= foldedField(text)).includes(term);
+  };
+}
+
+/** No step of folding reaches across an ASCII character, so the costly ones run only near the others. */
+const beyondAscii = /[^\0-\x7f][^]{0,255}[^\0-\x7f]*/g;
+
+function foldedLetters(text: string): string {
+  if (Buffer.byteLength(text) === text.length) return text.toLowerCase();
+  let result = '';
+  let at = 0;
+  for (const { 0: run, index } of text.matchAll(beyondAscii)) {
+    result += text.slice(at, index).toLowerCase() + withoutAccents(run);
+    at = index + run.length;
+  }
+  return result + text.slice(at).toLowerCase();
 }
 
 /**

@@ -7,9 +7,10 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { headerBytesMax, headerFields } from '../../mail/header-fields.ts';
 import { searchableHtml } from '../../mail/mime/html-text.ts';
-import { unpackStructure } from '../../mail/mime/packed.ts';
+import type { MessageParts } from '../../mail/mime/open-message.ts';
+import { unpackRoot } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
-import type { Part, Structure } from '../../mail/mime/structure.ts';
+import type { Part } from '../../mail/mime/structure.ts';
 import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
 import type { MessageFacts } from '../mailbox/protocol.ts';
 import { extractTexts } from './attachments/extract.ts';
@@ -22,6 +23,13 @@ export type MessageText = Readonly<Record<TextField, string>>;
 interface ReadText extends MessageText {
   /** Attached files of a supported format. */
   readonly files: { readonly extracted: number; readonly failed: number };
+  readonly source: MessageParts;
+}
+
+interface TextOptions {
+  readonly withAttachments?: boolean;
+  /** False leaves the field `header` empty. */
+  readonly withHeader?: boolean;
 }
 
 /** Up to here one read costs less than several of its parts. */
@@ -37,13 +45,14 @@ type Bytes = (from: number, to: number) => Promise<Uint8Array>;
 export async function readText(
   core: Pick<CoreApi, 'readBody'>,
   message: MessageFacts,
-  { withAttachments = false }: { readonly withAttachments?: boolean } = {},
+  { withAttachments = false, withHeader = true }: TextOptions = {},
 ): Promise<ReadText> {
-  const { bytes, structure } = await openMessage(core, message);
-  const headers = [headerText(message.prefix)];
+  const { bytes, root } = await openMessage(core, message);
+  const headers = withHeader ? [headerText(message.prefix)] : [];
   const contents: string[] = [];
   // Link targets and alt texts follow all visible text, so that they interrupt no phrase.
   const attributes = new Set<string>();
+  const decoded = new Map<Part, string>();
   const files: Part[] = [];
   const fileNames = new Set<string>();
   // As much encoded words take 0.1 s.
@@ -53,7 +62,7 @@ export async function readText(
     const headerTo = Math.min(part.contentFrom, part.headerFrom + headersBytesLeft);
     headersBytesLeft -= headerTo - part.headerFrom;
     if (headerTo > part.headerFrom) {
-      const header = headerText(await bytes(part.headerFrom, headerTo));
+      const header = withHeader || isAttachedMessage ? headerText(await bytes(part.headerFrom, headerTo)) : '';
       headers.push(header);
       for (const text of parameterTexts(part)) {
         headers.push(text);
@@ -68,16 +77,18 @@ export async function readText(
       const to = Math.min(part.contentTo, part.contentFrom + Math.min(partBytesMax, textBytesLeft));
       textBytesLeft -= to - part.contentFrom;
       const text = partText(await bytes(part.contentFrom, to), part);
+      if (to === part.contentTo && to <= wholeBytesMax) decoded.set(part, text);
       contents.push(part.subtype === 'html' ? searchableHtml(text, attributes) : text);
     } else if (withAttachments && part.type !== 'multipart') files.push(part);
   };
-  await read(structure.root);
+  await read(root);
   const { texts, failed } = await extractTexts(files, bytes, message.body.sizeBytes);
   return {
-    header: joinTexts(headers),
+    header: withHeader ? joinTexts(headers) : '',
     content: joinTexts([...contents, ...attributes]),
     attachment: joinTexts([...texts, ...fileNames]),
     files: { extracted: texts.length, failed },
+    source: { root, prefix: message.prefix, read: bytes, decoded },
   };
 }
 
@@ -113,8 +124,8 @@ export async function readField(
   message: MessageFacts,
   name: string,
 ): Promise<readonly string[]> {
-  const { bytes, structure } = await openMessage(core, message);
-  const headers = [message.prefix, await bytes(0, Math.min(structure.root.contentFrom, headerBytesMax))];
+  const { bytes, root } = await openMessage(core, message);
+  const headers = [message.prefix, await bytes(0, Math.min(root.contentFrom, headerBytesMax))];
   return headers.flatMap((header) =>
     headerFields(header)
       .fields.filter((field) => field.name === name.toLowerCase())
@@ -125,13 +136,14 @@ export async function readField(
 async function openMessage(
   core: Pick<CoreApi, 'readBody'>,
   { body: { hash, sizeBytes }, structure: packed }: MessageFacts,
-): Promise<{ readonly bytes: Bytes; readonly structure: Structure }> {
-  const known = packed === null ? null : unpackStructure(packed);
+): Promise<{ readonly bytes: Bytes; readonly root: Part }> {
+  const known = packed === null ? null : unpackRoot(packed);
   if (known !== null && sizeBytes > wholeBytesMax) {
     const bytes: Bytes = async (from, to) =>
       from >= to ? new Uint8Array(0) : await core.readBody(hash, { offset: from, length: to - from });
-    return { bytes, structure: known };
+    return { bytes, root: known };
   }
-  const whole = sizeBytes === 0 ? new Uint8Array(0) : await core.readBody(hash);
-  return { bytes: (from, to) => Promise.resolve(whole.subarray(from, to)), structure: known ?? structureOf(whole) };
+  // Small ranges that are requested together share a call to the core.
+  const whole = sizeBytes === 0 ? new Uint8Array(0) : await core.readBody(hash, { offset: 0, length: sizeBytes });
+  return { bytes: (from, to) => Promise.resolve(whole.subarray(from, to)), root: known ?? structureOf(whole).root };
 }

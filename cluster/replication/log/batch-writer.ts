@@ -30,7 +30,7 @@ import type { Reclaimer } from './reclaimer.ts';
 import { storedOps } from './stored-ops.ts';
 
 /** The number of possibly unreferenced bodies that one transaction checks. */
-const sweepMax = 64;
+const sweepMax = { usual: 64, besideBulk: 4 } as const;
 
 export interface BatchWriterOptions {
   readonly tree: Store;
@@ -200,7 +200,8 @@ export class BatchWriter {
     }
     const marks = taken.marked.map(({ shard, mark }) => [shard, mark] as const);
     for (const [shard, mark] of marks) own.push(markRow(shard, mark));
-    const swept = bodies.sweep(sweepMax);
+    const isBesideBulk = checkpoints.isBulkFirst && taken.entries.length > 0;
+    const swept = bodies.sweep(isBesideBulk ? sweepMax.besideBulk : sweepMax.usual);
     sort(swept);
     store.apply(own);
     const rows = this.#batchRows(batch, taken, marks, own);

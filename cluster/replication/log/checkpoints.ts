@@ -44,6 +44,8 @@ const batchesMax = 4_096;
 const slicesAtOnce = 2;
 /** An idle node starts a checkpoint after this time. */
 const idleMs = 200;
+/** Slices give way for this long after a turn of a bulk change. */
+const bulkMs = 50;
 
 export type Positions = ReadonlyMap<ShardId, AppliedPosition>;
 
@@ -88,6 +90,7 @@ export class Checkpoints {
   #requestedBatch = 0;
   /** The bytes that snapshots have added to the active layer. */
   #snapshotBytes = 0;
+  #bulkUntilMs = Number.NEGATIVE_INFINITY;
   readonly #waiting: (() => void)[] = [];
   #cancelIdle: (() => void) | undefined;
 
@@ -167,6 +170,17 @@ export class Checkpoints {
     this.#o.wake();
   }
 
+  /** See `ShardLog.noteBulkTurn`. */
+  noteBulkTurn(isAlone: boolean): boolean {
+    this.#bulkUntilMs = isAlone ? this.#o.clock.monotonicMs() + bulkMs : Number.NEGATIVE_INFINITY;
+    return this.#sealed !== undefined && this.#isLayerFull;
+  }
+
+  /** True while background work gives way to a bulk change. */
+  get isBulkFirst(): boolean {
+    return this.#o.clock.monotonicMs() < this.#bulkUntilMs;
+  }
+
   get #isLayerFull(): boolean {
     return Math.max(this.#o.store.activeRows, this.#snapshotBytes / snapshotRowBytes) >= this.#rows.layer;
   }
@@ -220,7 +234,11 @@ export class Checkpoints {
     // Do not delay the last slice, which may hold only the applied positions.
     const isRest = rowsLeft < slice;
     if (this.#isUrgent || isRest || this.#waiting.length > 0) return slice;
-    return this.#owedRows < slice ? 0 : Math.min(this.#owedRows, most);
+    if (this.#owedRows < slice) return 0;
+
+    // A user waits for a bulk change, so the rows stay owed while the layers have room.
+    const hasRoom = !this.#isLayerFull && rowsLeft + this.#o.store.activeRows < 2 * this.#rows.layer;
+    return hasRoom && this.isBulkFirst ? 0 : Math.min(this.#owedRows, most);
   }
 
   /** @returns the checkpointed positions, if this was the last slice */

@@ -13,6 +13,8 @@ import type { CommitGovernor } from './commit-governor.ts';
 import { RateDebt } from './snapshot-throttle.ts';
 
 const sliceMs = 2;
+/** The longest time for which slices give way to a late commit. */
+const yieldMsMax = 50;
 /** The bytes that may wait for a link. Those in flight are in the socket's buffer and do not count. */
 const queuedBytesMax = 256 * 1024;
 /** A fast link drains within a few turns. A slow one is checked by a timer. */
@@ -38,7 +40,7 @@ export interface BulkRead<Result> {
 export interface BulkSchedulerOptions {
   readonly store: Pick<Store, 'warm'>;
   readonly outgoing: Pick<MessageSender, 'bytesUnderWay'>;
-  readonly governor: Pick<CommitGovernor, 'bytesPerSecond' | 'worked'>;
+  readonly governor: Pick<CommitGovernor, 'bytesPerSecond' | 'isCommitLate' | 'worked'>;
   readonly clock: Clock;
   /** Runs `act` as one event of the host, unless the host has stopped. */
   readonly event: (act: () => void) => void;
@@ -50,6 +52,7 @@ export class BulkScheduler {
   readonly #debt: RateDebt;
   #isDue = false;
   #idleTurns = 0;
+  #ranMs = 0;
   readonly #sentMs = new Map<NodeId, number>();
   #cancel: (() => void) | undefined;
 
@@ -93,15 +96,18 @@ export class BulkScheduler {
   }
 
   #runSlice(): void {
-    const { clock } = this.#o;
-    const endMs = clock.monotonicMs() + sliceMs;
+    const { clock, governor } = this.#o;
+    const startMs = clock.monotonicMs();
+    const endMs = startMs + sliceMs;
+    const yields = governor.isCommitLate && startMs - this.#ranMs < yieldMsMax;
     let hasRun = false;
     for (const step of this.#steps) {
-      if (this.#debt.waitMs > 0 || (hasRun && clock.monotonicMs() >= endMs)) break;
+      if (yields || this.#debt.waitMs > 0 || (hasRun && clock.monotonicMs() >= endMs)) break;
       if (step.to !== undefined && !this.#takeTurn(step.to)) continue;
       this.#steps.delete(step);
       step.act();
       hasRun = true;
+      this.#ranMs = startMs;
     }
 
     this.#isDue = false;

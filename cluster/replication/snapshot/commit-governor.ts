@@ -20,9 +20,9 @@ const reactionMs = 300;
 /** Commits may always take this much longer, because they share the thread with the slices of snapshot work. */
 const toleranceMs = 5;
 const decrease = 0.6;
-const increase = 1.08;
+const increase = 1.03;
 /** A limit rises only to this multiple of the rate, so that a lull does not permit a burst. */
-const headroom = 3;
+const headroom = 2;
 const floorBytesPerSecond = 2 * 1024 * 1024;
 /** The floor as a part of the highest rate of the current transfers. */
 const floorShare = 0.1;
@@ -34,25 +34,23 @@ class Probe {
   group: HostedGroup | null = null;
   index = 0;
   startMs = 0;
-  /** The samples of the current interval. */
-  sumMs = 0;
-  count = 0;
+  /** The longest sample of the current interval. A mean would hide the stalls that clients notice. */
+  longestMs: number | null = null;
   /** A new node has no commits before its first snapshot. */
   usualMs = 10;
   deviationMs = 0;
 
   /** Ends the interval. Returns true if its commits were slow. */
   judge(isBaseline: boolean): boolean {
-    if (this.count === 0) return false;
-    const meanMs = this.sumMs / this.count;
-    this.sumMs = 0;
-    this.count = 0;
+    const { longestMs } = this;
+    if (longestMs === null) return false;
+    this.longestMs = null;
 
     if (isBaseline) {
-      this.deviationMs += gain * (Math.abs(meanMs - this.usualMs) - this.deviationMs);
-      this.usualMs += gain * (meanMs - this.usualMs);
+      this.deviationMs += gain * (Math.abs(longestMs - this.usualMs) - this.deviationMs);
+      this.usualMs += gain * (longestMs - this.usualMs);
     }
-    return meanMs > 2 * (this.usualMs + this.deviationMs) + toleranceMs;
+    return longestMs > 2 * (this.usualMs + this.deviationMs) + toleranceMs;
   }
 }
 
@@ -76,6 +74,14 @@ export class CommitGovernor {
   /** Infinite if there is no limit. */
   get bytesPerSecond(): number {
     return this.#clock.monotonicMs() - this.#judgedMs > quietMs ? Number.POSITIVE_INFINITY : this.#limit;
+  }
+
+  /** True while the entry that is being timed has taken longer than usual. */
+  get isCommitLate(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    return [this.#leading, this.#following].some(
+      ({ group, startMs, usualMs }) => group !== null && nowMs - startMs > usualMs && nowMs - startMs < quietMs,
+    );
   }
 
   worked(bytes: number): void {
@@ -111,8 +117,7 @@ export class CommitGovernor {
   #sample(probe: Probe): void {
     const nowMs = this.#clock.monotonicMs();
     probe.group = null;
-    probe.sumMs += Math.min(sampleMsMax, nowMs - probe.startMs);
-    probe.count++;
+    probe.longestMs = Math.max(probe.longestMs ?? 0, Math.min(sampleMsMax, nowMs - probe.startMs));
     if (nowMs - this.#judgedMs < intervalMs) return;
 
     const isIdle = nowMs - this.#workedMs > quietMs;
@@ -123,8 +128,7 @@ export class CommitGovernor {
     const isSlow = verdicts.includes(true);
     this.#limit = isIdle ? Number.POSITIVE_INFINITY : limit;
     if (isSlow && !isIdle && nowMs - this.#loweredMs >= reactionMs) {
-      // The smoothed rate lags behind a rising one.
-      this.#limit = Math.max(floor, decrease * Math.min(limit, 1.5 * this.#rate));
+      this.#limit = Math.max(floor, decrease * Math.min(limit, this.#rate));
       this.#loweredMs = nowMs;
     } else if (!isSlow && limit < headroom * Math.max(floor, this.#rate)) {
       this.#limit *= increase ** ((nowMs - this.#judgedMs) / intervalMs);

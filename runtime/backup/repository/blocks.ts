@@ -5,10 +5,11 @@
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac, createSecretKey, type KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
-import { constants, zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
+import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
 import { countPassingBytes, freeBytes } from '../../base/memory.ts';
 import type { Random } from '../../base/random.ts';
-import { Limiter } from './concurrency.ts';
+import { zstdCompressor, zstdDecompressor } from '../../codec/zstd.ts';
+import { Limiter } from '../../base/concurrency.ts';
 import type { BackupKey } from './key-file.ts';
 
 /** The length of the whole block, and its mode. */
@@ -28,6 +29,10 @@ const inlineFrameBytesMax = 64 * 1024;
 
 /** The default level 3 takes about two thirds more CPU, to save a twentieth of the size of text and nothing of attachments. */
 const fastLevel = { [constants.ZSTD_c_compressionLevel]: 1 };
+const compressInline = zstdCompressor({ params: fastLevel });
+const decompressInline = zstdDecompressor();
+/** Far more than any block holds. */
+const contentBytesMax = 2 ** 31;
 
 export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
@@ -36,7 +41,7 @@ const chunkSizeFor = (expectedBytes: number): number => Math.min(expectedBytes +
 
 export async function compress(content: Uint8Array): Promise<Buffer> {
   const options = { chunkSize: chunkSizeFor(content.length), pledgedSrcSize: content.length, params: fastLevel };
-  if (content.length <= inlineBytesMax) return zstdCompressSync(content, options);
+  if (content.length <= inlineBytesMax) return compressInline(content);
   return zstdCalls.run(() => compressAsync(content, options));
 }
 
@@ -128,7 +133,7 @@ export class BlockCodec {
     if (frame === null) return null;
     countPassingBytes(contentBytes);
     const options = { chunkSize: chunkSizeFor(contentBytes) };
-    if (frame.length <= inlineFrameBytesMax) return zstdDecompressSync(frame, options);
+    if (frame.length <= inlineFrameBytesMax) return decompressInline(frame, contentBytesMax);
     return zstdCalls.run(() => decompressAsync(frame, options));
   }
 

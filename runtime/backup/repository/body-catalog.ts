@@ -4,7 +4,7 @@
  * Bodies and copies are numbers from 1. Copies are numbered in the order in which they are stored, pack by pack.
  */
 import { Column, digestOf, DigestTable } from './body-table.ts';
-import { readAhead } from './concurrency.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import { listFolder, objectName } from './layout.ts';
 import { loadIndexFromPack, loadIndexObject, type LoadedIndex, repairIndexObject } from './pack-index.ts';
 import type { Target } from './target.ts';

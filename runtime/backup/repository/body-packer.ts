@@ -1,7 +1,8 @@
 /** Collects bodies into packs, and uploads each pack when it is full. */
 import { countPassingBytes } from '../../base/memory.ts';
 import { compress, freeFrame } from './blocks.ts';
-import { awaitedLater, type Uploads } from './concurrency.ts';
+import { awaitedLater } from '../../base/concurrency.ts';
+import type { Uploads } from './uploads.ts';
 import { newObjectId, objectName } from './layout.ts';
 import { encodeIndex, type PackIndex } from './pack-index.ts';
 import type { BodyPart } from './protocol.ts';

@@ -1,7 +1,7 @@
 /** Reads bodies from packs with few requests, and checks each against its hash. */
 import { hash as hashOf } from 'node:crypto';
 import type { BodyCatalog, BodyCopy, Pack } from './body-catalog.ts';
-import { readAhead } from './concurrency.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import type { ObjectDamage } from './protocol.ts';
 import { damagedAt, missing, type Target } from './target.ts';
 

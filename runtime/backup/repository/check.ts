@@ -4,7 +4,7 @@ import type { ObjectInfo } from '../../objects/object-store.ts';
 import { BodyCatalog, type Pack } from './body-catalog.ts';
 import { readCopies } from './body-reader.ts';
 import { Column } from './body-table.ts';
-import { readAhead } from './concurrency.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import { identifyTarget } from './descriptor.ts';
 import { descriptorName, listFolder, objectName, parseObjectName } from './layout.ts';
 import { isExclusive, Lock } from './locks.ts';

@@ -1,7 +1,7 @@
 /** The manifest, which makes a backup exist. It is stored twice, because the backup cannot be read without it. */
 import { type OperationError, refused } from '../../base/errors.ts';
 import type { Section } from '../source.ts';
-import { readAhead } from './concurrency.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import { formatVersion, listFolder, objectName } from './layout.ts';
 import type { BackupSummary, ObjectDamage, Reading } from './protocol.ts';
 import type { RowBlock } from './row-blocks.ts';

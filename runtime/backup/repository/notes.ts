@@ -1,5 +1,5 @@
 /** Notes name objects that no new backup may rely on: those that a check found damaged, and those that a prune is deleting. */
-import { readAhead } from './concurrency.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import { listFolder, newObjectId, objectName } from './layout.ts';
 import { getJson, putJson, type Target } from './target.ts';
 

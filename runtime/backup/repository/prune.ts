@@ -6,7 +6,7 @@ import { OperationError, problemOf, refused } from '../../base/errors.ts';
 import { BodyPacker } from './body-packer.ts';
 import { readCopies } from './body-reader.ts';
 import { digestOf } from './body-table.ts';
-import { Uploads } from './concurrency.ts';
+import { Uploads } from './uploads.ts';
 import { objectName, parseObjectName } from './layout.ts';
 import { Lock, refuseIfInUse } from './locks.ts';
 import { deleteManifest, manifestNames, repairManifests } from './manifest.ts';

@@ -1,6 +1,6 @@
 /** The encoding of rows in blocks, and the reading of such blocks from row packs. */
 import type { RowKey } from '../../store/keys.ts';
-import { readAhead } from './concurrency.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import { objectName } from './layout.ts';
 import type { RowGap } from './protocol.ts';
 import { damagedAt, missing, type Target } from './target.ts';

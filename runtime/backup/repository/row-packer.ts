@@ -1,6 +1,6 @@
 /** Collects blocks of rows into row packs, and uploads each pack when it is full. */
 import { compress } from './blocks.ts';
-import type { Uploads } from './concurrency.ts';
+import type { Uploads } from './uploads.ts';
 import { newObjectId, objectName } from './layout.ts';
 import { encodeEntries, entryBytes, type RowBlock, type RowEntry } from './row-blocks.ts';
 import type { Target } from './target.ts';

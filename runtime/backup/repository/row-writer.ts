@@ -1,7 +1,7 @@
 /** Stores the rows of each section as a new base, or as a delta against the base of the previous backup. */
 import { invariant } from '../../base/invariant.ts';
 import type { BackupRow, Section } from '../source.ts';
-import type { Uploads } from './concurrency.ts';
+import type { Uploads } from './uploads.ts';
 import type { Manifest, StoredSection } from './manifest.ts';
 import type { Patch } from './protocol.ts';
 import { readRowBlocks, type RowBlock, rowBytes, type RowEntry } from './row-blocks.ts';

@@ -1,13 +1,14 @@
 /** Writes one backup. Nothing that it stores is part of a backup until the manifest is written. */
-import { createHash, hash as hashOf } from 'node:crypto';
+import { createHash, hash as hashOf, subtle } from 'node:crypto';
 import { hourMs } from '../../base/durations.ts';
 import { type OperationError, tryLater } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
+import { freeBytes } from '../../base/memory.ts';
 import type { BackupRow, ClusterFacts, Section } from '../source.ts';
 import { BodyCatalog } from './body-catalog.ts';
 import { BodyPacker, sizeOfParts } from './body-packer.ts';
 import { Column, digestOf } from './body-table.ts';
-import { Uploads } from './concurrency.ts';
+import { Uploads } from './uploads.ts';
 import { claimTarget } from './descriptor.ts';
 import { type Folder, formatOf, listFolder, newBackupId, objectName } from './layout.ts';
 import { Lock, lockLost } from './locks.ts';
@@ -27,6 +28,7 @@ import { encodeJson, putJson, type Target, tryWrite } from './target.ts';
 
 /** A daily backup reads every row and index, which also finds damage at the target and renews the bases. */
 export const readAllEveryMs: number = 23 * hourMs;
+const copiedBytesMax = 8 * 2 ** 20;
 
 export async function startBackup(target: Target, cluster: ClusterFacts): Promise<BackupWriter> {
   const descriptorBytes = await claimTarget(target, cluster);
@@ -174,7 +176,7 @@ class Writer implements BackupWriter {
   async writeBody(hash: string, body: Uint8Array | readonly BodyPart[]): Promise<void> {
     if (this.hasBody(hash)) return;
     const parts = body instanceof Uint8Array ? [{ bytes: body }] : body;
-    const digest = parts.reduce((sum, { bytes }) => sum.update(bytes), createHash('sha256')).digest();
+    const digest = await digestOfParts(parts);
     // Later backups would reuse a wrong body without ever reading the right one.
     if (digest.toString('base64url') !== hash) {
       throw tryLater('backupBodyCorrupt', {
@@ -283,6 +285,18 @@ class Writer implements BackupWriter {
     this.#manifestBytes = 2 * (await encodeJson(target, objectName('backups', this.id), manifest)).length;
     return { ...manifest, summary: { ...summary, addedBytes: this.addedBytes } };
   }
+}
+
+/** Hashing is the largest cost of a backup, so another core does it where the two copies of the body pay. */
+async function digestOfParts(parts: readonly BodyPart[]): Promise<Buffer> {
+  if (parts.length === 1 || sizeOfParts(parts) > copiedBytesMax)
+    return parts.reduce((sum, { bytes }) => sum.update(bytes), createHash('sha256')).digest();
+
+  const body = Buffer.concat(parts.map(({ bytes }) => bytes));
+  // The call copies its input at once.
+  const digest = subtle.digest('SHA-256', body);
+  freeBytes(body);
+  return Buffer.from(await digest);
 }
 
 function findLostPack(bodyPacks: Sizes, rowPacks: Manifest['rowPacks'], usable: Sizes): string | undefined {

@@ -1,7 +1,7 @@
 /** Collects the writes of a restore into transactions of bounded size, and reads through them. */
-import { awaitedLater } from '../repository/concurrency.ts';
+import { awaitedLater } from '../../base/concurrency.ts';
 import { after, type RowKey } from '../../store/keys.ts';
-import { rangeUpTo, type Store, type StoredRow, type StoreOp, type StoreRead } from '../../store/store.ts';
+import { rangeUpTo, type Store, type StoredRow, type StoreOp, warmed } from '../../store/store.ts';
 
 /** Each row may dirty a page of its own, and LMDB keeps the dirty pages of a transaction in memory. */
 const batchRowsMax = 4_000;
@@ -24,15 +24,11 @@ export function* pagesOf(store: Pick<Store, 'range'>, { start, end }: KeyBounds)
   }
 }
 
-/** The store has no read-ahead of its own, and may be far larger than memory. */
-export const warm = (store: Store, reads: readonly StoreRead[]): Promise<void> =>
-  new Promise((done) => store.warm(reads, done));
-
 /** Like `pagesOf`, but loads each further page in a few large requests. */
 export async function* warmPagesOf(store: Store, bounds: KeyBounds): AsyncIterable<readonly StoredRow[]> {
   for (const page of pagesOf(store, bounds)) {
     yield page;
-    await warm(store, [{ start: after(page.at(-1)!.key), end: bounds.end, limit: page.length }]);
+    await warmed(store, [{ start: after(page.at(-1)!.key), end: bounds.end, limit: page.length }]);
   }
 }
 

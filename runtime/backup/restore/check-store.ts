@@ -11,11 +11,11 @@ import { openLmdbStore } from '../../store/lmdb-store.ts';
 import { KeyRing } from '../../store/sealing/key-ring.ts';
 import { openFramedStore } from '../../store/sealing/open-framed-store.ts';
 import type { StoreKey } from '../../store/sealing/store-key.ts';
-import type { Store } from '../../store/store.ts';
-import { readAhead } from '../repository/concurrency.ts';
+import { type Store, warmed } from '../../store/store.ts';
+import { readAhead } from '../../base/concurrency.ts';
 import { referencedHash } from '../repository/row-blocks.ts';
 import type { BackupRow } from '../source.ts';
-import { warm, warmPagesOf } from './batched-store.ts';
+import { warmPagesOf } from './batched-store.ts';
 
 export interface StoreCheck {
   readonly clock: Clock;
@@ -91,7 +91,7 @@ async function warmBody(store: Store, hash: string): Promise<string> {
     const info = bodyInfo(store, hash);
     if (info !== undefined) keys = bodyKeysOf(info, 0, info.sizeBytes);
   });
-  await warm(store, keys);
+  await warmed(store, keys);
   return hash;
 }
 

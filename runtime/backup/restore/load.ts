@@ -10,11 +10,11 @@ import { crc32 } from '../../codec/checksum.ts';
 import { referenceOps } from '../../store/bodies.ts';
 import { bodyHeadRow, bodyKey, chunkBytesMax } from '../../store/body-rows.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../../store/keys.ts';
-import type { StoreOp } from '../../store/store.ts';
+import { type StoreOp, warmed } from '../../store/store.ts';
 import { Column, digestOf, DigestTable } from '../repository/body-table.ts';
 import type { BackupReader } from '../repository/protocol.ts';
 import { referencedHash, rowBytes } from '../repository/row-blocks.ts';
-import { type BatchedStore, type KeyBounds, warm, warmPagesOf } from './batched-store.ts';
+import { type BatchedStore, type KeyBounds, warmPagesOf } from './batched-store.ts';
 import type { Damage } from './damage.ts';
 import { noticeReferences } from './notices.ts';
 import type { RestoreSteps } from './protocol.ts';
@@ -151,7 +151,7 @@ async function loadBodies({ reader, batches, damage, loaded }: Loading): Promise
   }
 
   for (const page of heads.pages()) {
-    await warm(
+    await warmed(
       batches.store,
       page.map(({ key }) => key),
     );

@@ -3,8 +3,8 @@
  *
  * `chunk-compression.ts` decides on which thread a chunk is compressed.
  */
-import { promisify } from 'node:util';
-import { constants, zstdCompress, zstdCompressSync, zstdDecompressSync, type ZstdOptions } from 'node:zlib';
+import { constants } from 'node:zlib';
+import { zstdCompressor, zstdDecompressor } from '../../codec/zstd.ts';
 import { chunkBytesMax } from '../body-rows.ts';
 import { chunkDictionary as dictionary } from './chunk-dictionary.ts';
 
@@ -55,25 +55,14 @@ export function isWorthCompressing(chunk: Uint8Array): boolean {
 export const savesSpace = (chunk: Uint8Array, compressed: Uint8Array): boolean =>
   diskBytesOf(compressed) < diskBytesOf(chunk);
 
-/** Without the size, zstd prepares tables for megabytes of input, which doubles the CPU of a small message. */
-function optionsFor({ byteLength: size }: Uint8Array): ZstdOptions {
-  // One output buffer holds any result.
-  const options = { pledgedSrcSize: size, chunkSize: size + constants.Z_MIN_CHUNK, params: fast };
-  return size > thoroughBytesMax ? options : { ...options, dictionary, params: thorough };
-}
+const compressThoroughly = zstdCompressor({ dictionary, params: thorough });
+const compressFast = zstdCompressor({ params: fast });
 
 /** Blocks its thread. */
-export const compressChunk = (chunk: Uint8Array): Uint8Array => zstdCompressSync(chunk, optionsFor(chunk));
+export const compressChunk = (chunk: Uint8Array): Uint8Array =>
+  chunk.byteLength > thoroughBytesMax ? compressFast(chunk) : compressThoroughly(chunk);
 
-/** Occupies one thread of libuv's pool. */
-export const compressChunkInPool = (chunk: Uint8Array): Promise<Uint8Array> =>
-  promisify(zstdCompress)(chunk, optionsFor(chunk));
-
-const readOptions = {
-  dictionary,
-  maxOutputLength: chunkBytesMax,
-  params: { [constants.ZSTD_d_windowLogMax]: windowLogMax },
-};
+const decompress = zstdDecompressor({ dictionary, params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } });
 
 /**
  * Returns undefined if the bytes are not a zstd frame of at most one chunk. zstd does not notice every damage, so the reader
@@ -81,9 +70,7 @@ const readOptions = {
  */
 export function decompressChunk(bytes: Uint8Array): Uint8Array | undefined {
   try {
-    // One output buffer holds a chunk of base64, which saves several calls and a copy.
-    const fitting = Math.min(2 * bytes.byteLength, chunkBytesMax + constants.Z_MIN_CHUNK);
-    return zstdDecompressSync(bytes, { ...readOptions, chunkSize: Math.max(constants.Z_DEFAULT_CHUNK, fitting) });
+    return decompress(bytes, chunkBytesMax);
   } catch {
     // The caller reports a corrupt row.
     return undefined;

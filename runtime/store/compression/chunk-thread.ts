@@ -7,10 +7,6 @@ import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts'
 
 /** Longer than the interval between the checkpoints of a busy node. */
 const idleMs = 30_000;
-/** Each call of zstd leaves objects that only a full collection frees, and V8 would let them grow to over 80 MiB. */
-const garbageBytesMax = 4 * 1024 * 1024;
-const objectBytesPerChunk = 2_048;
-let garbageBytes = 0;
 let cancelExit: (() => void) | undefined;
 
 // Gives each result a buffer of its own, which can be freed at once. The setting applies to this thread only.
@@ -21,12 +17,7 @@ serveCalls((packed: PackedChunks) => {
   const results = unpackChunks(packed).map(compressChunk);
   const compressed = packChunks(results);
   for (const { buffer } of results) freeBytes(new Uint8Array(buffer));
-  garbageBytes += results.length * objectBytesPerChunk;
   freeBytes(packed);
-  if (garbageBytes > garbageBytesMax) {
-    garbageBytes = 0;
-    systemClock.soon(() => globalThis.gc?.());
-  }
   cancelExit = systemClock.after(idleMs, () => process.exit());
   return Promise.resolve(compressed);
 });

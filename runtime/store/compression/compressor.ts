@@ -6,7 +6,7 @@ import type { FrameContent } from '../sealing/frame.ts';
 import type { Compressor } from '../sealing/framed-store.ts';
 import type { StoreOp } from '../store.ts';
 import { decompressChunk, isWorthCompressing, savesSpace } from './chunk-codec.ts';
-import { compressChunks } from './chunk-compression.ts';
+import { ChunkCompression } from './chunk-compression.ts';
 import { compressRow, decompressRow } from './row-codec.ts';
 
 /** Codec IDs are stored in frames, and never change their meaning. */
@@ -25,10 +25,11 @@ const isStateRow = ({ key }: StoreOp): boolean =>
 
 /** @param isEnabled false stores new values as they are. Compressed ones stay readable. */
 export function storeCompressor(clock: Clock, isEnabled = true): Compressor {
+  const chunks = new ChunkCompression(clock);
   return {
     async compress(ops) {
       const contents: Contents = ops.map(() => undefined);
-      if (isEnabled) await Promise.all([fillChunks(contents, ops, clock), fillRows(contents, ops, clock)]);
+      if (isEnabled) await Promise.all([fillChunks(contents, ops, chunks), fillRows(contents, ops, clock)]);
       return contents;
     },
     decompress({ codec, bytes }, key) {
@@ -38,7 +39,7 @@ export function storeCompressor(clock: Clock, isEnabled = true): Compressor {
   };
 }
 
-async function fillChunks(contents: Contents, ops: readonly StoreOp[], clock: Clock): Promise<void> {
+async function fillChunks(contents: Contents, ops: readonly StoreOp[], compression: ChunkCompression): Promise<void> {
   const places: number[] = [];
   const chunks: Uint8Array[] = [];
   for (const [at, { key, value }] of ops.entries()) {
@@ -46,7 +47,7 @@ async function fillChunks(contents: Contents, ops: readonly StoreOp[], clock: Cl
     places.push(at);
     chunks.push(value);
   }
-  for (const [at, bytes] of (await compressChunks(chunks, clock)).entries()) {
+  for (const [at, bytes] of (await compression.compress(chunks)).entries()) {
     if (savesSpace(chunks[at]!, bytes)) contents[places[at]!] = { codec: chunkCodec, bytes };
   }
 }

@@ -19,6 +19,8 @@ const gapBytesMax = 32 * 1024;
 const roundsMax = 32;
 /** A check doubles the cost of a small read, so small reads are checked only for some time after the disk was needed. */
 const checks = { smallRows: 16, slowMs: 0.08, afterLoadMs: 5_000 } as const;
+/** The checks end early after this many in a row have found their pages. They have then cost more than a wait for the disk. */
+const idleChecksMax = 2_000;
 /** A read that has been abandoned this often is probably reading many rows, one by one. */
 const readAheadFromAttempt = 4;
 /**
@@ -33,6 +35,7 @@ export class Prefetcher {
   readonly #permits = new FairPermits(coldReadsMax, Number.POSITIVE_INFINITY);
   #file: PageFile | undefined;
   #checksUntilMs = Number.NEGATIVE_INFINITY;
+  #idleChecks = 0;
   #diskReads = diskReads();
   #mayWaitAtMs = Number.NEGATIVE_INFINITY;
   #requests = 0;
@@ -60,7 +63,10 @@ export class Prefetcher {
     const attempt = runningAttempt();
     if (startedMs < this.#checksUntilMs || (attempt > 0 && typeof read !== 'string' && read.limit > checks.smallRows)) {
       const missing = this.#missing([read], attempt >= readAheadFromAttempt);
-      if (missing === undefined) return act();
+      if (missing === undefined) {
+        this.#countIdleCheck();
+        return act();
+      }
       const mayWait = attempt >= waits.fromAttempt && startedMs >= this.#mayWaitAtMs && typeof read === 'string';
       if (attempt > 0 && !mayWait) abandonAttempt(this.#loadOf(missing), read);
 
@@ -102,7 +108,18 @@ export class Prefetcher {
       return undefined;
     }
     const missing = missingPages(this.#file, reads, readsAhead);
-    return missing.runs.length === 0 ? undefined : missing;
+    if (missing.runs.length === 0) return undefined;
+
+    this.#idleChecks = 0;
+    return missing;
+  }
+
+  #countIdleCheck(): void {
+    if (++this.#idleChecks < idleChecksMax) return;
+
+    this.#idleChecks = 0;
+    this.#checksUntilMs = Number.NEGATIVE_INFINITY;
+    this.#diskReads = diskReads();
   }
 
   /** A read is also slow when it is large, or when the thread has lost the CPU. */

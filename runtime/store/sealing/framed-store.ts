@@ -51,6 +51,7 @@ const noValue = new Uint8Array(0);
 export const endOfKeys = '\xff' as RowKey;
 /** Rows that are encrypted, or read for a pass, in one turn of the event loop. */
 const turnRowsMax = 256;
+const turnBytesMax = 512 * 1024;
 const passReadRowsMax = 32;
 
 export class FramedStore implements Store {
@@ -219,6 +220,7 @@ export class FramedStore implements Store {
     try {
       const compressed = await this.#o.compressor?.compress(ops);
       const encoded: StoreOp[] = [];
+      let turnBytes = 0;
       for (const [at, op] of ops.entries()) {
         const { key, value } = op;
         if (value === null || value.byteLength === 0 || !holdsFrame(state, key)) encoded.push(op);
@@ -226,7 +228,11 @@ export class FramedStore implements Store {
           const content = compressed?.[at] ?? { codec: 0, bytes: value };
           encoded.push({ key, value: encodeFrame(key, content, state.keyId, this.#o.keys) });
         }
-        if (state.keyId !== clearKeyId && encoded.length % turnRowsMax === 0) await this.#nextTurn();
+
+        turnBytes += Math.max(value?.byteLength ?? 0, turnBytesMax / turnRowsMax);
+        if (state.keyId === clearKeyId || turnBytes < turnBytesMax) continue;
+        turnBytes = 0;
+        await this.#nextTurn();
       }
       return encoded;
     } catch (cause) {

@@ -9,6 +9,8 @@ import { issueNodeCertificate, newCa, newNodeKey } from '../../../cluster/identi
 import { isIssuedBy } from '../../../cluster/mesh/authority-bundle.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
+import { systemRandom } from '../../../runtime/base/random.ts';
+import { makeSelfSigned } from '../../../runtime/lifecycle/self-signed.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const publicKeyOf = (key: string) => createPublicKey(key).toCryptoKey(algorithm, true, ['verify']);
@@ -84,4 +86,27 @@ void test('certificates have the bytes of those of earlier releases, for any nam
     endOnFailure: true,
     examples: [['cluster', 'n1', Date.UTC(2026, 0) + 999, 825]],
   });
+});
+
+void test('a self-signed certificate has the bytes of those of earlier releases', async () => {
+  const nowMs = Date.UTC(2026, 0);
+  for (const hostname of ['mx.example.org', 'my_host', `${'a'.repeat(63)}.${'b'.repeat(63)}.example.org`]) {
+    const { certificate, key } = await makeSelfSigned(hostname, nowMs, systemRandom);
+    const expected = await x509.X509CertificateGenerator.createSelfSigned({
+      serialNumber: new X509Certificate(certificate).serialNumber,
+      name: `CN=${hostname.slice(0, 64)}`,
+      notBefore: new Date(nowMs - dayMs),
+      notAfter: new Date(nowMs + 10 * 365.25 * dayMs),
+      keys: { publicKey: publicKeyOf(key), privateKey: createPrivateKey(key).toCryptoKey(algorithm, false, ['sign']) },
+      signingAlgorithm: algorithm,
+      extensions: [
+        new x509.BasicConstraintsExtension(false, undefined, true),
+        new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+        new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
+        new x509.SubjectAlternativeNameExtension([{ type: 'dns', value: hostname }]),
+      ],
+    });
+    assert.equal(signedPartOf(certificate), signedPartOf(expected.toString('pem')));
+    assert.ok(new X509Certificate(certificate).verify(createPublicKey(key)));
+  }
 });

@@ -53,7 +53,7 @@ void test('commits that are slow for another reason do not hold back a repair', 
 
 void test('steps yield the thread by elapsed time, keep to the limit, and wait for a busy link for a bounded time', () => {
   const clock = new FakeClock();
-  const governor = { bytesPerSecond: Number.POSITIVE_INFINITY, worked: () => undefined };
+  const governor = { bytesPerSecond: Number.POSITIVE_INFINITY, isCommitLate: false, worked: () => undefined };
   let busyMs = 0;
   let turns = 0;
   const scheduler = new BulkScheduler({
@@ -92,6 +92,12 @@ void test('steps yield the thread by elapsed time, keep to the limit, and wait f
     turnsOfSteps(1_500, () => undefined, 'n2'),
     2,
   );
+  governor.isCommitLate = true;
+  assert.equal(
+    turnsOfSteps(90, () => (busyMs += 5)),
+    2,
+  );
+  governor.isCommitLate = false;
   governor.bytesPerSecond = 1_000;
   assert.equal(
     turnsOfSteps(250, () => scheduler.spend(0, 100)),

@@ -36,12 +36,13 @@ void test('ringpost: an older Node hands over to the bundled one, with the same 
 });
 
 const v8Flags = [
-  '--initial-heap-size=80',
+  '--initial-heap-size=40',
   '--max-semi-space-size=8',
-  '--heap-growing-percent=80',
+  '--heap-growing-percent=40',
   '--external-memory-accounted-in-global-limit',
   '--no-allocation-site-pretenuring',
   '--expose-gc',
+  '--no-memory-reducer',
   // A thread for each core but one.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ];

@@ -22,9 +22,9 @@ void test('activation: a row that was only written goes with its commit and no s
 
 void test('activation: of many rows the last that were read stay, and all that are not committed', () => {
   const activation = activate();
-  activation.wrote(rowKey(['on its way']), -1, logIndex(1));
   for (let row = 0; row < 100; row++) activation.remember(rowKey([row]), row, logIndex(0));
+  activation.wrote(rowKey(['on its way']), -1, logIndex(1));
   activation.trim(logIndex(0));
   const values = [...activation.rows.values()].map(({ value }) => value);
-  assert.deepEqual([values.length, values[0], values.at(-1)], [12, -1, 99]);
+  assert.deepEqual([values.length, values[0], values.at(-1)], [12, 89, -1]);
 });

@@ -1,8 +1,12 @@
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
-import { pack, packAgain, packBehind, PackBuffer } from '../../../runtime/codec/codec.ts';
+import { crc32From } from '../../../runtime/codec/checksum.ts';
+import { pack, packAgain, packBehind, PackBuffer, unpack, unpackBehind } from '../../../runtime/codec/codec.ts';
+import { RowFields } from '../../../runtime/codec/row-fields.ts';
+import { CorruptRowError, decodeRow, encodeRow } from '../../../runtime/codec/row.ts';
 
 /** The encoder of all released data. */
 const reference = new Packr({ useRecords: false, variableMapSize: true });
@@ -46,4 +50,62 @@ void test('codec: a buffer that has grown is used again', () => {
   const into = new PackBuffer();
   const large = Buffer.alloc(2 * into.bytes.length);
   equal(packAgain(5, large, into).buffer, packAgain(5, large, into).buffer);
+});
+
+void test('codec: rows are decoded as msgpackr does, even if they are cut short or changed', () => {
+  const outcome = (decode: () => unknown): unknown => {
+    try {
+      return { value: decode() };
+    } catch {
+      return 'malformed';
+    }
+  };
+  const key = fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom('__proto__', 'constructor', 'abcde', 'aXcde'));
+  const texts = [key, fc.string({ unit: 'binary', maxLength: 80, size: 'max' })];
+  const values = [...texts, fc.integer(), fc.nat(2 ** 33), fc.double(), fc.uint8Array(), fc.falsy(), fc.constant(true)];
+  const value = fc.anything({ key, values, maxKeys: 20, maxDepth: 2 });
+  fc.assert(
+    fc.property(value, fc.nat(), fc.nat(0xd3), (each, place, byte) => {
+      const bytes = Buffer.from(packBehind(1, each));
+      const at = 1 + (place % (bytes.length - 1));
+      for (const row of [bytes, bytes.subarray(0, at), Buffer.from(bytes).fill(byte, at, at + 1)]) {
+        deepEqual(
+          outcome(() => unpackBehind(1, row)),
+          outcome(() => unpack(row.subarray(1))),
+        );
+      }
+    }),
+    { numRuns: 300 },
+  );
+});
+
+void test('codec: short and long rows have the checksum of zlib', () => {
+  const bytes = Uint8Array.from({ length: 300 }, (_, at) => at * 37);
+  for (let end = 4; end <= bytes.length; end++)
+    equal(crc32From(bytes.subarray(0, end), 4), crc32(bytes.subarray(4, end)));
+});
+
+void test('codec: replacing some fields of a row equals decoding, changing and encoding it', () => {
+  const name = fc.constantFrom(...'abcdefghijklmnopqrst'.split(''));
+  const long = { maxLength: 400, size: 'max' } as const;
+  const value = fc.oneof(
+    fc.anything({ key: name, maxDepth: 2 }),
+    fc.string(long),
+    fc.uint8Array(long),
+    fc.constant('\ufffd'),
+  );
+  const object = (maxKeys: number) => fc.dictionary(name, value, { maxKeys, size: 'max', noNullPrototype: true });
+  fc.assert(
+    fc.property(object(20), object(3), (before, changes) => {
+      const row = encodeRow(7, before);
+      const decoded = decodeRow(row).value as typeof before;
+      const fields = new RowFields(row, Object.keys(changes));
+      for (const each of Object.keys(changes)) deepEqual(fields.values[each], decoded[each]);
+      deepEqual(decodeRow(fields.with(changes)), decodeRow(encodeRow(7, { ...before, ...changes })));
+
+      row[row.length - 1]! ^= 1;
+      throws(() => new RowFields(row, Object.keys(changes)), CorruptRowError);
+    }),
+    { numRuns: 200 },
+  );
 });

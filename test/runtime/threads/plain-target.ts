@@ -1,6 +1,7 @@
 /** A core for tests: it answers by the command's kind and remembers what it was asked. */
 import type { CommandRequest, QueryRequest, Settle } from '../../../runtime/actor/request.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
+import { readBodyRanges } from '../../../runtime/threads/body-batches.ts';
 import type { BodyRange, CoreTarget } from '../../../runtime/threads/core-target.ts';
 
 export class PlainTarget implements CoreTarget {
@@ -42,6 +43,7 @@ export class PlainTarget implements CoreTarget {
   }
 
   async inspect(topic: string, argument: unknown): Promise<unknown> {
+    if (topic === readBodyRanges.name) throw refused('unknownTopic', 'bodies are read singly');
     return { topic, argument };
   }
 

@@ -42,7 +42,7 @@ function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore 
   });
   /** Time passes, and with each look it has allocated so much; who allocates much is busy. */
   const pass = (looks: number, allocatedMib: number): void => {
-    is.busy = allocatedMib > 5 ? 0.5 : 0.02;
+    is.busy = allocatedMib > 5 ? 0.5 : 0.01;
     for (let look = 0; look < looks; look++) {
       is.used += allocatedMib * mebibyte;
       is.committed = Math.max(is.committed, is.used);
@@ -58,6 +58,13 @@ void test('a heap is collected once its thread has rested for half a minute', ()
   assert.equal(is.collections, 0);
   pass(1, 0.5);
   assert.equal(is.collections, 1);
+});
+
+void test('a worker that serves a light, steady load is not paused for a collection', () => {
+  const { clock, is } = world();
+  is.busy = 0.04;
+  clock.advance(20 * lookMs);
+  assert.equal(is.collections, 0);
 });
 
 void test('a worker frees the garbage of its start at its first rest, and later waits half a minute', () => {
@@ -80,16 +87,16 @@ void test('a worker that starts under load is not collected in its first short p
   assert.equal(is.collections, 1);
 });
 
-void test('the core trims behind its collection and then once a minute, never at work; other threads do not', () => {
+void test('the core trims after its collection, and once a minute at work or at rest; other threads do not', () => {
   const [core, edge] = [world({ isCore: true }), world()];
   core.pass(8, 6);
   core.pass(6, 0);
-  assert.deepEqual([core.is.collections, core.is.trims], [1, 0]);
+  assert.deepEqual([core.is.collections, core.is.trims], [1, 1]);
   core.pass(1, 0);
-  assert.equal(core.is.trims, 1);
+  assert.equal(core.is.trims, 2);
   core.pass(24, 0);
   edge.pass(31, 0);
-  assert.deepEqual([core.is.trims, edge.is.trims], [3, 0]);
+  assert.deepEqual([core.is.trims, edge.is.trims], [4, 0]);
 });
 
 void test('pages of buffers that are gone go back to the system, also between those that stay', () => {
@@ -141,11 +148,13 @@ void test('it rests also while V8 collects young objects in between', () => {
   assert.equal(is.collections, 1);
 });
 
-void test('a heap so large that its pause would be felt is left alone', () => {
-  const { is, pass } = world();
-  is.used = 200 * mebibyte;
-  pass(10, 0.5);
-  assert.equal(is.collections, 0);
+void test('a large heap is collected in a worker, but not in the core, whose pause other nodes would notice', () => {
+  for (const isCore of [true, false]) {
+    const { is, pass } = world({ isCore });
+    is.used = 200 * mebibyte;
+    pass(10, 0.5);
+    assert.equal(is.collections, isCore ? 0 : 1);
+  }
 });
 
 void test('nothing is looked at once it is stopped', () => {

@@ -1,6 +1,7 @@
 /** The guarded loads, and the comparison of their counts with those recorded in `bounds.json`. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { prepareMove } from './bulk-move.ts';
 import type { Load } from './count-work.ts';
 import { countNames, type Counts } from './tally.ts';
 
@@ -12,6 +13,7 @@ export const guardedLoads: ReadonlyMap<string, Load> = new Map([
   ['1 node', { ...small, nodes: 1 }],
   ['3 nodes', { ...small, nodes: 3 }],
   ['3 nodes, uncached', { ...small, nodes: 3, isUncached: true }],
+  ['3 nodes, bulk move', { ...small, nodes: 3, shards: 4, recipients: 1, messagesPerNode: 100, prepare: prepareMove }],
   ['9 nodes', { ...small, nodes: 9 }],
   ['25 nodes', { ...small, nodes: 25, shards: 128, recipients: 150 }],
 ]);

@@ -5,6 +5,7 @@
  *
  * The first counted window includes all work that the messages cause later. The second is subtracted from it.
  */
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { addressOf } from '../clients/setup.ts';
 import { type ClusterShape, CountedCluster } from './counted-cluster.ts';
 import { EdgeThread } from './edge-thread.ts';
@@ -16,6 +17,8 @@ export interface Load extends ClusterShape {
   readonly messagesPerNode: number;
   /** True if every RCPT misses the address cache. Otherwise the cache is filled first. */
   readonly isUncached: boolean;
+  /** Returns work on the delivered messages, which is counted instead of their delivery. */
+  readonly prepare?: (core: CoreApi) => Promise<() => Promise<unknown>>;
 }
 
 export interface Work {
@@ -33,7 +36,8 @@ export async function countWork(load: Load, progress: (step: string) => void): P
   progress('forming the cluster');
   await cluster.form();
   const posted = (): void => meter.tally.add('thread messages');
-  const edges = world.machines.map((machine) => new SimSmtpEdge(new EdgeThread(world, machine, posted)));
+  const threads = world.machines.map((machine) => new EdgeThread(world, machine, posted));
+  const edges = threads.map((thread) => new SimSmtpEdge(thread));
   const recipients = Array.from({ length: load.recipients }, (_, i) => addressOf(i));
   const dice = world.dice.split('recipients');
   const send = (count: number, recipientOf: (number: number) => string): Promise<unknown> => {
@@ -55,10 +59,18 @@ export async function countWork(load: Load, progress: (step: string) => void): P
 
   const messages = nodes * messagesPerNode;
   progress(`sending ${messages} messages`);
+  let work = (): Promise<unknown> => send(messages, () => dice.pick(recipients));
+  if (load.prepare !== undefined) {
+    await cluster.run('filling', work());
+    const prepared = load.prepare(threads[0]!.core);
+    await cluster.run('preparing', prepared);
+    await cluster.settle();
+    work = await prepared;
+  }
+
   meter.take();
   const startMs = world.nowMs;
-  const sending = send(messages, () => dice.pick(recipients));
-  await cluster.run('sending', sending);
+  await cluster.run('sending', work());
   const sendingMs = world.nowMs - startMs;
   await cluster.settle();
   const loaded = meter.take();

@@ -153,6 +153,11 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
         find: 'if (this.#entries.has(hash)) {\n      this.#suspects.add(hash);\n      return ops;\n    }',
         put: '',
       },
+      {
+        file: 'runtime/store/bodies.ts',
+        find: 'if (!this.#entries.has(hash)) return [removal',
+        put: 'return [removal',
+      },
     ],
   },
   {

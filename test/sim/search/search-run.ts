@@ -56,7 +56,7 @@ export class SearchRun {
   };
   /** Its clock stands still, so nothing leaves the cache. */
   readonly #engine = new SearchEngine({
-    core: this.#core,
+    core: { ...this.#core, shardCount: 1, inspect: () => Promise.resolve(null) },
     clock: Object.assign(new FakeClock(), { soon: queueMicrotask }),
   });
   readonly #mirror = new MailboxMirror(mailboxId, this.#core);
@@ -173,8 +173,9 @@ export class SearchRun {
     const dice = this.#dice;
     this.#indexerClock.jump(Math.round(dice.spread(1_000, 20_000_000)));
     const options = { stepsMax: dice.whole(0, 5), stepMessagesMax: dice.whole(1, 5), purgeDead: dice.chance(0.2) };
+    const firstBlocks = dice.some([1, 6, 7, 8, 9], dice.whole(0, 2)).map((folderId) => [folderId, 0] as const);
     try {
-      const { state, rebuiltSegments, unreadable } = await this.#index(options, 0.04);
+      const { state, rebuiltSegments, unreadable } = await this.#index({ ...options, firstBlocks }, 0.04);
       if (state.manifest.segments.some(({ documents }) => documents > 5)) this.seen.add('merge');
       if (rebuiltSegments > 0) this.seen.add('rebuild');
       if (unreadable > 0) this.seen.add('unreadable body');

@@ -3,6 +3,7 @@ import { allRights, mailboxes, nullIfUnsupported, type Uid } from '../../../user
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
 import { command, type Command, type Dialogue, Refusal, requireSelection } from '../dialogue.ts';
 import { type FoundFolder, requireFolder } from '../folder-names.ts';
+import { OwnChanges } from '../mirror/own-changes.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
 import { transferAcross } from '../sharing/cross-copy.ts';
 import { requireWritable } from '../sharing/selection-rights.ts';
@@ -33,8 +34,7 @@ function transferring(kind: 'copy' | 'move'): Command {
       const pairs = isAcross
         ? await transferAcross(dialogue, kind, [...uidLists(dialogue, chosen)].flat(), target)
         : await transferWithin(dialogue, kind, chosen, target);
-      // It may have happened in the folder that is open here.
-      await folder.syncIfPossible();
+      if (isAcross) await folder.syncIfPossible();
       const uids = pairs.map(([from]) => from);
       const copies = pairs.map(([, to]) => to);
       dialogue.notifier?.noteOwnMessages(target, copies);
@@ -53,16 +53,22 @@ async function transferWithin(
   dialogue: Dialogue,
   kind: 'copy' | 'move',
   chosen: readonly NumberRange[],
-  { mailboxId, folderId: toFolderId, rights }: FoundFolder,
+  { folderId: toFolderId, rights }: FoundFolder,
 ): Promise<readonly (readonly [Uid, Uid])[]> {
   const { core, limits } = dialogue.edge;
-  const { folderId } = requireSelection(dialogue).folder;
-  const options = { ...dialogue.options, timeoutMs: limits.addingMsMax };
-  const transfer = { kind, folderId, toFolderId, ...(rights === allRights ? {} : { rights }) } as const;
+  const { folder } = requireSelection(dialogue);
+  const own = new OwnChanges(folder.mirror, core, { ...dialogue.options, timeoutMs: limits.addingMsMax });
+  const transfer = {
+    kind,
+    folderId: folder.folderId,
+    toFolderId,
+    ...(rights === allRights ? {} : { rights }),
+  } as const;
   const pairs: (readonly [Uid, Uid])[] = [];
   for (const uids of uidLists(dialogue, chosen)) {
-    pairs.push(...(await core.ask(mailboxes.ref(mailboxId), { ...transfer, uids }, options)).pairs);
+    pairs.push(...(await own.transfer({ ...transfer, uids })).pairs);
   }
+  if (!own.isMirrored) await folder.syncIfPossible();
   return pairs;
 }
 

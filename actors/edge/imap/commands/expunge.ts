@@ -1,10 +1,14 @@
 /** EXPUNGE and UID EXPUNGE (RFC 9051 §6.4.3, §6.4.9). */
-import { mailboxes, type Uid } from '../../../user-data/mailbox/protocol.ts';
+import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
-import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
+import { OwnChanges } from '../mirror/own-changes.ts';
+import type { SelectedFolder } from '../mirror/selected-folder.ts';
 import { requireWritable } from '../sharing/selection-rights.ts';
 import { highestModSeqCode } from '../update-lines.ts';
 import { command, type Dialogue, requireSelection, type Selection } from '../dialogue.ts';
+
+/** A list saves the mailbox its search, but needs a second command if the mailbox has changed meanwhile. */
+const listedMin = 100;
 
 export const expunge = command({
   needs: 'selection',
@@ -14,12 +18,11 @@ export const expunge = command({
   async run(dialogue, set) {
     const selection = requireSelection(dialogue);
     requireWritable(selection, 'e');
-    if (set === null) await expungeAll(dialogue, selection);
-    else {
-      const ranges = chosenMessages(selection, set, true);
-      for (const uids of uidLists(dialogue, ranges)) await remove(dialogue, selection.folder, uids);
-    }
-    await selection.folder.sync();
+    const isMirrored =
+      set === null
+        ? await expungeAll(dialogue, selection)
+        : await remove(dialogue, selection.folder, uidLists(dialogue, chosenMessages(selection, set, true)));
+    if (!isMirrored) await selection.folder.sync();
     return await reportExpunges(dialogue, selection, set !== null, 'Expunged');
   },
 });
@@ -42,23 +45,33 @@ export async function reportExpunges(
 /**
  * All that have \Deleted. Where they are many, first those that are known here, in lists: one command for a hundred thousand
  * messages takes longer than an answer is waited for.
+ * @returns true if the mirror is up to date
  */
-export async function expungeAll(dialogue: Dialogue, { folder }: Selection): Promise<void> {
-  const deleted: NumberRange[] = [];
-  for (let number = 1; number <= folder.messages; number++) {
-    if (folder.flagsAt(number).includes('\\Deleted')) deleted.push([number, number]);
+export async function expungeAll(dialogue: Dialogue, { folder }: Selection): Promise<boolean> {
+  const deleted = deletedUids(folder);
+  const { uidsAskedMax } = dialogue.edge.limits;
+  if (deleted.length >= Math.min(listedMin, uidsAskedMax)) {
+    const lists: Uid[][] = [];
+    for (let at = 0; at < deleted.length; at += uidsAskedMax) lists.push(deleted.slice(at, at + uidsAskedMax));
+    if ((await remove(dialogue, folder, lists)) && deletedUids(folder).length === 0) return true;
   }
-  for (const uids of uidLists(dialogue, deleted)) {
-    if (uids.length === dialogue.edge.limits.uidsAskedMax) await remove(dialogue, folder, uids);
-  }
-  await remove(dialogue, folder, null);
+  return await remove(dialogue, folder, [null]);
 }
 
+function deletedUids({ mirror, folderId }: SelectedFolder): Uid[] {
+  const { uids, flags, sets, length } = mirror.folder(folderId).messages;
+  const deleted: Uid[] = [];
+  for (let at = 0; at < length; at++) if (sets.at(flags[at]!).includes('\\Deleted')) deleted.push(uids[at]!);
+  return deleted;
+}
+
+/** @returns true if the mirror is up to date */
 async function remove(
   dialogue: Dialogue,
-  { mailboxId, folderId }: SelectedFolder,
-  uids: readonly Uid[] | null,
-): Promise<void> {
-  const ref = mailboxes.ref(mailboxId);
-  await dialogue.edge.core.ask(ref, { kind: 'expunge', folderId, uids, onlyDeleted: true }, dialogue.options);
+  { mirror, folderId }: SelectedFolder,
+  lists: Iterable<readonly Uid[] | null>,
+): Promise<boolean> {
+  const own = new OwnChanges(mirror, dialogue.edge.core, dialogue.options);
+  for (const uids of lists) await own.expunge({ kind: 'expunge', folderId, uids, onlyDeleted: true });
+  return own.isMirrored;
 }

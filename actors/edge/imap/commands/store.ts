@@ -1,7 +1,8 @@
 /** STORE and UID STORE (RFC 9051 §6.4.6), with UNCHANGEDSINCE (RFC 7162 §3.1.3). */
-import { allRights, hasAnyRight, mailboxes, permittedFlags, type Uid } from '../../../user-data/mailbox/protocol.ts';
+import { allRights, hasAnyRight, permittedFlags, type Uid } from '../../../user-data/mailbox/protocol.ts';
 import { chosenMessages, numbersOf, uidLists } from '../chosen-messages.ts';
 import { command, type Dialogue, Refusal, requireSelection, type Selection } from '../dialogue.ts';
+import { OwnChanges } from '../mirror/own-changes.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
 import { requireWritable } from '../sharing/selection-rights.ts';
 import { flagsLine } from '../update-lines.ts';
@@ -27,7 +28,6 @@ export const store = command({
     const isSilent = request.isSilent && request.unchangedSince === null;
     const expected = isSilent ? expectedFlags(selection, chosen, request) : null;
     const modified = await change(dialogue, selection, chosen, request);
-    await selection.folder.sync();
     await tellFlags(dialogue, selection, chosen, expected, isUid);
     if (modified.length === 0) return undefined;
     const { folder } = selection;
@@ -52,7 +52,7 @@ async function change(
   chosen: readonly NumberRange[],
   { mode, flags, unchangedSince }: StoreRequest,
 ): Promise<Uid[]> {
-  const ref = mailboxes.ref(folder.mailboxId);
+  const own = new OwnChanges(folder.mirror, dialogue.edge.core, dialogue.options);
   const limited = rights === allRights ? {} : { rights };
   const modified: Uid[] = [];
   for (const uids of uidLists(dialogue, chosen)) {
@@ -65,8 +65,9 @@ async function change(
       unchangedSince,
       ...limited,
     } as const;
-    modified.push(...(await dialogue.edge.core.ask(ref, wanted, dialogue.options)).modified);
+    modified.push(...(await own.setFlags(wanted)).modified);
   }
+  if (!own.isMirrored) await folder.sync();
   return modified;
 }
 
@@ -107,10 +108,15 @@ async function tellFlags(
   const { folder } = selection;
   const hasModSeq = dialogue.enabled.has('CONDSTORE');
   const told = new Set<number>();
+  const names = new Map<readonly string[], string>();
   const isNews = (number: number): boolean => {
     if (told.has(number)) return false;
     // RFC 7162 §3.1.3: the new mod-sequence is told also to who asked for silence.
-    return hasModSeq || expected?.get(number) !== nameOf(folder.flagsAt(number));
+    if (hasModSeq || expected === null) return true;
+
+    const flags = folder.flagsAt(number);
+    if (!names.has(flags)) names.set(flags, nameOf(flags));
+    return expected.get(number) !== names.get(flags);
   };
   const isUntold = (number: number): boolean => isNews(number) && Boolean(told.add(number));
   await dialogue.sendUpdates({ mayExpunge: false, withUid, isNews: isUntold });

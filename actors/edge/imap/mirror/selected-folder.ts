@@ -88,6 +88,10 @@ export class SelectedFolder {
     this.#folder.views.add(this.#view);
   }
 
+  get mirror(): MailboxMirror {
+    return this.#source.mirror;
+  }
+
   /** True if a MODSEQ read from here can lie beyond a change that the client has not been told. */
   get hasUnreportedChanges(): boolean {
     return this.#folder.highestModSeq > this.highestModSeq;

@@ -79,7 +79,7 @@ async function addEmail(
 ): Promise<CreatedEmail> {
   const { core, clock, random } = call.services;
   const open = openBytes(bytes);
-  const packed = packStructure(open);
+  const packed = packStructure(open, bytes);
   const structure = packed.length > packedLengthMax ? null : packed;
   const { body, options } = attachBody(call, bytes);
   const nowMs = clock.nowMs();

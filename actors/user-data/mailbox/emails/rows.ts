@@ -5,7 +5,7 @@
  */
 import type { View } from '../../../../runtime/actor/actor.ts';
 import type { FolderId, ModSeq, Uid } from '../protocol.ts';
-import type { Key, MessageRow, Place } from '../rows.ts';
+import type { FlagFields, Key, MessageRow, Place } from '../rows.ts';
 
 export const emailKey = (emailId: string): Key => ['e', emailId];
 /** The emails that are visible in a folder, by arrival -> thread id. */
@@ -81,7 +81,7 @@ export const unprepared: EmailHead = {
 export const isVisible = (copy: Copy): boolean => (copy[2] & hiddenBit) === 0;
 
 /** The id of a copy that does not fit into the row of its email. */
-export const separateIdOf = (folderId: FolderId, uid: Uid, { emailId }: MessageRow): string =>
+export const separateIdOf = (folderId: FolderId, uid: Uid, { emailId }: FlagFields): string =>
   `${emailId}-${folderId}-${uid}`;
 
 export const indexOfCopy = (copies: readonly Copy[], folderId: FolderId, uid: Uid): number =>

@@ -6,7 +6,7 @@
  */
 import type { OpenMailbox } from '../open-mailbox.ts';
 import { copiesPerEmailMax, type FolderId, type ModSeq, type Uid } from '../protocol.ts';
-import { isDeleted, isSeen, type MessageRow, sizeOf } from '../rows.ts';
+import { type FlagFields, isDeleted, isSeen, type MessageRow, sizeOf } from '../rows.ts';
 import {
   arrivalKey,
   type Copy,
@@ -35,9 +35,14 @@ interface Edit {
   readonly copies: Copy[];
 }
 
+interface TallyChange {
+  readonly folderId: FolderId;
+  readonly by: Tally;
+}
+
 const none: Tally = [0, 0, 0];
 
-const bitsOf = (message: MessageRow): number =>
+const bitsOf = (message: FlagFields): number =>
   (isSeen(message) ? seenBit : 0) |
   (message.flags.includes('\\Draft') ? draftBit : 0) |
   (isDeleted(message) ? hiddenBit : 0);
@@ -75,7 +80,7 @@ export class EmailTracker {
     edit.copies.push([folderId, uid, bitsOf(message), message.modSeq]);
   }
 
-  change(folderId: FolderId, uid: Uid, message: MessageRow): void {
+  change(folderId: FolderId, uid: Uid, message: FlagFields): void {
     const found = this.#find(folderId, uid, message);
     if (found === null) return;
     const [{ copies }, at] = found;
@@ -114,94 +119,120 @@ export class EmailTracker {
   }
 
   #edit(id: string, message: MessageRow): Edit {
-    let edit = this.#edits.get(id);
+    return this.#existing(id) ?? this.#begin(id, [message.threadId, secondsOf(message), sizeOf(message), 0, []]);
+  }
+
+  #existing(id: string): Edit | undefined {
+    const edit = this.#edits.get(id);
     if (edit !== undefined) return edit;
-    const before = this.#box.turn.get<EmailRow>(emailKey(id)) ?? [
-      message.threadId,
-      secondsOf(message),
-      sizeOf(message),
-      0,
-      [],
-    ];
-    this.#edits.set(id, (edit = { id, before, copies: [...before[4]] }));
+    const before = this.#box.turn.get<EmailRow>(emailKey(id));
+    return before && this.#begin(id, before);
+  }
+
+  #begin(id: string, before: EmailRow): Edit {
+    const edit = { id, before, copies: before[4].slice() };
+    this.#edits.set(id, edit);
     return edit;
   }
 
-  #find(folderId: FolderId, uid: Uid, message: MessageRow): readonly [Edit, number] | null {
+  #find(folderId: FolderId, uid: Uid, message: FlagFields): readonly [Edit, number] | null {
     if (!this.#covers(folderId, uid)) return null;
-    for (const id of [message.emailId, separateIdOf(folderId, uid, message)]) {
-      const edit = this.#edit(id, message);
-      const at = indexOfCopy(edit.copies, folderId, uid);
-      if (at >= 0) return [edit, at];
-    }
-    return null;
+    return (
+      this.#findIn(message.emailId, folderId, uid) ?? this.#findIn(separateIdOf(folderId, uid, message), folderId, uid)
+    );
+  }
+
+  #findIn(id: string, folderId: FolderId, uid: Uid): readonly [Edit, number] | null {
+    const edit = this.#existing(id);
+    const at = edit === undefined ? -1 : indexOfCopy(edit.copies, folderId, uid);
+    return at < 0 ? null : [edit!, at];
   }
 
   /** Returns true if the counts of a folder have changed. */
   #write({ id, before, copies }: Edit, modSeq: ModSeq): boolean {
     const { turn } = this.#box;
     const [threadId, seconds, sizeBytes, shownModSeq, copiesBefore] = before;
-    const [was, is] = [talliesOf(copiesBefore), talliesOf(copies)];
+    const wasVisible = copiesBefore.some(isVisible);
     if (copies.length > 0) {
-      const row: EmailRow = [threadId, seconds, sizeBytes, was.size === 0 ? modSeq : shownModSeq, copies];
+      const row: EmailRow = [threadId, seconds, sizeBytes, wasVisible ? shownModSeq : modSeq, copies];
       turn.put(emailKey(id), row);
     } else {
       turn.delete(emailKey(id));
       turn.delete(summaryKey(id));
     }
-    if (id !== founderOf(threadId) && was.size === 0 && is.size > 0) turn.put(memberKey(threadId, id), true);
-    if (id !== founderOf(threadId) && was.size > 0 && is.size === 0) turn.delete(memberKey(threadId, id));
-    const changes = new Map<FolderId, Tally>();
-    for (const folderId of new Set([...was.keys(), ...is.keys()])) {
-      const change = sum(is.get(folderId) ?? none, was.get(folderId) ?? none, -1);
-      if (change.some((by) => by !== 0)) changes.set(folderId, change);
-      if (change[0] > 0) turn.put(arrivalKey(folderId, seconds, id), threadId);
-      if (change[0] < 0) turn.delete(arrivalKey(folderId, seconds, id));
+
+    if (wasVisible !== copies.some(isVisible) && id !== founderOf(threadId)) {
+      if (wasVisible) turn.delete(memberKey(threadId, id));
+      else turn.put(memberKey(threadId, id), true);
     }
-    if (changes.size > 0) this.#count(threadId, changes, copiesBefore.length === 0, modSeq);
-    return changes.size > 0;
+
+    const changes = tallyChanges(copiesBefore, copies);
+    for (const { folderId, by } of changes) {
+      if (by[0] > 0) turn.put(arrivalKey(folderId, seconds, id), threadId);
+      if (by[0] < 0) turn.delete(arrivalKey(folderId, seconds, id));
+    }
+    if (changes.length > 0) this.#count(threadId, changes, copiesBefore.length === 0, modSeq);
+    return changes.length > 0;
   }
 
-  #count(threadId: string, changes: ReadonlyMap<FolderId, Tally>, isNew: boolean, modSeq: ModSeq): void {
+  #count(threadId: string, changes: readonly TallyChange[], isNew: boolean, modSeq: ModSeq): void {
     const box = this.#box;
-    const [shownModSeq, stored] = box.turn.get<ThreadCountsRow>(threadCountsKey(threadId)) ?? [modSeq, []];
-    const folders = stored.filter(([folderId]) => !changes.has(folderId));
-    for (const [folderId, change] of changes) {
-      const [, enteredModSeq, ...was] =
-        stored.find(([id]) => id === folderId) ?? ([folderId, modSeq, ...none] as const);
-      const is = sum(was, change, 1);
-      if (is[0] > 0) folders.push([folderId, enteredModSeq, ...is] satisfies ThreadInFolder);
+    const key = threadCountsKey(threadId);
+    const row = box.turn.get<ThreadCountsRow>(key);
+    const folders = row?.[1].slice() ?? [];
+    for (const { folderId, by } of changes) {
+      const at = folders.findIndex((each) => each[0] === folderId);
+      const stored = at < 0 ? undefined : folders.splice(at, 1)[0];
+      const was: Tally = stored === undefined ? none : [stored[2], stored[3], stored[4]];
+      const is = sum(was, by, 1);
+      if (is[0] > 0) folders.push([folderId, stored?.[1] ?? modSeq, is[0], is[1], is[2]] satisfies ThreadInFolder);
+
       const folder = box.folderOrRemains(folderId);
       // The last message of a deleted folder takes the folder with it.
       if (folder === null) continue;
-      const [emails, threads, , added, ownCounted] = folder.row.emails ?? noCounts;
-      const threadChange = sum(anyOf(is), anyOf(was), -1);
-      const isOwn = change[0] !== 0 || change[2] !== 0;
-      const tallies = [sum(emails, change, 1), sum(threads, threadChange, 1)] as const;
-      folder.row.emails = [...tallies, modSeq, isNew ? modSeq : added, isOwn ? modSeq : ownCounted];
+      const counts = folder.row.emails ?? noCounts;
+      const emails = sum(counts[0], by, 1);
+      const threads = sum(counts[1], sum(anyOf(is), anyOf(was), -1), 1);
+      const isOwn = by[0] !== 0 || by[2] !== 0;
+      folder.row.emails = [emails, threads, modSeq, isNew ? modSeq : counts[3], isOwn ? modSeq : counts[4]];
       box.changed(folder);
     }
-    if (folders.length > 0) box.turn.put(threadCountsKey(threadId), [shownModSeq, folders] satisfies ThreadCountsRow);
-    else box.turn.delete(threadCountsKey(threadId));
+    if (folders.length > 0) box.turn.put(key, [row?.[0] ?? modSeq, folders] satisfies ThreadCountsRow);
+    else box.turn.delete(key);
   }
 }
 
-const sum = (a: Tally, b: Tally, sign: 1 | -1): Tally => [a[0] + sign * b[0], a[1] + sign * b[1], a[2] + sign * b[2]];
+const sum = (a: Tally, b: Tally, sign: 1 | -1): Tally =>
+  sign > 0 ? [a[0] + b[0], a[1] + b[1], a[2] + b[2]] : [a[0] - b[0], a[1] - b[1], a[2] - b[2]];
 
-const anyOf = ([total, unread, ownUnread]: Tally): Tally => [Math.sign(total), Math.sign(unread), Math.sign(ownUnread)];
+const anyOf = (tally: Tally): Tally => [Math.sign(tally[0]), Math.sign(tally[1]), Math.sign(tally[2])];
 
-/** RFC 8621 §2: neither $seen nor $draft. */
-const isUnread = (copies: readonly Copy[]): boolean =>
-  copies.some((copy) => (copy[2] & seenBit) === 0) && copies.every((copy) => (copy[2] & draftBit) === 0);
+/** Returns the folders whose counts differ between two states of one email. */
+function tallyChanges(before: readonly Copy[], after: readonly Copy[]): TallyChange[] {
+  const folderIds: FolderId[] = [];
+  for (const copy of before) if (!folderIds.includes(copy[0])) folderIds.push(copy[0]);
+  for (const copy of after) if (!folderIds.includes(copy[0])) folderIds.push(copy[0]);
 
-/** Returns what one email adds to the counts of each folder in which it is visible. */
-function talliesOf(copies: readonly Copy[]): ReadonlyMap<FolderId, Tally> {
-  const visible = copies.filter(isVisible);
-  const unread = Number(isUnread(visible));
-  const tallies = new Map<FolderId, Tally>();
-  for (const [folderId] of visible) {
-    const own = visible.length === 1 ? unread : Number(isUnread(visible.filter((copy) => copy[0] === folderId)));
-    tallies.set(folderId, [1, unread, own]);
+  const changes: TallyChange[] = [];
+  for (const folderId of folderIds) {
+    const by = sum(tallyOf(after, folderId), tallyOf(before, folderId), -1);
+    if (by[0] !== 0 || by[1] !== 0 || by[2] !== 0) changes.push({ folderId, by });
   }
-  return tallies;
+  return changes;
+}
+
+/** Returns what one email adds to the counts of a folder. RFC 8621 §2: it is unread if it is neither $seen nor $draft. */
+function tallyOf(copies: readonly Copy[], folderId: FolderId): Tally {
+  let isHere = false;
+  // With `seenBit` inverted, these say whether any visible copy is unseen, and whether any is a draft.
+  let bits = 0;
+  let ownBits = 0;
+  for (const copy of copies) {
+    if (!isVisible(copy)) continue;
+    bits |= copy[2] ^ seenBit;
+    if (copy[0] !== folderId) continue;
+    ownBits |= copy[2] ^ seenBit;
+    isHere = true;
+  }
+  return isHere ? [1, bits === seenBit ? 1 : 0, ownBits === seenBit ? 1 : 0] : none;
 }

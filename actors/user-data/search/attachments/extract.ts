@@ -3,7 +3,7 @@
  *
  * A file that is damaged, encrypted or over a limit is counted and skipped.
  */
-import { Limiter } from '../../../../runtime/backup/repository/concurrency.ts';
+import { Limiter } from '../../../../runtime/base/concurrency.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import { LimitedThread } from '../../../../runtime/threads/limited-thread.ts';

@@ -20,7 +20,7 @@ import { MailboxIndex } from './mailbox-index.ts';
 import { arrangeThreads, type SortCriterion, sortPositions, type ThreadFacts } from './order.ts';
 import { findPage, type Page, type PageRequest } from './page.ts';
 import { needsOnlyView, planOf } from './plan.ts';
-import { type FolderView, type SearchCore, SearchRun, type SearchScope, type Shared, tooManySearches } from './run.ts';
+import { type FolderView, SearchRun, type SearchScope, type Shared, tooManySearches } from './run.ts';
 import type { Steps } from './steps.ts';
 import { findAll, readTexts, scanMessages } from './verify.ts';
 
@@ -29,7 +29,7 @@ export type { Cursor } from './page.ts';
 export type { FolderView, SearchScope };
 
 interface EngineOptions {
-  readonly core: SearchCore;
+  readonly core: Shared['core'];
   readonly clock: Clock;
   readonly cacheBytes?: number;
 }
@@ -55,12 +55,14 @@ export class SearchEngine {
   readonly #users = new Map<string, { readonly permits: FairPermits; searches: number }>();
 
   constructor({ core, clock, cacheBytes = scaledToMemory(fullCacheBytes) }: EngineOptions) {
+    const bodyPermits = Math.max(stepsAtOnce, scaledToMemory(2 * stepsAtOnce));
+    const batchesAtOnce = bodyPermits > 2 * runningPerUser ? 2 : 1;
     const permits = {
       segments: new FairPermits(stepsAtOnce, waitingMax),
-      bodies: new FairPermits(Math.max(stepsAtOnce, scaledToMemory(2 * stepsAtOnce)), waitingMax),
+      bodies: new FairPermits(bodyPermits, waitingMax),
       order: new FairPermits(1, waitingMax),
     };
-    this.#shared = { core, clock, cache: new SearchCache(clock, cacheBytes), permits };
+    this.#shared = { core, clock, cache: new SearchCache(clock, cacheBytes), permits, batchesAtOnce };
   }
 
   /** Returns the positions of the matching messages, ascending. */

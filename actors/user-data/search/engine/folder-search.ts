@@ -3,7 +3,7 @@
  *
  * A message whose segment is gone or damaged is answered like one that was never indexed, so the result stays complete.
  */
-import { createdOf, identityFrom, mayHoldAny, takeDocuments } from '../copies.ts';
+import { createdOf, identityOf, mayHoldAny, takeDocuments } from '../copies.ts';
 import type { DocumentId, NumberColumn, StringColumn } from '../index-types.ts';
 import type { MailboxIndex } from './mailbox-index.ts';
 import {
@@ -18,7 +18,7 @@ import {
   type ViewTest,
   yes,
 } from './plan.ts';
-import { type Group, rowGroupsOf } from './rows.ts';
+import { type Group, readRows, rowGroupsOf, rowsAtOnce } from './rows.ts';
 import type { FolderView, SearchRun } from './run.ts';
 import { groupBySegment, type Placement, SegmentGroup } from './segment-group.ts';
 
@@ -107,6 +107,7 @@ export class FolderSearch {
     let left = positions;
     for (let reloads = 0; left.length > 0 && reloads <= reloadsMax; reloads++) {
       left = await this.#visitIndexed(left, visit);
+      this.run.reportUnindexed(this.view, left);
       if (findsMoved && (await this.#findMoved(left))) left = await this.#visitIndexed(left, visit);
       if (!(await this.index.reloadAfterFailure())) break;
     }
@@ -139,12 +140,17 @@ export class FolderSearch {
     for (let from = 0; from < positions.length; from += emailIdsAtOnce) {
       const wanted = new Map<string, string>();
       const identities = new Map<number, string>();
-      for (const group of rowGroupsOf(this.run, this.view, positions.subarray(from, from + emailIdsAtOnce))) {
-        await group.visit(({ strings: { emailId, threadId }, numbers, savedSeconds: saved }, at) => {
-          wanted.set(emailId!, createdOf(emailId!));
-          identities.set(at, identityFrom(emailId!, threadId!, numbers.size, numbers.arrival));
-          savedSeconds[at] = saved;
-        });
+      const some = positions.subarray(from, from + emailIdsAtOnce);
+      for (let done = 0; done < some.length; done += rowsAtOnce) {
+        const page = some.subarray(done, done + rowsAtOnce);
+        const rows = await readRows(this.run, this.view, page);
+        for (const at of page) {
+          const message = rows.get(this.view.uids[at]!);
+          if (message === undefined) continue;
+          wanted.set(message.emailId, createdOf(message.emailId));
+          identities.set(at, identityOf(message));
+          savedSeconds[at] = Math.floor((message.savedMs ?? message.internalDateMs) / 1_000);
+        }
         await this.run.rest();
       }
       const found = new Map<string, DocumentId>();

@@ -1,10 +1,14 @@
 /** The state of one running search: its mailbox, its share of the cache, and its turns on the thread. */
 import type { AskOptions } from '../../../../runtime/actor/actor.ts';
+import { shardOf } from '../../../../runtime/actor/shard.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { type ErrorData, OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { coreMethod } from '../../../../runtime/threads/core-method.ts';
 import { type FairPermits, withPermit } from '../../../../runtime/threads/fair-permits.ts';
 import { type FolderId, mailboxes, type Message } from '../../mailbox/protocol.ts';
+import { blockOf } from '../../mirror/folder-block.ts';
+import { fewMessages, type SearchedBlocks, searchedBlocksMax } from '../indexer/schedule.ts';
 import type { CacheShare, SearchCache } from './cache.ts';
 
 /** The messages of a folder. A position is an index into `uids`. */
@@ -34,14 +38,21 @@ export type SearchCore = Pick<CoreApi, 'query' | 'ask' | 'readBody'>;
 
 /** The parts that the searches of a thread share. */
 export interface Shared {
-  readonly core: SearchCore;
+  readonly core: SearchCore & Pick<CoreApi, 'inspect' | 'shardCount'>;
   readonly clock: Clock;
   readonly cache: SearchCache;
   /** They bound the memory of all searches. Bodies have their own, so that slow object storage does not delay the index. */
   readonly permits: Readonly<Record<'segments' | 'bodies' | 'order', FairPermits>>;
+  /** The batches of bodies that one scan has open. With two, the core reads one while this thread decodes the other. */
+  readonly batchesAtOnce: number;
 }
 
 const turnMsMax = 5;
+
+/** `actors/operations/search-index/` answers it, on the node that leads the shard. */
+const indexRequest = coreMethod<{ shard: number; mailboxId: string; isNew: false; searched: SearchedBlocks }, unknown>(
+  'indexRequest',
+);
 
 export const tooManySearches = (): OperationError =>
   new OperationError({ code: 'busy', transient: true, text: 'Too many searches are running. Try again in a moment.' });
@@ -62,7 +73,9 @@ export class SearchRun {
   readonly #shared: Shared;
   readonly #scope: SearchScope;
   readonly #startMs: number;
+  readonly #reportedFolders = new Set<FolderId>();
   #turnStartMs: number;
+  #lastCheck: Promise<void> = Promise.resolve();
   #lastTurn: Promise<void> = Promise.resolve();
 
   constructor(shared: Shared, scope: SearchScope) {
@@ -77,8 +90,31 @@ export class SearchRun {
     this.#startMs = this.#turnStartMs = shared.clock.monotonicMs();
   }
 
+  get batchesAtOnce(): number {
+    return this.#shared.batchesAtOnce;
+  }
+
   get elapsedMs(): number {
     return this.#shared.clock.monotonicMs() - this.#startMs;
+  }
+
+  /** Asks the indexer to take these messages next. The search does not wait for that. @param positions ascending */
+  reportUnindexed({ folderId, uids }: FolderView, positions: Uint32Array): void {
+    if (positions.length < fewMessages || this.#scope.priority === 'background') return;
+    if (this.#reportedFolders.has(folderId)) return;
+    this.#reportedFolders.add(folderId);
+
+    const blocks: number[] = [];
+    for (let i = positions.length - 1; i >= 0 && blocks.length < searchedBlocksMax; i--) {
+      const block = blockOf(uids[positions[i]!]!);
+      if (block !== blocks.at(-1)) blocks.push(block);
+    }
+
+    const { core } = this.#shared;
+    const { mailboxId } = this;
+    const shard = shardOf(mailboxes.kind, mailboxId, core.shardCount);
+    // After a failure, the mail is indexed at its usual time.
+    indexRequest.call(core, { shard, mailboxId, isNew: false, searched: { folderId, blocks } }).catch(() => undefined);
   }
 
   /** Yields the thread. Concurrent tasks of a search resume in separate turns, so that their work does not add up. */
@@ -98,7 +134,8 @@ export class SearchRun {
   /** Also lets the caller end the search. It may wait for a slow client, so a step that holds a permit uses `pause`. */
   async rest(): Promise<void> {
     await this.pause();
-    await this.#scope.check?.();
+    // Concurrent tasks take turns, so that `check` need not be reentrant.
+    await (this.#lastCheck = this.#lastCheck.then(() => this.#scope.check?.()));
   }
 
   async withPermit<Value>(kind: keyof Shared['permits'], work: () => Promise<Value>): Promise<Value> {

@@ -5,7 +5,7 @@
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import type { Message } from '../../mailbox/protocol.ts';
-import { foldedField } from '../fold.ts';
+import { termTest } from '../fold.ts';
 import type { TextField } from '../index-types.ts';
 import { decodeText, type MessageText, readField, readText } from '../message-text.ts';
 import { FolderSearch } from './folder-search.ts';
@@ -18,6 +18,8 @@ export interface Candidate {
   readonly folder: FolderSearch;
   readonly at: number;
   readonly message: Message;
+  /** False if the text of the header is not needed. */
+  readonly withHeader?: boolean;
 }
 
 const noText: MessageText = { header: '', content: '', attachment: '' };
@@ -28,14 +30,27 @@ const ownTurnBytes = 16 * 1024;
 export async function findAll(folder: FolderSearch, plan: Plan): Promise<Uint32Array> {
   const verdicts = await folder.filter(plan);
   const open = positionsOf(verdicts, maybe);
-  for (let from = 0; from < open.length; from += rowsAtOnce) {
-    const places = Array.from(open.subarray(from, from + rowsAtOnce), (at) => ({ folder, at }));
-    for (const batch of await candidateBatches(places)) {
-      await examine(batch, plan, async (reading, { at }) => {
-        if (await reading.matches()) verdicts[at] = yes;
-      });
+  const withHeader = readsField(plan, 'header');
+  let next = 0;
+  let hasFailed = false;
+  const verifyPages = async (): Promise<void> => {
+    try {
+      while (next < open.length) {
+        const places = Array.from(open.subarray(next, next + rowsAtOnce), (at) => ({ folder, at, withHeader }));
+        next += rowsAtOnce;
+        for (const batch of await candidateBatches(places)) {
+          if (hasFailed) return;
+          await examine(batch, plan, async (reading, { at }) => {
+            if (await reading.matches()) verdicts[at] = yes;
+          });
+        }
+      }
+    } catch (error) {
+      hasFailed = true;
+      throw error;
     }
-  }
+  };
+  await allFinished(Array.from({ length: folder.run.batchesAtOnce }, verifyPages));
   return positionsOf(verdicts, yes);
 }
 
@@ -114,7 +129,7 @@ class MessageReading {
   readonly #candidate: Candidate;
   readonly #plan: Plan;
   readonly #kept: Uint8Array | null;
-  readonly #folded: Partial<Record<TextField, string>> = {};
+  readonly #termTests: Partial<Record<TextField, (term: string) => boolean>> = {};
   readonly #fields = new Map<string, readonly string[]>();
   #facts: RowFacts | null = null;
   #text: MessageText | null = null;
@@ -140,13 +155,13 @@ class MessageReading {
 
   /** The text of a damaged or removed body is empty. @throws {OperationError} a transient error */
   async text(): Promise<MessageText> {
-    const { folder, message } = this.#candidate;
+    const { folder, message, withHeader = true } = this.#candidate;
     if (this.#text === null && this.#kept !== null) {
       await folder.run.nextTurn();
       this.#text = decodeText(this.#kept);
     }
     this.#text ??= await this.#unlessDamaged(
-      readText(this.#bodies, message, { withAttachments: readsAttachments(this.#plan) }),
+      readText(this.#bodies, message, { withHeader, withAttachments: readsField(this.#plan, 'attachment') }),
       noText,
     );
     return this.#text;
@@ -165,7 +180,7 @@ class MessageReading {
   async #passes(test: MessageTest): Promise<boolean> {
     const { folder, message } = this.#candidate;
     if (test.kind === 'text')
-      return (this.#folded[test.field] ??= foldedField((await this.text())[test.field])).includes(test.term);
+      return (this.#termTests[test.field] ??= termTest((await this.text())[test.field]))(test.term);
     if (test.kind !== 'header') {
       this.#facts ??= await rowFactsOf(folder.run, message);
       const damage = damageFor(folder.run, test, this.#facts);
@@ -202,7 +217,7 @@ class MessageReading {
   };
 }
 
-function readsAttachments(plan: Plan): boolean {
-  if (plan.kind === 'and') return plan.plans.some(readsAttachments);
-  return plan.kind === 'not' ? readsAttachments(plan.plan) : plan.kind === 'text' && plan.field === 'attachment';
+function readsField(plan: Plan, field: TextField): boolean {
+  if (plan.kind === 'and') return plan.plans.some((each) => readsField(each, field));
+  return plan.kind === 'not' ? readsField(plan.plan, field) : plan.kind === 'text' && plan.field === field;
 }

@@ -1,5 +1,5 @@
 /**
- * The two steps that change folder blocks: following the feed, and repairing entries that lack a document or kept text.
+ * The steps that change folder blocks: following the feed, filling blocks ahead of it, and repairing entries that lack a document or kept text.
  *
  * A step writes its blocks, its segment and its position in one commit, so the `references` of the segments are always exact.
  */
@@ -55,6 +55,21 @@ export async function followFeed(rows: IndexRows): Promise<boolean> {
   const checkpoint = isLast ? page.highestModSeq : (page.modSeqs[at - 1] ?? since);
   await update.commit({ checkpoint, removedSince: Math.max(checkpoint, removedSince ?? page.highestModSeq) });
   return isLast;
+}
+
+/** Adds the messages that the blocks lack, and keeps the checkpoint. Returns how many of the blocks are complete. */
+export async function fillAhead(rows: IndexRows, ids: readonly BlockId[]): Promise<number> {
+  // This MODSEQ was read before any row, so the feed after it has the removal of each message that is added.
+  const removedSince = rows.manifest.removedSince ?? rows.state.highestModSeq;
+  const update = new BlockUpdate(rows, rows.manifest.checkpoint < removedSince);
+  let filled = 0;
+  for (const id of ids) {
+    const block = await update.open(id);
+    if (block === null || !(await update.fill(block, (id[1] + 1) * uidsPerBlock - 1))) break;
+    filled++;
+  }
+  await update.commit({ removedSince });
+  return filled;
 }
 
 export async function continueRepair(rows: IndexRows, repair: NonNullable<IndexManifest['repair']>): Promise<void> {

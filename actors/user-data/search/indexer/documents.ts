@@ -2,12 +2,12 @@
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../../runtime/base/invariant.ts';
 import { indexBatchBytes, type Message, type SegmentEntry } from '../../mailbox/protocol.ts';
-import { createdOf, identityFrom, mayHoldAny, takeDocuments } from '../copies.ts';
+import { createdOf, identityOf, mayHoldAny, takeDocuments } from '../copies.ts';
 import { documentOf, factsOf } from '../document.ts';
 import type { DocumentId, Facts } from '../index-types.ts';
 import { encodeText, readText } from '../message-text.ts';
 import { SegmentBuilder } from '../segment/builder.ts';
-import type { IndexerCore, IndexRows, KeptText } from './index-rows.ts';
+import type { IndexerCore, IndexOptions, IndexRows, KeptText } from './index-rows.ts';
 
 const stepMessagesMax = 1_024;
 const stepBodyBytesMax = 64 * 1024 * 1024;
@@ -25,8 +25,7 @@ interface Content {
   readonly text: Awaited<ReturnType<typeof readText>>;
 }
 
-const identityOf = ({ emailId, threadId, sizeBytes, internalDateMs }: Message): string =>
-  identityFrom(emailId, threadId, sizeBytes, Math.floor(internalDateMs / 1_000));
+export const stepMessagesOf = (options: IndexOptions): number => options.stepMessagesMax ?? stepMessagesMax;
 
 export class DocumentBatch {
   readonly texts: KeptText[] = [];
@@ -55,7 +54,7 @@ export class DocumentBatch {
     this.#isPass = isPass;
     this.#firstId = rows.manifest.nextDocumentId;
     this.#keptBytesMin = rows.occasion.keepTextBytesMin;
-    this.#readsLeft = rows.options.stepMessagesMax ?? stepMessagesMax;
+    this.#readsLeft = stepMessagesOf(rows.options);
   }
 
   get nextId(): DocumentId {
@@ -141,6 +140,7 @@ export class DocumentBatch {
     this.#bodyBytes += sizeBytes;
     try {
       const text = await readText(this.#core, message, { withAttachments: true });
+      await this.#rows.options.onRead?.(message, text.source);
       return { text, facts: await factsOf(this.#core, this.#rows.mailboxId, message) };
     } catch (error) {
       const { code } = errorData(error);

@@ -6,7 +6,8 @@
  */
 import { errorData } from '../../../../runtime/base/errors.ts';
 import type { IndexState } from '../../mailbox/protocol.ts';
-import { continueRepair, followFeed } from './block-update.ts';
+import { continueRepair, fillAhead, followFeed } from './block-update.ts';
+import { stepMessagesOf } from './documents.ts';
 import { IndexDamage, type IndexerCore, type IndexOptions, IndexRows } from './index-rows.ts';
 import { dueRepair, hasIndexWork, hasLostSegment, isBehind } from './schedule.ts';
 import { dropOverdueSegments, mergeSmallSegments, purgeDeadDocuments, verify } from './segment-upkeep.ts';
@@ -44,6 +45,13 @@ async function step(rows: IndexRows): Promise<void> {
   if (rows.state.hasLooseRows) await rows.prune();
   try {
     await startRepair(rows);
+    const searched = rows.options.firstBlocks?.slice(rows.counts.filledBlocks) ?? [];
+    // The order does not matter for a tail that fits into one step.
+    if (searched.length > 0 && rows.state.highestModSeq - rows.manifest.checkpoint > stepMessagesOf(rows.options)) {
+      rows.counts.filledBlocks += await fillAhead(rows, searched);
+      return await mergeSmallSegments(rows);
+    }
+    rows.counts.filledBlocks += searched.length;
     const isCurrent = !isBehind(rows.state) || (await followFeed(rows));
     const { repair, checkpoint, removedSince } = rows.manifest;
     // During the first pass over the feed, messages have yet to claim their documents.

@@ -4,6 +4,7 @@ import type { Clock } from '../../../../runtime/base/clock.ts';
 import { randomText } from '../../../../runtime/base/ids.ts';
 import type { Random } from '../../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import type { MessageParts } from '../../../mail/mime/open-message.ts';
 import {
   type BlockId,
   type BlockPage,
@@ -13,6 +14,7 @@ import {
   mailboxes,
   type MailboxProtocol,
   type MailboxQuery,
+  type Message,
   type SegmentEntry,
   type StoredBlock,
 } from '../../mailbox/protocol.ts';
@@ -34,6 +36,10 @@ export interface IndexOptions {
   readonly pace?: () => Promise<void>;
   /** If set, bodies are read one at a time, each after this call. A body for which it returns false counts as unreadable. */
   readonly mayRead?: (hash: string) => Promise<boolean>;
+  /** Indexed before all other mail, in this order. */
+  readonly firstBlocks?: readonly BlockId[];
+  /** Receives each message that was read, so that other work need not read and decode it again. */
+  readonly onRead?: (message: Message, source: MessageParts) => Promise<void>;
   /** By default, the call runs until nothing is due. */
   readonly stepsMax?: number;
   /** The bodies that one step reads at most. */
@@ -61,7 +67,14 @@ export class IndexRows {
   readonly core: IndexerCore;
   readonly mailboxId: string;
   readonly options: IndexOptions;
-  readonly counts = { indexed: 0, unreadable: 0, extractedAttachments: 0, skippedAttachments: 0, rebuiltSegments: 0 };
+  readonly counts = {
+    indexed: 0,
+    unreadable: 0,
+    extractedAttachments: 0,
+    skippedAttachments: 0,
+    rebuiltSegments: 0,
+    filledBlocks: 0,
+  };
   state: IndexState;
 
   private constructor(core: IndexerCore, mailboxId: string, options: IndexOptions, state: IndexState) {

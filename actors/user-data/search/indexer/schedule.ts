@@ -1,6 +1,6 @@
 /** Decides from the state of an index which work is due. It reads nothing, so the core thread can use it too. */
 import { backoffMs } from '../../../../runtime/base/waiting.ts';
-import type { IndexManifest, IndexState, SegmentEntry } from '../../mailbox/protocol.ts';
+import type { FolderId, IndexManifest, IndexState, SegmentEntry } from '../../mailbox/protocol.ts';
 
 /** Half of the 24 hours that the manual states. The other half is for noticing the due time, and for retries. */
 const purgeAfterMs = 12 * 3_600_000;
@@ -11,6 +11,17 @@ const retryMsMax = 6 * 3_600_000;
 const mergedDocumentsMax = 4_096;
 const mergedBytesMax = 4 * 1024 * 1024;
 const mergedSegmentsMin = 4;
+
+/** A search or a list reads fewer messages in a few milliseconds. */
+export const fewMessages = 48;
+/** About a million messages. */
+export const searchedBlocksMax = 1_024;
+
+/** The blocks of a folder in which a search has found unindexed mail, newest first. */
+export interface SearchedBlocks {
+  readonly folderId: FolderId;
+  readonly blocks: readonly number[];
+}
 
 export interface Occasion {
   readonly nowMs: number;

@@ -16,9 +16,10 @@
  *
  * Every byte is checked before it is used. Any damage, and an unknown version, is the error `segmentDamaged`.
  */
-import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { constants, zstdDecompressSync } from 'node:zlib';
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { crc32 } from '../../../../runtime/codec/checksum.ts';
+import { zstdCompressor } from '../../../../runtime/codec/zstd.ts';
 import type { NumberColumn, StringColumn, TextField } from '../index-types.ts';
 
 const version = 1;
@@ -26,8 +27,9 @@ const checkedFrom = 5;
 const headerBytes = 13;
 const entryBytes = 17;
 const expansionMax = 8;
-/** A smaller part would gain too little to pay for a zstd context. */
+/** A smaller part would gain too little from zstd. */
 const compressedBytesMin = 128;
+const compress = zstdCompressor({ params: { [constants.ZSTD_c_compressionLevel]: 3 } });
 
 export const numberColumns = ['arrival', 'date', 'sentDay', 'size', 'isReply', 'hasAttachment'] as const;
 export const stringColumns = [
@@ -89,9 +91,9 @@ export class SegmentWriter {
   #sizeBytes = headerBytes;
 
   add(kind: PartKind, plain: Buffer, wordsAt = 0): void {
-    const options = { pledgedSrcSize: plain.length, params: { [constants.ZSTD_c_compressionLevel]: 3 } };
-    const packed = plain.length < compressedBytesMin ? plain : zstdCompressSync(plain, options);
-    const stored = packed.length < plain.length ? packed : plain;
+    const packed = plain.length < compressedBytesMin ? plain : compress(plain);
+    // A copy, because the frame is a view of a buffer of the plain size.
+    const stored = packed.length < plain.length ? Buffer.from(packed) : plain;
     const entry = Buffer.alloc(entryBytes);
     entry[0] = kinds.indexOf(kind);
     entry.writeUInt32LE(stored.length, 1);

@@ -72,9 +72,8 @@ void test('a mail that cannot be read to its end cuts the connection: no answer 
   await own.put(`Subject: long\r\n\r\n${`${'x'.repeat(70)}\r\n`.repeat(40_000)}`);
   const { core } = own.admin.context;
   const readBody = core.readBody.bind(core);
-  let reads = 0;
   t.mock.method(core, 'readBody', (...args: Parameters<typeof readBody>) =>
-    ++reads % 3 === 0 ? Promise.reject(refused('bodyMissing', 'another has deleted it')) : readBody(...args),
+    args[1]!.offset > 2_000_000 ? Promise.reject(refused('bodyMissing', 'another has deleted it')) : readBody(...args),
   );
   for (const line of ['RETR 1', 'TOP 1 40000']) {
     const client = await own.client();
@@ -84,6 +83,15 @@ void test('a mail that cannot be read to its end cuts the connection: no answer 
     assert.match(said[0] ?? '', /^\+OK 28\d+ octets/);
     assert.deepEqual([...new Set(said.slice(-20_000))], ['x'.repeat(70)]);
   }
+});
+
+void test('messages are read ahead for a client that goes in order, and a failure of that is not reported', async (t) => {
+  const client = await world.client();
+  const reads = t.mock.method(world.admin.context.core, 'readBody').mock;
+  reads.mockImplementationOnce(() => Promise.reject(tryLater('objectStoreDown', 'It is down.')), 2);
+  for (const number of [1, 2, 3, 1, 2, 1, 2, 3])
+    assert.match(await client.list(`RETR ${number}`), new RegExp(`Subject: mail ${number}\r`));
+  assert.equal(reads.callCount(), 10);
 });
 
 void test('a pipelined DELE does not delete a message whose RETR failed temporarily', async (t) => {

@@ -1,10 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { headerFields } from '../../../../actors/mail/header-fields.ts';
 import { contentDecoder } from '../../../../actors/mail/mime/content-decoder.ts';
+import { headerBytesOf, listedFieldsOf, packStructure, unpackStructure } from '../../../../actors/mail/mime/packed.ts';
 import { structureOf } from '../../../../actors/mail/mime/read-structure.ts';
-import { chosenFields, partOfRange, sectionRange, type Section } from '../../../../actors/mail/mime/sections.ts';
-import { bytesOf, lines, nested } from './mails.ts';
+import {
+  fieldChooser,
+  latin1Of,
+  partOfRange,
+  sectionRange,
+  type Section,
+} from '../../../../actors/mail/mime/sections.ts';
+import { anyMail, bytesOf, lines, nested } from './mails.ts';
 
 const prefix = 'Return-Path: <ann@example.org>\r\n';
 const shown = (body: string, path: number[], what: Section['what'] = 'all'): string | null => {
@@ -45,12 +53,33 @@ void test('a part of a range stays within it', () => {
 });
 
 void test('fields are chosen by name or left out by it', () => {
-  const header = bytesOf(lines('Subject: a', 'X: 1', ' 2', 'subject: b', ''));
-  assert.equal(
-    Buffer.from(chosenFields(header, ['SUBJECT', 'none'], false)).toString(),
-    lines('Subject: a', 'subject: b', ''),
-  );
-  assert.equal(Buffer.from(chosenFields(header, ['Subject'], true)).toString(), lines('X: 1', ' 2', ''));
+  const header = lines('Subject: a', 'X: 1', ' 2', 'subject: b', '');
+  assert.equal(fieldChooser(['SUBJECT', 'none'], false)(header), lines('Subject: a', 'subject: b', ''));
+  assert.equal(fieldChooser(['Subject'], true)(header), lines('X: 1', ' 2', ''));
+});
+
+void test('the fields of a packed structure equal those of the body, for any bytes', () => {
+  const names = ['return-path', 'from', 'subject', 'content-type'];
+  const check = (raw: Uint8Array): void => {
+    const structure = structureOf(raw);
+    const packed = packStructure(structure, raw);
+    assert.deepEqual(unpackStructure(packed), structure);
+    assert.equal(headerBytesOf(packed), structure.root.contentFrom);
+
+    const header = prefix + latin1Of(raw.subarray(0, structure.root.contentFrom));
+    const { fields } = headerFields(Buffer.from(header, 'latin1'));
+    for (const isNot of [false, true]) {
+      const chosen = fields.filter(({ name }) => names.includes(name) !== isNot);
+      const expected = `${chosen.map(({ from, to }) => header.slice(from, to)).join('')}\r\n`;
+      assert.equal(fieldChooser(names, isNot)(header), expected);
+      const listed = listedFieldsOf(packed);
+      if (!isNot && listed !== null) assert.equal(fieldChooser(names, false)(prefix + listed), expected);
+    }
+  };
+  fc.assert(fc.property(anyMail, check), { seed: 1, numRuns: 1_000 });
+
+  const long = bytesOf(lines(`References: ${'<a@b> '.repeat(2_000)}`, ''));
+  assert.equal(listedFieldsOf(packStructure(structureOf(long), long)), null);
 });
 
 const decoded = (encoding: string, pieces: readonly Uint8Array[]): Buffer => {

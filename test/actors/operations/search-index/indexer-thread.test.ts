@@ -8,7 +8,8 @@ import { Pace } from '../../../../actors/operations/search-index/pace.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import type { CoreTarget } from '../../../../runtime/threads/core-target.ts';
 import { systemClock as clock } from '../../../../runtime/base/clock.ts';
-import { BenchCore, silentLog } from '../../../support/bench-core.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { BenchCore, nextTurn, silentLog } from '../../../support/bench-core.ts';
 import { appendCommand } from '../../../support/indexed-mail.ts';
 
 const job = { mailboxId: 'box', keepTextBytesMin: 0, purgeDead: false, verifyFrom: undefined };
@@ -34,7 +35,7 @@ function threadOver(t: TestContext, texts: readonly string[]): IndexerThread {
       return new Uint8Array(bytes);
     },
     subscribe: (topic, listener) => core.subscribe(topic, listener),
-    inspect: () => core.inspect(),
+    inspect: () => Promise.reject(refused('unknownTopic', 'Bodies are read one at a time.')),
     count: () => core.count(),
   };
   const thread = new IndexerThread({
@@ -50,8 +51,17 @@ function threadOver(t: TestContext, texts: readonly string[]): IndexerThread {
 
 void test('a message that ends the thread twice is skipped, and the others are indexed', async (t) => {
   const thread = threadOver(t, ['one', 'fatal', 'two', 'three']);
-  for (let crash = 0; crash < 2; crash++) assert.ok('error' in (await thread.run(job, false)));
+  for (let crash = 0; crash < 2; crash++) assert.ok('error' in (await thread.run(job, false))!);
   assert.partialDeepStrictEqual(await thread.run(job, false), { isDone: true, indexed: 3 });
+});
+
+void test('an interrupted job returns null, and the next one finishes its work', async (t) => {
+  const thread = threadOver(t, ['one']);
+  const interrupted = thread.run(job, false);
+  await nextTurn();
+  thread.interrupt();
+  assert.equal(await interrupted, null);
+  assert.partialDeepStrictEqual(await thread.run(job, false), { isDone: true, indexed: 1 });
 });
 
 const lowered = constants.priority.PRIORITY_BELOW_NORMAL;

@@ -56,6 +56,9 @@ class World {
   shards = [0];
   isSupported = true;
   reads = 0;
+  readonly firstBlocks: string[] = [];
+  /** If set, jobs return its result. */
+  slowJob: PromiseWithResolvers<null> | null = null;
   readonly #preparesEmails: boolean;
 
   constructor(mailboxes: readonly Partial<Mailbox>[], isOn = true, preparesEmails = true) {
@@ -93,7 +96,11 @@ class World {
       isSupported: () => this.isSupported,
       shortage: () => this.shortage,
       keepTextBytesMin: () => keptBytesMin,
-      run: async (job) => this.#run(job),
+      run: async (job) => await (this.slowJob?.promise ?? this.#run(job)),
+      interrupt: () => {
+        this.slowJob?.resolve(null);
+        this.slowJob = null;
+      },
       mailboxes: {
         shards: () => this.shards,
         shardOf: () => 0,
@@ -111,7 +118,8 @@ class World {
     return scheduler;
   }
 
-  #run({ mailboxId, purgeDead, skipsIndex, emails }: Job): JobOutcome {
+  #run({ mailboxId, purgeDead, skipsIndex, emails, firstBlocks = [] }: Job): JobOutcome {
+    if (firstBlocks.length > 0) this.firstBlocks.push(firstBlocks[0]!.join(':'));
     this.turns.push(Number(mailboxId));
     const mailbox = this.mailboxes[Number(mailboxId)]!;
     if (mailbox.isBroken) return { error: workerLost('indexer').data };
@@ -121,20 +129,78 @@ class World {
     mailbox.indexed += indexed;
     if (purgeDead) mailbox.deadSinceMs = null;
     const isDone = skipsIndex === true || mailbox.indexed === mailbox.messages;
-    return { isDone, indexed, verifyFrom: undefined, ...(hasFailed && { emailError: workerLost('bucket').data }) };
+    return {
+      isDone,
+      indexed,
+      filledBlocks: 1,
+      verifyFrom: undefined,
+      ...(hasFailed && { emailError: workerLost('bucket').data }),
+    };
   }
 }
 
 void test('a long tail is indexed within seconds, a short one after minutes, and an empty mailbox never', async () => {
-  const world = new World([{ messages: 3 }, { messages: 60 }, {}]);
+  const world = new World([{ messages: 3 }, { messages: 600 }, {}]);
   for (const id of ['0', '1', '2']) world.scheduler.changed(id);
   await world.pass(10_000);
   assert.deepEqual(world.turns, [1]);
   await world.pass(4 * minuteMs);
   assert.deepEqual([world.turns, world.scheduler.unindexedMessages, world.scheduler.progress()], [[1], 3, null]);
   await world.pass(7 * hourMs);
-  assert.deepEqual([world.turns, world.scheduler.unindexedMessages, world.scheduler.indexBytes], [[1, 0], 0, 630]);
+  assert.deepEqual([world.turns, world.scheduler.unindexedMessages, world.scheduler.indexBytes], [[1, 0], 0, 6_030]);
 });
+
+void test('short tails that arrive minutes apart are indexed together', async () => {
+  const world = new World([{}, {}, {}]);
+  await world.pass(20_000);
+  for (const [id, mailbox] of world.mailboxes.entries()) {
+    mailbox.messages = 60;
+    world.scheduler.changed(String(id));
+    await world.pass(4.9 * minuteMs);
+  }
+  assert.deepEqual(world.turns, []);
+  await world.pass(minuteMs);
+  assert.deepEqual(world.turns, [0, 1, 2]);
+});
+
+void test('a mailbox that keeps changing is left alone for a minute', async () => {
+  const world = new World([{}]);
+  await world.pass(20_000);
+  world.mailboxes[0]!.messages = 600;
+  for (let second = 0; second < 70; second++) {
+    if (second === 55) assert.deepEqual(world.turns, []);
+    world.mailboxes[0]!.messages++;
+    world.scheduler.changed('0');
+    await world.pass(1_000);
+  }
+  assert.deepEqual(world.turns, [0]);
+});
+
+void test('searched folders are indexed at once and in turns, and a current mailbox gets no job', async () => {
+  const world = new World([{ messages: 5_000 }, { messages: 9, indexed: 9 }]);
+  world.scheduler.searched('0', { folderId: 1, blocks: [2, 1, 0] });
+  for (const id of ['0', '0', '1']) world.scheduler.searched(id, { folderId: 7, blocks: [5] });
+  await world.pass(3_000);
+  assert.deepEqual(world.firstBlocks, ['1:2', '7:5', '1:1', '1:0']);
+  assert.deepEqual(world.turns, [0, 0, 0, 0, 0]);
+});
+
+for (const isAwaited of [false, true]) {
+  void test(`a long burst ${isAwaited ? 'spares an awaited job' : 'ends a job, which resumes a minute later'}`, async () => {
+    const world = new World([{ messages: 600 }]);
+    world.slowJob = Promise.withResolvers();
+    if (isAwaited) world.scheduler.hurry('0');
+    await world.pass(30_000);
+    for (let second = 0; second < 6; second++) {
+      world.pace.count(500);
+      await world.pass(1_000);
+    }
+    await world.pass(50_000);
+    assert.deepEqual([world.slowJob !== null, world.turns], [isAwaited, []]);
+    await world.pass(15_000);
+    assert.deepEqual(world.turns, isAwaited ? [] : [0]);
+  });
+}
 
 void test('mailboxes take turns, and a broken one backs off and stops holding its bodies', async () => {
   const world = new World([{ messages: 100, isBroken: true }, { messages: 3_000 }, { messages: 2_000 }]);
@@ -234,10 +300,10 @@ void test('summaries wait for object storage for a few hours, and hold up neithe
   assert.ok(world.turns.length < 12);
   assert.deepEqual([world.scheduler.hurrySummaries('0'), world.scheduler.preparation()?.failingMailboxes], [false, 1]);
   assert.equal(world.scheduler.requestState('0').error?.code, 'workerLost');
-  mailbox.messages = 200;
+  mailbox.messages = 700;
   world.scheduler.changed('0');
   await world.pass(10_000);
-  assert.deepEqual([mailbox.indexed, mailbox.unsummarized], [200, 100]);
+  assert.deepEqual([mailbox.indexed, mailbox.unsummarized], [700, 100]);
   await world.pass(3 * hourMs);
   assert.deepEqual([mailbox.unsummarized, world.scheduler.preparation()], [0, null]);
 });

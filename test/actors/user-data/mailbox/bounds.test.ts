@@ -30,7 +30,7 @@ void test('at the bound of kept mail, no kind of deletion removes a message or d
   box.deliver({ folder: 'Trash' });
   assert.throws(() => box.ask({ kind: 'deleteFolder', folderId: box.folder('Trash').folderId, ...retention }), refusal);
   box.notify({ kind: 'movedOut', folderId: inbox, originals: box.messages(), keepMs: dayMs });
-  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: null, ...retention }), { removed: [] });
+  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: null, ...retention }).removed, []);
   box.advance(1_000);
   assert.deepEqual([kept(box), box.query({ kind: 'summary' }).messages], [before, 2]);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { messagesPerTurnMax } from '../../../../actors/user-data/mailbox/bulk.ts';
+import { flaggedPerTurnMax } from '../../../../actors/user-data/mailbox/bulk.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { inbox, MailboxBench } from '../../../support/mailbox-bench.ts';
 
@@ -69,7 +69,7 @@ void test('a STORE of thousands is a chain of turns, and others are served betwe
     box.turns = turns;
   };
   const answer = box.setFlags(uids, 'add', ['\\Deleted']);
-  assert.equal(box.turns, 2200 / messagesPerTurnMax);
+  assert.equal(box.turns, 2200 / flaggedPerTurnMax);
   assert.deepEqual(answer.changed, uids);
   assert.equal(box.messages().filter(({ flags }) => flags.length === 0).length, 1);
   assert.deepEqual(box.disagreements(), []);

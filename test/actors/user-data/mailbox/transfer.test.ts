@@ -18,6 +18,7 @@ void test('a copy is the same mail under a new UID, and holds the body again', (
       [1, 2],
     ],
     uidValidity: archive.uidValidity,
+    modSeq: box.folder('Archive').highestModSeq,
   });
   const [original, copy] = [box.messages()[1], box.messages(archive.folderId)[0]];
   assert.equal(copy?.emailId, original?.emailId);
@@ -110,7 +111,7 @@ void test('expunge removes what is flagged, and no UID ever comes back', () => {
   const box = new MailboxBench();
   box.deliverMany(4);
   box.setFlags([2, 4], 'add', ['\\Deleted']);
-  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: null }), { removed: [2, 4] });
+  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: null }).removed, [2, 4]);
   assert.deepEqual(box.uids(), [1, 3]);
   assert.equal(box.deliver(), 5);
   assert.deepEqual(box.disagreements(), []);
@@ -120,8 +121,8 @@ void test('UID EXPUNGE takes only flagged ones of the list; a list alone takes a
   const box = new MailboxBench();
   box.deliverMany(4);
   box.setFlags([1, 2], 'add', ['\\Deleted']);
-  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: [2, 3], onlyDeleted: true }), { removed: [2] });
-  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: [3, 4, 99] }), { removed: [3, 4] });
+  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: [2, 3], onlyDeleted: true }).removed, [2]);
+  assert.deepEqual(box.ask({ kind: 'expunge', folderId: inbox, uids: [3, 4, 99] }).removed, [3, 4]);
   assert.deepEqual(box.uids(), [1]);
   assert.deepEqual(box.disagreements(), []);
 });

@@ -109,6 +109,24 @@ void test('a shuffled feed is indexed in bounded steps, and a new message then r
   assert.deepEqual(mail.calls, ['indexState', 'feed', 'indexBlocks', 'messagesIn', 'stageSegment', 'commitIndex']);
 });
 
+void test('searched blocks come first, are not read again, and still lose their deleted mail', async () => {
+  const mail = new IndexedMailbox(6);
+  mail.box.ask({ kind: 'move', folderId: 1, uids: [5, 6], toFolderId: 2 });
+  const { filledBlocks } = await mail.index({
+    stepsMax: 1,
+    stepMessagesMax: 3,
+    firstBlocks: [
+      [2, 0],
+      [1, 0],
+    ],
+  });
+  assert.deepEqual([filledBlocks, mail.storedWords()], [1, [1, 5, 6]]);
+  mail.expunge(1);
+  await mail.index({ stepsMax: 1, stepMessagesMax: 1, firstBlocks: [[1, 0]] });
+  const { manifest } = (await mail.index({ purgeDead: true })).state;
+  assert.deepEqual([mail.bodyReads, manifest.indexedMessages, mail.storedWords()], [2, 5, [2, 3, 4, 5, 6]]);
+});
+
 void test('a step changes a bounded number of blocks, also in a repair', async () => {
   const mail = new IndexedMailbox(1);
   for (const name of upTo(70)) {

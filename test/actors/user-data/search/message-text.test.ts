@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { folded, foldedField } from '../../../../actors/user-data/search/fold.ts';
+import { folded, foldedField, termTest } from '../../../../actors/user-data/search/fold.ts';
 import { readText } from '../../../../actors/user-data/search/message-text.ts';
 import type { MessageFacts } from '../../../../actors/user-data/mailbox/protocol.ts';
 
@@ -61,5 +61,15 @@ void test('a text that is folded in pieces is the same as in one', () => {
         assert.ok(foldedField(text, 100_000_000) === folded(text), JSON.stringify(units));
     }),
     { numRuns: 15 },
+  );
+});
+
+void test('the test for terms agrees with the folded field', () => {
+  const unit = fc.constantFrom('A', 'b', '\u0301', 'ß', ' ', '\r\n', '\u00a0', '\u200b', '\0', '\ud83d');
+  fc.assert(
+    fc.property(fc.string({ unit, maxLength: 30, size: 'max' }), fc.string({ unit, maxLength: 3 }), (text, term) => {
+      assert.equal(termTest(text)(folded(term)), foldedField(text).includes(folded(term)));
+    }),
+    { numRuns: 1_000 },
   );
 });

@@ -2,8 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
-import { prepareMailbox } from '../../../../actors/user-data/search/indexer/prepare-mailbox.ts';
+import { indexMailbox } from '../../../../actors/user-data/search/indexer/index-mailbox.ts';
+import { Preparation } from '../../../../actors/user-data/search/indexer/prepare-mailbox.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
+import { systemRandom } from '../../../../runtime/base/random.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
 import { BenchCore } from '../../../support/bench-core.ts';
 import { appendCommand } from '../../../support/indexed-mail.ts';
 
@@ -25,7 +28,10 @@ function filled(messages: number) {
     box,
     append,
     hashOf: (uid: number): string => messageAt(uid).body.hash,
-    run: (stepsMax = 100, skipsUnavailable = false) => prepareMailbox(core, 'box', { stepsMax, skipsUnavailable }),
+    run: async (stepsMax = 100, skipsUnavailable = false) => {
+      const preparation = new Preparation(core, 'box', { stepsMax, skipsUnavailable });
+      return (await preparation.prepareEmails()) && (await preparation.storeSummaries());
+    },
     backlog: () => box.query({ kind: 'indexState' }).emailBacklog,
     awaitsSummary: (uid: number) =>
       box.query({ kind: 'awaitsIndex', tag: `1:${uid}`, sizeBytes: 1, isForSummary: true }),
@@ -58,4 +64,22 @@ void test('a body that is unavailable for now is tried again, until the caller s
   assert.deepEqual(haveSummaries(1, 2, 3), [false, false, true]);
   unavailable.delete(hashOf(1));
   assert.deepEqual([await run(100, true), backlog(), haveSummaries(1, 2)], [true, undefined, [true, false]]);
+});
+
+void test('a message that the indexer has read gets the same summary without another read', async () => {
+  const summariesAfter = async (isOffered: boolean) => {
+    const { core, box } = filled(3);
+    box.ask({ kind: 'prepareEmails' });
+    const preparation = new Preparation(core, 'box', { stepsMax: 9, skipsUnavailable: false });
+    await preparation.prepareEmails();
+    if (isOffered) {
+      const onRead = preparation.offer.bind(preparation);
+      await indexMailbox(core, 'box', { clock: new FakeClock(), random: systemRandom, onRead });
+      core.bodies.clear();
+    }
+    assert.equal(await preparation.storeSummaries(), true);
+    const ids = [1, 2, 3].map((uid) => box.query({ kind: 'message', folderId: 1, uid })!.emailId);
+    return box.query({ kind: 'emails', viewer: null, ids, withSummaries: true }).emails.map((email) => email!.summary);
+  };
+  assert.deepEqual(await summariesAfter(true), await summariesAfter(false));
 });

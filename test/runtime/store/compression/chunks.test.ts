@@ -1,22 +1,16 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
-import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { bodyKey, bodyOps, chunkBytesMax, readBody } from '../../../../runtime/store/body-rows.ts';
-import {
-  compressChunkInPool,
-  decompressChunk,
-  isWorthCompressing,
-} from '../../../../runtime/store/compression/chunk-codec.ts';
-import { waitMsMax } from '../../../../runtime/store/compression/chunk-compression.ts';
+import { decompressChunk, isWorthCompressing } from '../../../../runtime/store/compression/chunk-codec.ts';
+import { lightBytesMax, waitMsMax } from '../../../../runtime/store/compression/chunk-compression.ts';
 import { chunkDictionary } from '../../../../runtime/store/compression/chunk-dictionary.ts';
 import { storeCompressor } from '../../../../runtime/store/compression/compressor.ts';
 import { MemoryStore } from '../../../../runtime/store/memory-store.ts';
 import { unframed } from '../../../../runtime/store/sealing/frame-state.ts';
 import { type Compressor, FramedStore } from '../../../../runtime/store/sealing/framed-store.ts';
-import { heavyJobsMax, runHeavyJob } from '../../../../runtime/threads/pool-permits.ts';
 
 /** A starved test machine must not reach the deadline. */
 const patientClock: Clock = { ...systemClock, after: () => () => undefined };
@@ -37,8 +31,8 @@ function framed(tree: MemoryStore, compressor: Compressor): FramedStore {
 }
 
 for (const [where, count] of [
-  ['the pool', 4],
-  ['the thread, over several calls', 100],
+  ['the core thread', 4],
+  ['the thread, over several calls', 140],
 ] as const) {
   void test(`chunks: each one is restored from ${where}, and random ones are left alone`, async () => {
     const chunks = Array.from({ length: count }, (_, n) =>
@@ -84,30 +78,41 @@ void test('chunks: the dictionary never changes, because stored chunks refer to 
   equal(hash('sha256', chunkDictionary), '82f7869077845afac95089e075c7ec8bf46ce3090da0e5f54b4da32ea509afdc');
 });
 
-void test('chunks: a write goes on uncompressed when logins hold every permit until the deadline', async () => {
-  const logins = Promise.withResolvers<void>();
-  const permits = heavyJobsMax(availableParallelism(), process.env['UV_THREADPOOL_SIZE']);
-  const held = Array.from({ length: permits }, () => runHeavyJob('192.0.2.1', () => logins.promise));
+void test('chunks: the core thread compresses in turns, except during a burst', async () => {
+  let nowMs = 0;
+  let turns = 0;
+  const paced = storeCompressor({
+    ...patientClock,
+    monotonicMs: () => nowMs,
+    soon(wake) {
+      turns++;
+      systemClock.soon(wake);
+    },
+  });
+  const ops = opsOf(Array.from({ length: (0.4 * lightBytesMax) / chunkBytesMax }, () => textOf(chunkBytesMax)));
+  const places: string[] = [];
+  for (const gapMs of [0, 0, 0, 0, 1_000, 30_000, 10_000, 10_000, 10_000]) {
+    nowMs += gapMs;
+    turns = 0;
+    ok((await paced.compress(ops)).every(Boolean));
+    places.push(turns > 10 ? 'core' : 'thread');
+  }
+  equal(places.join(' '), 'core core thread thread thread core core core core');
+});
+
+void test('chunks: those that have no result at the deadline are stored uncompressed', async () => {
   const timers = new Map<number, () => void>();
-  const clock: Clock = {
+  const stalled: Clock = {
     ...systemClock,
+    soon: () => undefined,
     after(delayMs, wake) {
       timers.set(delayMs, wake);
       return () => timers.delete(delayMs);
     },
   };
-  try {
-    const late = storeCompressor(clock).compress(opsOf([textOf(9_000)]));
-    // The thread needs no permit.
-    ok((await compressor.compress(opsOf(Array.from({ length: 20 }, () => textOf(9_000))))).every(Boolean));
-    // A job that bypassed the permits would end before these do.
-    for (let job = 0; job < 5; job++) await compressChunkInPool(textOf(9_000));
-    timers.get(waitMsMax)!();
-    deepEqual(await late, [undefined]);
-  } finally {
-    logins.resolve();
-    await Promise.all(held);
-  }
+  const late = storeCompressor(stalled).compress(opsOf(Array.from({ length: 4 }, () => textOf(chunkBytesMax))));
+  timers.get(waitMsMax)!();
+  deepEqual((await late).map(Boolean), [true, true, true, false]);
 });
 
 void test('chunks: a partial read decompresses one chunk, also after compression was turned off', async () => {

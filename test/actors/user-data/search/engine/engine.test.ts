@@ -35,7 +35,13 @@ class World {
   calls: string[] = [];
   /** A result other than undefined replaces the answer. */
   intercept: (call: string) => unknown = () => undefined;
+  readonly reports: unknown[] = [];
   readonly core = {
+    shardCount: 1,
+    inspect: (_: string, request: unknown): Promise<unknown> => {
+      this.reports.push(request);
+      return Promise.reject(tryLater('notReached', 'No leader.'));
+    },
     ask: async (_: unknown, command: MailboxCommand) => this.box.ask(command),
     query: async (_: unknown, query: MailboxQuery) => (await this.#note(query.kind)) ?? this.box.query(query),
     readBody: async (hash: string) => (await this.#note('body')) ?? this.#bodies.get(hash),
@@ -107,6 +113,16 @@ void test('words and sort keys of indexed mail need no row and no body, and a ph
   assert.deepEqual(new Set(world.calls), new Set(['indexState', 'indexBlocks', 'segmentBytes']));
   assert.deepEqual(await world.find({ kind: 'not', condition: body('red apple') }), [2, 3]);
   assert.equal(world.bodyReads, 3);
+});
+
+void test('a search reports the blocks of much unindexed mail, newest first, and does not depend on the answer', async () => {
+  const world = new World();
+  await world.find(body('pear'));
+  const view = { ...world.view(), uids: new Uint32Array(60).map((_, at) => 3 + 40 * at) };
+  await world.engine.search({ ...scope, priority: 'background' }, view, body('pear'));
+  assert.deepEqual(await world.find(body('pear'), view), [3]);
+  const searched = { folderId: inbox, blocks: [2, 1, 0] };
+  assert.deepEqual(world.reports, [{ shard: 0, mailboxId: 'box', isNew: false, searched }]);
 });
 
 void test('under an older leader, each body is read once for all terms, and the facts are cached until idle', async () => {
@@ -243,6 +259,14 @@ void test('a search ends when its client has gone', async () => {
   const check = (): void => assert.equal(world.bodyReads, 0, 'gone');
   await assert.rejects(world.engine.search({ ...scope, check }, world.view(), body('pear')), /gone/);
   assert.ok(world.bodyReads < 40);
+});
+
+void test('a scan of several pages reads each body once, and all of it ends at the first failure', async () => {
+  const world = new World(Array.from({ length: 600 }, (_, at) => (at % 250 === 0 ? 'pear' : 'apple')));
+  assert.deepEqual([await world.find(body('pear')), world.bodyReads], [[1, 251, 501], 600]);
+  world.intercept = (call) => (world.bodyReads === 1 ? withoutBodies(call) : undefined);
+  await assert.rejects(world.find(body('pear')), { code: 'unreachable' });
+  assert.ok(world.bodyReads <= 96);
 });
 
 void test('only a sort by text has a limit, which applies before anything is read', async () => {
