@@ -249,17 +249,20 @@ export class SnapshotReceiver {
       job.cancel = undefined;
       job.askedMs = null;
       if (this.#jobs.get(group) !== job) return;
-      if (job.from === null) this.#askLeader(group);
+      if (job.from !== group.raft.leader) this.#askLeader(group, job);
       if (!job.isBusy && this.#jobs.get(group) === job) this.#goOn(group, job);
     });
   }
 
-  /** Nobody has offered a copy: a leader that began one before this node forgot of it takes it for under way. */
-  #askLeader(group: HostedGroup): void {
+  /**
+   * A leader cannot tell that its offer was lost or forgotten, because the acknowledgements are the same during any snapshot.
+   * The rows of an earlier leader may be newer than this one's state, so they are discarded.
+   */
+  #askLeader(group: HostedGroup, job: Job): void {
     const { leader, suspects } = group.raft;
     const { installing } = group.mark;
-    if (leader === null || suspects.has(leader) || installing === null) return;
-    this.#mark(group, { from: leader });
+    if (leader === null || suspects.has(leader) || installing?.end !== null) return;
+    this.#mark(group, { from: leader, ...(job.from !== null && { isCleared: false, copiedTo: null }) });
     this.begin(group, leader);
     this.#o.wake();
   }

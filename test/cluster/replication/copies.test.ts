@@ -409,3 +409,41 @@ void test('copies: the leader of an idle shard learns that a follower has discar
   assert.ok(!world.host('n3').status()[0]!.isInstalling);
   sameAs(world, 'n3', 'n1');
 });
+
+void test('copies: a snapshot starts again from a new leader whose offer was lost', async () => {
+  const world = new GroupsWorld({ nodes: names, shardCount: 1, batchesKept: 4 });
+  await world.settle();
+  await world.elect('n1');
+  world.crash('n2');
+  world.suspect('n2');
+  for (let i = 0; i < 100; i++) {
+    world.append('n1', 0, { rows: [row('s', i, 'x'.repeat(30_000))] });
+    await world.settle();
+    if (i % 20 === 0) await world.pass(1_000);
+  }
+
+  // Only the first part of n1 arrives, and no offer of n3.
+  world.intercept(({ from, frame }) => {
+    const [version, messages] = frame as [number, unknown[][]];
+    const isLost = ([kind, , , after]: unknown[]) => (from === 'n1' ? kind === 35 && after !== null : kind === 10);
+    return [version, messages.filter((message) => !isLost(message))];
+  });
+  world.start('n2');
+  world.lives('n2');
+  await world.pass(1_000);
+  world.host('n1').transfer(zero, nodeId('n3'), (refused) => assert.equal(refused, null));
+  await world.settle();
+  // After its restart, n2 reports its position, and n3 takes that for the answer to its offer.
+  world.crash('n2');
+  world.start('n2');
+  world.host('n2').claimed(nodeId('n3'), [[zero, world.host('n3').term(zero)]]);
+  await world.settle();
+  world.intercept(undefined);
+  world.append('n3', 0, { rows: [row('s', 0, 'changed')] });
+  await world.settle();
+  assert.ok(world.host('n2').status()[0]!.isInstalling);
+
+  await world.pass(20_000, 500);
+  assert.ok(!world.host('n2').status()[0]!.isInstalling);
+  sameAs(world, 'n2', 'n3');
+});
