@@ -59,7 +59,8 @@ export class BackupClient {
     while (this.backups.length < (world.isClosing ? 1 : backupsMax)) {
       await world.timeline.sleep(this.#dice.between(100, 1_000));
       const cutId = `cut${++this.#cuts}`;
-      this.#aimedStep = this.#dice.chance(0.7) ? this.#dice.pick(aimedSteps) : null;
+      // Consecutive seeds cover all steps, whatever the timing. Two backups in eight meet no such fault.
+      this.#aimedStep = aimedSteps[(world.plan.seed + this.#cuts) % (aimedSteps.length + 2)] ?? null;
       await this.#backUp(cutId, abandoned);
       // A job that is killed leaves its cut to the next one.
       abandoned = this.#dice.chance(0.2) ? cutId : undefined;
