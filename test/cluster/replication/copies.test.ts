@@ -433,10 +433,8 @@ void test('copies: a snapshot starts again from a new leader whose offer was los
   await world.pass(1_000);
   world.host('n1').transfer(zero, nodeId('n3'), (refused) => assert.equal(refused, null));
   await world.settle();
-  // After its restart, n2 reports its position, and n3 takes that for the answer to its offer.
-  world.crash('n2');
-  world.start('n2');
-  world.host('n2').claimed(nodeId('n3'), [[zero, world.host('n3').term(zero)]]);
+  // n3 takes a repeated acknowledgement for the answer to its offer.
+  world.deliver('n2', 'n3', world.framesSent.findLast(({ from, to }) => from === 'n2' && to === 'n3')!.frame);
   await world.settle();
   world.intercept(undefined);
   world.append('n3', 0, { rows: [row('s', 0, 'changed')] });
