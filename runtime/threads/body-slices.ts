@@ -1,5 +1,5 @@
 /** Reads a long range of a body in slices. Slices end where the store's chunks do, so that no chunk is decoded twice. */
-import { readAhead } from '../base/concurrency.ts';
+import { awaitedLater } from '../base/concurrency.ts';
 import { LruCache } from '../base/lru-cache.ts';
 import { scaledToMemory } from '../base/memory.ts';
 import { chunkBytesMax } from '../store/body-rows.ts';
@@ -11,6 +11,15 @@ type Core = Pick<CoreApi, 'readBody'>;
 export const sliceBytes: number = 4 * chunkBytesMax;
 const aheadBytesMax = 4 * sliceBytes;
 const cachedSlicesMax = 24;
+const allAheadBytesMax = 24 * 2 ** 20;
+
+interface EarlyRead {
+  readonly length: number;
+  readonly bytes: Promise<Uint8Array>;
+}
+
+/** The slices that all downloads of this thread have read ahead. Those of slow clients are evicted. */
+let earlyReads: LruCache<BodyRange, EarlyRead> | undefined;
 
 function* slicesOf({ offset, length }: BodyRange, bytesMax: number): Iterable<BodyRange> {
   for (let at = offset; at < offset + length; ) {
@@ -21,7 +30,7 @@ function* slicesOf({ offset, length }: BodyRange, bytesMax: number): Iterable<Bo
 }
 
 /**
- * Reads ahead once the caller has asked for a second slice.
+ * Reads ahead once the caller has asked for a second slice, and until one of its slices is evicted.
  * @param range lies within the body
  * @param bytesMax a multiple of `sliceBytes`. Each slice of a body in object storage is one request.
  */
@@ -33,9 +42,27 @@ export async function* bodySlices(
   bytesMax: number = sliceBytes,
 ): AsyncGenerator<Uint8Array> {
   const read = (slice: BodyRange): Promise<Uint8Array> => core.readBody(hash, slice, client);
-  const [first, ...others] = slicesOf(range, bytesMax);
-  if (first !== undefined) yield await read(first);
-  yield* readAhead(others, 1 + Math.round(scaledToMemory(aheadBytesMax) / bytesMax), read);
+  const slices = [...slicesOf(range, bytesMax)];
+  earlyReads ??= new LruCache(scaledToMemory(allAheadBytesMax), { weigh: ({ length }) => length });
+  let aheadMax = Math.round(scaledToMemory(aheadBytesMax) / bytesMax);
+  let started = 0;
+  try {
+    for (const [at, slice] of slices.entries()) {
+      const early = earlyReads.peek(slice);
+      earlyReads.delete(slice);
+      if (early === undefined && at < started) aheadMax = 0;
+      const bytes = early?.bytes ?? read(slice);
+
+      started = Math.max(started, at + 1);
+      for (const next of at === 0 ? [] : slices.slice(started, at + 1 + aheadMax)) {
+        earlyReads.set(next, { length: next.length, bytes: awaitedLater(read(next)) });
+        started++;
+      }
+      yield await bytes;
+    }
+  } finally {
+    for (const slice of slices) earlyReads.delete(slice);
+  }
 }
 
 /** Serves clients that download a body in many short requests. The caller checks access, and must not change the bytes. */

@@ -30,6 +30,8 @@ type SectionItem = Extract<ContentItem, { readonly kind: 'section' }>;
 const readWholeBytesMax = 256 * 1024;
 /** A smaller body is rarely in object storage, and reading it costs less than asking for its outline. */
 const outlinedBytesMin = 128 * 1024;
+/** A longer literal waits for the client outside the heap, which has a limit. */
+const textLengthMax = 16 * 1024;
 
 export function isContent(item: FetchItem): item is ContentItem {
   return item.kind === 'section' || item.kind === 'binary' || item.kind === 'binarySize';
@@ -68,12 +70,16 @@ function withoutNul(bytes: Uint8Array): Uint8Array {
   return hasNul ? bytes.map((byte) => (byte === 0 ? 0x80 : byte)) : bytes;
 }
 
+const pieceOf = (text: string): Piece => (text.length > textLengthMax ? Buffer.from(text, 'latin1') : text);
+
 export class PieceReader {
   readonly #edge: Pick<ImapEdge, 'core' | 'slices'>;
   readonly #folder: Pick<SelectedFolder, 'outlineOf'>;
   readonly #user: string;
   readonly #choosers = new Map<ContentItem, (header: string) => string>();
   readonly #decodings = new WeakMap<MessageFacts, Promise<void>>();
+  /** The items of a message are read together, and share its header. */
+  #latest: { readonly message: MessageFacts; readonly header: Promise<string> } | undefined;
 
   /** @param user has one share of the disk, however many connections it opens */
   constructor(edge: Pick<ImapEdge, 'core' | 'slices'>, folder: Pick<SelectedFolder, 'outlineOf'>, user: string) {
@@ -92,7 +98,10 @@ export class PieceReader {
   async read(message: MessageFacts, item: ContentItem, packed: PackedStructure | null): Promise<readonly Piece[]> {
     if (item.kind === 'section' && isTopHeader(item)) {
       const length = headerBytesOf(packed!);
-      if (length <= readWholeBytesMax) return [this.#headerLiteral(item, await this.#topHeader(message, length))];
+      if (length <= readWholeBytesMax) {
+        if (this.#latest?.message !== message) this.#latest = { message, header: this.#topHeader(message, length) };
+        return [pieceOf(this.#headerLiteral(item, await this.#latest.header))];
+      }
     }
 
     const structure = packed === null ? null : unpackStructure(packed);
@@ -112,7 +121,9 @@ export class PieceReader {
     const range = rangeOf(message, item, structure);
     if (range === null) return ['NIL'];
     if (item.section.text?.startsWith('HEADER.FIELDS') === true)
-      return [this.#headerLiteral(item, (await this.#whole(message, range)).map(latin1Of).join(''))];
+      return [
+        Buffer.from(this.#headerLiteral(item, (await this.#whole(message, range)).map(latin1Of).join('')), 'latin1'),
+      ];
 
     const part = item.partial === null ? range : partOfRange(range, item.partial.offset, item.partial.length);
     const length = part.to - part.from;
@@ -134,8 +145,7 @@ export class PieceReader {
 
   async #topHeader(message: MessageFacts, length: number): Promise<string> {
     const { prefix, body } = message;
-    // A local body is readable without the leader.
-    const outline = body.sizeBytes < outlinedBytesMin ? null : await this.#folder.outlineOf(message).catch(() => null);
+    const outline = body.sizeBytes < outlinedBytesMin ? null : await this.#folder.outlineOf(message, true);
     if (outline?.header !== undefined) return latin1Of(prefix) + outline.header;
     return (await this.#whole(message, { from: 0, to: prefix.length + length })).map(latin1Of).join('');
   }

@@ -21,7 +21,7 @@ import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { MessageFacts, SelectedFolder } from './mirror/selected-folder.ts';
 
 type Core = Pick<CoreApi, 'readBody' | 'ask'>;
-type Folder = Pick<SelectedFolder, 'outlineOf' | 'mailboxId' | 'folderId'>;
+type Folder = Pick<SelectedFolder, 'outlineOf' | 'remember' | 'mailboxId' | 'folderId'>;
 
 const keptBytesMax = 12 * 1024 * 1024;
 /** No client waits for these commands. Beyond this number, a later FETCH stores the structures. */
@@ -50,15 +50,17 @@ export class StructureCache {
    * @throws {OperationError} `bodyMissing`, `bodyDamaged`, or a transient error
    */
   async read(message: MessageFacts, withFields: boolean, folder: Folder, user: string): Promise<PackedStructure> {
-    const outlined = (await folder.outlineOf(message))?.structure;
-    const partial = this.known(message, false) ?? usable(outlined, false);
+    const known = this.known(message, false);
+    const outlined = (await folder.outlineOf(message, known !== null))?.structure;
+    const partial = known ?? usable(outlined, false);
     const packed = usable(outlined, withFields) ?? (await this.#compute(message, partial, user));
     this.#kept.set(message.body.hash, packed);
     return packed;
   }
 
   /** Stores what `read` has found for these messages. A full disk or an older leader refuses that, which is harmless. */
-  save({ mailboxId, folderId }: Folder, messages: readonly MessageFacts[]): void {
+  save(folder: Folder, messages: readonly MessageFacts[]): void {
+    const { mailboxId, folderId } = folder;
     const unsaved = messages.flatMap((message) => {
       const structure = this.#kept.peek(message.body.hash) ?? '';
       const isBetter = structure.length > (message.structure?.length ?? 0) && structure.length <= packedLengthMax;
@@ -72,10 +74,7 @@ export class StructureCache {
     this.#saves++;
     void this.#core
       .ask(mailboxes.ref(mailboxId), command, { principal })
-      .then(() => {
-        // The cache of messages would otherwise keep the rows as they were.
-        for (const { message, structure } of unsaved) Object.assign(message, { structure });
-      })
+      .then(() => folder.remember(unsaved.map(({ message, structure }) => ({ ...message, structure }))))
       .catch((error: unknown) => {
         if (!(error instanceof OperationError)) throw error;
       })

@@ -140,7 +140,7 @@ async function sendNumber(dialogue: Dialogue, drop: Maildrop, number: number, li
   dialogue.ok(`${message.sizeBytes} octets`);
   while (!piece.done && !lines.isDone) {
     if (!(await dialogue.send(lines.push(piece.value)))) return;
-    piece = await message.pieces.next();
+    if (!lines.isDone) piece = await message.pieces.next();
   }
   await dialogue.send(lines.end());
 }

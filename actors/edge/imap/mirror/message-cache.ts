@@ -20,6 +20,8 @@ interface FolderMemory {
 /** Of a message beside its own lines and its structure, about. */
 const restBytes = 1_000;
 
+const bytesOf = ({ prefix, structure }: MessageFacts): number => restBytes + prefix.length + (structure?.length ?? 0);
+
 export class MessageCache {
   readonly #bytesMax: number;
   readonly #folders: LruCache<string, FolderMemory>;
@@ -40,8 +42,14 @@ export class MessageCache {
   #keep(name: string, messages: readonly MessageFacts[]): void {
     const own = this.#folders.get(name) ?? { messages: new Map<Uid, MessageFacts>(), bytes: 0 };
     for (const message of messages) {
-      const bytes = restBytes + message.prefix.length + (message.structure?.length ?? 0);
-      if (own.messages.has(message.uid) || own.bytes + bytes > this.#bytesMax) continue;
+      const before = own.messages.get(message.uid);
+      if (before !== undefined) {
+        own.bytes -= bytesOf(before);
+        own.messages.delete(message.uid);
+      }
+
+      const bytes = bytesOf(message);
+      if (own.bytes + bytes > this.#bytesMax) continue;
       own.messages.set(message.uid, message);
       own.bytes += bytes;
     }

@@ -9,7 +9,7 @@ import type { Clock } from '../../../../runtime/base/clock.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { decodeOutline, type Outline } from '../../../mail/mime/outline.ts';
+import { decodeOutline } from '../../../mail/mime/outline.ts';
 import {
   type FolderId,
   mailboxes,
@@ -32,6 +32,8 @@ const restingMax = 200;
 const restingMessagesMax = 1_000_000;
 /** Between two looks at a mailbox that changes all the time. */
 const lookEveryMs = 100;
+/** After a failure, optional outlines are skipped for a while, so that a long FETCH waits only once. */
+const optionalOutline = { timeoutMs: 3_000, skippedMs: 15_000 } as const;
 
 /** Some 20,000 messages without their bodies. */
 const memoryBytesMax = 32 * 1024 * 1024;
@@ -81,7 +83,7 @@ export class Mirrors {
       known: (folderId) => this.#memory.of(mirror.mailboxId, folderId),
       follow: (changed) => updates.follow(changed),
       read: (folderId, uids) => pagesOf(core, mirror.mailboxId, folderId, uids),
-      outline: (hash) => outlineOf(core, mirror.mailboxId, hash),
+      outline: outlineReader(this.#o, mirror.mailboxId),
       vanished: async (folderId: FolderId, since: ModSeq): Promise<readonly Uid[] | null> =>
         await core.query(mailbox, { kind: 'vanished', folderId, since }, { principal }),
     };
@@ -158,15 +160,22 @@ class UpdateWatcher {
   }
 }
 
-async function outlineOf(core: Pick<CoreApi, 'query'>, mailboxId: string, hash: string): Promise<Outline | null> {
-  try {
-    const bytes = await core.query(mailboxes.ref(mailboxId), { kind: 'bodyOutline', hash }, { principal });
-    return bytes === null ? null : decodeOutline(bytes);
-  } catch (error) {
-    // While a leader of an earlier release runs, no body is in object storage.
-    if (error instanceof OperationError && error.code === 'unknownCommand') return null;
-    throw error;
-  }
+function outlineReader({ core, clock }: MirrorsOptions, mailboxId: string): FolderSource['outline'] {
+  let skippedUntilMs = Number.NEGATIVE_INFINITY;
+  return async (hash, isOptional) => {
+    if (isOptional && clock.monotonicMs() < skippedUntilMs) return null;
+
+    const options = isOptional ? { principal, timeoutMs: optionalOutline.timeoutMs } : { principal };
+    try {
+      const bytes = await core.query(mailboxes.ref(mailboxId), { kind: 'bodyOutline', hash }, options);
+      return bytes === null ? null : decodeOutline(bytes);
+    } catch (error) {
+      // While a leader of an earlier release runs, no body is in object storage.
+      if (!(error instanceof OperationError) || !(isOptional || error.code === 'unknownCommand')) throw error;
+      skippedUntilMs = clock.monotonicMs() + optionalOutline.skippedMs;
+      return null;
+    }
+  };
 }
 
 async function* pagesOf(

@@ -38,7 +38,7 @@ export interface FolderSource {
   readonly mirror: MailboxMirror;
   read(folderId: FolderId, uids: readonly NumberRange[]): AsyncIterable<readonly MessageFacts[]>;
   known(folderId: FolderId): KnownMessages;
-  outline(hash: string): Promise<Outline | null>;
+  outline(hash: string, isOptional: boolean): Promise<Outline | null>;
   vanished(folderId: FolderId, since: ModSeq): Promise<readonly Uid[] | null>;
   /** Calls `changed` after whatever the mirror learns, and has it learn soon what happens elsewhere. */
   follow(changed: () => void): () => void;
@@ -234,9 +234,17 @@ export class SelectedFolder {
     }
   }
 
-  /** Returns the outline of a message whose body is in object storage, and null for any other. */
-  outlineOf({ body }: MessageFacts): Promise<Outline | null> {
-    return this.#source.outline(body.hash);
+  /** Replaces the cached rows of these messages. */
+  remember(messages: readonly MessageFacts[]): void {
+    this.#source.known(this.folderId).keep(messages);
+  }
+
+  /**
+   * Returns the outline of a message whose body is in object storage, and null for any other.
+   * @param isOptional also returns null while the shard has no leader, because a body is readable without one
+   */
+  outlineOf({ body }: MessageFacts, isOptional: boolean): Promise<Outline | null> {
+    return this.#source.outline(body.hash, isOptional);
   }
 
   /** Asks the mailbox what has happened up to now. Shows nothing by itself: `refresh` does. */

@@ -115,3 +115,16 @@ void test('the pieces of a part join to that part, and share their reads', async
   assert.match(await piece(10, 10), /^t NO/);
   assert.equal(literalOf(await piece(10, 10)), part.slice(10, 20));
 });
+
+void test('headers are read once for all items, also while the shard has no leader', async (t) => {
+  const header = `${'X-Other: a\r\n'.repeat(2_000)}Subject: photo\r\n\r\n`;
+  const { client, core, reads } = await scene(t, [`${header}${'line\r\n'.repeat(50_000)}`]);
+  await client.ask('FETCH 1 RFC822.SIZE');
+  const queries = t.mock.method(core, 'query', () => Promise.reject(tryLater('noLeader', 'No leader.'))).mock;
+
+  for (let round = 0; round < 2; round++) {
+    const answer = await client.ask('FETCH 1 (BODY.PEEK[HEADER] BODY.PEEK[HEADER]<2.5>)');
+    assert.deepEqual(answer.split('BODY[').slice(1).map(literalOf), [header, 'Other']);
+  }
+  assert.deepEqual([reads.callCount(), queries.callCount()], [2, 1]);
+});
