@@ -10,10 +10,14 @@ import { hourMs } from '../base/durations.ts';
 import { invariant } from '../base/invariant.ts';
 import { mapBounded } from '../base/map-bounded.ts';
 import { systemRandom } from '../base/random.ts';
+import { cFunction } from '../store/file-system.ts';
 import { directoryDenied, directoryFailed, directoryMissing, targetFull, targetReadOnly } from './codes.ts';
 import type { ByteRange, ObjectInfo, ObjectStore } from './object-store.ts';
 
 const statsAtOnce = 16;
+/** Objects from this size on leave the page cache once they are written, so that a backup does not evict the store. */
+const uncachedBytesMin = 2 ** 20;
+const adviceDontNeed = 4;
 const temporaryFolder = '.incomplete';
 /** A temporary file that has not been written to for this long belongs to a process that was killed. */
 const leftoverAgeMs = hourMs;
@@ -112,6 +116,8 @@ class DirectoryStore implements ObjectStore {
     }
     await file.writeFile(bytes);
     await file.sync();
+    if (bytes.length >= uncachedBytesMin)
+      cFunction('int posix_fadvise(int, int64_t, int64_t, int)')?.(file.fd, 0, 0, adviceDontNeed);
   }
 
   async #makeFolder(path: string): Promise<void> {
