@@ -33,6 +33,8 @@ export interface ImapEdge {
   readonly throttle: LoginThrottle;
   readonly logins: LoginLog;
   readonly mirrors: Mirrors;
+  /** The setting `objects.minBytes`. */
+  objectBytesMin: number;
   readonly structures: StructureCache;
   readonly slices: SliceCache;
   readonly searches: SearchEngine;

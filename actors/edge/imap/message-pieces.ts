@@ -24,11 +24,12 @@ export type ContentItem = Extract<FetchItem, { readonly kind: 'section' | 'binar
 /** What stands behind the name of an item: text, bytes, or bytes that are read while they are sent. */
 export type Piece = string | Uint8Array | AsyncIterable<Uint8Array>;
 
+type Edge = Pick<ImapEdge, 'core' | 'slices' | 'objectBytesMin'>;
 type SectionItem = Extract<ContentItem, { readonly kind: 'section' }>;
 
 /** Up to here a piece is read at once, and several messages ahead. */
 const readWholeBytesMax = 256 * 1024;
-/** A smaller body is rarely in object storage, and reading it costs less than asking for its outline. */
+/** Reading a smaller body costs less than asking for its outline, unless the settings move it to object storage. */
 const outlinedBytesMin = 128 * 1024;
 /** A longer literal waits for the client outside the heap, which has a limit. */
 const textLengthMax = 16 * 1024;
@@ -73,7 +74,7 @@ function withoutNul(bytes: Uint8Array): Uint8Array {
 const pieceOf = (text: string): Piece => (text.length > textLengthMax ? Buffer.from(text, 'latin1') : text);
 
 export class PieceReader {
-  readonly #edge: Pick<ImapEdge, 'core' | 'slices'>;
+  readonly #edge: Edge;
   readonly #folder: Pick<SelectedFolder, 'outlineOf'>;
   readonly #user: string;
   readonly #choosers = new Map<ContentItem, (header: string) => string>();
@@ -82,7 +83,7 @@ export class PieceReader {
   #latest: { readonly message: MessageFacts; readonly header: Promise<string> } | undefined;
 
   /** @param user has one share of the disk, however many connections it opens */
-  constructor(edge: Pick<ImapEdge, 'core' | 'slices'>, folder: Pick<SelectedFolder, 'outlineOf'>, user: string) {
+  constructor(edge: Edge, folder: Pick<SelectedFolder, 'outlineOf'>, user: string) {
     this.#edge = edge;
     this.#folder = folder;
     this.#user = user;
@@ -145,7 +146,8 @@ export class PieceReader {
 
   async #topHeader(message: MessageFacts, length: number): Promise<string> {
     const { prefix, body } = message;
-    const outline = body.sizeBytes < outlinedBytesMin ? null : await this.#folder.outlineOf(message, true);
+    const isSmall = body.sizeBytes < Math.min(outlinedBytesMin, this.#edge.objectBytesMin);
+    const outline = isSmall ? null : await this.#folder.outlineOf(message, true);
     if (outline?.header !== undefined) return latin1Of(prefix) + outline.header;
     return (await this.#whole(message, { from: 0, to: prefix.length + length })).map(latin1Of).join('');
   }

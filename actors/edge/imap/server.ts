@@ -19,6 +19,7 @@ import type { EdgeLog } from '../smtp/dialogue.ts';
 import type { ImapEdge } from './dialogue.ts';
 import { closeGradually } from './gradual-close.ts';
 import { checkLimits, defaultLimits, type ImapLimits } from './limits.ts';
+import type { SettingsAnswers } from '../../base/settings/protocol.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import { SearchEngine } from '../../user-data/search/engine/engine.ts';
 import { ImapSession } from './session.ts';
@@ -99,6 +100,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
   const listeners = options.listeners.map((listener) => new ClientListener(listener, parts));
   const addresses = await openListeners(listeners);
   const ends = [
+    followSettings(edge),
     watchSilence(edge, sessions),
     () => edge.searches.close(),
     watchAccounts(edge, sessions, (session) => session.leave('Credentials are no longer valid; log in again')),
@@ -129,6 +131,7 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
     version,
     limits,
     mirrors,
+    objectBytesMin: Number.POSITIVE_INFINITY,
     throttle: new LoginThrottle(clock),
     logins: new LoginLog('imap', options.log, clock),
     structures: new StructureCache(core),
@@ -139,6 +142,14 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
     tlsContext: () => certificate.context,
     isStopping: false,
   };
+}
+
+function followSettings(edge: ImapEdge): () => void {
+  return edge.core.subscribe('settings', (published) => {
+    edge.objectBytesMin = Number(
+      (published as SettingsAnswers['all'])['objects.minBytes']?.value ?? edge.objectBytesMin,
+    );
+  });
 }
 
 /** One timer for all sessions, since a timer each would cost more than most of them do. Returns a function that ends it. */

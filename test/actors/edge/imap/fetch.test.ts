@@ -89,8 +89,9 @@ void test('the first header sync completes the rows of old mail, and changes no 
 
 void test('the entire header of a message in object storage needs no object', async (t) => {
   const header = 'X-Other: a\r\nSubject: photo\r\n\r\n';
-  const message = `${header}${'line\r\n'.repeat(50_000)}`;
-  const { client, core, reads } = await scene(t, [message]);
+  const message = `${header}${'line\r\n'.repeat(6_000)}`;
+  const { world, client, core, reads } = await scene(t, [message]);
+  await world.admin.json(['set', 'objects.minBytes', '32K']);
   await client.ask('FETCH 1 RFC822.SIZE');
   reads.mockImplementation(() => Promise.reject(tryLater('objectStoreDown', 'It is down.')));
   t.mock.method(core, 'query', () => Promise.resolve(bodyOutline(Buffer.from(message))));
