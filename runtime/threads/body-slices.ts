@@ -11,6 +11,7 @@ type Core = Pick<CoreApi, 'readBody'>;
 export const sliceBytes: number = 4 * chunkBytesMax;
 const aheadBytesMax = 4 * sliceBytes;
 const cachedSlicesMax = 24;
+const cachedEndsMax = 256;
 const allAheadBytesMax = 24 * 2 ** 20;
 
 interface EarlyRead {
@@ -69,6 +70,8 @@ export async function* bodySlices(
 export class SliceCache {
   readonly #core: Core;
   readonly #slices = new LruCache<string, Promise<Uint8Array>>(scaledToMemory(cachedSlicesMax));
+  /** Where recent requests ended. Only a request that continues one reads more than it needs. */
+  readonly #ends = new LruCache<string, true>(cachedEndsMax);
 
   constructor(core: Core) {
     this.#core = core;
@@ -76,6 +79,10 @@ export class SliceCache {
 
   /** @param end the offset up to which the client will probably continue */
   read(hash: string, range: BodyRange, end: number, client?: string): Promise<Uint8Array[]> {
+    const isContinuation = this.#ends.peek(`${hash} ${range.offset}`) === true;
+    this.#ends.set(`${hash} ${range.offset + range.length}`, true);
+    if (!isContinuation) return this.#core.readBody(hash, range, client).then((bytes) => [bytes]);
+
     const pieces = Array.from(slicesOf(range, sliceBytes), async ({ offset, length }) => {
       const start = offset % sliceBytes;
       const slice = this.#slice(hash, offset - start, client);

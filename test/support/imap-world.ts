@@ -81,6 +81,10 @@ export class ImapWorld {
     return this.edge.addresses[0]?.port ?? 0;
   }
 
+  publish(topic: string, value: unknown): void {
+    for (const listener of this.#listeners.get(topic) ?? []) listener(value);
+  }
+
   /** Keeps the sessions from hearing that accounts change. Returns a function that ends this. */
   muteAccountChanges(): () => void {
     const listeners = this.#listeners.get(accountChangedTopic)!;

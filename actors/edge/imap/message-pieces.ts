@@ -129,8 +129,8 @@ export class PieceReader {
     const part = item.partial === null ? range : partOfRange(range, item.partial.offset, item.partial.length);
     const length = part.to - part.from;
     const offset = part.from - message.prefix.length;
-    const isLaterPiece = part.from > range.from && offset >= 0 && range.to - range.from > sliceBytes;
-    if (!isLaterPiece || length > readWholeBytesMax) return [`{${length}}\r\n`, ...(await this.#bytes(message, part))];
+    const isPiece = length > 0 && offset >= 0 && range.to - range.from > sliceBytes;
+    if (!isPiece || length > readWholeBytesMax) return [`{${length}}\r\n`, ...(await this.#bytes(message, part))];
 
     const end = range.to - message.prefix.length;
     const pieces = await this.#edge.slices.read(message.body.hash, { offset, length }, end, this.#user);

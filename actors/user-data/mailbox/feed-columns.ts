@@ -43,6 +43,8 @@ function changesOf(view: View, head: HeadRow | undefined, query: Query<'feed'>):
   const found = query.folder === null ? null : folderOf(view, query.folder);
   const folder = found === null || recoveredModSeq === undefined ? found : { ...found, recoveredModSeq };
   if (since === head.modSeq) return page.end(head.modSeq, null, true, folder);
+  if (since > head.modSeq && removedSince === null) return page.end(head.modSeq, null, true, folder);
+
   const limit = rowsAsked(query.limit);
   const live = view.range<FeedRow>({ prefix: ['c'], from: feedKey(since), limit });
   const gone =

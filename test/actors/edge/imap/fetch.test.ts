@@ -91,7 +91,7 @@ void test('the entire header of a message in object storage needs no object', as
   const header = 'X-Other: a\r\nSubject: photo\r\n\r\n';
   const message = `${header}${'line\r\n'.repeat(6_000)}`;
   const { world, client, core, reads } = await scene(t, [message]);
-  await world.admin.json(['set', 'objects.minBytes', '32K']);
+  world.publish('settings', { 'objects.minBytes': { value: '32768' } });
   await client.ask('FETCH 1 RFC822.SIZE');
   reads.mockImplementation(() => Promise.reject(tryLater('objectStoreDown', 'It is down.')));
   t.mock.method(core, 'query', () => Promise.resolve(bodyOutline(Buffer.from(message))));
@@ -113,8 +113,15 @@ void test('the pieces of a part join to that part, and share their reads', async
   assert.ok(literalOf(await piece(7, 600_000)) === part.slice(7, 600_007));
 
   reads.mockImplementationOnce(() => Promise.reject(tryLater('objectStoreDown', 'It is down.')));
-  assert.match(await piece(10, 10), /^t NO/);
-  assert.equal(literalOf(await piece(10, 10)), part.slice(10, 20));
+  assert.match(await piece(16_384, 10), /^t NO/);
+  assert.equal(literalOf(await piece(16_384, 10)), part.slice(16_384, 16_394));
+
+  reads.resetCalls();
+  await piece(600_000, 100);
+  assert.deepEqual(
+    reads.calls.map(({ arguments: [, range] }) => range.length),
+    [100],
+  );
 });
 
 void test('headers are read once for all items, also while the shard has no leader', async (t) => {
