@@ -11,6 +11,7 @@ import { type BodyPlace, chunkLengthBytes } from '../node/stored-bodies.ts';
 import { chunkBytesMax } from '../store/body-rows.ts';
 import { decompressChunk } from '../store/compression/chunk-codec.ts';
 import { type RetryPolicy, retrying } from './pacing.ts';
+import { asBuffer } from './repository/blocks.ts';
 import { sizeOfParts } from './repository/body-packer.ts';
 import { Column, digestOf, DigestTable } from './repository/body-table.ts';
 import type { BackupWriter, BodyPart } from './repository/protocol.ts';
@@ -19,6 +20,8 @@ import { type BackupSource, bodiesPerRequest } from './source.ts';
 const batchBytesMax = 2 * 2 ** 20;
 /** Attachments keep the frames of the store. Text and small chunks shrink more when they are compressed together. */
 const keptFrame = { bytesMin: 12 * 1024, shareMin: 0.6 };
+/** The node sends only while this thread reads its sockets. */
+const chunksPerTurn = 8;
 const decompressAlone = zstdDecompressor();
 
 export interface BodyCopySpec {
@@ -107,12 +110,14 @@ export class BodyCopier {
   }
 
   async #copyByPlace(bodies: readonly number[]): Promise<void> {
-    const { source, retry } = this.#spec;
+    const { source, writer, retry } = this.#spec;
     const places = bodies.map((body): BodyPlace => [this.#numbers[body]!, this.#sizes.get(body)]);
+    // A stored chunk is never longer than its content. Each piece is copied at once, so that a minor collection frees it.
+    const buffer = Buffer.allocUnsafeSlow(places.reduce((sum, [, sizeBytes]) => sum + storedBytesMax(sizeBytes), 0));
     const joined = await retrying(retry, async () => {
-      const pieces: Uint8Array[] = [];
-      for await (const piece of source.readPlaces(places)) pieces.push(piece);
-      return Buffer.concat(pieces);
+      let length = 0;
+      for await (const piece of source.readPlaces(places)) length += asBuffer(piece).copy(buffer, length);
+      return buffer.subarray(0, length);
     });
 
     let at = 0;
@@ -126,10 +131,12 @@ export class BodyCopier {
         const start = at + chunkLengthBytes;
         at = start + joined.readUInt16BE(at);
         parts.push(partOf(joined.subarray(start, at), Math.min(left, chunkBytesMax)));
+        if (parts.length % chunksPerTurn === 0) await new Promise<void>((resolve) => retry.clock.soon(resolve));
       }
       await this.#store(this.#wanted.hash(body), parts).catch(fallback(undefined, 'backupBodyCorrupt'));
       for (const { bytes, frame } of parts) if (frame !== undefined) freeBytes(bytes);
     }
+    writer.freeLater(buffer);
   }
 
   /** After a transient error of the source, continues with the first body that has not arrived. */
@@ -155,6 +162,9 @@ export class BodyCopier {
     await this.#spec.account(sizeOfParts(parts));
   }
 }
+
+const storedBytesMax = (sizeBytes: number): number =>
+  sizeBytes + chunkLengthBytes * Math.ceil(sizeBytes / chunkBytesMax);
 
 /** A chunk that cannot be decompressed is returned as it is, and then fails the hash of its body. */
 function partOf(stored: Uint8Array, sizeBytes: number): BodyPart {

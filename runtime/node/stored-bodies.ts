@@ -7,10 +7,9 @@ import { countPassingBytes } from '../base/memory.ts';
 import { OperationError } from '../base/errors.ts';
 import { CorruptRowError } from '../codec/row.ts';
 import { bodyHeadKey, bodyInfo, bodyKey } from '../store/body-rows.ts';
-import type { RowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { FramedStore } from '../store/sealing/framed-store.ts';
-import { warmed } from '../store/store.ts';
+import { type RangeOptions, type StoreRead, warmed } from '../store/store.ts';
 import { coreMethod } from '../threads/core-method.ts';
 
 export type BodyPlace = [number: number, sizeBytes: number];
@@ -34,15 +33,30 @@ type Frames = Pick<FramedStore, 'getContent'>;
 const client = 'background';
 
 export function storedBodyMethods(store: ReadableStore, frames: Frames): [string, (argument: unknown) => unknown][] {
-  const warm = (keys: readonly RowKey[]): Promise<void> => warmed(store, keys, client);
+  const warm = (reads: readonly StoreRead[]): Promise<void> => warmed(store, reads, client);
   return [
     storedBodies.locate.handledBy(async (hashes) => {
       await warm(hashes.map(bodyHeadKey));
       return hashes.map((hash) => placeOf(store, hash));
     }),
-    storedBodies.warm.handledBy((chunks) => warm(chunks.map(([number, chunk]) => bodyKey(number, chunk)))),
+    storedBodies.warm.handledBy((chunks) => warm(rangesOf(chunks))),
     storedBodies.read.handledBy((chunks) => readChunks(store, frames, chunks)),
   ];
+}
+
+/** Neighbouring bodies share a range, which takes one search of the tree. */
+function rangesOf(chunks: readonly ChunkPlace[]): RangeOptions[] {
+  const ranges: RangeOptions[] = [];
+  let first = 0;
+  for (const [at, [number, chunk]] of chunks.entries()) {
+    const next = chunks[at + 1]?.[0];
+    if (next === number || next === number + 1) continue;
+
+    const [firstNumber, firstChunk] = chunks[first]!;
+    ranges.push({ start: bodyKey(firstNumber, firstChunk), end: bodyKey(number, chunk + 1), limit: at + 1 - first });
+    first = at + 1;
+  }
+  return ranges;
 }
 
 function placeOf(store: ReadableStore, hash: string): BodyPlace | null {

@@ -114,7 +114,8 @@ class DirectoryStore implements ObjectStore {
       // The time of the new file is the time of the file server, whose clock may differ from ours.
       await removeOlder(join(this.location, temporaryFolder), (await file.stat()).mtimeMs - leftoverAgeMs);
     }
-    await file.writeFile(bytes);
+    // `writeFile` would wait for the event loop after every 512 KiB.
+    for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at)).bytesWritten;
     await file.sync();
     if (bytes.length >= uncachedBytesMin)
       cFunction('int posix_fadvise(int, int64_t, int64_t, int)')?.(file.fd, 0, 0, adviceDontNeed);

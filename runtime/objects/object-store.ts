@@ -20,7 +20,7 @@ export interface ByteRange {
 export interface ObjectStore {
   /** The directory or URL for messages, without credentials. */
   readonly location: string;
-  /** Creates or replaces an object atomically. It is durable when the promise resolves. */
+  /** Creates or replaces an object atomically. It is durable when the promise resolves, and `bytes` may then change. */
   put(name: string, bytes: Uint8Array): Promise<void>;
   /** Like `put`, but returns false and changes nothing if the object exists. */
   putIfAbsent(name: string, bytes: Uint8Array): Promise<boolean>;

@@ -136,12 +136,14 @@ export class LmdbStore implements Store {
   }
 
   get(key: RowKey): Uint8Array | undefined {
+    const shared = this.peek(key);
+    return shared && Buffer.from(shared);
+  }
+
+  peek(key: RowKey): Uint8Array | undefined {
     // The buffer belongs to lmdb, has an overridden `length`, and is overwritten by the next read.
     const shared = this.#prefetcher.guard(key, () => this.#db.getBinaryFast(key));
-    if (shared === undefined) return undefined;
-    const row = Buffer.allocUnsafe(shared.length);
-    row.set(shared.subarray(0, shared.length));
-    return row;
+    return shared?.subarray(0, shared.length);
   }
 
   has(key: RowKey): boolean {

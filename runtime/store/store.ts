@@ -83,6 +83,8 @@ export interface StoreStats {
 export interface Store {
   /** Returns a copy of the committed value, or undefined if there is none. */
   get(key: RowKey): Uint8Array | undefined;
+  /** Like `get`, but the bytes are valid only until the next read. */
+  peek?(key: RowKey): Uint8Array | undefined;
   has(key: RowKey): boolean;
   /** Returns committed rows in bytewise key order. No cursor stays open. */
   range(options: RangeOptions): StoredRow[];

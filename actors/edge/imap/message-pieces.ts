@@ -71,6 +71,14 @@ function withoutNul(bytes: Uint8Array): Uint8Array {
   return hasNul ? bytes.map((byte) => (byte === 0 ? 0x80 : byte)) : bytes;
 }
 
+/** Clients fetch the parts and pieces of a message one after another. */
+let latestStructure: { readonly packed: PackedStructure; readonly structure: Structure | null } | undefined;
+
+function unpacked(packed: PackedStructure): Structure | null {
+  if (latestStructure?.packed !== packed) latestStructure = { packed, structure: unpackStructure(packed) };
+  return latestStructure.structure;
+}
+
 const pieceOf = (text: string): Piece => (text.length > textLengthMax ? Buffer.from(text, 'latin1') : text);
 
 export class PieceReader {
@@ -105,7 +113,7 @@ export class PieceReader {
       }
     }
 
-    const structure = packed === null ? null : unpackStructure(packed);
+    const structure = packed === null ? null : unpacked(packed);
     if (item.kind !== 'section') {
       // Each decodes an entire part with read-ahead, so those of a large message run in turn.
       const before = message.sizeBytes > readWholeBytesMax ? this.#decodings.get(message) : undefined;

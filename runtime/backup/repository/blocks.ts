@@ -24,7 +24,7 @@ const decompressAsync = promisify(zstdDecompress);
 /** Leaves threads of the libuv pool free for file I/O and name lookups. */
 const zstdCalls = new Limiter(2);
 /** Up to this input size, the round trip to the thread pool costs more than the work. */
-const inlineBytesMax = 2048;
+const inlineBytesMax = 48 * 1024;
 const inlineFrameBytesMax = 64 * 1024;
 
 /** The default level 3 takes about two thirds more CPU, to save a twentieth of the size of text and nothing of attachments. */
@@ -78,8 +78,12 @@ export class BlockCodec {
   }
 
   /** Returns the object that consists of one block for each zstd frame. */
-  seal(name: string, frames: readonly Uint8Array[]): Buffer {
-    const object = Buffer.allocUnsafe(frames.reduce((sum, frame) => sum + this.sealedLength(frame), 0));
+  seal(
+    name: string,
+    frames: readonly Uint8Array[],
+    allocate = (bytes: number): Buffer => Buffer.allocUnsafe(bytes),
+  ): Buffer {
+    const object = allocate(frames.reduce((sum, frame) => sum + this.sealedLength(frame), 0));
     let offset = 0;
     for (const frame of frames) {
       const block = object.subarray(offset, offset + this.sealedLength(frame));

@@ -1,5 +1,5 @@
 /** Collects bodies into packs, and uploads each pack when it is full. */
-import { countPassingBytes } from '../../base/memory.ts';
+import { countPassingBytes, freeBytes } from '../../base/memory.ts';
 import { compress, freeFrame } from './blocks.ts';
 import { awaitedLater } from '../../base/concurrency.ts';
 import type { Uploads } from './uploads.ts';
@@ -23,6 +23,11 @@ export class BodyPacker {
   writtenBytes = 0;
   readonly #target: Target;
   readonly #uploads: Uploads;
+  /** The memory of uploaded packs. New memory for each pack would cause a full collection every few packs. */
+  readonly #spare: ArrayBufferLike[] = [];
+  readonly #borrowed: Uint8Array[] = [];
+  /** Settles when all closed packs have copied their bodies. */
+  #sealing: Promise<void> = Promise.resolve();
   #bodies: PackIndex['bodies'][number][] = [];
   #blocks: PendingBlock[] = [];
   #packBytes = 0;
@@ -47,6 +52,12 @@ export class BodyPacker {
       this.#packBytes += sizeBytes;
       if (this.#packBytes >= bodyPackBytes) this.flush();
     });
+  }
+
+  /** Frees `bytes` once all bodies that were added so far have been copied. */
+  freeLater(bytes: Uint8Array): void {
+    this.#borrowed.push(bytes);
+    if (this.#bodies.length === 0) this.#freeAfter(this.#sealing);
   }
 
   /** Starts the upload of the open pack. */
@@ -78,8 +89,9 @@ export class BodyPacker {
 
   #closeBlock(): void {
     if (this.#blockBytes === 0) return;
-    const content = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
-    this.#blocks.push({ frame: awaitedLater(compress(content)), contentBytes: this.#blockBytes });
+    const content = Buffer.concat(this.#parts);
+    const frame = awaitedLater(compress(content).finally(() => freeBytes(content)));
+    this.#blocks.push({ frame, contentBytes: this.#blockBytes });
     this.#parts = [];
     this.#blockBytes = 0;
   }
@@ -87,12 +99,26 @@ export class BodyPacker {
   async #upload(pending: PendingBlock[], bodies: PackIndex['bodies']): Promise<void> {
     const { store, random } = this.#target;
     const id = newObjectId(random);
-    const { index, pack } = await this.#seal(id, pending.splice(0), bodies);
+    const sealed = this.#seal(id, pending.splice(0), bodies);
+    this.#freeAfter(sealed);
+    const { index, pack } = await sealed;
     // With the index first, a pack without one is always damage and never the result of an interruption.
     await store.put(objectName('index', id), index);
     await store.put(objectName('packs', id), pack);
     this.written.set(objectName('packs', id), pack.length);
     this.writtenBytes += index.length + pack.length;
+    if (pack.length <= this.#target.sizes.bodyPackBytes) this.#spare.push(pack.buffer);
+  }
+
+  #freeAfter(sealed: Promise<unknown>): void {
+    const borrowed = this.#borrowed.splice(0);
+    this.#sealing = Promise.allSettled([this.#sealing, sealed]).then(() => borrowed.forEach(freeBytes));
+  }
+
+  #allocate(bytes: number): Buffer {
+    const { bodyPackBytes } = this.#target.sizes;
+    if (bytes > bodyPackBytes) return Buffer.allocUnsafe(bytes);
+    return Buffer.from(this.#spare.pop() ?? new ArrayBuffer(bodyPackBytes), 0, bytes);
   }
 
   async #seal(
@@ -107,7 +133,7 @@ export class BodyPacker {
       contentBytes,
     }));
     const indexFrame = await compress(encodeIndex({ blocks, bodies }));
-    const pack = codec.seal(objectName('packs', id), [indexFrame, ...frames]);
+    const pack = codec.seal(objectName('packs', id), [indexFrame, ...frames], (bytes) => this.#allocate(bytes));
     for (const [at, frame] of frames.entries()) if (frame !== pending[at]!.frame) freeFrame(frame);
     return { index: codec.seal(objectName('index', id), [indexFrame]), pack };
   }

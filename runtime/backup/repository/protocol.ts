@@ -96,6 +96,8 @@ export interface BackupWriter {
   hasBody(hash: string): boolean;
   /** Checks the hash, and waits while too much is pending. The bytes must not change afterwards. */
   writeBody(hash: string, body: Uint8Array | readonly BodyPart[]): Promise<void>;
+  /** Frees a buffer that holds parts of written bodies, as soon as the writer no longer needs them. */
+  freeLater(bytes: Uint8Array): void;
   /** Writes the manifest, after everything else is durable. */
   commit(facts: BackupFacts, reading?: Reading): Promise<BackupSummary>;
   /** Keeps the finished packs for the next backup. */

@@ -1,6 +1,6 @@
 /** Limits the number and the bytes of the uploads to a backup target. */
 
-const uploadsMax = 3;
+const uploadsMax = 4;
 const uploadBytesMax = 32 * 1024 * 1024;
 
 /** Uploads that run in the background. The first failure is thrown by every later wait. */

@@ -1,5 +1,6 @@
 /** Writes one backup. Nothing that it stores is part of a backup until the manifest is written. */
 import { createHash, hash as hashOf, subtle } from 'node:crypto';
+import type { Clock } from '../../base/clock.ts';
 import { hourMs } from '../../base/durations.ts';
 import { type OperationError, tryLater } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
@@ -28,6 +29,7 @@ import { encodeJson, putJson, type Target, tryWrite } from './target.ts';
 
 /** A daily backup reads every row and index, which also finds damage at the target and renews the bases. */
 export const readAllEveryMs: number = 23 * hourMs;
+const hashedPartsPerTurn = 4;
 const copiedBytesMax = 8 * 2 ** 20;
 
 export async function startBackup(target: Target, cluster: ClusterFacts): Promise<BackupWriter> {
@@ -176,7 +178,7 @@ class Writer implements BackupWriter {
   async writeBody(hash: string, body: Uint8Array | readonly BodyPart[]): Promise<void> {
     if (this.hasBody(hash)) return;
     const parts = body instanceof Uint8Array ? [{ bytes: body }] : body;
-    const digest = await digestOfParts(parts);
+    const digest = await digestOfParts(parts, this.#parts.target.clock);
     // Later backups would reuse a wrong body without ever reading the right one.
     if (digest.toString('base64url') !== hash) {
       throw tryLater('backupBodyCorrupt', {
@@ -186,6 +188,10 @@ class Writer implements BackupWriter {
     }
     this.#stored.set(this.#catalog.bodies.add(digest), sizeOfParts(parts) + 1);
     await this.#packer.add(digest, parts);
+  }
+
+  freeLater(bytes: Uint8Array): void {
+    this.#packer.freeLater(bytes);
   }
 
   async commit(facts: BackupFacts, reading?: Reading): Promise<BackupSummary> {
@@ -288,9 +294,15 @@ class Writer implements BackupWriter {
 }
 
 /** Hashing is the largest cost of a backup, so another core does it where the two copies of the body pay. */
-async function digestOfParts(parts: readonly BodyPart[]): Promise<Buffer> {
-  if (parts.length === 1 || sizeOfParts(parts) > copiedBytesMax)
-    return parts.reduce((sum, { bytes }) => sum.update(bytes), createHash('sha256')).digest();
+async function digestOfParts(parts: readonly BodyPart[], clock: Clock): Promise<Buffer> {
+  if (parts.length === 1 || sizeOfParts(parts) > copiedBytesMax) {
+    const sum = createHash('sha256');
+    for (const [at, { bytes }] of parts.entries()) {
+      if (at > 0 && at % hashedPartsPerTurn === 0) await new Promise<void>((resolve) => clock.soon(resolve));
+      sum.update(bytes);
+    }
+    return sum.digest();
+  }
 
   const body = Buffer.concat(parts.map(({ bytes }) => bytes));
   // The call copies its input at once.

@@ -76,14 +76,14 @@ export class FramedStore implements Store {
   }
 
   get(key: RowKey): Uint8Array | undefined {
-    const stored = this.#o.tree.get(key);
+    const stored = this.#stored(key);
     if (stored === undefined || key === frameStateKey) return undefined;
     return this.#decode(key, stored) ?? Buffer.from(damagedValue);
   }
 
   /** Returns a value decrypted, but still compressed. Undefined if it has no intact frame. */
   getContent(key: RowKey): FrameContent | undefined {
-    const stored = holdsFrame(this.#state, key) ? this.#o.tree.get(key) : undefined;
+    const stored = holdsFrame(this.#state, key) ? this.#stored(key) : undefined;
     return stored === undefined || stored.byteLength === 0 ? undefined : this.#contentOf(key, stored);
   }
 
@@ -241,6 +241,16 @@ export class FramedStore implements Store {
       this.#o.fatal(this.#failure);
       throw this.#failure;
     }
+  }
+
+  /** Decryption makes a copy anyway, and an encrypted store accepts no clear frame. */
+  #stored(key: RowKey): Uint8Array | undefined {
+    const { tree } = this.#o;
+    const isSealed = this.#state.isEncrypted && holdsFrame(this.#state, key);
+    if (!isSealed || tree.peek === undefined) return tree.get(key);
+
+    const shared = tree.peek(key);
+    return shared?.byteLength === 0 ? Buffer.alloc(0) : shared;
   }
 
   #decode(key: RowKey, stored: Uint8Array): Uint8Array | undefined {

@@ -90,6 +90,7 @@ class World {
       earlier: null,
       patchRows: () => Promise.resolve(null),
       hasBody: (hash) => this.stored.has(nameOf(hash)),
+      freeLater: () => undefined,
       writeBody: (hash) => this.#call(`write ${nameOf(hash)}`).then(() => void this.stored.add(nameOf(hash))),
       commit: (facts) =>
         this.#call('commit').then(() => ({ ...facts, ...fixed, finishedMs: 0, bodies: 0, dataBytes: 0 })),
