@@ -23,7 +23,7 @@ const v8Flags = [
   // A larger young generation would only hold more garbage.
   '--max-semi-space-size=8',
   // Balances the CPU cost of full collections against the memory of a node with many accounts.
-  '--heap-growing-percent=40',
+  '--heap-growing-percent=80',
   // Otherwise every 64 MB of buffers, including dead ones, triggers a full collection.
   '--external-memory-accounted-in-global-limit',
   // Otherwise one slow checkpoint makes V8 allocate all later rows in the old generation, where they keep other garbage alive.

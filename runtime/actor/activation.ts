@@ -17,7 +17,7 @@ export interface CachedRow {
   /** undefined: there is no such row. */
   value: unknown;
   /** The entry that wrote it; 0 when it was only read. */
-  readonly index: LogIndex;
+  index: LogIndex;
   /** Written once and not read before, as the rows of a new mail are: the next turn will hardly want it. */
   readonly isNew: boolean;
 }
@@ -57,8 +57,15 @@ export class Activation {
   }
 
   remember(key: RowKey, value: unknown, index: LogIndex): void {
-    // Taken out first, so that the map's order is the order of use and the oldest is forgotten first.
     const before = this.rows.get(key);
+    // In a large turn, a row that was only read is near the end already.
+    if (before?.index === 0 && this.rows.size > 2 * cachedRowsMax) {
+      before.value = value;
+      before.index = index;
+      return;
+    }
+
+    // Taken out first, so that the map's order is the order of use and the oldest is forgotten first.
     if (before !== undefined) this.#forget(key, before);
     this.rows.set(key, { value, index, isNew: before === undefined && index > 0 });
   }
@@ -96,7 +103,7 @@ export class Activation {
   /** Everything up to `committed` is in the store: the cache may forget it. */
   trim(committed: LogIndex): void {
     for (const [key, row] of this.rows) {
-      // Writes are in log order, and the commit of this one will trim the rest.
+      // The commit of this one will trim the rest.
       if (row.index > committed) return;
       if (row.isNew || this.rows.size > cachedRowsMax || this.kind.isLargeRow?.(row.value) === true)
         this.#forget(key, row);

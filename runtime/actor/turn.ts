@@ -108,6 +108,8 @@ export class ActorTurn implements Turn {
   readonly #store: ReadableStore;
   readonly #committed: LogIndex;
   #rowsLeft: number;
+  #readParts: readonly KeyPart[] | undefined;
+  #readKey: RowKey | undefined;
   /** The key that the store lacked last. A handler often reads such a row again before it creates it. */
   #missing: RowKey | undefined;
 
@@ -140,6 +142,8 @@ export class ActorTurn implements Turn {
 
   get<T>(key: readonly KeyPart[]): T | undefined {
     const full = joinKey(this.#activation.prefix, key);
+    this.#readParts = key.slice();
+    this.#readKey = full;
     if (this.puts.has(full)) return valueOf(this.puts.get(full)) as T | undefined;
     const cached = this.#activation.rows.get(full);
     if (cached !== undefined) return valueOf(cached.value) as T | undefined;
@@ -218,11 +222,19 @@ export class ActorTurn implements Turn {
   }
 
   put(key: readonly KeyPart[], value: unknown): void {
-    this.puts.set(joinKey(this.#activation.prefix, key), value);
+    this.puts.set(this.#writtenKey(key), value);
   }
 
   delete(key: readonly KeyPart[]): void {
-    this.puts.set(joinKey(this.#activation.prefix, key), undefined);
+    this.puts.set(this.#writtenKey(key), undefined);
+  }
+
+  /** A row is often written right after it was read. Its key is then encoded and hashed once. */
+  #writtenKey(parts: readonly KeyPart[]): RowKey {
+    const read = this.#readParts;
+    let isSame = read?.length === parts.length;
+    for (let at = 0; isSame && at < parts.length; at++) isSame = parts[at] === read![at];
+    return isSame ? this.#readKey! : joinKey(this.#activation.prefix, parts);
   }
 
   tell<P extends Protocol>(ref: ActorRef<P>, notice: P['notice'], bodies: readonly BodyRef[] = []): void {

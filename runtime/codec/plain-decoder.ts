@@ -4,6 +4,7 @@
  * It returns the same values as msgpackr, which prepares a view for each input and creates each field name again. Input with any
  * other type, and malformed input, is passed to `decodeOther` as a whole.
  */
+import type { TextBuffer } from './text-buffer.ts';
 
 /** Created once, because no one reads its stack. */
 const unsupported = new Error('The bytes are not a plain value.');
@@ -150,7 +151,7 @@ export class PlainDecoder {
   }
 
   #text(from: number): string {
-    const text = this.#bytes.toString(undefined, from, this.#at);
+    const text = (this.#bytes as TextBuffer).utf8Slice(from, this.#at);
     // msgpackr has its own way to read invalid UTF-8.
     if (text.includes('\ufffd')) throw unsupported;
     return text;

@@ -5,6 +5,7 @@
  * every value. Any other value is passed to `encodeOther`.
  */
 import { invariant } from '../base/invariant.ts';
+import type { TextBuffer } from './text-buffer.ts';
 
 /** The longest header or number. */
 const headerBytesMax = 9;
@@ -95,7 +96,7 @@ export class PlainEncoder {
     if (at + headerBytesMax + 3 * text.length > bytes.length) return this.#anyString(text, at);
 
     const from = writeStringSize(bytes, at, text.length);
-    const size = bytes.write(text, from);
+    const size = (bytes as TextBuffer).utf8Write(text, from, 3 * text.length);
     // Characters of several bytes can make the header longer than expected.
     return writeStringSize(bytes, at, size) === from ? from + size : this.#anyString(text, at);
   }

@@ -8,6 +8,7 @@
  */
 import { invariant } from '../base/invariant.ts';
 import type { RowKey } from './keys.ts';
+import type { TextBuffer } from '../codec/text-buffer.ts';
 
 /** Of a key that is not there. */
 export const absent = -1;
@@ -95,7 +96,7 @@ export class KeyTable {
     const at = this.#usedBytes;
     if (at + length + wordBytes > this.#bytes.length) this.#makeRoom(at + length + wordBytes);
     const words = this.#words;
-    this.#bytes.write(key, at, 'latin1');
+    (this.#bytes as TextBuffer).latin1Write(key, at, length);
     words.setInt32(at + length, 0);
     let hash = this.#seed ^ length;
     for (let i = 0; i < length; i += wordBytes) {

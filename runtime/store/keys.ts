@@ -8,6 +8,7 @@
 import { fromBufferKey, toBufferKey } from 'ordered-binary';
 import type { Branded, ShardId } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
+import type { TextBuffer } from '../codec/text-buffer.ts';
 
 export type RowKey = Branded<string, 'RowKey'>;
 /** See `isKeyText` and `isKeyNumber` for what may be one: what comes from outside is checked before it is in a key. */
@@ -94,7 +95,7 @@ function encodeParts(bytes: Buffer, start: number, parts: readonly KeyPart[]): R
     if (!(typeof part === 'number' ? writeNumber(bytes, end, part) : writeText(bytes, end, part))) return undefined;
     end += size;
   }
-  return bytes.toString('latin1', 0, end) as RowKey;
+  return (bytes as TextBuffer).latin1Slice(0, end) as RowKey;
 }
 
 function encodeAnyParts(parts: readonly KeyPart[]): RowKey {

@@ -13,7 +13,7 @@ import type { MessageRow } from './rows.ts';
  * mail took 12 ms with 100, and 7 with this. A message costs a quarter more.
  */
 export const messagesPerTurnMax = 25;
-/** A change of flags costs half as much as a move. */
+/** A change of flags or a plain removal costs half as much as a move. */
 export const flaggedPerTurnMax = 2 * messagesPerTurnMax;
 /** Of rows that are only taken away. */
 export const rowsRemovedPerTurnMax = 100;

@@ -1,9 +1,10 @@
 /** Removes messages from a folder: EXPUNGE and UID EXPUNGE (RFC 9051 §6.4.3, §6.4.9), and deletion by other protocols. */
 import { type Continue, ContinueAhead, type Turn } from '../../../runtime/actor/actor.ts';
-import { distinct, messagesPerTurnMax, rowBytes, runBulk } from './bulk.ts';
+import { distinct, flaggedPerTurnMax, messagesPerTurnMax, rowBytes, runBulk } from './bulk.ts';
 import { fullNameOf } from './folder-names.ts';
 import { removeMessage } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
+import { preservesMail } from './preserved.ts';
 import type { FolderId, MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
 import { tooMuchDeletedMail } from './refusals.ts';
 import { adoptRetention, isKeptFull, keepMessage } from './retention.ts';
@@ -21,7 +22,7 @@ export function expunge(
   const progress = command.progress ?? { at: 0, removed: [] };
   const flagged = command.uids === null ? flaggedUids(turn, folderId, progress.at) : null;
   const uids = flagged ?? (command.progress === undefined ? distinct(command.uids ?? []) : (command.uids ?? []));
-  const at = runBulk(turn, flagged === null ? progress.at : 0, uids.length, (item) => {
+  const step = (item: number): number => {
     const uid = uids[item] as Uid;
     const message = turn.get<MessageRow>(messageKey(folderId, uid));
     if (message === undefined || (command.onlyDeleted && !isDeleted(message))) return 0;
@@ -30,7 +31,9 @@ export function expunge(
     if (keptFrom !== null) keepMessage(box, folder, keptFrom, uid, message);
     progress.removed.push(uid);
     return rowBytes(message);
-  });
+  };
+  const perTurnMax = keptFrom === null && !preservesMail(box.head) ? flaggedPerTurnMax : messagesPerTurnMax;
+  const at = runBulk(turn, flagged === null ? progress.at : 0, uids.length, step, perTurnMax);
   box.save();
   if (at === uids.length && (flagged === null || flagged.length < messagesPerTurnMax)) {
     return { removed: progress.removed, modSeq: box.head.modSeq };

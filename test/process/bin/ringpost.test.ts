@@ -38,7 +38,7 @@ void test('ringpost: an older Node hands over to the bundled one, with the same 
 const v8Flags = [
   '--initial-heap-size=40',
   '--max-semi-space-size=8',
-  '--heap-growing-percent=40',
+  '--heap-growing-percent=80',
   '--external-memory-accounted-in-global-limit',
   '--no-allocation-site-pretenuring',
   '--expose-gc',

@@ -192,7 +192,7 @@ export class EmailTracker {
       if (folder === null) continue;
       const counts = folder.row.emails ?? noCounts;
       const emails = sum(counts[0], by, 1);
-      const threads = sum(counts[1], sum(anyOf(is), anyOf(was), -1), 1);
+      const threads = sum(counts[1], [gain(was[0], is[0]), gain(was[1], is[1]), gain(was[2], is[2])], 1);
       const isOwn = by[0] !== 0 || by[2] !== 0;
       folder.row.emails = [emails, threads, modSeq, isNew ? modSeq : counts[3], isOwn ? modSeq : counts[4]];
       box.changed(folder);
@@ -205,7 +205,8 @@ export class EmailTracker {
 const sum = (a: Tally, b: Tally, sign: 1 | -1): Tally =>
   sign > 0 ? [a[0] + b[0], a[1] + b[1], a[2] + b[2]] : [a[0] - b[0], a[1] - b[1], a[2] - b[2]];
 
-const anyOf = (tally: Tally): Tally => [Math.sign(tally[0]), Math.sign(tally[1]), Math.sign(tally[2])];
+/** A thread counts while it has any email. `Math.sign` would make V8 store all tallies as doubles, and convert them at each use. */
+const gain = (before: number, after: number): number => (after > 0 ? 1 : 0) - (before > 0 ? 1 : 0);
 
 /** Returns the folders whose counts differ between two states of one email. */
 function tallyChanges(before: readonly Copy[], after: readonly Copy[]): TallyChange[] {
