@@ -12,6 +12,8 @@ import type { BodyRange } from '../threads/core-target.ts';
 import type { Core } from './core.ts';
 
 const turnMsMax = 2;
+/** Such a body takes a page or two, so it is read like a row: its pages are checked only after the disk was needed. */
+const smallBytesMax = 8 * 1024;
 
 interface BodyRead {
   readonly hash: string;
@@ -49,11 +51,13 @@ async function readInPieces(core: Core, { hash, range, client }: BodyRead, clock
     const start = Math.min(range?.offset ?? 0, info.sizeBytes);
     const end = Math.min(info.sizeBytes, start + (range?.length ?? info.sizeBytes));
     const pieceAt = async (offset: number, length: number): Promise<Uint8Array> => {
-      await warmed(core.store, bodyKeysOf(info, offset, length), client);
+      const read = (): Uint8Array | undefined => readBody(core.store, hash, { offset, length }, info);
+      const isSmall = info.sizeBytes <= smallBytesMax;
+      if (!isSmall) await warmed(core.store, bodyKeysOf(info, offset, length), client);
       // The disk loads the next piece while this one is decoded.
       const nextBytes = Math.min(bodyReadBytesMax, end - offset - length);
       if (nextBytes > 0) void warmed(core.store, bodyKeysOf(info, offset + length, nextBytes), client);
-      const piece = readBody(core.store, hash, { offset, length }, info);
+      const piece = isSmall ? await readWithoutBlocking(client, read) : read();
       if (piece === undefined)
         throw refused('bodyMissing', `Message body ${hash} was deleted while it was being read.`);
       return piece;
@@ -84,14 +88,21 @@ export async function readLocalRanges(
   const infos = await readWithoutBlocking(client, () =>
     ranges.map(([hash]) => skipIfCold(() => unlessDamaged(() => bodyInfo(store, hash)))),
   );
-  const keys = ranges.flatMap(([, offset, length], at) => (infos[at] ? bodyKeysOf(infos[at], offset, length) : []));
-  await warmed(store, keys, client);
+  const isLarge = (at: number): boolean => (infos[at]?.sizeBytes ?? 0) > smallBytesMax;
+  const read = (at: number): Uint8Array | undefined => {
+    const [hash, offset, length] = ranges[at]!;
+    return infos[at] && unlessDamaged(() => readBody(store, hash, { offset, length }, infos[at]));
+  };
 
-  const pieces: (Uint8Array | undefined)[] = [];
+  const keys = ranges.flatMap(([, offset, length], at) => (isLarge(at) ? bodyKeysOf(infos[at]!, offset, length) : []));
+  await warmed(store, keys, client);
+  const pieces = await readWithoutBlocking(client, () =>
+    ranges.map((_, at) => (isLarge(at) ? undefined : skipIfCold(() => read(at)))),
+  );
+
   let turnEndMs = clock.monotonicMs() + turnMsMax;
-  for (const [at, [hash, offset, length]] of ranges.entries()) {
-    const info = infos[at];
-    pieces.push(info && unlessDamaged(() => readBody(store, hash, { offset, length }, info)));
+  for (const [at, info] of infos.entries()) {
+    if (isLarge(at)) pieces[at] = read(at);
     countPassingBytes(Math.min(chunkBytesMax, info?.sizeBytes ?? 0));
     if (clock.monotonicMs() < turnEndMs) continue;
     await new Promise<void>((resolve) => clock.soon(resolve));

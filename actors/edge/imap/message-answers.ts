@@ -18,7 +18,7 @@ import { formatString } from './syntax/response.ts';
 /** The messages of a group are read together, while earlier groups are sent. */
 const groupMessagesMax = 32;
 const groupBytesMax = 1024 * 1024;
-const groupsAhead = 2;
+const groupsAheadMax = 6;
 
 /** The pieces between the parentheses of a response. */
 type Answer = readonly Piece[];
@@ -31,6 +31,7 @@ interface Group {
 }
 
 const newGroup = (): Group => ({ numbers: [], messages: [], answers: [], bytes: 0 });
+const bytesOf = (groups: readonly Group[]): number => groups.reduce((sum, { bytes }) => sum + bytes, 0);
 
 /** @throws {OperationError} or {Refusal} of the first message that could not be read. The others are sent all the same. */
 export async function tellMessages(
@@ -52,8 +53,8 @@ export async function tellMessages(
       if (group.messages.length < groupMessagesMax && group.bytes < bytesMax) continue;
 
       waiting.push(group);
-      const aheadMax = group.bytes > 2 * bytesMax ? 1 : groupsAhead;
-      while (waiting.length > aheadMax) await writer.send(waiting.shift()!);
+      while (waiting.length > (bytesOf(waiting) > 3 * bytesMax ? 1 : groupsAheadMax))
+        await writer.send(waiting.shift()!);
       group = newGroup();
     }
   }

@@ -167,7 +167,7 @@ export class PieceReader {
 
     const chosen = this.#choosers.get(item)?.(header) ?? header;
     const text = partial === null ? chosen : chosen.slice(partial.offset, partial.offset + partial.length);
-    return `{${text.length}}\r\n${text.replaceAll('\0', '\x80')}`;
+    return `{${text.length}}\r\n${header.includes('\0') ? text.replaceAll('\0', '\x80') : text}`;
   }
 
   async #bytes(message: MessageFacts, range: ByteRange): Promise<readonly Piece[]> {

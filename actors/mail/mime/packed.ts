@@ -155,15 +155,29 @@ interface Layout {
   readonly partsEnd: number;
 }
 
+const versionField = `${version} `;
 const format = (number: number): string => number.toString(radix);
 const parse = (digits: string): number => Number.parseInt(digits, radix);
 
+/** Runs twice for each message of a sync, so it reads the digits in place. */
 function layoutOf(packed: PackedStructure): Layout | null {
+  if (!packed.startsWith(versionField)) return null;
+
+  let at = versionField.length;
+  const next = (): number => {
+    let number = 0;
+    for (let code = packed.charCodeAt(at++); code > 0x20; code = packed.charCodeAt(at++))
+      number = number * radix + (code <= 0x39 ? code - 0x30 : code - 0x61 + 10);
+    return number;
+  };
   const start = packed.indexOf('\n') + 1;
-  const [written, copies = '', ...ends] = packed.slice(0, start - 1).split(' ');
-  if (written !== version) return null;
-  const [from = 0, fromEnd = 0, envelopeEnd = 0, partsEnd = 0] = ends.map((each) => start + parse(each));
-  return { copies: parse(copies), from, fromEnd, envelopeEnd, partsEnd };
+  return {
+    copies: next(),
+    from: start + next(),
+    fromEnd: start + next(),
+    envelopeEnd: start + next(),
+    partsEnd: start + next(),
+  };
 }
 
 function envelopeOf(packed: PackedStructure, { copies, from, fromEnd, envelopeEnd }: Layout): string {

@@ -75,18 +75,25 @@ const fieldName = /[!-9;-~]{1,128}(?=[ \t]*:)/y;
 export function fieldChooser(names: Iterable<string>, isNot: boolean): (header: string) => string {
   const wanted = new Set(Array.from(names, (name) => name.toLowerCase()));
   return (header) => {
+    // V8 has many kinds of strings, so `header.charCodeAt` would be a slow lookup.
+    const codeAt = (at: number): number => (at < header.length ? String.prototype.charCodeAt.call(header, at) : -1);
     let chosen = '';
-    for (let at = 0; at < header.length && header[at] !== '\n' && !header.startsWith('\r\n', at); ) {
+    let keptFrom = 0;
+    let at = 0;
+    while (at < header.length && codeAt(codeAt(at) === 0x0d ? at + 1 : at) !== 0x0a) {
       let end = at;
-      do end = header.indexOf('\n', end) + 1 || header.length;
-      while (header[end] === ' ' || header[end] === '\t');
+      do end = String.prototype.indexOf.call(header, '\n', end) + 1 || header.length;
+      while (codeAt(end) === 0x20 || codeAt(end) === 0x09);
 
       fieldName.lastIndex = at;
       const name = fieldName.test(header) ? header.slice(at, fieldName.lastIndex).toLowerCase() : '';
-      if (wanted.has(name) !== isNot) chosen += header.slice(at, end);
+      if (wanted.has(name) === isNot) {
+        chosen += header.slice(keptFrom, at);
+        keptFrom = end;
+      }
       at = end;
     }
-    return `${chosen}\r\n`;
+    return `${chosen}${header.slice(keptFrom, at)}\r\n`;
   };
 }
 

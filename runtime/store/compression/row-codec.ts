@@ -29,6 +29,8 @@ window.set(dictionary);
 const words = new DataView(window.buffer);
 const output = new Uint8Array(2 * compressedRowBytesMax);
 const outputWords = new DataView(output.buffer);
+/** A corrupt row may end within a match, whose bits are read as whole words. */
+const paddingBytes = 8;
 
 /** The canonical prefix code, with each length in the lowest 4 bits, and its inverse for each value of the next `codeBitsMax` bits. */
 const codes = new Uint16Array(codeLengths.length);
@@ -132,12 +134,16 @@ export function compressRow(key: RowKey, row: Uint8Array): Uint8Array | undefine
 
 /** Returns undefined if the bytes are corrupt. Damage that still decodes is found by the row's own checksum. */
 export function decompressRow(key: RowKey, packed: Uint8Array): Uint8Array | undefined {
+  if (packed.length + paddingBytes > output.length) return undefined;
+  output.set(packed);
+  outputWords.setFloat64(packed.length, 0);
+
   const start = placeKey(key);
   const endMax = start + compressedRowBytesMax;
   const bitsMax = packed.length * 8;
   let at = start;
   for (let bit = 0; bit < bitsMax; ) {
-    const symbol = symbols[bitsAt(packed, bit, codeBitsMax)]!;
+    const symbol = symbols[bitsAt(bit, codeBitsMax)]!;
     bit += codeLengths[symbol]!;
     if (symbol === endSymbol) {
       if ((bit + 7) >> 3 === packed.length) return copyOf(window, start, at);
@@ -149,7 +155,7 @@ export function decompressRow(key: RowKey, packed: Uint8Array): Uint8Array | und
       continue;
     }
     const bits = positionBits(at);
-    let from = bitsAt(packed, bit, bits);
+    let from = bitsAt(bit, bits);
     bit += bits;
     const next = at + symbol - matchSymbolBase;
     if (from >= at || next > endMax) break;
@@ -158,14 +164,8 @@ export function decompressRow(key: RowKey, packed: Uint8Array): Uint8Array | und
   return undefined;
 }
 
-/** Reads up to 17 bits. Bits past the end are 0. */
-function bitsAt(bytes: Uint8Array, bit: number, count: number): number {
-  const at = bit >> 3;
-  const left = bytes.length - at;
-  const word =
-    ((left > 0 ? bytes[at]! : 0) << 16) | ((left > 1 ? bytes[at + 1]! : 0) << 8) | (left > 2 ? bytes[at + 2]! : 0);
-  return (word >>> (24 - (bit & 7) - count)) & ((1 << count) - 1);
-}
+/** Reads up to 25 bits of the row in `output`. Bits past its end are 0. */
+const bitsAt = (bit: number, count: number): number => (outputWords.getInt32(bit >> 3) << (bit & 7)) >>> (32 - count);
 
 function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const copy = Buffer.allocUnsafe(end - start);
