@@ -152,6 +152,8 @@ export interface Turn extends View {
   releaseBody(hash: string, tag: string): void;
   /** The remaining read budget in rows. Bulk work should stop early and return `Continue`. */
   readonly rowsLeft: number;
+  /** True in a continued turn while other actors have commands. Bulk work should then do less. */
+  readonly isContended?: boolean;
 }
 
 /**

@@ -234,14 +234,18 @@ export class Commands {
   }
 
   #newPacer({ gate }: ShardState, prefix: string): ChainPacer {
-    const { clock, log, limits, runner } = this.#o;
+    const { clock, log, limits } = this.#o;
     return new ChainPacer({
       clock,
       gate,
       log,
       hasRoom: () => log.pendingBytes < aheadShare * limits.pendingBytesMax,
-      isContended: () => clock.monotonicMs() - runner.otherTurnMs(prefix) < contendedMs,
+      isContended: () => this.#isContended(prefix),
     });
+  }
+
+  #isContended(prefix: string): boolean {
+    return this.#o.clock.monotonicMs() - this.#o.runner.otherTurnMs(prefix) < contendedMs;
   }
 
   #turn(
@@ -255,6 +259,7 @@ export class Commands {
     const { runner } = this.#o;
     const { id, settledBelow, bodies } = request;
     const turn = runner.begin(activation, request.principal, request.trace, id);
+    turn.isContended = isContinued && this.#isContended(activation.prefix);
     const answer = attempt(() => {
       const result = activation.kind.command(turn, command, activation.volatile);
       runner.requireBodyHeads(turn);

@@ -107,6 +107,7 @@ export class ActorTurn implements Turn {
   readonly #activation: Activation;
   readonly #store: ReadableStore;
   readonly #committed: LogIndex;
+  isContended = false;
   #rowsLeft: number;
   #readParts: readonly KeyPart[] | undefined;
   #readKey: RowKey | undefined;

@@ -27,7 +27,7 @@ export const rowsKept = 1000;
 const rowsAskedMax = 1000;
 
 /**
- * Runs `step` for the items `from` … `count - 1` until the turn has done enough.
+ * Runs `step` for the items `from` … `count - 1` until the turn has done enough. It does half as many while others wait.
  * @param step answers how many bytes it wrote, about
  * @returns the first item that is still to do; `count` when none is
  */
@@ -38,12 +38,13 @@ export function runBulk(
   step: (item: number) => number,
   itemsMax: number = messagesPerTurnMax,
 ): number {
+  const items = turn.isContended === true ? itemsMax / 2 : itemsMax;
   let bytes = 0;
   let at = from;
   while (at < count) {
     const item = at++;
     bytes += skipIfCold(() => step(item)) ?? 0;
-    if (at - from >= itemsMax || bytes >= bytesPerTurnMax || turn.rowsLeft <= rowsKept) break;
+    if (at - from >= items || bytes >= bytesPerTurnMax || turn.rowsLeft <= rowsKept) break;
   }
   return at;
 }
