@@ -4,6 +4,7 @@
  * Only the requested bytes are read: at once if they are few, and otherwise at the client's pace. Content that cannot be
  * served is detected before the response starts. `mail/mime/sections.ts` locates the parts.
  */
+import { OperationError } from '../../../runtime/base/errors.ts';
 import { bodySlices, sliceBytes } from '../../../runtime/threads/body-slices.ts';
 import { type ContentDecoder, contentDecoder } from '../../mail/mime/content-decoder.ts';
 import {
@@ -157,7 +158,16 @@ export class PieceReader {
     const isSmall = body.sizeBytes < Math.min(outlinedBytesMin, this.#edge.objectBytesMin);
     const outline = isSmall ? null : await this.#folder.outlineOf(message, true);
     if (outline?.header !== undefined) return latin1Of(prefix) + outline.header;
-    return (await this.#whole(message, { from: 0, to: prefix.length + length })).map(latin1Of).join('');
+
+    try {
+      return (await this.#whole(message, { from: 0, to: prefix.length + length })).map(latin1Of).join('');
+    } catch (error) {
+      // The outline may have been skipped, and the object store may be down.
+      const mayHaveOutline = outline === null && error instanceof OperationError && error.transient;
+      const header = mayHaveOutline ? (await this.#folder.outlineOf(message, false))?.header : undefined;
+      if (header === undefined) throw error;
+      return latin1Of(prefix) + header;
+    }
   }
 
   #headerLiteral(item: SectionItem, header: string): string {

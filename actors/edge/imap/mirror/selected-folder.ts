@@ -241,7 +241,7 @@ export class SelectedFolder {
 
   /**
    * Returns the outline of a message whose body is in object storage, and null for any other.
-   * @param isOptional also returns null while the shard has no leader, because a body is readable without one
+   * @param isOptional also returns null if the leader does not answer soon, because a body is readable without it
    */
   outlineOf({ body }: MessageFacts, isOptional: boolean): Promise<Outline | null> {
     return this.#source.outline(body.hash, isOptional);

@@ -91,11 +91,15 @@ void test('the entire header of a message in object storage needs no object', as
   const header = 'X-Other: a\r\nSubject: photo\r\n\r\n';
   const message = `${header}${'line\r\n'.repeat(6_000)}`;
   const { world, client, core, reads } = await scene(t, [message]);
-  world.publish('settings', { 'objects.minBytes': { value: '32768' } });
   await client.ask('FETCH 1 RFC822.SIZE');
   reads.mockImplementation(() => Promise.reject(tryLater('objectStoreDown', 'It is down.')));
   t.mock.method(core, 'query', () => Promise.resolve(bodyOutline(Buffer.from(message))));
   assert.equal(literalOf(await client.ask('FETCH 1 BODY.PEEK[HEADER]')), header);
+
+  world.publish('settings', { 'objects.minBytes': { value: '32768' } });
+  reads.resetCalls();
+  assert.equal(literalOf(await client.ask('FETCH 1 BODY.PEEK[HEADER]')), header);
+  assert.equal(reads.callCount(), 0);
 });
 
 void test('the pieces of a part join to that part, and share their reads', async (t) => {

@@ -1,6 +1,7 @@
 /** The bounds on what a user can store without using quota. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runBulk } from '../../../../actors/user-data/mailbox/bulk.ts';
 import { headKey, type HeadRow } from '../../../../actors/user-data/mailbox/rows.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { inbox, MailboxBench } from '../../../support/mailbox-bench.ts';
@@ -79,4 +80,9 @@ void test('a removal is forgotten after two million changes, and a reader from b
   box.advance(0);
   const { changes, isComplete } = box.query({ kind: 'changes', since, limit: 10 });
   assert.deepEqual([changes.map(({ uid }) => uid), isComplete], [[2], false]);
+});
+
+void test('a turn of bulk work is shorter while other actors have commands', () => {
+  const done = (isContended) => runBulk({ rowsLeft: Infinity, isContended }, 0, 1_000, () => 0, 50);
+  assert.deepEqual([done(false), done(true)], [50, 25]);
 });
