@@ -13,7 +13,7 @@ export interface LruCacheOptions<Key, Value> {
   readonly onRemoved?: (key: Key) => void;
 }
 
-export class LruCache<Key extends string | number, Value extends object | string | number | boolean> {
+export class LruCache<Key extends string | number | object, Value extends object | string | number | boolean> {
   readonly #entries: LRUCache<Key, Value>;
 
   /** @param capacity the maximum total weight, a positive integer */
