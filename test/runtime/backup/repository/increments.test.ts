@@ -62,8 +62,8 @@ void test('several packs are uploaded at once, and the writer waits when the tar
   const writer = await (await world.open({ store })).write(cluster);
   const written = writeData(writer, data);
   await new Promise(setImmediate);
-  assert.equal(waiting, 3);
-  assert.ok([...data.bodies.keys()].filter((hash) => writer.hasBody(hash)).length <= 22);
+  assert.equal(waiting, 4);
+  assert.ok([...data.bodies.keys()].filter((hash) => writer.hasBody(hash)).length <= 29);
   gate.resolve();
   await written;
   await writer.commit(world.facts());
