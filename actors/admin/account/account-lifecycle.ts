@@ -39,6 +39,7 @@ import {
 import { ask, query, findEntry, targetOf } from '../directory.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type RelayMark, relayMarkOfNew } from '../domain/relayed-accounts.ts';
+import { followAddress, parkedAddress } from '../life-cycle/references.ts';
 import { runStep } from '../life-cycle/walk.ts';
 import { applyPolicyTo, forgetPolicies } from '../retention/holdings.ts';
 import { domainRoles, referencesTo, scanAddresses, targetsAmong, withAliasDomains } from './address-scan.ts';
@@ -218,6 +219,8 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const names = await withAliasDomains(context, releasedAddresses);
   const dangling = await targetsAmong(context, targets, names);
   const notes = await runStep(context, ({ remove }) => remove, account);
+  const to = parkedAddress(accountId, address.normalised);
+  for (const from of releasedAddresses) notes.push(...(await followAddress(context, { from, to, cause: 'remove' })));
   for (const one of further) {
     await ask(context, addresses.ref(one), { kind: 'release' });
     notes.push(...(await forgetAddress(context, parseAddress(one))));

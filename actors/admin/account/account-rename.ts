@@ -23,6 +23,7 @@ import { addressTaken, noSuchAccount } from '../codes.ts';
 import { ask, findEntry, query, requireDomain, targetOf } from '../directory.ts';
 import { refuseIfRelayed } from '../domain/relayed-accounts.ts';
 import { requireFeature } from '../require-feature.ts';
+import { followAddress } from '../life-cycle/references.ts';
 import { runStep, withAddresses, withNotes } from '../life-cycle/walk.ts';
 import { domainRoles, searchAddresses, withAliasDomains } from './address-scan.ts';
 
@@ -57,6 +58,7 @@ export async function renameAccount(context: AdminContext, from: Address, to: Ad
   const updated = await repointReferences(context, from.normalised, to.normalised);
   const renamed = await withAddresses(context, { accountId, mailboxId, address: to.normalised });
   const notes = await runStep(context, ({ rename }) => rename, { ...renamed, oldAddress: from.normalised });
+  notes.push(...(await followAddress(context, { from: from.normalised, to: to.normalised, cause: 'rename' })));
   await setPrimary(context, from, facts, false);
   await ask(context, account, { kind: 'finishRename', from: from.normalised });
   return { ...names, renamed: true, ...updated, notes };

@@ -32,6 +32,7 @@ import { ifRuleTarget } from '../access/rule-targets.ts';
 import { accountDomains, targetDomains } from '../access/scope.ts';
 import { leaveGroups } from '../group/holdings.ts';
 import { requireLocalAlias } from '../group/lookup.ts';
+import { followAddress } from '../life-cycle/references.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
 
@@ -309,10 +310,13 @@ export async function removeAddress(
 
 /** Ends the permissions and memberships of an address, which must not pass to its next owner. Returns notes for the operator. */
 export async function revokeAddress(context: AdminContext, address: Address): Promise<string[]> {
+  const target = await targetOf(context, address);
+  const to = target?.type === 'mailbox' ? await addressOf(context, target.accountId) : '';
+  const followed = to === '' ? [] : await followAddress(context, { from: address.normalised, to, cause: 'release' });
   const revoked = await revokeGrantsOf(context, [address.normalised]);
   const left = await leaveGroups(context, { addresses: [address.normalised] });
   const { leaveRules } = await import('../rule/holdings.ts');
-  return [...revoked, ...left, ...(await leaveRules(context, { addresses: [address.normalised] }))];
+  return [...followed, ...revoked, ...left, ...(await leaveRules(context, { addresses: [address.normalised] }))];
 }
 
 /** The address that an account had before a rename is not in the directory, and can be changed. @throws {OperationError} `managedByDirectory` */

@@ -52,9 +52,27 @@ export interface Holding {
   readonly restore: Unchanged | RestoreStep;
   /** Describes what already names an address, and so passes to the account that `account add` creates for it. */
   inherited?(context: AdminContext, address: string): Promise<readonly string[]>;
+  /** Changes the references to an address of an account or a group (`references.ts`). Returns what the operator must be told. */
+  follow?(context: AdminContext, move: AddressMove): Promise<readonly string[]>;
 }
 
-export type OwnerSteps = Partial<Pick<Holding, 'rename' | 'remove' | 'removeDomain' | 'restore' | 'inherited'>>;
+export interface AddressMove {
+  readonly from: string;
+  /** `from`, and its spellings in alias domains. */
+  readonly names: readonly string[];
+  readonly to: string;
+  /**
+   * - `rename`: the owner keeps `from` as an additional address.
+   * - `release`: the owner is about to lose `from`, and keeps `to`. Afterwards nothing may name `from`.
+   * - `remove`: the same, but the owner is being removed, and `to` is its parked address. It follows the `remove` steps.
+   * - `restore`: a removed account is back, and `from` is its parked address.
+   */
+  readonly cause: 'rename' | 'release' | 'remove' | 'restore';
+}
+
+export type OwnerSteps = Partial<
+  Pick<Holding, 'rename' | 'remove' | 'removeDomain' | 'restore' | 'inherited' | 'follow'>
+>;
 
 export interface Account {
   readonly accountId: string;

@@ -27,6 +27,7 @@ import { noSuchDomain } from '../codes.ts';
 import { ask, domainPolicy, findEntry, query, targetOf } from '../directory.ts';
 import { makeLocal } from '../group/group-admin.ts';
 import { isManaged } from '../group/lookup.ts';
+import { followAddress } from '../life-cycle/references.ts';
 import { requireFeature } from '../require-feature.ts';
 import { applyMembers, flatten, type MemberChange, MemberPlanner, type Nested } from './group-members.ts';
 import { linkPages, putLink, readLink, removeLink } from './links.ts';
@@ -374,6 +375,8 @@ export class GroupProvisioner {
     }
     // Before the facts, which are the only record of them.
     for (const one of aliases.remove) await removeAddress(context, parseAddress(one.address), one.target);
+    if (stored !== null && stored.address !== facts.address)
+      await followAddress(context, { from: stored.address, to: facts.address, cause: 'rename' });
     if (stored === null || !hasFacts(stored, facts)) await ask(context, ref, { kind: 'provision', ...facts });
     const alias = aliasFor(facts.address);
     for (const one of aliases.redirect)

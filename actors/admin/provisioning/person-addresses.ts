@@ -2,19 +2,15 @@
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
-import { hashOfId } from '../../directory/provisioned/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { renameAccount, repointReferences } from '../account/account-rename.ts';
 import { afterRetarget, createAddress, removeAddress, revokeAddress } from '../address/address-admin.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { noSuchAccount } from '../codes.ts';
-import { addressIn, ask, targetOf } from '../directory.ts';
+import { ask, targetOf } from '../directory.ts';
 import { relayMarkOf } from '../domain/relayed-accounts.ts';
+import { parkedAddress } from '../life-cycle/references.ts';
 import { readFacts } from './links.ts';
-
-/** Returns the address under which an account keeps its mail after it has lost its primary one. */
-const parkedAddress = (accountId: string, lost: string): string =>
-  addressIn(`former-${hashOfId(accountId).slice(0, 8)}`, parseAddress(lost).domain).normalised;
 
 async function requireFacts(context: AdminContext, accountId: string): Promise<AccountFacts> {
   const facts = await readFacts(context, accountId);

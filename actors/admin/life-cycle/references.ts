@@ -1,0 +1,25 @@
+/**
+ * Keeps each reference to an account or a group with its owner when an address changes hands.
+ *
+ * A reference is stored as an address. So before the owner loses an address, every holding changes its references to one that the
+ * owner keeps. An owner without another address gets a parked one, to which no mail is delivered after a removal.
+ */
+import { hashOfId } from '../../directory/provisioned/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
+import { withAliasDomains } from '../account/address-scan.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { addressIn } from '../directory.ts';
+import type { AddressMove } from './holding.ts';
+
+/** @param ownerId of an account or a group */
+export const parkedAddress = (ownerId: string, lost: string): string =>
+  addressIn(`former-${hashOfId(ownerId).slice(0, 8)}`, domainOfAddress(lost)).normalised;
+
+/** Returns notes for the operator. It stops at the first failure, and can be repeated. */
+export async function followAddress(context: AdminContext, move: Omit<AddressMove, 'names'>): Promise<string[]> {
+  const names = (await withAliasDomains(context, [move.from])).filter((name) => name !== move.to);
+  const notes: string[] = [];
+  for (const holding of await context.holdings())
+    notes.push(...((await holding.follow?.(context, { ...move, names })) ?? []));
+  return notes;
+}
