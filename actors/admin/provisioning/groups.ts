@@ -53,6 +53,8 @@ export interface GroupOutcome {
   readonly added: number;
   readonly removed: number;
   readonly problems: readonly GroupProblem[];
+  /** The notes and warnings that the equivalent commands would print. A dry run has none. */
+  readonly notes: readonly string[];
 }
 
 type Facts = Required<Pick<Group, 'address' | 'name' | 'description' | 'managed'>>;
@@ -151,13 +153,22 @@ export class GroupProvisioner {
       const problems: GroupProblem[] = [];
       const plan = await this.#plan({ ...group, address }, only, problems);
       const changes = changesOf(plan);
+      let notes: string[] = [];
       if (changes.length > 0 && this.#options.dryRun !== true) {
-        await this.#apply(plan);
+        notes = await this.#apply(plan);
         await this.#audit('group-provision', plan.facts, changes, plan.members);
       }
       const action = plan.stored === null ? 'created' : changes.length > 0 ? 'changed' : 'unchanged';
       const { add, remove } = plan.members;
-      return { address: plan.facts.address, action, changes, added: add.length, removed: remove.length, problems };
+      return {
+        address: plan.facts.address,
+        action,
+        changes,
+        added: add.length,
+        removed: remove.length,
+        problems,
+        notes,
+      };
     });
   }
 
@@ -173,6 +184,7 @@ export class GroupProvisioner {
           added: 0,
           removed: 0,
           problems: [],
+          notes: [],
         };
       const { address, managed } = group;
       const members = await this.#members.plan(group, id.source, new Set());
@@ -182,7 +194,7 @@ export class GroupProvisioner {
         await makeLocal(this.#context, group);
         await this.#audit('group-retire', { address, managed }, changes, members);
       }
-      return { address, action: 'retired', changes, added: 0, removed: members.remove.length, problems: [] };
+      return { address, action: 'retired', changes, added: 0, removed: members.remove.length, problems: [], notes: [] };
     });
   }
 
@@ -190,7 +202,15 @@ export class GroupProvisioner {
     try {
       return await work();
     } catch (error) {
-      return { address, action: 'conflict', changes: [], added: 0, removed: 0, problems: [asProblem(error)] };
+      return {
+        address,
+        action: 'conflict',
+        changes: [],
+        added: 0,
+        removed: 0,
+        problems: [asProblem(error)],
+        notes: [],
+      };
     }
   }
 
@@ -340,7 +360,8 @@ export class GroupProvisioner {
     return { aliases, kept: kept.sort(), former: former.slice(0, formerAddressesMax) };
   }
 
-  async #apply({ stored, facts, target, aliases, members }: Plan): Promise<void> {
+  async #apply({ stored, facts, target, aliases, members }: Plan): Promise<string[]> {
+    const notes: string[] = [];
     const context = this.#context;
     const { managed } = facts;
     const address = parseAddress(facts.address);
@@ -363,7 +384,7 @@ export class GroupProvisioner {
       if (target === null) await createAddress(context, address, 'alias', own);
       else if (target.type !== 'group') {
         await ask(context, addresses.ref(facts.address), { kind: 'retarget', target: own, expected: target });
-        await afterRetarget(context, address, target);
+        notes.push(...(await afterRetarget(context, address, target)));
       }
     } catch (error) {
       // Another command has taken the address since the plan.
@@ -374,14 +395,16 @@ export class GroupProvisioner {
       throw error;
     }
     // Before the facts, which are the only record of them.
-    for (const one of aliases.remove) await removeAddress(context, parseAddress(one.address), one.target);
+    for (const one of aliases.remove)
+      notes.push(...(await removeAddress(context, parseAddress(one.address), one.target)));
     if (stored !== null && stored.address !== facts.address)
-      await followAddress(context, { from: stored.address, to: facts.address, cause: 'rename' });
+      notes.push(...(await followAddress(context, { from: stored.address, to: facts.address, cause: 'rename' })));
     if (stored === null || !hasFacts(stored, facts)) await ask(context, ref, { kind: 'provision', ...facts });
     const alias = aliasFor(facts.address);
     for (const one of aliases.redirect)
       await ask(context, addresses.ref(one.address), { kind: 'retarget', target: alias, expected: one.target });
     for (const one of aliases.add) await createAddress(context, parseAddress(one), 'alias', alias);
+    return notes;
   }
 
   async #audit(

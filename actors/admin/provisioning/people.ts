@@ -23,6 +23,7 @@ import { impliedAddress } from '../address/deliverable.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, domainPolicy, findEntry, query, targetOf } from '../directory.ts';
 import { endAllAccess } from '../life-cycle/life-cycle-admin.ts';
+import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { putLink, readFacts, readLink } from './links.ts';
 import { addAlias, excludeFromPostmasters, removeAlias, renameTo, takeAddress } from './person-addresses.ts';
@@ -60,6 +61,8 @@ export interface Outcome {
   /** The steps that were completed, or that a dry run would take. */
   readonly steps: readonly Step[];
   readonly problems: readonly ErrorData[];
+  /** The notes and warnings that the equivalent commands would print. A dry run has none. */
+  readonly notes: readonly string[];
   /** Set if `keepsAliases` has left something to do. */
   readonly hasKeptAliases?: true;
 }
@@ -98,13 +101,14 @@ export async function applyPeople(
     const { outcome, isContested } = first[index]!;
     if (!isContested || options.isDryRun === true) return outcome;
     const second = (await batch.apply(person, true)).outcome;
-    return { ...second, steps: [...outcome.steps, ...second.steps] };
+    return { ...second, steps: [...outcome.steps, ...second.steps], notes: [...outcome.notes, ...second.notes] };
   });
 }
 
 /** Offboards a person who is deleted in the directory. The link stays, so the same id gets the same mailbox back. */
 export async function applyDeparture(context: AdminContext, who: ExternalId, options: Options = {}): Promise<Outcome> {
-  let outcome: Outcome = { id: who.id, address: '', accountId: null, steps: [], problems: [] };
+  const notes: string[] = [];
+  let outcome: Outcome = { id: who.id, address: '', accountId: null, steps: [], problems: [], notes };
   try {
     const link = await readLink(context, 'person', who);
     if (link === null) return outcome;
@@ -117,7 +121,8 @@ export async function applyDeparture(context: AdminContext, who: ExternalId, opt
     if (options.isDryRun === true) return { ...outcome, steps };
     await audit(context, who, outcome.address, steps, async () => {
       await putLink(context, 'person', { ...link, state: 'gone', digest: null });
-      if (mark !== undefined && isActive) await offboard(context, link.localId, { ...mark, state: 'gone' });
+      if (mark !== undefined && isActive)
+        notes.push(...(await offboard(context, link.localId, { ...mark, state: 'gone' })));
       else if (mark !== undefined) await setMark(context, link.localId, { ...mark, state: 'gone' });
       await putLink(context, 'person', { ...link, state: 'gone', digest: goneDigest });
     });
@@ -138,10 +143,15 @@ async function setMark(
 }
 
 /** @throws {OperationError} `stepsFailed`; the account is disabled by then */
-async function offboard(context: AdminContext, accountId: string, mark: ManagedAccount): Promise<void> {
+async function offboard(context: AdminContext, accountId: string, mark: ManagedAccount): Promise<string[]> {
   await setMark(context, accountId, { ...mark, state: 'leaving' });
-  const { address, failures } = await endAllAccess(context, accountId);
-  if (failures.length === 0) return await setMark(context, accountId, mark);
+  const { address, failures, kept } = await endAllAccess(context, accountId);
+  if (failures.length === 0) {
+    await setMark(context, accountId, mark);
+    return kept
+      .filter(({ group }) => group !== 'in')
+      .flatMap(({ title, items }) => items.map(({ label, keptBecause }) => `${title}: ${label}. ${keptBecause}`));
+  }
   throw tryLater('stepsFailed', {
     problem: `${address} is disabled, but these parts failed: ${failures.map(({ title }) => title).join(', ')}.`,
     fix: 'repeat the sync or the request. "ringpost status" shows whether the cluster has a problem.',
@@ -194,10 +204,11 @@ class Batch {
     const context = this.#context;
     const { id, source, address } = person;
     const [done, problems]: [Step[], ErrorData[]] = [[], []];
+    const notes: string[] = [];
     let accountId: string | null = null;
     let isContested = false;
     let kept: Pick<Outcome, 'hasKeptAliases'> = {};
-    const result = () => ({ outcome: { id, address, accountId, steps: done, problems, ...kept }, isContested });
+    const result = () => ({ outcome: { id, address, accountId, steps: done, problems, notes, ...kept }, isContested });
     try {
       await (this.#level ??= requireFeature(context, '0.2.0'));
       const digest = personDigest(person);
@@ -238,9 +249,10 @@ class Batch {
           if (step.kind === 'enable') state = 'enabled';
           else if (step.kind === 'disable' || state === 'gone') state = 'disabled';
           const mark = markOf(person, state);
-          if (step.kind === 'create') await this.#create(person, step.address, mark, (made) => store(made, false));
-          else if (step.kind === 'takeAddress') await takeAddress(context, step.address, accountId);
-          else await this.#change(person, step, mark, accountId!);
+          if (step.kind === 'create')
+            notes.push(...(await this.#create(person, step.address, mark, (made) => store(made, false))));
+          else if (step.kind === 'takeAddress') notes.push(...(await takeAddress(context, step.address, accountId)));
+          else notes.push(...(await this.#change(person, step, mark, accountId!)));
           done.push(step);
         }
         // A contested address is looked at again by the second pass.
@@ -350,7 +362,7 @@ class Batch {
     text: string,
     mark: ManagedAccount,
     link: (accountId: string) => Promise<void>,
-  ): Promise<void> {
+  ): Promise<string[]> {
     const context = this.#context;
     const [address, displayName] = [parseAddress(text), nameOf(person) ?? ''];
     const quotaBytes = person.quotaBytes ?? (await (this.#defaultQuota ??= defaultQuotaBytes(context)));
@@ -360,6 +372,7 @@ class Batch {
       await link(accountId);
     };
     const account = { address, displayName, quotaBytes, passwordHash: null, isManaged: true, beforeClaim } as const;
+    const notes = await listInherited(context, text);
     try {
       await addAccount(context, account);
     } catch (error) {
@@ -369,18 +382,20 @@ class Batch {
       if (leftId == null || !isOf(await readFacts(context, leftId), person)) throw error;
       await addAccount(context, { ...account, keepsOldMail: true });
     }
+    return notes;
   }
 
-  async #change(person: Person, { kind, address }: Step, mark: ManagedAccount, accountId: string): Promise<void> {
+  async #change(person: Person, { kind, address }: Step, mark: ManagedAccount, accountId: string): Promise<string[]> {
     const context = this.#context;
     if (kind === 'adopt') await excludeFromPostmasters(context, accountId);
-    if (kind === 'disable') await offboard(context, accountId, mark);
-    else if (kind === 'rename') await renameTo(context, accountId, address);
-    else if (kind === 'addAlias') await addAlias(context, accountId, address);
-    else if (kind === 'removeAlias') await removeAlias(context, accountId, address);
+    if (kind === 'disable') return await offboard(context, accountId, mark);
+    if (kind === 'rename') return await renameTo(context, accountId, address);
+    if (kind === 'removeAlias') return await removeAlias(context, accountId, address);
+    if (kind === 'addAlias') await addAlias(context, accountId, address);
     else if (kind === 'quota') {
       const { mailboxId } = await query(context, accounts.ref(accountId), { kind: 'facts' });
       await ask(context, mailboxes.ref(mailboxId), { kind: 'setQuota', quotaBytes: person.quotaBytes ?? 0 });
     } else await setMark(context, accountId, mark, nameOf(person));
+    return [];
   }
 }

@@ -1,4 +1,7 @@
-/** Moves addresses between managed accounts. Nothing that named an address passes to its next owner. */
+/**
+ * Moves addresses between managed accounts, and returns the notes for the operator. Nothing that named an address passes to its next
+ * owner.
+ */
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
@@ -19,12 +22,15 @@ async function requireFacts(context: AdminContext, accountId: string): Promise<A
 }
 
 /** Also finishes an interrupted rename. The old address stays as an alias, unless it was a parked one. */
-export async function renameTo(context: AdminContext, accountId: string, to: string): Promise<void> {
+export async function renameTo(context: AdminContext, accountId: string, to: string): Promise<string[]> {
   const { address, renamedFrom } = await requireFacts(context, accountId);
-  if (renamedFrom !== undefined) await renameAccount(context, parseAddress(renamedFrom), parseAddress(address));
-  if (address === to) return;
-  await renameAccount(context, parseAddress(address), parseAddress(to));
-  if (address === parkedAddress(accountId, address)) await removeAlias(context, accountId, address);
+  const notes: string[] = [];
+  if (renamedFrom !== undefined)
+    notes.push(...(await renameAccount(context, parseAddress(renamedFrom), parseAddress(address))).notes);
+  if (address === to) return notes;
+  notes.push(...(await renameAccount(context, parseAddress(address), parseAddress(to))).notes);
+  if (address === parkedAddress(accountId, address)) notes.push(...(await removeAlias(context, accountId, address)));
+  return notes;
 }
 
 /** Keeps an account that is taken over from succeeding the postmaster. If it is the postmaster, it stays that. */
@@ -45,31 +51,31 @@ export async function addAlias(context: AdminContext, accountId: string, alias: 
   await createAddress(context, parseAddress(alias), 'alias', await aliasTarget(context, address));
 }
 
-export async function removeAlias(context: AdminContext, accountId: string, alias: string): Promise<void> {
+export async function removeAlias(context: AdminContext, accountId: string, alias: string): Promise<string[]> {
   const target = await targetOf(context, parseAddress(alias));
-  if (target?.type !== 'mailbox' || target.accountId !== accountId || target.primary) return;
+  if (target?.type !== 'mailbox' || target.accountId !== accountId || target.primary) return [];
   await repointReferences(context, alias, (await requireFacts(context, accountId)).address);
-  await removeAddress(context, parseAddress(alias), target);
+  return await removeAddress(context, parseAddress(alias), target);
 }
 
 /**
  * Takes an address from the account that has it, which keeps its mail.
  * @param takerId null frees the address for a new account; otherwise it changes hands in one step, so that no mail is rejected
  */
-export async function takeAddress(context: AdminContext, text: string, takerId: string | null): Promise<void> {
+export async function takeAddress(context: AdminContext, text: string, takerId: string | null): Promise<string[]> {
   const address = parseAddress(text);
   const held = await targetOf(context, address);
-  if (held?.type !== 'mailbox') return;
+  if (held?.type !== 'mailbox') return [];
   const holder = await requireFacts(context, held.accountId);
   const kept = holder.address === text ? parkedAddress(holder.accountId, text) : holder.address;
-  await renameTo(context, holder.accountId, kept);
-  if (takerId === null) return await removeAlias(context, holder.accountId, text);
+  const notes = await renameTo(context, holder.accountId, kept);
+  if (takerId === null) return [...notes, ...(await removeAlias(context, holder.accountId, text))];
   await repointReferences(context, text, kept);
-  await revokeAddress(context, address);
+  notes.push(...(await revokeAddress(context, address)));
   const taker = await requireFacts(context, takerId);
   const [ref, expected] = [addresses.ref(text), { ...held, primary: false }];
   const { relayAs } = await relayMarkOf(context, taker.address);
   if (relayAs !== undefined) await ask(context, ref, { kind: 'setRelayAs', mailboxId: taker.mailboxId, relayAs });
   await ask(context, ref, { kind: 'retarget', target: await aliasTarget(context, taker.address), expected });
-  await afterRetarget(context, address, expected);
+  return [...notes, ...(await afterRetarget(context, address, expected))];
 }
