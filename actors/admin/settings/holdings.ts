@@ -1,21 +1,24 @@
 /**
  * The settings that name an address or a domain, such as IP pools, allow lists, routes and the receivers of alerts.
  *
- * They are reported and never changed. Otherwise a domain admin could leave an assigned IP pool by removing and adding an account.
+ * `references.ts` changes those that follow a person. The others are only reported.
  */
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { holds } from '../access/roles.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import type { Holding } from '../life-cycle/holding.ts';
+import { followInSettings } from './references.ts';
+
+const seesSettings = ({ caller }: AdminContext): boolean => caller.domains === null && holds(caller, 'settings.read');
 
 /** @param names addresses or domains; a domain also stands for its addresses */
 async function settingsNaming(
   context: AdminContext,
   names: readonly string[],
 ): Promise<{ key: string; name: string }[]> {
-  const { caller, settingCatalogue } = context;
-  if (caller.domains !== null || !holds(caller, 'settings.read')) return [];
+  const { settingCatalogue } = context;
+  if (!seesSettings(context)) return [];
   const all = Object.entries(await query(context, clusterSettings, { kind: 'all' }));
   return all.flatMap(([key, { value, isDefault }]) => {
     if (isDefault) return [];
@@ -34,7 +37,6 @@ async function report(context: AdminContext, names: readonly string[]): Promise<
 }
 
 const leftAlone = { unchanged: 'Only an operator changes them.' };
-const effect = 'Lists them.';
 
 export const settingHolding: Holding = {
   kind: 'settings',
@@ -47,9 +49,17 @@ export const settingHolding: Holding = {
   },
   secure: leftAlone,
   offboard: leftAlone,
-  rename: { effect, run: (context, { oldAddress }) => report(context, [oldAddress]) },
-  remove: { effect, run: (context, { addresses }) => report(context, addresses) },
-  removeDomain: { effect, run: (context, domain) => report(context, [domain]) },
+  rename: {
+    unchanged: 'Receivers of alerts, contacts, allowed senders and IP pools follow the account. Others are listed.',
+  },
+  remove: {
+    unchanged: 'The address leaves those that give it mail or a privilege. Others, such as IP pools, are listed.',
+  },
+  removeDomain: { effect: 'Lists them.', run: (context, domain) => report(context, [domain]) },
   restore: leftAlone,
   inherited: (context, address) => report(context, [address]),
+  async follow(context, move) {
+    const notes = await followInSettings(context, move);
+    return seesSettings(context) ? [...notes, ...(await report(context, move.names))] : [];
+  },
 };

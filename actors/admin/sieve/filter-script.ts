@@ -51,6 +51,12 @@ export function rulesOfScript(source: string): readonly FilterRule[] | null {
   }
 }
 
+/** Changes each action, also in rules that are switched off. Returns null where `rulesOfScript` does. */
+export function withActions(source: string, change: (action: FilterAction) => FilterAction): string | null {
+  const rules = rulesOfScript(source)?.map((rule) => ({ ...rule, actions: rule.actions.map(change) }));
+  return rules === undefined ? null : scriptOfRules(rules, contentOf(source)!.includes(includeOfBlocks));
+}
+
 /**
  * `stop` also ends the script that includes this one (RFC 6609 §3.2).
  * @param senders at least one address, domain (which includes its subdomains) or `*.domain`

@@ -1,11 +1,12 @@
-/** The Sieve scripts and the vacation reply of an account. Both are switched off, and keep their text. */
+/** The Sieve scripts and the vacation reply of an account, which are switched off and keep their text, and the scripts that name it. */
 import { timeRangeOf } from '../../../runtime/base/clock.ts';
 import { commandLine } from '../../../runtime/cli/advice.ts';
 import { mailboxes, scriptLimits } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type Account, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
-import { activeTargets, restoreVacation, scriptSteps, targetWords } from './owner-steps.ts';
+import { isFeatureOn } from '../require-feature.ts';
+import { activeTargets, reportRedirects, restoreVacation, scriptSteps, targetWords } from './owner-steps.ts';
 
 const dayMs = 86_400_000;
 
@@ -70,4 +71,28 @@ const vacationReply: Holding = {
   restore: restoreVacation,
 };
 
-export const sieveHoldings: readonly Holding[] = [activeScript, vacationReply];
+const ofOtherUsers = { unchanged: 'They belong to other users.' };
+
+const scriptsNaming: Holding = {
+  kind: 'sieveReferences',
+  title: 'Sieve scripts that send mail to it',
+  group: 'addresses',
+  bound: 'They count as scripts of their accounts.',
+  list: listIfOn('sieve', async (context, account) =>
+    (await import('./references.ts')).listScriptsNaming(context, account),
+  ),
+  secure: ofOtherUsers,
+  offboard: ofOtherUsers,
+  rename: { unchanged: 'They follow the account.' },
+  remove: { unchanged: 'They get an address without an owner, so their own mailboxes keep the mail.' },
+  removeDomain: { effect: 'Lists the active scripts that redirect into the domain.', run: reportRedirects },
+  restore: { unchanged: 'They send mail to the account again.' },
+  inherited: reportRedirects,
+  async follow(context, move) {
+    // An older node ignores the condition of a change, and could overwrite an edit by the user.
+    if (!(await isFeatureOn(context, '0.2.0'))) return await reportRedirects(context, move.from);
+    return await (await import('./references.ts')).followInScripts(context, move);
+  },
+};
+
+export const sieveHoldings: readonly Holding[] = [activeScript, vacationReply, scriptsNaming];

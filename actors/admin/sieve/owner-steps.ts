@@ -1,4 +1,4 @@
-/** Restores scripts and vacation replies, and reports the redirects to an address that changes its owner. No script is edited. */
+/** Restores scripts and vacation replies, and reports the redirects that cannot follow an owner. */
 import { z } from 'zod';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { domainOfAddress } from '../../mail/address.ts';
@@ -46,7 +46,7 @@ async function backedUpLabel(name: string, source: string): Promise<string> {
 }
 
 /** @param name an address or a domain */
-async function reportRedirects(context: AdminContext, name: string): Promise<string[]> {
+export async function reportRedirects(context: AdminContext, name: string): Promise<string[]> {
   const visible = (await filteredAccounts(context)).filter(({ address }) => seesAddress(context.caller, address));
   const notes = await mapBounded(visible, addressesAtOnceMax, async ({ address, mailboxId }) => {
     for (const { kind, text } of (await activeTargets(context, mailboxId))?.targets ?? []) {
@@ -72,11 +72,6 @@ const filterIn = (rows: readonly BackedUpRow[]) => rowsOf(rows, 'filter', stored
 const scriptsIn = (rows: readonly BackedUpRow[]) => rowsOf(rows, 'scriptSource', z.string());
 
 export const scriptSteps: OwnerSteps = {
-  rename: {
-    effect: 'Lists the active scripts that redirect to the old address or file into its mailbox.',
-    run: (context, { oldAddress }) => reportRedirects(context, oldAddress),
-  },
-  removeDomain: { effect: 'Lists the active scripts that redirect into the domain.', run: reportRedirects },
   restore: {
     effect: 'Restores all scripts, and activates the one that was active.',
     rows: ({ mailboxId }) => ['scriptSource', 'filter'].map((row) => ({ ...mailboxes.ref(mailboxId), prefix: [row] })),
@@ -94,7 +89,6 @@ export const scriptSteps: OwnerSteps = {
       if (active !== undefined) await ask(context, mailbox, { kind: 'activateScript', name: active.name });
     },
   },
-  inherited: reportRedirects,
 };
 
 export const restoreVacation: RestoreStep = {

@@ -29,8 +29,9 @@ export type SettingsCommand =
   /**
    * `value` null: back to the default. Refused with `unknownSetting` or `badSetting`.
    * The answer has the canonical spellings (sizes in bytes, domains in A-labels), null for the default.
+   * With `ifValue`, nothing changes unless that is the stored value. Nodes before 0.3.0 ignore the condition.
    */
-  | { readonly kind: 'set'; readonly key: string; readonly value: string | null }
+  | { readonly kind: 'set'; readonly key: string; readonly value: string | null; readonly ifValue?: string }
   /** What a node was started with (`--set`): sets those that nobody ever set. All are right, or none is set. */
   | { readonly kind: 'seed'; readonly settings: readonly SeededSetting[] }
   /** `isUnfinished` records that steps remain, until `finishRemoval`. Older nodes ignore it. */

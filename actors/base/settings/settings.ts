@@ -40,11 +40,12 @@ const settingsMax = 5000;
 const domainsName = 'domains';
 
 const commandsOf = (catalogue: SettingCatalogue): CommandTable<Turn, SettingsCommand, SettingsAnswers> => ({
-  set(turn, { key: given, value }) {
+  set(turn, { key: given, value, ifValue }) {
     const known = catalogue.settingOf(given);
     const { key } = known;
-    const after = value === null ? null : catalogue.parseSetting(key, value).value;
+    const wanted = value === null ? null : catalogue.parseSetting(key, value).value;
     const before = turn.get<string>(settingKey(key)) ?? null;
+    const after = ifValue === undefined || ifValue === before ? wanted : before;
     if (before !== after) change(turn, known, before, after);
     return { key, before: shown(known, before), after: shown(known, after), changed: before !== after };
   },

@@ -8,6 +8,9 @@ export interface Token {
   /** Identifiers and tags are in lower case. Strings are unescaped and have CRLF line ends. Numbers are decimal. */
   readonly text: string;
   readonly line: number;
+  /** Offsets in the octets of the script, with LF line ends and without a byte order mark. */
+  readonly from: number;
+  readonly to: number;
 }
 
 const word = /:?[A-Za-z_]\w*/y;
@@ -45,6 +48,12 @@ export class Lexer {
   next(): Token {
     const lastLine = this.#line;
     this.#skipBlanksAndComments();
+    const from = this.#at;
+    const { kind, text, line } = this.#read(lastLine);
+    return { kind, text, line, from, to: this.#at };
+  }
+
+  #read(lastLine: number): Omit<Token, 'from' | 'to'> {
     const line = this.#line;
     const char = this.#text.charAt(this.#at);
     if (char === '') return { kind: 'end', text: '', line: lastLine };

@@ -52,6 +52,8 @@ export type FilterCommand = FilterEdit & { readonly ifInState?: string | null };
 type FilterEdit =
   /** Creates or replaces a script. Refused with `badScriptName` or `tooManyScripts`. */
   | { readonly kind: 'putScript'; readonly name: string; readonly source: string; readonly activates: boolean }
+  /** As `putScript`, but also on a full disk, where an account must be removable. Needs the level 0.3.0. */
+  | { readonly kind: 'retargetScript'; readonly name: string; readonly source: string; readonly activates: false }
   /** Null deactivates the active script. Refused with `noSuchScript`. */
   | { readonly kind: 'activateScript'; readonly name: string | null }
   /** Refused with `noSuchScript` or `scriptActive`. */
@@ -83,6 +85,7 @@ export interface FilterChange extends Changed {
 
 export interface FilterAnswers {
   putScript: FilterChange;
+  retargetScript: FilterChange;
   activateScript: FilterChange;
   removeScript: Changed;
   renameScript: Changed;

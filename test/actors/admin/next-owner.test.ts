@@ -60,17 +60,10 @@ for (const [cluster, inspections] of [
       assert.match(removed, note);
     assert.deepEqual((await run('account send-as bob@')).sendAs, ['joann@x.example']);
     const added = (await say('account add ann@')).text;
-    for (const note of [
-      /mail of team@/,
-      /mail of joann@/,
-      /catch-all/,
-      /joann@\S+ may send/,
-      /pools.senders/,
-      /filter of bob@/,
-    ])
+    for (const note of [/mail of team@/, /mail of joann@/, /catch-all/, /joann@\S+ may send/, /pools.senders/])
       assert.match(added, note);
     assert.doesNotMatch(added, /others@/);
-    assert.match((await say('account rename ann@ anna@')).text, /filter of bob@\S+ still redirects mail to ann@/);
+    assert.match(removed, cluster === 'a mixed' ? /bob@\S+ still redirects/ : /bob@\S+ no longer sends mail to ann@/);
   });
 }
 

@@ -40,7 +40,10 @@ const { scriptsMax, nameCharactersMax } = scriptLimits;
 const scriptName = new RegExp(`^[^\\p{Cc}\\p{Cs}\\p{Zl}\\p{Zp}]{1,${nameCharactersMax}}$`, 'u');
 const unfiltered: FilterRow = { active: null, vacation: null };
 
-export function putScript(turn: Turn, { name, source, activates, ifInState }: Command<'putScript'>): FilterChange {
+export function putScript(
+  turn: Turn,
+  { name, source, activates, ifInState }: Command<'putScript' | 'retargetScript'>,
+): FilterChange {
   const state = stateOf(turn);
   const changed = advance(turn, 'scripts', ifInState);
   if (!scriptName.test(name)) throw badScriptName();

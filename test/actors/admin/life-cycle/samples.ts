@@ -174,6 +174,10 @@ export const samples: Readonly<Record<string, Sample>> = {
     isRestored: true,
     give: by('sieve-put', { address, name: 'main', source: 'redirect "r@outside.test"; # telltale', activates: true }),
   },
+  sieveReferences: {
+    endsAt: 'remove',
+    give: by('sieve-put', { address: bob, name: 'boss', source: `if false { redirect "${ann}"; }`, activates: true }),
+  },
   vacation: {
     endsAt: 'secure',
     isRestored: true,
@@ -278,7 +282,7 @@ export const samples: Readonly<Record<string, Sample>> = {
   heldMail: { endsAt: 'never', give: null },
   domainRights: { endsAt: 'never', give: null },
   scimResources: { endsAt: 'never', give: null },
-  settings: { endsAt: 'never', give: by('settings-set', { key: 'alerts.email', value: ann }) },
+  settings: { endsAt: 'remove', give: by('settings-set', { key: 'alerts.email', value: ann }) },
 };
 
 export async function giveEverything(context: AdminContext): Promise<Account> {
