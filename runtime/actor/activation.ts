@@ -10,6 +10,8 @@ import type { ActorKind } from './actor.ts';
 
 /** Committed rows that an activation keeps for its next turn. More would only cost memory. */
 const cachedRowsMax = 12;
+/** More rows than this come from bulk work. */
+const bulkRowsMin = 256;
 /** Stretches without rows that it remembers: as many as one actor reads from the front. */
 const gapsMax = 8;
 
@@ -27,7 +29,9 @@ export class Activation {
   readonly key: string;
   readonly shard: ShardId;
   readonly prefix: RowKey;
-  readonly rows = new Map<RowKey, CachedRow>();
+  rows = new Map<RowKey, CachedRow>();
+  /** The size of `rows` when it was last replaced. */
+  #keptRows = 0;
   readonly backlog: (() => void)[] = [];
   /** In the dispatcher's ready list. */
   isReady = false;
@@ -102,12 +106,30 @@ export class Activation {
 
   /** Everything up to `committed` is in the store: the cache may forget it. */
   trim(committed: LogIndex): void {
+    if (this.rows.size > bulkRowsMin) return this.#replaceRows(committed);
+
     for (const [key, row] of this.rows) {
       // The commit of this one will trim the rest.
       if (row.index > committed) return;
       if (row.isNew || this.rows.size > cachedRowsMax || this.kind.isLargeRow?.(row.value) === true)
         this.#forget(key, row);
     }
+  }
+
+  /**
+   * Deleting many rows would make the Map replace its table again and again, and one dead table in the old generation keeps all
+   * later ones alive. A new Map ends that chain. It is made only once most rows are new, so few are copied twice.
+   */
+  #replaceRows(committed: LogIndex): void {
+    if (this.uncommittedEntries > 0 && this.rows.size < 3 * this.#keptRows) return;
+
+    const kept = new Map<RowKey, CachedRow>();
+    this.rows.forEach((row, key) => {
+      if (row.index > committed) kept.set(key, row);
+      else row.value = undefined;
+    });
+    this.rows = kept;
+    this.#keptRows = kept.size;
   }
 
   /** After a handler failed in a way that it did not choose, nothing that it kept in memory is believed. */

@@ -179,7 +179,7 @@ export class TurnRunner {
     log.append(shard, { timeMs: turn.timeMs, rows, holds, bodies });
     shards.of(shard).gate.after(index, () => {
       activation.uncommittedEntries--;
-      activation.trim(index);
+      activation.trim(log.committedIndex(shard));
       if (turn.timersSet.length > 0) this.#o.timersSet(activation, turn.timersSet);
       outgoing?.committed();
       this.#o.changed(activation);

@@ -30,14 +30,19 @@ export class RowFields {
     const version = row[rowHeaderBytes - 1]!;
     if (this.#fields === undefined) return encodeRow(version, { ...this.values, ...values });
 
-    const pieces: Uint8Array[] = [];
-    let keptFrom = 0;
-    for (const { name, value, start, end } of this.#fields) {
-      if (values[name] === value) continue;
-      pieces.push(row.subarray(keptFrom, start), pack(values[name]));
-      keptFrom = end;
+    const changes = this.#fields
+      .filter(({ name, value }) => values[name] !== value)
+      .map(({ name, start, end }) => ({ start, end, packed: pack(values[name]) }));
+
+    // One copy that is edited in place costs less than a view of each unchanged part.
+    const changed = Buffer.allocUnsafe(changes.reduce((bytes, { packed }) => bytes + packed.length, row.length));
+    changed.set(row);
+    let { length } = row;
+    for (const { start, end, packed } of changes.reverse()) {
+      if (start + packed.length !== end) changed.copyWithin(start + packed.length, end, length);
+      changed.set(packed, start);
+      length += start + packed.length - end;
     }
-    pieces.push(row.subarray(keptFrom));
-    return sealRow(version, Buffer.concat(pieces));
+    return sealRow(version, changed.subarray(0, length));
   }
 }

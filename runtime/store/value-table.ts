@@ -58,7 +58,11 @@ export class ValueTable {
   /** Bytes that stay as they are. */
   get(number: number): Uint8Array | null {
     const lent = this.lend(number);
-    return lent === null || lent.length > copiedBytesMax ? lent : Buffer.from(lent);
+    if (lent === null || lent.length > copiedBytesMax) return lent;
+
+    const copy = Buffer.allocUnsafe(lent.length);
+    copy.set(lent);
+    return copy;
   }
 
   /** Good until a value is set, or all are cleared. */

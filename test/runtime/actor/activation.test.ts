@@ -28,3 +28,19 @@ void test('activation: of many rows the last that were read stay, and all that a
   const values = [...activation.rows.values()].map(({ value }) => value);
   assert.deepEqual([values.length, values[0], values.at(-1)], [12, 89, -1]);
 });
+
+void test('activation: bulk work keeps every uncommitted row, and none after the last commit', () => {
+  const activation = activate();
+  const keysOf = (index) => Array.from({ length: 300 }, (_, at) => rowKey([index, at]));
+  for (let index = 1; index <= 20; index++) {
+    for (const key of keysOf(index)) activation.wrote(key, index, logIndex(index));
+    activation.uncommittedEntries = 1;
+    activation.trim(logIndex(index - 1));
+    assert.ok(keysOf(index).every((key) => activation.rows.get(key).value === index));
+    assert.ok(activation.rows.size <= 900);
+  }
+
+  activation.uncommittedEntries = 0;
+  activation.trim(logIndex(20));
+  assert.equal(activation.rows.size, 0);
+});
