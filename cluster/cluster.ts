@@ -74,6 +74,7 @@ export class Cluster implements CoreCluster {
   /** False until all nodes support it: an older leader would not find the deduplication records in reused slots. */
   readonly mayReuseSlots = (): boolean => isOn(this.membership.map, feature.dedupSlots);
   readonly mayTier = (): boolean => isOn(this.membership.map, feature.objectStorage);
+  readonly mayIndex = (): boolean => isOn(this.membership.map, '0.3.0');
   readonly mayConvertStore = (): boolean => isOn(this.membership.map, feature.storeFrames);
   readonly needsFullNode = (shard: ShardId): boolean => this.#fullReplicas.needsFullNode(shard);
   readonly peerClockOffsets = (): readonly number[] => this.liveness.clockOffsets();

@@ -82,6 +82,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard }: Opened
     needsFullNode: cluster.needsFullNode,
     mayReuseSlots: () => place.cluster.isMapless || cluster.mayReuseSlots(),
     mayTier: cluster.mayTier,
+    mayIndex: cluster.mayIndex,
     kindGate: cluster.kindGate,
     durability: cluster.durability,
     reports: engineReports(events),

@@ -215,6 +215,11 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
    * stores that null, and so does the scrub of a shard with one replica.
    */
   isDerivedRow?(key: readonly KeyPart[]): boolean;
+  /**
+   * The terms by which `term-search.ts` finds an actor, for its rows by the first part of their key. The terms of a value must be
+   * the same in every version of the program.
+   */
+  readonly indexedRows?: Readonly<Record<string, (row: never) => readonly string[]>>;
   command(turn: Turn, command: P['command'], activation: A): unknown;
   query(view: View, query: P['query']): unknown;
   notice?(turn: Turn, notice: P['notice'], activation: A): void;

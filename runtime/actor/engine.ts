@@ -31,6 +31,7 @@ import { Queries } from './queries.ts';
 import type { CommandRequest, Outcome, QueryRequest, Settle } from './request.ts';
 import { shardOf } from './shard.ts';
 import { ShardTable, type ShardState } from './shard-state.ts';
+import { TermIndex } from './term-index.ts';
 import { Timers } from './timers.ts';
 import { type KindGate, TurnRunner } from './turn-runner.ts';
 import { withCommandSpan } from './turn-spans.ts';
@@ -71,6 +72,8 @@ export interface EngineOptions {
   readonly mayReuseSlots?: () => boolean;
   /** True if every node supports bodies in an object store (`runtime/tiering/`). Default: true. */
   readonly mayTier?: () => boolean;
+  /** True if every node keeps the index of terms (`term-index.ts`). Default: true. */
+  readonly mayIndex?: () => boolean;
   /** True at the first start of a restored store, whose rows may have times that its log does not show. */
   readonly isRestored?: boolean;
   /** A broken invariant: the node must stop. */
@@ -102,6 +105,7 @@ export class Engine {
   readonly #timers: Timers;
   readonly #janitor: Janitor;
   readonly #timeRepair: TimeRepair;
+  readonly #terms: TermIndex;
   readonly #inbox: Inbox;
   readonly #queries: Queries;
   readonly #deadLetters: DeadLetterAdmin;
@@ -112,7 +116,7 @@ export class Engine {
 
   constructor(options: EngineOptions) {
     const { shardCount, store, clock, limits, reports, fatal } = options;
-    const { mayReuseSlots = () => true } = options;
+    const { mayReuseSlots = () => true, mayIndex = () => true } = options;
     const report = (what: string, error: unknown): void => reports.bug(what, error);
     const wentBack = (state: ShardState): void => this.#timeRepair.request(state);
     const shards = new ShardTable(shardCount, { store, log: options.log, mayReuseSlots, report, clock, wentBack });
@@ -138,6 +142,8 @@ export class Engine {
     this.#timers = this.#newTimers(enqueue);
     const served = () => shards.served().map(({ shard }) => shard);
     this.#announcements = new Announcements({ store, served, nowMs: () => clock.nowMs(), enqueue });
+    const lacksSpace = (shard: ShardId): boolean => this.#lacksSpace(shard, true);
+    this.#terms = new TermIndex({ kinds, store, log, mayIndex, lacksSpace, enqueue });
     const runner = this.#newRunner();
     this.#runner = runner;
     this.#commands = new Commands({
@@ -174,9 +180,14 @@ export class Engine {
     this.#timers.stop();
     this.#janitor.stop();
     this.#timeRepair.stop();
+    this.#terms.stop();
     this.#cuts.stop();
     this.tiering.stop();
     this.#cancelCollect?.();
+  }
+
+  get kinds(): ReadonlyMap<string, ActorKind> {
+    return this.#o.kinds;
   }
 
   get isDrained(): boolean {
@@ -313,6 +324,7 @@ export class Engine {
       this.#cuts.served(this.#shards.of(shard));
       this.#channels.served(shard);
       this.#timers.served(shard);
+      this.#terms.served(this.#shards.of(shard));
       this.#watchers.served(shard);
       this.#announcements.served(shard);
       // Reading the time starts a repair if the entries are ahead of it.
@@ -444,6 +456,7 @@ export class Engine {
     const { store, log, clock, random, limits, hasBody } = this.#o;
     return new TurnRunner({
       kindGate: this.#o.kindGate,
+      terms: this.#terms,
       store,
       log,
       shards: this.#shards,
@@ -470,6 +483,7 @@ export class Engine {
   #collectLater(): void {
     this.#cancelCollect = this.#o.clock.after(this.#o.limits.activationIdleMs / 4, () => {
       this.#activations.collect();
+      this.#terms.buildDue();
       this.#collectLater();
     });
   }

@@ -40,6 +40,8 @@ export function decodeActorRow(kind: ActorKind, key: RowKey, bytes: Uint8Array):
 /** Returns an intact row that reads like the corrupt one with this key, or null unless that is a derived row. */
 export function blankDerivedRow(kinds: Iterable<ActorKind>, key: RowKey): Uint8Array | null {
   const [space, , name] = keyParts(key);
+  // Only the key of such a row has a meaning.
+  if (space === keyspace.term) return encodeRow(1, null);
   const kind = space === keyspace.state ? [...kinds].find((each) => each.kind === name) : undefined;
   return kind?.isDerivedRow?.(ownParts(key)) === true ? encodeRow(kind.rowVersion, null) : null;
 }

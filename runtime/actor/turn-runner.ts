@@ -22,6 +22,7 @@ import { bodyNotHere, nameTooLong, turnTooLarge } from './codes.ts';
 import type { ShardLog } from './log.ts';
 import type { CommandId } from './request.ts';
 import type { ShardTable } from './shard-state.ts';
+import type { TermIndex } from './term-index.ts';
 import { ActorTurn, rowOf, runtimeRowVersion } from './turn.ts';
 import type { EventListener } from './watchers.ts';
 
@@ -45,6 +46,7 @@ export interface TurnRunnerOptions {
   readonly kindGate?: KindGate | undefined;
   readonly store: ReadableStore;
   readonly log: ShardLog;
+  readonly terms: TermIndex;
   readonly shards: ShardTable;
   readonly clock: Clock;
   readonly random: Random;
@@ -161,6 +163,7 @@ export class TurnRunner {
       rows.push({ key, value: dueMs === undefined ? null : encodeRow(runtimeRowVersion, dueMs) });
     }
     this.#eventRows(activation, turn, index, rows);
+    if (activation.kind.indexedRows !== undefined) this.#o.terms.addRows(shards.of(shard), activation, turn, rows);
     // An oversized key would be committed and then stop every node that writes it to LMDB. The rows added below need no check,
     // because their keys consist of numbers and caller IDs.
     if (rows.some(({ key }) => key.length > keyBytesMax)) throw nameTooLong();

@@ -161,6 +161,14 @@ export class ActorTurn implements Turn {
     return value as T;
   }
 
+  /** Returns the value that a row had before this turn. */
+  valueBefore(key: RowKey): unknown {
+    const cached = this.#activation.rows.get(key);
+    if (cached !== undefined) return valueOf(cached.value);
+    const bytes = this.#store.get(key);
+    return bytes && decodeActorRow(this.#activation.kind, key, bytes);
+  }
+
   open<Fields extends object>(
     key: readonly KeyPart[],
     names: readonly (keyof Fields & string)[],

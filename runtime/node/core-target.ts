@@ -4,6 +4,7 @@
  */
 import { actorKeys } from '../actor/actor-keys.ts';
 import { searchActors } from '../actor/actor-search.ts';
+import { searchTerms } from '../actor/term-search.ts';
 import { findSubjects, eventsOf, manyEventsOf } from '../actor/history.ts';
 import { describeDeadLetters } from '../actor/dead-letters.ts';
 import { undeliveredNotices } from '../actor/outbox.ts';
@@ -92,6 +93,13 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
       (argument) => {
         const limit = Math.max(1, Math.min(inspectedMax, numberIn(argument, 'limit')));
         const place = { kind: keyTextIn(argument, 'kind'), row: keyTextIn(argument, 'row'), ...shardsIn(argument) };
+        const kind = engine.kinds.get(place.kind);
+        // An earlier version ignores the terms, and searches for the texts.
+        if (kind?.indexedRows !== undefined && fieldOf(argument, 'terms') !== undefined) {
+          const terms = textListsIn({ terms: [fieldOf(argument, 'terms')] }, 'terms').flat();
+          return searchTerms(store, shardCount, { ...place, kind, terms, limit }, pause);
+        }
+
         const wanted = {
           texts: textListsIn(argument, 'texts'),
           ignoresCase: fieldOf(argument, 'ignoresCase') === true,

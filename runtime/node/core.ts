@@ -54,6 +54,8 @@ export interface CoreCluster {
   mayReuseSlots?(): boolean;
   /** All nodes support bodies in an object store. */
   mayTier?(): boolean;
+  /** All nodes keep the index of terms. */
+  mayIndex?(): boolean;
   /** True once all nodes can open a store with frames, so that none of them is downgraded any more. */
   mayConvertStore?(): boolean;
   /** True if the shard can commit only with a node whose disk is full. */
@@ -194,6 +196,7 @@ export async function openCore(given: CoreOptions): Promise<Core> {
       kindGate: cluster.kindGate,
       mayReuseSlots: () => cluster.mayReuseSlots?.() ?? true,
       mayTier: () => cluster.mayTier?.() ?? true,
+      mayIndex: () => cluster.mayIndex?.() ?? true,
       fatal,
     });
     closer.add(() => engine.stop());

@@ -7,7 +7,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { confirm, readSecret } from '../../../runtime/cli/io.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
-import { noteRemains } from '../life-cycle/report.ts';
+import { noteRemains, printReferences, referencesOption } from '../life-cycle/report.ts';
 import {
   accountAdd,
   accountEnable,
@@ -200,10 +200,13 @@ const remove: CliRow = {
   details:
     'This cannot be undone. To keep a copy, run "ringpost mailbox export" first. If the command is interrupted, repeat it.',
   args: [address],
-  options: [{ flags: '--yes', summary: 'do not ask for confirmation' }],
+  options: [referencesOption, { flags: '--yes', summary: 'do not ask for confirmation' }],
   examples: ['ringpost account remove ann@example.org'],
   needs: 'node',
   async run(cli, input) {
+    if (input.flag('dry-run'))
+      return await printReferences(cli, input.argument('address'), 'These would be affected by removing');
+
     await confirmRemoval(cli, input);
     await cli.print(await cli.node.call(accountRemove, { address: input.argument('address') }), removalText);
   },
@@ -223,10 +226,8 @@ export async function confirmRemoval(cli: Cli, input: Input): Promise<void> {
 export function removalText(gone: RemovedAccount): string {
   const lines = [
     `Removed ${gone.releasedAddresses.join(', ')} and ${formatPlural(gone.removedMessages, 'message')}.`,
-    ...gone.danglingAliases.map((alias) => `The alias or forward ${alias} still points to it.`),
     ...gone.danglingDomains.map(
-      (domain) =>
-        `The catch-all or postmaster of ${domain} still points to it. To change that: ringpost domain set ${domain} --help`,
+      (domain) => `To change the catch-all or postmaster of ${domain}: ringpost domain set ${domain} --help`,
     ),
   ];
   return withNotes(lines.join('\n'), gone);

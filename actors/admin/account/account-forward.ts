@@ -13,7 +13,7 @@ import type { AdminContext } from '../admin-context.ts';
 import { aliasLoop, noSuchAddress } from '../codes.ts';
 import { accountOf, ask, type Holder, namedTarget, query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
-import { scanAddresses } from './address-scan.ts';
+import { referencesTo } from './address-scan.ts';
 
 /**
  * @param targets none ends the forward; an address of the account itself means the same as `keepsCopy`
@@ -30,10 +30,8 @@ export async function setAccountForward(
   const { accountId, mailboxId } = holder;
   const forward = targets.length === 0 ? null : await checkedForward(context, holder, targets, keepsCopy);
   const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
-  const others = (await scanAddresses(context, (entry) => entry.type !== 'account' || entry.accountId === accountId))
-    .filter(({ target }) => target?.type === 'mailbox' && target.mailboxId === mailboxId)
-    .map(({ entry }) => entry.address)
-    .filter((one) => one !== facts.address);
+  const { own } = await referencesTo(context, { mailboxId, addresses: [facts.address] });
+  const others = own.map((one) => one.address).filter((one) => one !== facts.address);
   for (const one of [...others, facts.address]) {
     await ask(context, addresses.ref(one), { kind: 'amendMailbox', mailboxId, forward });
   }

@@ -21,7 +21,7 @@ import {
   hasOwnCost,
   sourceNames,
 } from '../../directory/account/protocol.ts';
-import { type AccountForward, addresses, onwardTargets } from '../../directory/address/protocol.ts';
+import { type AccountForward, addresses } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { refused } from '../../../runtime/base/errors.ts';
@@ -42,7 +42,7 @@ import { type RelayMark, relayMarkOfNew } from '../domain/relayed-accounts.ts';
 import { followAddress, parkedAddress } from '../life-cycle/references.ts';
 import { runStep } from '../life-cycle/walk.ts';
 import { applyPolicyTo, forgetPolicies } from '../retention/holdings.ts';
-import { domainRoles, referencesTo, scanAddresses, targetsAmong, withAliasDomains } from './address-scan.ts';
+import { addressesNaming, referencesTo, rolesNaming, scanAddresses } from './address-scan.ts';
 
 export interface NewAccount {
   readonly address: Address;
@@ -183,9 +183,9 @@ export interface RemovedAccount {
   readonly address: string;
   readonly removedMessages: number;
   readonly releasedAddresses: readonly string[];
-  /** Aliases and forwards that still name one of the released addresses: mail to them now has one target less. */
+  /** Aliases and forwards that named one of the released addresses: mail to them now has one target less. */
   readonly danglingAliases: readonly string[];
-  /** Domains whose catch-all or postmaster still is one of them. */
+  /** Domains whose catch-all or postmaster was one of them. */
   readonly danglingDomains: readonly string[];
   /** Further consequences, as sentences for the operator. */
   readonly notes: readonly string[];
@@ -215,9 +215,6 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const further = found.own.map((one) => one.address).filter((one) => one !== address.normalised);
   const releasedAddresses = [address.normalised, ...further];
   const account = { accountId, mailboxId, address: address.normalised, addresses: releasedAddresses };
-  const targets = found.naming.flatMap(({ target }) => onwardTargets(target));
-  const names = await withAliasDomains(context, releasedAddresses);
-  const dangling = await targetsAmong(context, targets, names);
   const notes = await runStep(context, ({ remove }) => remove, account);
   const to = parkedAddress(accountId, address.normalised);
   for (const from of releasedAddresses) notes.push(...(await followAddress(context, { from, to, cause: 'remove' })));
@@ -253,19 +250,14 @@ export async function removeAccount(context: AdminContext, text: string): Promis
     await ask(context, localDomains.ref(address.domain), { kind: 'markPurged', address: address.normalised });
   }
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
-  const isReleased = (one: string): boolean => names.includes(one);
-  // Its own domain chooses another postmaster.
-  const roles = (await domainRoles(context, isReleased)).filter(
-    (one) => one.role !== 'postmaster' || one.domain !== address.domain || one.address !== address.normalised,
-  );
+  const naming = await addressesNaming(context, [to]);
+  const roles = await rolesNaming(context, [to]);
   notes.push(...(await forgetAddress(context, address)));
   return {
     address: address.normalised,
     removedMessages: purge.removed,
     releasedAddresses,
-    danglingAliases: found.naming
-      .filter(({ target }) => onwardTargets(target).some((one) => dangling.includes(one)))
-      .map((one) => one.address),
+    danglingAliases: naming.map((one) => one.address),
     danglingDomains: [...new Set(roles.map(({ domain }) => domain))],
     notes,
   };

@@ -4,7 +4,7 @@
  * The account and its mailbox keep their ids, so mail, UIDs, passwords, tokens and sessions are not touched. Both addresses
  * deliver to the mailbox before anything else changes, and neither is ever released, so no message can be rejected meanwhile.
  *
- *      add the new address > BEGIN > make it primary > repoint references > holdings > make the old one an alias > FINISH
+ *      add the new address > BEGIN > make it primary > holdings > references > make the old one an alias > FINISH
  *
  * Every step can be repeated. From BEGIN to FINISH the account stores its old address. That lets a repetition continue, and
  * blocks another rename and a removal.
@@ -13,7 +13,7 @@ import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { type AccountFacts, accounts, refuseIfManaged, renameUnfinished } from '../../directory/account/protocol.ts';
-import { addresses, onwardTargets } from '../../directory/address/protocol.ts';
+import { addresses } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
@@ -25,7 +25,8 @@ import { refuseIfRelayed } from '../domain/relayed-accounts.ts';
 import { requireFeature } from '../require-feature.ts';
 import { followAddress } from '../life-cycle/references.ts';
 import { runStep, withAddresses, withNotes } from '../life-cycle/walk.ts';
-import { domainRoles, searchAddresses, withAliasDomains } from './address-scan.ts';
+import { printReferences, referencesOption } from '../life-cycle/report.ts';
+import { addressesNaming, rolesNaming, withAliasDomains } from './address-scan.ts';
 
 export const accountRename = adminRow({
   name: 'account-rename',
@@ -55,7 +56,7 @@ export async function renameAccount(context: AdminContext, from: Address, to: Ad
   await addNewAddress(context, facts, from, to);
   await ask(context, account, { kind: 'beginRename', from: from.normalised, to: to.normalised });
   await setPrimary(context, to, facts, true);
-  const updated = await repointReferences(context, from.normalised, to.normalised);
+  const updated = await listUpdated(context, from.normalised);
   const renamed = await withAddresses(context, { accountId, mailboxId, address: to.normalised });
   const notes = await runStep(context, ({ rename }) => rename, { ...renamed, oldAddress: from.normalised });
   notes.push(...(await followAddress(context, { from: from.normalised, to: to.normalised, cause: 'rename' })));
@@ -64,11 +65,11 @@ export async function renameAccount(context: AdminContext, from: Address, to: Ad
   return { ...names, renamed: true, ...updated, notes };
 }
 
-/** Makes aliases, forwards, postmasters and catch-alls name another address of the same account. */
-export async function repointReferences(context: AdminContext, from: string, to: string) {
-  const oldNames = await withAliasDomains(context, [from]);
-  const updatedAddresses = await repointAddresses(context, oldNames, to);
-  return { updatedAddresses, updatedDomains: await repointDomains(context, oldNames, to) };
+async function listUpdated(context: AdminContext, from: string) {
+  const names = await withAliasDomains(context, [from]);
+  const updatedAddresses = (await addressesNaming(context, names)).map(({ address }) => address);
+  const roles = await rolesNaming(context, names);
+  return { updatedAddresses, updatedDomains: [...new Set(roles.map(({ domain }) => domain))] };
 }
 
 async function ownerOf(context: AdminContext, address: Address): Promise<AccountFacts | null> {
@@ -134,44 +135,26 @@ async function setPrimary(
   });
 }
 
-/** Makes aliases and forwards name the new address, so that the old one can be removed. */
-async function repointAddresses(context: AdminContext, oldNames: readonly string[], to: string): Promise<string[]> {
-  const updated = new Set<string>();
-  for (const from of oldNames) {
-    for (const { address, target } of await searchAddresses(context, [from])) {
-      if (!onwardTargets(target).includes(from)) continue;
-      await ask(context, addresses.ref(address), { kind: 'replaceTarget', from, to });
-      updated.add(address);
-    }
-  }
-  return [...updated];
-}
-
-async function repointDomains(context: AdminContext, oldNames: readonly string[], to: string): Promise<string[]> {
-  const roles = await domainRoles(context, (address) => oldNames.includes(address));
-  for (const { domain, role } of roles) {
-    await ask(context, localDomains.ref(domain), { kind: 'setPolicy', policy: { [role]: to } });
-  }
-  return [...new Set(roles.map(({ domain }) => domain))];
-}
-
 export const accountRenameCli: CliRow = {
   name: 'account rename',
   permission: accountRename.permission,
   summary: accountRename.summary,
   details:
     'The account keeps its mail, password and tokens. The new address may be in another hosted domain. The old one remains an\n' +
-    'additional address of the account, for mail and logins, until you remove it. Aliases, forwards, catch-alls and postmasters\n' +
-    'that name the old address are changed to the new one. Sieve scripts and settings that name it are listed.\n' +
+    'additional address of the account, for mail and logins, until you remove it. Aliases, forwards, groups, rules and filters\n' +
+    'that name the old address follow the account.\n' +
     'If the command is interrupted, repeat it to finish.',
   args: [
     { name: '<account>', summary: 'the current primary address' },
     { name: '<address>', summary: 'the new primary address' },
   ],
+  options: [referencesOption],
   examples: ['ringpost account rename ann@example.org ann.smith@example.org'],
   needs: 'node',
   async run(cli, input) {
     const args = { address: input.argument('account'), newAddress: input.argument('address') };
+    if (input.flag('dry-run')) return await printReferences(cli, args.address, 'These would follow the account');
+
     await cli.print(await cli.node.call(accountRename, args), (done) => {
       const { address, oldAddress, updatedAddresses, updatedDomains } = done;
       if (!done.renamed) return `The primary address of the account is already ${address}.`;

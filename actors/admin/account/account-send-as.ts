@@ -63,7 +63,7 @@ export async function revokeGrantsOf(context: AdminContext, addresses: readonly 
 /** Revokes every permission for the domain or one of its addresses. Returns a note for each account. */
 export async function revokeDomainGrants(context: AdminContext, domain: string): Promise<string[]> {
   const isOfDomain = (sender: string): boolean => sender.endsWith(`@${domain}`);
-  return await changeGrants(context, await grantHolders(context, [`@${domain}`], isOfDomain), [], isOfDomain);
+  return await changeGrants(context, await grantHolders(context, [domain], isOfDomain), [], isOfDomain);
 }
 
 async function changeGrants(

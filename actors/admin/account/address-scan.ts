@@ -1,8 +1,8 @@
 /**
  * Finds the addresses and accounts that refer to an account or a domain.
  *
- * Such searches are rare, so no index is kept for them. Each node searches the rows of its shards for candidates, and only those are
- * queried. While an older node is in the cluster, every address or account is queried instead.
+ * The index of each shard names the candidates (`runtime/actor/term-index.ts`), and only those are queried. A node of version 0.2.0
+ * searches its rows for texts instead. While an even older node is in the cluster, every address or account is queried.
  */
 import type { ActorSearch } from '../../../runtime/actor/actor-search.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
@@ -11,6 +11,7 @@ import { type AccountFacts, accounts } from '../../directory/account/protocol.ts
 import { addresses, type AddressTarget, mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import { type DomainAddress, localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, formatAddress, isHostable, parseAddress, splitDetail } from '../../mail/address.ts';
+import { termOf } from '../../mail/address-terms.ts';
 import type { AdminContext } from '../admin-context.ts';
 import {
   addressIn,
@@ -22,7 +23,7 @@ import {
   query,
   targetOf,
 } from '../directory.ts';
-import { type Account, runIfOn } from '../life-cycle/holding.ts';
+import { type Account, type AddressMove, runIfOn } from '../life-cycle/holding.ts';
 
 export const addressesAtOnceMax = 32;
 const candidatesMax = 10_000;
@@ -55,11 +56,15 @@ async function allEntries(context: AdminContext): Promise<readonly DomainAddress
   return entries;
 }
 
-type Search = Pick<ActorSearch, 'kind' | 'row' | 'texts'>;
+interface Search extends Pick<ActorSearch, 'kind' | 'row' | 'texts'> {
+  /** Addresses, domains or ids to look up in the index. Without them, all rows of the kind are read. */
+  readonly terms?: readonly string[] | undefined;
+}
 
 interface SharedSearch {
   /** The last list of texts. Null once the search has started: it could miss what a later caller has written. */
   names: Set<string> | null;
+  readonly terms: string[];
   readonly keys: Promise<readonly string[] | null>;
 }
 
@@ -68,27 +73,38 @@ const sharedSearches = new WeakMap<AdminContext['core'], Map<string, SharedSearc
 
 /**
  * Returns null if the nodes cannot search, or if there are too many candidates.
- * A search reads all rows of its kind, so the calls that arrive during one share the next, and get each other's candidates too.
+ * A search visits every shard, so the calls that arrive during one share the next, and get each other's candidates too.
  */
 export async function candidates({ core, clock }: AdminContext, search: Search): Promise<readonly string[] | null> {
   if (!(await new FeatureCheck(core, clock, '0.2.0').isOn())) return null;
   const { kind, row, texts } = search;
   const [common, own] = [texts.slice(0, -1), texts.at(-1) ?? []];
-  const form = JSON.stringify([kind, row, texts.length, common]);
+  const form = JSON.stringify([kind, row, texts.length, common, search.terms === undefined]);
   const searches = sharedSearches.get(core) ?? new Map<string, SharedSearch>();
   sharedSearches.set(core, searches);
   const latest = searches.get(form);
   if (latest?.names != null) {
-    if (latest.names.size + own.length > namesPerSearchMax) return await findActors(core, search);
+    if (Math.max(latest.names.size + own.length, latest.terms.length) > namesPerSearchMax)
+      return await findActors(core, search);
     for (const name of own) latest.names.add(name);
+    latest.terms.push(...(search.terms ?? []));
     return await latest.keys;
   }
   const names = new Set(own);
   const start = (): Promise<readonly string[] | null> => {
     next.names = null;
-    return findActors(core, { kind, row, texts: texts.length === 0 ? [] : [...common, [...names]] });
+    return findActors(core, {
+      kind,
+      row,
+      texts: texts.length === 0 ? [] : [...common, [...names]],
+      terms: search.terms && next.terms,
+    });
   };
-  const next: SharedSearch = { names, keys: Promise.resolve(latest?.keys).then(start, start) };
+  const next: SharedSearch = {
+    names,
+    terms: [...(search.terms ?? [])],
+    keys: Promise.resolve(latest?.keys).then(start, start),
+  };
   searches.set(form, next);
   try {
     return await next.keys;
@@ -97,8 +113,19 @@ export async function candidates({ core, clock }: AdminContext, search: Search):
   }
 }
 
-async function findActors(core: AdminContext['core'], search: Search): Promise<readonly string[] | null> {
-  const request = { ...search, limit: candidatesMax, withinMs: searchMsMax };
+async function findActors(core: AdminContext['core'], { terms, ...search }: Search): Promise<readonly string[] | null> {
+  if (terms !== undefined && terms.length > namesPerSearchMax) {
+    const some = await findActors(core, { ...search, terms: terms.slice(0, namesPerSearchMax) });
+    const others = await findActors(core, { ...search, terms: terms.slice(namesPerSearchMax) });
+    return some && others && [...new Set([...some, ...others])].sort();
+  }
+
+  const request = {
+    ...search,
+    ...(terms && { terms: terms.map(termOf) }),
+    limit: candidatesMax,
+    withinMs: searchMsMax,
+  };
   const keys = (await core.inspect('findActors', request).catch(ifUnknown)) as readonly string[] | undefined;
   return keys != null && keys.length < candidatesMax ? keys.toSorted() : null;
 }
@@ -114,7 +141,9 @@ export function aliasDomainsOf(context: AdminContext, mains: readonly string[]):
 
 async function searchAliasDomains(context: AdminContext, mains: readonly string[]): Promise<AliasDomain[]> {
   const texts = [['aliasOf'], ...(mains.length > namesPerSearchMax ? [] : [mains])];
-  const keys = (await candidates(context, { kind: localDomains.kind, row: 'p', texts })) ?? (await allDomains(context));
+  const terms = mains.map((main) => `@${main}`);
+  const keys =
+    (await candidates(context, { kind: localDomains.kind, row: 'p', texts, terms })) ?? (await allDomains(context));
   const found = await mapBounded(keys, addressesAtOnceMax, async (domain) => {
     const aliasOf = (await domainPolicy(context, domain))?.aliasOf;
     return aliasOf != null && mains.includes(aliasOf) ? [{ domain, aliasOf }] : [];
@@ -145,11 +174,19 @@ export interface Reference {
   readonly isFiltered: boolean;
 }
 
-/** Returns at least the addresses whose stored row contains one of the texts. */
-export async function searchAddresses(context: AdminContext, texts: readonly string[]): Promise<readonly Reference[]> {
+/** Returns at least the addresses whose stored row contains one of the texts, and that have one of the terms if any are given. */
+export async function searchAddresses(
+  context: AdminContext,
+  texts: readonly string[],
+  terms?: readonly string[],
+): Promise<readonly Reference[]> {
   const keys =
-    (await candidates(context, { kind: addresses.kind, row: 't', texts: [texts] })) ??
+    (await candidates(context, { kind: addresses.kind, row: 't', texts: [texts], terms })) ??
     (await allEntries(context)).map(({ address }) => address);
+  return await resolveAll(context, keys);
+}
+
+async function resolveAll(context: AdminContext, keys: readonly string[]): Promise<Reference[]> {
   const found = await mapBounded(keys, addressesAtOnceMax, async (address) => {
     const resolved = await query(context, addresses.ref(address), { kind: 'resolve' });
     return resolved.known ? [{ address, target: resolved.target, isFiltered: resolved.isFiltered === true }] : [];
@@ -198,6 +235,22 @@ async function targetTexts(context: AdminContext, known: readonly string[]): Pro
   return texts.flat();
 }
 
+/** Returns the aliases and forwards that have one of the addresses as a target, each with those targets. */
+export async function addressesNaming(
+  context: AdminContext,
+  names: readonly string[],
+): Promise<{ address: string; targets: string[] }[]> {
+  const found = await searchAddresses(context, await targetTexts(context, names), names);
+  const named = await targetsAmong(
+    context,
+    found.flatMap(({ target }) => onwardTargets(target)),
+    names,
+  );
+  return found
+    .map(({ address, target }) => ({ address, targets: onwardTargets(target).filter((one) => named.includes(one)) }))
+    .filter(({ targets }) => targets.length > 0);
+}
+
 export interface References {
   /** The addresses of the account itself. */
   readonly own: readonly Reference[];
@@ -216,7 +269,13 @@ export async function referencesTo(
 ): Promise<References> {
   const { mailboxId, addresses: known } = account;
   const names = await withAliasDomains(context, known);
-  const found = await searchAddresses(context, [mailboxId, ...(await targetTexts(context, names))]);
+  const indexed = await searchAddresses(
+    context,
+    [mailboxId, ...(await targetTexts(context, names))],
+    [mailboxId, ...names],
+  );
+  const others = new Set(known).difference(new Set(indexed.map(({ address }) => address)));
+  const found = [...indexed, ...(await resolveAll(context, [...others]))];
   const delivering = found.filter(({ target }) => mailboxBehind(target) === mailboxId);
   const own = delivering.filter(({ target }) => target.type === 'mailbox');
   const missed = own.map(({ address }) => address).filter((address) => !known.includes(address));
@@ -236,7 +295,7 @@ export async function referencesTo(
 
 /**
  * Returns the accounts that have a send-as permission for one of `senders`, which are addresses or `@domain`.
- * @param isWanted selects among the permissions that contain one of `senders`; default: equality
+ * @param isWanted selects among the permissions within a domain that is given without the @
  */
 export async function grantHolders(
   context: AdminContext,
@@ -245,7 +304,7 @@ export async function grantHolders(
 ): Promise<readonly AccountFacts[]> {
   const texts = [['sendAs'], ...(senders.length > namesPerSearchMax ? [] : [senders])];
   const ids =
-    (await candidates(context, { kind: accounts.kind, row: 'f', texts })) ??
+    (await candidates(context, { kind: accounts.kind, row: 'f', texts, terms: senders })) ??
     new Set((await allEntries(context)).flatMap(({ accountId }) => accountId ?? []));
   const found = await mapBounded([...ids], addressesAtOnceMax, async (accountId) => {
     const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
@@ -267,12 +326,14 @@ export interface DomainRole {
   readonly address: string;
 }
 
-/** Returns the postmasters and catch-alls of all domains whose address is wanted. */
+/** Returns the postmasters and catch-alls whose address is wanted. @param terms each wanted address, or its domain */
 export async function domainRoles(
   context: AdminContext,
   isWanted: (address: string) => boolean,
+  terms?: readonly string[],
 ): Promise<DomainRole[]> {
-  const found = await mapBounded(await allDomains(context), addressesAtOnceMax, async (domain) => {
+  const keys = terms && (await candidates(context, { kind: localDomains.kind, row: 'p', texts: [], terms }));
+  const found = await mapBounded(keys ?? (await allDomains(context)), addressesAtOnceMax, async (domain) => {
     const policy = await domainPolicy(context, domain);
     return (['postmaster', 'catchAll'] as const).flatMap((role) => {
       const address = policy?.[role];
@@ -280,4 +341,32 @@ export async function domainRoles(
     });
   });
   return found.flat();
+}
+
+/** Returns the postmasters and catch-alls that are one of the addresses, with or without a detail. */
+export async function rolesNaming(context: AdminContext, names: readonly string[]): Promise<DomainRole[]> {
+  const roles = await domainRoles(context, () => true, names);
+  const named = await targetsAmong(
+    context,
+    roles.map(({ address }) => address),
+    names,
+  );
+  return roles.filter(({ address }) => named.includes(address));
+}
+
+/** Returns `to` with the detail that `target` adds to one of `names`, if the domain of `to` allows that. */
+export async function withDetailOf(
+  context: AdminContext,
+  target: string,
+  { names, to }: Pick<AddressMove, 'names' | 'to'>,
+): Promise<string> {
+  if (names.includes(target)) return to;
+  const old = parseAddress(target);
+  const { local, domain } = parseAddress(to);
+  const { detail } = splitDetail(old.local, await separatorOf(context, old.domain));
+  const separator = await separatorOf(context, domain);
+  if (detail === null || separator === null || local.includes(separator)) return to;
+
+  const detailed = addressIn(local + separator + detail, domain);
+  return isHostable(detailed) && (await targetOf(context, detailed)) === null ? detailed.normalised : to;
 }

@@ -7,10 +7,10 @@ import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
-import { addresses, type AddressTarget, mailboxBehind } from '../../directory/address/protocol.ts';
+import { addresses, type AddressTarget, isParked, mailboxBehind } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { linkPartitionOf } from '../../directory/provisioned/protocol.ts';
-import { type Address, parseAddress, parseSender } from '../../mail/address.ts';
+import { type Address, isHostable, parseAddress, parseSender } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { addressOfAccount, addressOfGroup, aliasLoop, primaryAddressNotRemovable, noSuchAddress } from '../codes.ts';
 import {
@@ -32,7 +32,7 @@ import { ifRuleTarget } from '../access/rule-targets.ts';
 import { accountDomains, targetDomains } from '../access/scope.ts';
 import { leaveGroups } from '../group/holdings.ts';
 import { requireLocalAlias } from '../group/lookup.ts';
-import { followAddress } from '../life-cycle/references.ts';
+import { followAddress, parkedAddress } from '../life-cycle/references.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
 
@@ -89,6 +89,14 @@ export async function createAddress(
   target: AddressTarget,
   relayMark?: RelayMark,
 ): Promise<boolean> {
+  const isOwn = target.type === 'mailbox' && address.normalised === parkedAddress(target.accountId, address.normalised);
+  if (isParked(address.local) && !isOwn) {
+    throw refused('addressExists', {
+      problem: `${address.normalised} is reserved for a former account or group.`,
+      fix: 'choose another address.',
+    });
+  }
+
   const reserve = { kind: 'reserve', address: address.normalised, type } as const;
   const { entry } = await ask(context, localDomains.ref(address.domain), reserve);
   if (entry.type === 'account') throw addressOfAccount(address.normalised);
@@ -175,9 +183,11 @@ export const addressSet = adminRow({
     requireEditable(listed, add, args.remove);
     const owner = target.type === 'mailbox' && { mailboxId: target.mailboxId, address: listed.targets[0] ?? '' };
     const command = { kind: 'changeTargets', add, remove: args.remove, ...(owner && { owner }) } as const;
+    const changesHands = owner !== false && args.remove.length > 0 && !add.includes(owner.address);
+    const revoked = changesHands ? await revokeAddress(context, address) : [];
     const changed = await ask(context, addresses.ref(address.normalised), command);
     const elsewhere = found.filter(({ isHere }) => !isHere).map(({ text }) => text);
-    const notes = await afterRetarget(context, address, target);
+    const notes = [...revoked, ...(await afterRetarget(context, address, target))];
     return { address: address.normalised, ...changed, elsewhere, notes };
   },
 });
@@ -308,15 +318,31 @@ export async function removeAddress(
   return [...notes, ...(await forgetAddress(context, address))];
 }
 
-/** Ends the permissions and memberships of an address, which must not pass to its next owner. Returns notes for the operator. */
+/** Takes all references off an address, so that none passes to its next owner. Returns notes for the operator. */
 export async function revokeAddress(context: AdminContext, address: Address): Promise<string[]> {
+  const from = address.normalised;
   const target = await targetOf(context, address);
-  const to = target?.type === 'mailbox' ? await addressOf(context, target.accountId) : '';
-  const followed = to === '' ? [] : await followAddress(context, { from: address.normalised, to, cause: 'release' });
-  const revoked = await revokeGrantsOf(context, [address.normalised]);
-  const left = await leaveGroups(context, { addresses: [address.normalised] });
+  const to = await mainAddressBehind(context, target);
+  const notes = to === '' ? [] : await followAddress(context, { from, to, cause: 'release' });
+
+  notes.push(...(await revokeGrantsOf(context, [from])));
+  notes.push(...(await leaveGroups(context, { addresses: [from] })));
   const { leaveRules } = await import('../rule/holdings.ts');
-  return [...followed, ...revoked, ...left, ...(await leaveRules(context, { addresses: [address.normalised] }))];
+  notes.push(...(await leaveRules(context, { addresses: [from] })));
+  if (target?.type !== 'group') return notes;
+
+  const parked = parkedAddress(target.groupId, from);
+  return [...notes, ...(await followAddress(context, { from, to: parked, cause: 'remove' }))];
+}
+
+/** Returns the address of the account or group of which this is an additional address, or an empty text. */
+async function mainAddressBehind(context: AdminContext, target: AddressTarget | null): Promise<string> {
+  if (target?.type === 'mailbox') return await addressOf(context, target.accountId);
+  if (target?.type !== 'alias' || target.targets.length !== 1) return '';
+
+  const only = parseSender(target.targets[0]!);
+  const type = isHostable(only) ? (await targetOf(context, only))?.type : undefined;
+  return type === 'group' || type === 'mailbox' ? only.normalised : '';
 }
 
 /** The address that an account had before a rename is not in the directory, and can be changed. @throws {OperationError} `managedByDirectory` */

@@ -3,16 +3,17 @@ import { z } from 'zod';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
 import { seesDomain } from '../access/scope.ts';
-import { type DomainRole, domainRoles, withAliasDomains } from '../account/address-scan.ts';
+import { type DomainRole, domainRoles, rolesNaming, withAliasDomains, withDetailOf } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
+import { ask } from '../directory.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';
 import type { Holding } from '../life-cycle/holding.ts';
+import { movedNotes } from '../life-cycle/references.ts';
 
 const nameOf = ({ role, domain }: DomainRole): string => `${role === 'catchAll' ? 'catch-all' : role} of ${domain}`;
 
-async function visibleRoles(context: AdminContext, isWanted: (address: string) => boolean): Promise<DomainRole[]> {
-  return (await domainRoles(context, isWanted)).filter(({ domain }) => seesDomain(context.caller, domain));
-}
+const visible = ({ caller }: AdminContext, roles: readonly DomainRole[]): DomainRole[] =>
+  roles.filter(({ domain }) => seesDomain(caller, domain));
 
 export const domainRoleHolding: Holding = {
   kind: 'domainRoles',
@@ -21,17 +22,19 @@ export const domainRoleHolding: Holding = {
   bound: 'One of each for a domain.',
   async list(context, { addresses }) {
     const names = await withAliasDomains(context, addresses);
-    const roles = await visibleRoles(context, (address) => names.includes(address));
+    const roles = visible(context, await rolesNaming(context, names));
     return roles.map((one) => ({ id: `${one.role}:${one.domain}`, label: nameOf(one) }));
   },
   secure: { unchanged: 'Only an operator can choose them.' },
   offboard: { unchanged: 'Their mail goes where that of the primary address goes.' },
   rename: { unchanged: 'The command changes them to the new address.' },
-  remove: { unchanged: 'The command names the new postmaster of its domain, and lists the others.' },
+  remove: {
+    unchanged: 'The command names the new postmaster of its domain. The others change to an address that gets no mail.',
+  },
   removeDomain: {
     effect: 'Lists those of other domains that point into the domain.',
     run: async (context, removed) =>
-      (await visibleRoles(context, (address) => domainOfAddress(address) === removed))
+      visible(context, await domainRoles(context, (address) => domainOfAddress(address) === removed, [removed]))
         .filter(({ domain }) => domain !== removed)
         .map((one) => `The ${nameOf(one)} still points to ${one.address}, which is now an outside address.`),
   },
@@ -45,5 +48,16 @@ export const domainRoleHolding: Holding = {
         .map(() => `postmaster of ${domainOfAddress(address)}, if another account has taken over`),
   },
   inherited: async (context, added) =>
-    (await visibleRoles(context, (address) => address === added)).map((one) => `It is the ${nameOf(one)}.`),
+    visible(context, await rolesNaming(context, [added])).map((one) => `It is the ${nameOf(one)}.`),
+  async follow(context, move) {
+    // A domain chooses another postmaster when it loses that address.
+    const hasSuccessor = ({ role, domain, address }: DomainRole): boolean =>
+      move.cause === 'remove' && role === 'postmaster' && address === move.from && domain === domainOfAddress(address);
+    const roles = (await rolesNaming(context, move.names)).filter((one) => !hasSuccessor(one));
+    for (const { domain, role, address } of roles) {
+      const policy = { [role]: await withDetailOf(context, address, move) };
+      await ask(context, localDomains.ref(domain), { kind: 'setPolicy', policy });
+    }
+    return visible(context, roles).flatMap((one) => movedNotes(`The ${nameOf(one)}`, move));
+  },
 };

@@ -276,8 +276,7 @@ export const groupRemove = adminRow({
     const found = await groupsAt(context, address);
     if (target === null ? found.length === 0 : target.type !== 'group') throw noSuchGroup(address.normalised, target);
     for (const group of await finishedOnly(context, found)) requireLocal(group, 'address');
-    const isListed = target !== null || (await findEntry(context, address)) !== null;
-    const notes = isListed ? await removeAddress(context, address, target) : [];
+    const notes: string[] = [];
     for (const { managed } of found) {
       for (const text of managed === undefined ? [] : [...managed.aliases, ...managed.formerAddresses]) {
         // Otherwise they would lead to the next owner of the address.
@@ -291,6 +290,8 @@ export const groupRemove = adminRow({
         notes.push(`Removed its alias ${text}.`, ...(await removeAddress(context, parseAddress(text), alias)));
       }
     }
+    const isListed = target !== null || (await findEntry(context, address)) !== null;
+    if (isListed) notes.push(...(await removeAddress(context, address, target)));
     const discarded = await discardHeldMail(context, address.normalised);
     if (discarded > 0) notes.push(`Discarded ${formatPlural(discarded, 'held post')}.`);
     for (const { id, sharedMailboxId, list } of found) {

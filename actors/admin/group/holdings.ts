@@ -102,6 +102,14 @@ const memberships: Holding = {
   remove: { effect: 'Takes the account out of all groups.', run: leaveGroups },
   removeDomain: { effect: 'Takes the domain and its addresses out of all groups.', run: leaveDomain },
   restore: { unchanged: 'Not restored.' },
+  async follow(context, { from, to, cause }) {
+    if (cause === 'remove' || cause === 'restore') return [];
+    for (const { group, members } of await groupsNaming(context, [from])) {
+      for (const { address } of members)
+        await ask(context, groups.ref(group.id), { kind: 'renameMember', from: address, to });
+    }
+    return [];
+  },
   inherited: async (context, added) =>
     (await groupsNaming(context, [added]))
       .filter(({ group, members }) => members.some(isSubscribed) && seesAddress(context.caller, group.address))
@@ -113,7 +121,10 @@ const memberships: Holding = {
 /** Also detaches the account from the list whose archive it is. */
 async function disown(context: AdminContext, { accountId, mailboxId }: Account): Promise<string[]> {
   const notes: string[] = [];
-  const found = [...(await searchGroups(context, accountId)), ...(await searchGroups(context, mailboxId))];
+  const found = [...(await searchGroups(context, accountId)), ...(await searchGroups(context, mailboxId))].filter(
+    ({ owners, sharedMailboxId, list }) =>
+      owners.includes(accountId) || sharedMailboxId === mailboxId || list?.archiveMailboxId === mailboxId,
+  );
   for (const { id, address, owners, list } of new Map(found.map((group) => [group.id, group])).values()) {
     await ask(context, groups.ref(id), { kind: 'forget', ownerId: accountId, mailboxId });
     if (!seesAddress(context.caller, address)) continue;

@@ -1,4 +1,4 @@
-/** Finds groups by their address, their members or their owners. There is no index: each node searches the groups of its shards. */
+/** Finds groups by their address, their members or their owners. */
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { accounts } from '../../directory/account/protocol.ts';
@@ -61,17 +61,26 @@ export async function requireLocalAlias(
 
 /**
  * Returns groups of all domains, by address. They include those whose creation or removal is unfinished.
- * @param text if given, groups whose settings do not contain it may be left out
+ * @param text an address or id; if given, groups whose settings do not have it may be left out
  */
 export async function searchGroups(context: AdminContext, text?: string): Promise<Group[]> {
-  const ids = await runIfOn('0.2.0', groupIds)(context, text === undefined ? [] : [[text]]);
+  return await findGroups(context, text === undefined ? { texts: [] } : { texts: [[text]], terms: [text] });
+}
+
+interface GroupSearch {
+  readonly texts: readonly (readonly string[])[];
+  readonly terms?: readonly string[];
+}
+
+async function findGroups(context: AdminContext, search: GroupSearch): Promise<Group[]> {
+  const ids = await runIfOn('0.2.0', groupIds)(context, search);
   const found = await mapBounded(ids, addressesAtOnceMax, (id) => query(context, groups.ref(id), { kind: 'facts' }));
   return found.filter((group) => group !== null).sort((a, b) => (a.address < b.address ? -1 : 1));
 }
 
-async function groupIds(context: AdminContext, texts: readonly (readonly string[])[]): Promise<readonly string[]> {
+async function groupIds(context: AdminContext, search: GroupSearch): Promise<readonly string[]> {
   return (
-    (await candidates(context, { kind: groups.kind, row: 'f', texts })) ??
+    (await candidates(context, { kind: groups.kind, row: 'f', ...search })) ??
     (await searchAddresses(context, ['groupId'])).flatMap(({ target }) =>
       target.type === 'group' ? [target.groupId] : [],
     )
@@ -102,8 +111,11 @@ export async function groupsNaming(
   known: readonly string[],
   accountId?: string,
 ): Promise<Membership[]> {
-  const all = await searchGroups(context);
-  const addresses = all.length === 0 ? [] : await withAliasDomains(context, known);
+  const addresses = await withAliasDomains(context, known);
+  const all = await findGroups(context, {
+    texts: [],
+    terms: accountId === undefined ? addresses : [...addresses, accountId],
+  });
   const question = { kind: 'find', addresses, ...(accountId !== undefined && { accountId }) } as const;
   const found = await mapBounded(all, addressesAtOnceMax, async (group) => ({
     group,

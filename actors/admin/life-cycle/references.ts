@@ -17,9 +17,19 @@ export const parkedAddress = (ownerId: string, lost: string): string =>
 
 /** Returns notes for the operator. It stops at the first failure, and can be repeated. */
 export async function followAddress(context: AdminContext, move: Omit<AddressMove, 'names'>): Promise<string[]> {
+  // An account that is removed at its parked address keeps its references there.
+  if (move.from === move.to) return [];
+
   const names = (await withAliasDomains(context, [move.from])).filter((name) => name !== move.to);
   const notes: string[] = [];
   for (const holding of await context.holdings())
     notes.push(...((await holding.follow?.(context, { ...move, names })) ?? []));
   return notes;
+}
+
+/** Describes a reference that has followed its owner. A rename changes nothing for it, and so needs no warning. */
+export function movedNotes(subject: string, { from, to, cause }: AddressMove): string[] {
+  if (cause === 'rename') return [];
+  if (cause === 'remove') return [`${subject} pointed to ${from}. It now points to ${to}, which gets no mail.`];
+  return [`${subject} now points to ${to} instead of ${from}.`];
 }

@@ -9,6 +9,7 @@ import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { foreignHashProblem, isArgon2 } from './hash-formats.ts';
+import { addressTerms } from '../../mail/address-terms.ts';
 import {
   type AccountAnswers,
   type AccountCommand,
@@ -273,6 +274,7 @@ const queries: CommandTable<View, AccountQuery, AccountAnswers> = {
 export const account: ActorKind<AccountProtocol> = {
   kind: 'account',
   rowVersion: 1,
+  indexedRows: { f: ({ sendAs = [] }: AccountRow) => sendAs.flatMap(addressTerms) },
   // An intruder can fill the disk, so securing an account must not need free space.
   runsOnFullDisk: (command) =>
     [

@@ -8,6 +8,7 @@ import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { hasRoute, parseSender } from '../../mail/address.ts';
+import { addressTerms } from '../../mail/address-terms.ts';
 import { addressRoute } from '../../mail/refusals.ts';
 import {
   type AddressAnswers,
@@ -17,6 +18,7 @@ import {
   type AddressQuery,
   type AddressTarget,
   mailboxBehind,
+  onwardTargets,
   type Resolution,
 } from './protocol.ts';
 
@@ -145,7 +147,14 @@ export const address: ActorKind<AddressProtocol> = {
   kind: 'address',
   rowVersion: 1,
   // Removing an account retargets the aliases that include it, and securing one ends its forward.
-  runsOnFullDisk: (command) => ['release', 'retarget', 'amendMailbox'].includes(command),
+  runsOnFullDisk: (command) => ['release', 'retarget', 'replaceTarget', 'amendMailbox'].includes(command),
+  indexedRows: {
+    t({ target }: TargetRow) {
+      // An account knows its primary address, so one without references adds nothing to the index.
+      const mailboxId = target.type === 'mailbox' && target.primary ? null : mailboxBehind(target);
+      return [...onwardTargets(target).flatMap(addressTerms), ...(mailboxId === null ? [] : [mailboxId])];
+    },
+  },
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 

@@ -35,6 +35,9 @@ export function mailboxBehind(target: AddressTarget): string | null {
 export const onwardTargets = (target: AddressTarget | null): readonly string[] =>
   (target?.type === 'mailbox' ? target.forward?.targets : target?.targets) ?? [];
 
+/** True for the local part at which the references to a former account or group wait (`admin/life-cycle/references.ts`). */
+export const isParked = (local: string): boolean => /^former-[0-9a-f]{8}(?:$|[-+=_#.])/.test(local);
+
 /** `full`: its mailbox is over quota, so RCPT answers 452. The mailbox tells the address when that changes. */
 export type Resolution =
   | {

@@ -9,6 +9,7 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
+import { termOf } from '../../mail/address-terms.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import {
   defaultListSettings,
@@ -303,7 +304,11 @@ const queries: CommandTable<View, GroupQuery, GroupAnswers> = {
 export const groupKind: ActorKind<GroupProtocol> = {
   kind: groups.kind,
   rowVersion: 1,
-  runsOnFullDisk: (command) => ['forget', 'unsubscribe', 'remove'].includes(command),
+  runsOnFullDisk: (command) => ['forget', 'renameMember', 'unsubscribe', 'remove'].includes(command),
+  indexedRows: {
+    f: (group: FactsRow) => [termOf(group.address), ...group.owners, ...mailboxesOf(group)],
+    m: ({ address, account }: MemberRow) => [termOf(address), ...(account ? [account.accountId] : [])],
+  },
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice: (turn, notice) => void commands.noteBounce(turn, notice),

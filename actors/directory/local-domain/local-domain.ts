@@ -9,6 +9,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { addressTerms } from '../../mail/address-terms.ts';
 import { formatRouteTarget, parseRouteTarget } from '../../mail/host-port.ts';
 import { deleteKeys, keyCommands, keyQueries } from './keys.ts';
 import {
@@ -147,7 +148,13 @@ export const localDomain: ActorKind<LocalDomainProtocol> = {
   kind: 'local-domain',
   rowVersion: 1,
   runsOnFullDisk: (command) =>
-    ['markPurged', 'forget', 'remove', 'removeKey', 'clearRelayRecipients'].includes(command),
+    ['markPurged', 'setPolicy', 'forget', 'remove', 'removeKey', 'clearRelayRecipients'].includes(command),
+  indexedRows: {
+    p: ({ postmaster, catchAll, aliasOf }: DomainPolicy) => [
+      ...[postmaster, catchAll].flatMap((address) => (address === null ? [] : addressTerms(address))),
+      ...(aliasOf == null ? [] : [`@${aliasOf}`]),
+    ],
+  },
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

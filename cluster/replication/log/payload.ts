@@ -33,6 +33,7 @@ export const entryKeyspaces = [
   keyspace.dedup,
   keyspace.event,
   keyspace.deadLetter,
+  keyspace.term,
 ];
 const writable = new Set<string>(entryKeyspaces);
 

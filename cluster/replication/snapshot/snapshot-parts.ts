@@ -12,8 +12,8 @@ import { entryKeyspaces } from '../log/payload.ts';
 import { shardIn, type ShardBodies, shareBefore } from '../bodies/shard-bodies.ts';
 import type { BulkScheduler } from './bulk-scheduler.ts';
 
-/** One letter each, behind those of `entryKeyspaces`. */
-const letters = 'abcdefghij';
+/** One for each of `entryKeyspaces`, and then for the references. Nodes of different versions exchange them. */
+const letters = 'abcdefghikj';
 const referencePhase = entryKeyspaces.length;
 /** A part is read, and written, in one step of a few milliseconds. */
 export const partBytesMax = 256 * 1024;

@@ -16,6 +16,7 @@ import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
 import { type ActorSearch, searchActors } from '../../../runtime/actor/actor-search.ts';
 import { eventsOf, findSubjects } from '../../../runtime/actor/history.ts';
 import { undeliveredNotices } from '../../../runtime/actor/outbox.ts';
+import { searchTerms } from '../../../runtime/actor/term-search.ts';
 import type { EventListener } from '../../../runtime/actor/watchers.ts';
 import { type Clock, systemClock } from '../../../runtime/base/clock.ts';
 import { refused } from '../../../runtime/base/errors.ts';
@@ -230,7 +231,10 @@ async function realCore(
   const known: Readonly<Record<string, Inspection>> = {
     actors: (argument) =>
       actorKeys(store, shardCount, argument as Parameters<typeof actorKeys>[2], () => Promise.resolve()),
-    findActors: (argument) => searchActors(store, shardCount, argument as ActorSearch, () => Promise.resolve()),
+    findActors: (argument: any) =>
+      argument.terms === undefined
+        ? searchActors(store, shardCount, argument as ActorSearch, () => Promise.resolve())
+        : searchTerms(store, shardCount, { ...argument, kind: kinds.get(argument.kind) }, () => Promise.resolve()),
     events: (argument) => eventsOf(store, shardCount, (argument as { subject: string }).subject),
     findEvents: (argument) => {
       const { messageId, limit } = argument as { messageId: string; limit: number };

@@ -18,7 +18,7 @@ const read = (path: string): string => readFileSync(join(repositoryRoot, path), 
 
 void test('row keys: the documentation covers every kind of actor and every keyspace', () => {
   assert.deepEqual(new Set(Object.keys(declared)), new Set(kinds.keys()), review);
-  assert.equal(Object.values(keyspace).sort().join(''), 'abdeghilmnoprstux', review);
+  assert.equal(Object.values(keyspace).sort().join(''), 'abdeghiklmnoprstux', review);
 });
 
 void test('row keys: every text that an actor puts into a key has been reviewed', () => {

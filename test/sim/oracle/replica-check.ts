@@ -16,6 +16,7 @@ const spaces = [
   keyspace.dedup,
   keyspace.event,
   keyspace.deadLetter,
+  keyspace.term,
 ];
 const pageRows = 1_000;
 

@@ -31,6 +31,7 @@ import {
 } from '../../directory.ts';
 import type { RelayMark } from '../../domain/relayed-accounts.ts';
 import { parseBatch, type RowRange } from '../../life-cycle/backed-up-rows.ts';
+import { followAddress, parkedAddress } from '../../life-cycle/references.ts';
 import { requireFeature } from '../../require-feature.ts';
 import { decodeFrames, type Frame } from '../message-frames.ts';
 import { outcomeOf } from './retention-admin.ts';
@@ -231,7 +232,7 @@ export const mailboxRestoreAccount = adminRow({
 
 async function configure(
   context: AdminContext,
-  { accountId, mailboxId }: MadeAccount,
+  { accountId, mailboxId, address }: MadeAccount,
   { enabled, savesSent, forward, sendAs, aliases, withoutDefaultFolders }: z.output<typeof restoredAccount>,
   relayMark: RelayMark,
 ): Promise<void> {
@@ -246,6 +247,7 @@ async function configure(
   }
   const target = { type: 'mailbox', mailboxId, accountId, primary: false, ...(forward && { forward }) } as const;
   for (const alias of aliases) await createAddress(context, parseAddress(alias), 'alias', target, relayMark);
+  await followAddress(context, { from: parkedAddress(accountId, address), to: address, cause: 'restore' });
   // Last, because `account add` does not take over a disabled account.
   if (enabled) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled });
 }
