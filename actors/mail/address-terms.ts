@@ -17,3 +17,13 @@ export function addressTerms(address: string): string[] {
   const bases = ends.filter((end) => end > 0 && end < at).map((end) => term.slice(0, end) + term.slice(at));
   return [term, term.slice(at + 1), ...bases];
 }
+
+/** More than the index keeps of one row, which then matches every search. */
+const wordsMax = 500;
+
+/** Returns the words of a text that look like addresses, also in a folder path or a mailto URI. */
+export function addressWords(text: string): string[] {
+  const plain = text.replace(/%(40|2[bc])/gi, (escaped) => decodeURIComponent(escaped)).replaceAll('\\"', '');
+  const words = plain.toLowerCase().split(/[?&](?:to|b?cc)=|[\s"<>(),;:/?&]/);
+  return [...new Set(words.filter((word) => word.includes('@') && word.length <= 320))].slice(0, wordsMax);
+}

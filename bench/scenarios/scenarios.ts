@@ -1,4 +1,5 @@
 /** The table of scenarios. To add one: a file here, and a row. */
+import { accountChanges } from './account-changes.ts';
 import { accountLists } from './account-lists.ts';
 import { accountsScale } from './accounts-scale.ts';
 import { actors } from './actors.ts';
@@ -52,6 +53,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['groups', groups],
   ['mailbox-scale', mailboxScale],
   ['accounts-scale', accountsScale],
+  ['account-changes', accountChanges],
   ['account-lists', accountLists],
   ['imap', imap],
   ['imap-large', imapLarge],

@@ -31,6 +31,7 @@ import {
 } from './encryption.ts';
 import { jmapClient } from '../support/jmap-client.ts';
 import { useReleasedFeatures } from './released-features.ts';
+import { addReferences } from './references.ts';
 import { assertPoliciesRefused, assertPoliciesWork } from './policies.ts';
 import { currentProgram, isAtLeast, isLatest, type Release, releases } from './releases.ts';
 import { assertNothingIndexed, assertSearches, makeIndexDue, untilIndexed } from './searches.ts';
@@ -222,6 +223,7 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
   await Promise.all(users.map((user) => makeIndexDue(cluster.node('n1'), user)));
   const oldMessages = traffic.inboxSize;
   const assertStillOn = isAtLeast(release, '0.2.0') ? await useReleasedFeatures(nodes, users, tokens) : null;
+  const references = isAtLeast(release, '0.2.0') ? await addReferences(cluster.node('n1')) : null;
   const long = isLongRun ? await startLongChecks(t, cluster, release, users) : null;
   for (const node of nodes) {
     if (node === nodes.at(-1)) await downgradeAndReturn(cluster, traffic, release);
@@ -241,6 +243,7 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
     }
     await traffic.round(`with-${node.id}`, nodes);
     if (node === nodes[0]) await traffic.search(nodes);
+    if (node === nodes[0]) await references?.duringUpgrade();
     if (node !== nodes.at(-1)) await assertLevelsOf(release, nodes);
     if (assertStillOn !== null) {
       await t.test(`the features of the release work after the upgrade of ${node.id}`, () => assertStillOn(node));
@@ -262,6 +265,7 @@ async function upgrade(t: TestContext, release: Release): Promise<void> {
   assert.equal(list.length, traffic.inboxSize);
   assert.partialDeepStrictEqual(list, [{ subject: 'smtp-before-n1', keywords: { $flagged: true } }]);
   await t.test('policies work after the upgrade', () => assertPoliciesWork(nodes, custodian));
+  await references?.afterUpgrade();
   await assertConverted(cluster, traffic, release);
   await long?.restore();
 }

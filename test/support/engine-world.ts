@@ -62,6 +62,7 @@ export async function engineWorld(
     readonly disk?: MemoryDisk;
     readonly clock?: FakeClock;
     readonly kindGate?: EngineOptions['kindGate'];
+    readonly mayIndex?: () => boolean;
     readonly limits?: Partial<Limits>;
     readonly isStorageFull?: (bringsBodies: boolean) => boolean;
   } = {},
@@ -104,6 +105,7 @@ export async function engineWorld(
     random,
     limits: bounds,
     kindGate: options.kindGate,
+    mayIndex: options.mayIndex,
     reports: {
       bug: (what, error) => void bugs.push({ what, error }),
       turn: () => undefined,

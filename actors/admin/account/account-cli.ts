@@ -7,7 +7,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { confirm, readSecret } from '../../../runtime/cli/io.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
-import { noteRemains, printReferences, referencesOption } from '../life-cycle/report.ts';
+import { noteRemains, printReferences } from '../life-cycle/report.ts';
 import {
   accountAdd,
   accountEnable,
@@ -200,7 +200,10 @@ const remove: CliRow = {
   details:
     'This cannot be undone. To keep a copy, run "ringpost mailbox export" first. If the command is interrupted, repeat it.',
   args: [address],
-  options: [referencesOption, { flags: '--yes', summary: 'do not ask for confirmation' }],
+  options: [
+    { flags: '--dry-run', summary: 'list what names the account, and change nothing' },
+    { flags: '--yes', summary: 'do not ask for confirmation' },
+  ],
   examples: ['ringpost account remove ann@example.org'],
   needs: 'node',
   async run(cli, input) {
@@ -224,13 +227,14 @@ export async function confirmRemoval(cli: Cli, input: Input): Promise<void> {
 }
 
 export function removalText(gone: RemovedAccount): string {
-  const lines = [
-    `Removed ${gone.releasedAddresses.join(', ')} and ${formatPlural(gone.removedMessages, 'message')}.`,
+  const removed = `Removed ${gone.releasedAddresses.join(', ')} and ${formatPlural(gone.removedMessages, 'message')}.`;
+  const fixes = [
+    ...(gone.danglingAliases.length > 0 ? ['To change an alias or forward: ringpost address set --help'] : []),
     ...gone.danglingDomains.map(
-      (domain) => `To change the catch-all or postmaster of ${domain}: ringpost domain set ${domain} --help`,
+      (domain) => `To change the catch-all or postmaster: ringpost domain set ${domain} --help`,
     ),
   ];
-  return withNotes(lines.join('\n'), gone);
+  return [withNotes(removed, gone), ...fixes].join('\n');
 }
 
 export const accountCli: readonly CliRow[] = [

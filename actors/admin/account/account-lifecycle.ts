@@ -38,7 +38,7 @@ import {
 } from '../codes.ts';
 import { ask, query, findEntry, targetOf } from '../directory.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { type RelayMark, relayMarkOfNew } from '../domain/relayed-accounts.ts';
+import { type RelayMark, relayMarkOf, relayMarkOfNew } from '../domain/relayed-accounts.ts';
 import { followAddress, parkedAddress } from '../life-cycle/references.ts';
 import { runStep } from '../life-cycle/walk.ts';
 import { applyPolicyTo, forgetPolicies } from '../retention/holdings.ts';
@@ -217,7 +217,10 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const account = { accountId, mailboxId, address: address.normalised, addresses: releasedAddresses };
   const notes = await runStep(context, ({ remove }) => remove, account);
   const to = parkedAddress(accountId, address.normalised);
-  for (const from of releasedAddresses) notes.push(...(await followAddress(context, { from, to, cause: 'remove' })));
+  // A person whose mail is at a relay host keeps the address there.
+  const { relayAs } = await relayMarkOf(context, address.normalised);
+  for (const from of releasedAddresses.filter((one) => one !== relayAs))
+    notes.push(...(await followAddress(context, { from, to, cause: 'remove' })));
   for (const one of further) {
     await ask(context, addresses.ref(one), { kind: 'release' });
     notes.push(...(await forgetAddress(context, parseAddress(one))));

@@ -25,7 +25,7 @@ import { refuseIfRelayed } from '../domain/relayed-accounts.ts';
 import { requireFeature } from '../require-feature.ts';
 import { followAddress } from '../life-cycle/references.ts';
 import { runStep, withAddresses, withNotes } from '../life-cycle/walk.ts';
-import { printReferences, referencesOption } from '../life-cycle/report.ts';
+import { printReferences } from '../life-cycle/report.ts';
 import { addressesNaming, rolesNaming, withAliasDomains } from './address-scan.ts';
 
 export const accountRename = adminRow({
@@ -148,7 +148,7 @@ export const accountRenameCli: CliRow = {
     { name: '<account>', summary: 'the current primary address' },
     { name: '<address>', summary: 'the new primary address' },
   ],
-  options: [referencesOption],
+  options: [{ flags: '--dry-run', summary: 'list what names the account, and change nothing' }],
   examples: ['ringpost account rename ann@example.org ann.smith@example.org'],
   needs: 'node',
   async run(cli, input) {

@@ -11,7 +11,8 @@ import { type AccountFacts, accounts } from '../../directory/account/protocol.ts
 import { addresses, type AddressTarget, mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import { type DomainAddress, localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, formatAddress, isHostable, parseAddress, splitDetail } from '../../mail/address.ts';
-import { termOf } from '../../mail/address-terms.ts';
+import { addressWords, termOf } from '../../mail/address-terms.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import {
   addressIn,
@@ -24,6 +25,7 @@ import {
   targetOf,
 } from '../directory.ts';
 import { type Account, type AddressMove, runIfOn } from '../life-cycle/holding.ts';
+import { isFeatureOn } from '../require-feature.ts';
 
 export const addressesAtOnceMax = 32;
 const candidatesMax = 10_000;
@@ -318,6 +320,27 @@ export async function filteredAccounts(context: AdminContext): Promise<{ address
   return (await searchAddresses(context, ['filteredBy'])).flatMap(({ address, target, isFiltered }) =>
     isFiltered && target.type === 'mailbox' && target.primary ? [{ address, mailboxId: target.mailboxId }] : [],
   );
+}
+
+/**
+ * Returns at least the accounts with a Sieve script that names one of the addresses or domains. Until all nodes have the index, it
+ * finds only accounts with an active script.
+ */
+export async function mailboxesNaming(
+  context: AdminContext,
+  names: readonly string[],
+): Promise<{ address: string; mailboxId: string }[]> {
+  const terms = names.flatMap((name) => (name.indexOf('@') > 0 ? addressWords(termOf(name)) : [name.replace('@', '')]));
+  const search = { kind: mailboxes.kind, row: 'scriptSource', texts: [], terms };
+  const ids = (await isFeatureOn(context, '0.3.0')) ? await candidates(context, search) : null;
+  if (ids === null) return await filteredAccounts(context);
+
+  const found = await mapBounded(ids, addressesAtOnceMax, async (mailboxId) => {
+    const { accountId } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+    const facts = accountId === null ? null : await query(context, accounts.ref(accountId), { kind: 'facts' });
+    return facts?.exists === true ? [{ address: facts.address, mailboxId }] : [];
+  });
+  return found.flat();
 }
 
 export interface DomainRole {

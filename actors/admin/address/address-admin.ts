@@ -33,6 +33,7 @@ import { accountDomains, targetDomains } from '../access/scope.ts';
 import { leaveGroups } from '../group/holdings.ts';
 import { requireLocalAlias } from '../group/lookup.ts';
 import { followAddress, parkedAddress } from '../life-cycle/references.ts';
+import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
 
@@ -183,11 +184,11 @@ export const addressSet = adminRow({
     requireEditable(listed, add, args.remove);
     const owner = target.type === 'mailbox' && { mailboxId: target.mailboxId, address: listed.targets[0] ?? '' };
     const command = { kind: 'changeTargets', add, remove: args.remove, ...(owner && { owner }) } as const;
-    const changesHands = owner !== false && args.remove.length > 0 && !add.includes(owner.address);
-    const revoked = changesHands ? await revokeAddress(context, address) : [];
     const changed = await ask(context, addresses.ref(address.normalised), command);
     const elsewhere = found.filter(({ isHere }) => !isHere).map(({ text }) => text);
-    const notes = [...revoked, ...(await afterRetarget(context, address, target))];
+    const notes = await afterRetarget(context, address, target);
+    // The address stays, and now passes on what it gets to other people.
+    if (owner && changed.added > 0) notes.push(...(await listInherited(context, address.normalised)));
     return { address: address.normalised, ...changed, elsewhere, notes };
   },
 });

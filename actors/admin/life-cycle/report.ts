@@ -41,8 +41,6 @@ export function holdingsText(heading: readonly string[], holdings: readonly List
   return textOf([...heading, ...sections]);
 }
 
-export const referencesOption = { flags: '--dry-run', summary: 'list what names the account, and change nothing' };
-
 export async function printReferences(cli: Cli, text: string, effect: string): Promise<void> {
   const { address, holdings = [] } = await cli.node.call(accountShow, { address: text, withHoldings: true });
   await cli.print({ address, dryRun: true, holdings }, () =>

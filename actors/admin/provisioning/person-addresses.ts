@@ -6,7 +6,7 @@ import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
-import { renameAccount, repointReferences } from '../account/account-rename.ts';
+import { renameAccount } from '../account/account-rename.ts';
 import { afterRetarget, createAddress, removeAddress, revokeAddress } from '../address/address-admin.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { noSuchAccount } from '../codes.ts';
@@ -54,7 +54,6 @@ export async function addAlias(context: AdminContext, accountId: string, alias: 
 export async function removeAlias(context: AdminContext, accountId: string, alias: string): Promise<string[]> {
   const target = await targetOf(context, parseAddress(alias));
   if (target?.type !== 'mailbox' || target.accountId !== accountId || target.primary) return [];
-  await repointReferences(context, alias, (await requireFacts(context, accountId)).address);
   return await removeAddress(context, parseAddress(alias), target);
 }
 
@@ -70,7 +69,6 @@ export async function takeAddress(context: AdminContext, text: string, takerId: 
   const kept = holder.address === text ? parkedAddress(holder.accountId, text) : holder.address;
   const notes = await renameTo(context, holder.accountId, kept);
   if (takerId === null) return [...notes, ...(await removeAlias(context, holder.accountId, text))];
-  await repointReferences(context, text, kept);
   notes.push(...(await revokeAddress(context, address)));
   const taker = await requireFacts(context, takerId);
   const [ref, expected] = [addresses.ref(text), { ...held, primary: false }];

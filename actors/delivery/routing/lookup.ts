@@ -8,7 +8,7 @@
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { addresses, type AddressTarget, type Resolution } from '../../directory/address/protocol.ts';
+import { addresses, type AddressTarget, type Resolution, isParked } from '../../directory/address/protocol.ts';
 import { type DomainPolicy, type LocalDomainAnswers, localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, formatAddress, isHostable, parseSender, splitDetail } from '../../mail/address.ts';
 import { isRelayable, type RelayRecipient } from './relay.ts';
@@ -162,6 +162,8 @@ export class AddressLookup {
       const keepsDetail = plain.relayAs === stored && isRelayable(address);
       return this.#targetOf(keepsDetail ? { ...plain, relayAs: address.normalised } : plain, stored);
     }
+    // The mail of a removed person's aliases and filters is not meant for a catch-all or a relay host.
+    if (isParked(address.local)) return { kind: 'unknown' };
     // RFC 5321 §4.5.1: every domain that accepts mail must accept it for postmaster.
     const postmaster = base === 'postmaster' ? policy.postmaster : null;
     // One step only, because two concurrent commands can make a loop of alias domains.

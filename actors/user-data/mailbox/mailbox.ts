@@ -22,6 +22,7 @@ import {
 import { protectProgress } from './bulk.ts';
 import { copyIn, movedOut } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
+import { addressTerms, addressWords } from '../../mail/address-terms.ts';
 import { addEmail, changeEmails, prepareEmails, prepareOn, prepareTimer, putSummaries } from './emails/commands.ts';
 import { emailFolderCommands, emailFolderQueries } from './emails/folders.ts';
 import {
@@ -284,6 +285,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
     (Array.isArray(value) && Array.isArray(value[0])) ||
     (typeof value === 'object' && value !== null && ('manifest' in value || 'value' in value)),
   isDerivedRow: isIndexKey,
+  indexedRows: { scriptSource: (source: string) => addressWords(source).flatMap(addressTerms) },
   bodyHeldSinceMs,
   command(turn, command) {
     requireIds(command);

@@ -19,7 +19,7 @@ void test('account remove: domains whose catch-all or postmaster it still is are
   const gone = await world.json(['account', 'remove', 'ann@a.example']);
   assert.deepEqual(gone.danglingDomains, ['b.example', 'c.example']);
   const said = await world.cli(['account', 'remove', 'bob@a.example', '--yes']);
-  assert.match(said.text, /catch-all or postmaster of d\.example still points to it/);
+  assert.match(said.text, /catch-all of d\.example pointed to bob@/);
 });
 
 void test('account add: a lost address that is made again knows that its mailbox is full', async (t) => {

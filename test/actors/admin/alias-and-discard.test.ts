@@ -131,7 +131,7 @@ void test('the account commands find what names an account through an alias doma
   assert.equal(await where('team@alias.test'), `${ann},${bob}`);
   await run('account offboard bob@main.test --yes');
   assert.equal(await where('team@alias.test'), ann);
-  assert.match((await run('account add cy@main.test')).notes.join(), /gets the mail of team@/);
+  assert.doesNotMatch((await run('account add cy@main.test')).notes.join(), /gets the mail of team@/);
 });
 
 void test('the admin of one of the two domains neither reaches nor sees the other', async (t) => {

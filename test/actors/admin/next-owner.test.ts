@@ -28,7 +28,7 @@ async function setUp(t: TestContext, inspections: Record<string, Inspection> = {
 
 const olderNodes = {
   requireFeature(flag: unknown) {
-    if (flag === '0.2.0') throw refused('featureOff', 'The feature is off.');
+    if (flag === '0.2.0' || flag === '0.3.0') throw refused('featureOff', 'The feature is off.');
   },
   findActors: () => assert.fail('an older node cannot search'),
 };
@@ -60,10 +60,9 @@ for (const [cluster, inspections] of [
       assert.match(removed, note);
     assert.deepEqual((await run('account send-as bob@')).sendAs, ['joann@x.example']);
     const added = (await say('account add ann@')).text;
-    for (const note of [/mail of team@/, /mail of joann@/, /catch-all/, /joann@\S+ may send/, /pools.senders/])
-      assert.match(added, note);
-    assert.doesNotMatch(added, /others@/);
     assert.match(removed, cluster === 'a mixed' ? /bob@\S+ still redirects/ : /bob@\S+ no longer sends mail to ann@/);
+    assert.match(added, /joann@\S+ may send[^]*pools.senders/);
+    assert.doesNotMatch(added, /team@|mail of joann@|catch-all|others@/);
   });
 }
 
