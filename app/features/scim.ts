@@ -9,12 +9,15 @@ export default {
   restore: { scim: 'It only stores what the identity provider has sent.' },
   permissions: {
     'scim.write': {
-      summary: 'Create, change and offboard accounts and groups through SCIM',
+      summary: 'Create, change and suspend accounts and groups through SCIM',
       // The address of a SCIM account decides who signs in to it through OpenID Connect.
       exposes: 'content',
       roles: ['provisioner'],
     },
   },
+  extendsWords: ['directory'],
+  commands: async () => [(await import('../../actors/edge/http/scim/retire.ts')).directoryRetireCli],
+  endpoints: async () => [(await import('../../actors/edge/http/scim/retire.ts')).directoryRetire],
   async routes(context) {
     const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');
     return routesOnFirstUse(['/scim/v2/*'], async () =>

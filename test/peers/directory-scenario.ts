@@ -254,7 +254,7 @@ const steps: Readonly<Record<string, (office: Office) => Promise<void>>> = {
     await office.sync();
     await office.assertLogins('dee', firstPassword, 'ok');
     assert.equal((await webmail.get('/jmap/session')).status, 401);
-    assert.equal((await office.imap('dee', appPassword)).outcome, 'refused');
+    assert.equal((await office.imap('dee', appPassword)).outcome, 'ok');
     await receive(node, 'dee', 'after');
     await assertSubjects(node, 'dee', ['before', 'after']);
   },

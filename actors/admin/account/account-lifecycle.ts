@@ -204,7 +204,7 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   if (facts.managed !== undefined && facts.managed.state !== 'gone') {
     throw refused('managedByDirectory', {
       problem: `Cannot remove ${facts.address}: ${sourceNames[facts.managed.source]} still has this person.`,
-      fix: `delete the person there first, or make the account local with "ringpost account release ${facts.address}".`,
+      fix: `delete the person there, or disable them there and run "ringpost directory retire ${facts.address}".`,
     });
   }
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled: false });

@@ -16,8 +16,9 @@ import {
 } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, targetOf } from '../directory.ts';
-import { type Account, type Holding, type Item, keptById } from '../life-cycle/holding.ts';
+import { type Account, type Holding, type Item, keptById, pausedIf } from '../life-cycle/holding.ts';
 import { addressRemove, listedAddress } from './address-admin.ts';
+import { forwardSuspension } from './forward-suspension.ts';
 import { membershipSteps, sendAsSteps } from './owner-steps.ts';
 
 const forward: Holding = {
@@ -33,7 +34,7 @@ const forward: Holding = {
     const { targets, keepsCopy } = stored;
     const undo = commandLine('account set', [account.address], { forward: targets, keep: keepsCopy });
     const label = `to ${targets.join(', ')}${keepsCopy ? '' : ', without a copy'}`;
-    return [{ id: 'forward', label, ending: { effect: 'End it.', undo } }];
+    return [pausedIf(stored.isPaused, { id: 'forward', label, ending: { effect: 'End it.', undo } })];
   },
   async end(context, { addresses: own, mailboxId }) {
     for (const address of own.toReversed()) {
@@ -42,7 +43,8 @@ const forward: Holding = {
   },
   secure: 'end',
   offboard: 'end',
-  restore: { unchanged: 'The command restores and prints it.' },
+  suspend: forwardSuspension,
+  restore: { unchanged: 'The command restores and prints it, unless it was paused.' },
 };
 
 const sendAs: Holding = {
@@ -181,6 +183,7 @@ const memberships: Holding = {
     if (keepsCopy) await ask(context, mailboxes.ref(account.mailboxId), { kind: 'removeAddress', address: id });
   },
   endPermission: 'address.write',
+  suspend: { effect: 'They stay, and the mailbox gets their mail.' },
   secure: { unchanged: 'The user cannot join a list.' },
   offboard: 'end',
   ...membershipSteps,

@@ -25,6 +25,7 @@ export const domainRoleHolding: Holding = {
     const roles = visible(context, await rolesNaming(context, names));
     return roles.map((one) => ({ id: `${one.role}:${one.domain}`, label: nameOf(one) }));
   },
+  suspend: { effect: 'They stay, and the mailbox gets their mail.' },
   secure: { unchanged: 'Only an operator can choose them.' },
   offboard: { unchanged: 'Their mail goes where that of the primary address goes.' },
   rename: { unchanged: 'The command changes them to the new address.' },

@@ -157,6 +157,7 @@ const ownerships: Holding = {
         await ask(context, groups.ref(id), { kind: 'forget', ownerId: accountId });
   },
   endPermission: 'address.write',
+  suspend: { effect: 'They stay. A disabled owner gets no notices and cannot moderate.' },
   secure: { unchanged: 'An owner can add members. Check them with "ringpost group members GROUP".' },
   offboard: 'end',
   rename: { unchanged: 'Stays with the account.' },

@@ -80,7 +80,7 @@ export class Lockdown {
 
   /** Makes a change that belongs to no holding. */
   async change(change: Omit<Change, 'id'>, make: () => Promise<unknown>): Promise<void> {
-    await this.#attempt(change, async () => {
+    await this.attempt(change, async () => {
       if (!this.#isDryRun) await make();
       this.#changes.set(change.kind, { ...change, id: change.kind });
     });
@@ -98,18 +98,18 @@ export class Lockdown {
       }
       const busy: Holding[] = [];
       for (const holding of ordered.filter((each) => each[step] === 'end')) {
-        await this.#attempt(holding, async () => {
+        await this.attempt(holding, async () => {
           if (await this.#endHolding(holding, 'end')) busy.push(holding);
         });
       }
       for (const holding of this.#isDryRun ? [] : ordered) {
-        await this.#attempt(holding, async () => await holding.endUnlisted?.(this.#context, this.#account, step));
+        await this.attempt(holding, async () => await holding.endUnlisted?.(this.#context, this.#account, step));
       }
       if (this.#isDryRun || (pass > 1 && busy.length === 0)) break;
       if (pass === passesMax) for (const holding of busy) this.#fail(holding, 'New ones keep appearing.');
     }
     for (const holding of ordered.filter((each) => each[step] !== 'end' && ['in', 'out'].includes(each.group))) {
-      await this.#attempt(holding, () => this.#endHolding(holding, holding[step]));
+      await this.attempt(holding, () => this.#endHolding(holding, holding[step]));
     }
   }
 
@@ -135,7 +135,7 @@ export class Lockdown {
   }
 
   /** A part that has failed is not tried again, because each try can last as long as a timeout. */
-  async #attempt(part: Named, work: () => Promise<unknown>): Promise<void> {
+  async attempt(part: Named, work: () => Promise<unknown>): Promise<void> {
     if (!this.#failures.has(part.kind)) await work().catch((error: unknown) => this.#fail(part, errorData(error).text));
   }
 

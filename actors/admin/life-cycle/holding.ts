@@ -43,6 +43,8 @@ export interface Holding {
   /** The text of the reference for `secure: 'end'` if every item has `keptBecause`. */
   readonly secureEffect?: string;
   readonly offboard: 'end' | Unchanged;
+  /** Applies while a directory has disabled the account, and reports the items. Without it, they stay and are not reported. */
+  readonly suspend?: Suspension;
   readonly rename: Step<Account & { readonly oldAddress: string }>;
   /** Runs while the account is disabled and still has its addresses. */
   readonly remove: Step<Account>;
@@ -54,6 +56,15 @@ export interface Holding {
   inherited?(context: AdminContext, address: string): Promise<readonly string[]>;
   /** Changes the references to an address of an account or a group (`references.ts`). Returns what the operator must be told. */
   follow?(context: AdminContext, move: AddressMove): Promise<readonly string[]>;
+}
+
+export interface Suspension {
+  /** The reference prints it. */
+  readonly effect: string;
+  /** Marks the items that are in effect, or resumes the marked ones (`suspension.ts`). Needs the level 0.3.0. */
+  setPaused?(context: AdminContext, account: Account, isPaused: boolean): Promise<void>;
+  /** Returns true if the items need no pause. */
+  spares?(context: AdminContext, account: Account): Promise<boolean>;
 }
 
 export interface AddressMove {
@@ -114,7 +125,14 @@ export interface Item {
   readonly ending?: Ending;
   /** The reason why securing and offboarding leave it. */
   readonly keptBecause?: string;
+  /** It has no effect until the directory enables the account. */
+  readonly isPaused?: true;
+  /** It protects a way in, and is none itself. */
+  readonly onlyRestricts?: true;
 }
+
+export const pausedIf = (isPaused: boolean | undefined, item: Item): Item =>
+  isPaused === true ? { ...item, label: `${item.label} (paused)`, isPaused } : item;
 
 export interface Ending {
   /** The effect of `end`, in the imperative, so that it fits both a plan and a report. */

@@ -9,12 +9,13 @@ import { setAccountForward } from '../account/account-forward.ts';
 import { passwordCredential } from '../account/account-lifecycle.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query } from '../directory.ts';
+import { isFeatureOn } from '../require-feature.ts';
 import { sharedGrant } from '../shared/rights-admin.ts';
 import { accountVacation } from '../sieve/account-vacation.ts';
 import { endItem, isEndable, Lockdown } from './ending.ts';
 import type { Account, Holding } from './holding.ts';
 import { type EndAnswer, endArgs, type LifeCycleAnswer, offboardArgs, secureArgs } from './shapes.ts';
-import { furtherEndPermissions, resolveAccount, withAddresses } from './walk.ts';
+import { furtherEndPermissions, resolveAccount } from './walk.ts';
 
 const noUpload = new Uint8Array(0);
 
@@ -164,6 +165,8 @@ export const accountOffboard = adminRow({
       accountEnable.handle(context, { address, enabled: false }, noUpload),
     );
     await lockdown.endAll('offboard', set);
+    if (!dryRun && lockdown.answer.failures.length === 0)
+      await lockdown.attempt(login, () => markOffboarded(context, account));
     if (colleague !== null) await handOver(context, lockdown, address, colleague, reply != null);
     if (reply != null) {
       const vacation = { subject: null, text: reply, fromMs: null, untilMs: null, days: 7 };
@@ -176,15 +179,9 @@ export const accountOffboard = adminRow({
   },
 });
 
-/** Offboards an account that a directory has disabled. Unlike `account offboard`, it leaves no block of an operator. */
-export async function endAllAccess(
-  context: AdminContext,
-  accountId: string,
-): Promise<Omit<LifeCycleAnswer, 'password'>> {
-  const account = await withAddresses(context, await query(context, accounts.ref(accountId), { kind: 'facts' }));
-  const lockdown = new Lockdown(context, account, false);
-  await lockdown.endAll('offboard', (await passwordChange(context, account, lockdown, null)).set);
-  return lockdown.answer;
+async function markOffboarded(context: AdminContext, { accountId }: Account): Promise<void> {
+  if (await isFeatureOn(context, '0.3.0'))
+    await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled: false, isOffboarded: true });
 }
 
 /** Returns the primary address. @throws {OperationError} `noSuchAccount`, `badTarget` */

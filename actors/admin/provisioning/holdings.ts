@@ -1,7 +1,7 @@
 /** The link between an account and a person in a directory. */
 import { sourceNames } from '../../directory/account/protocol.ts';
 import { type Holding, keptById } from '../life-cycle/holding.ts';
-import { readFacts, readLink, removeLink } from './links.ts';
+import { leaverId, readFacts, readLink, removeLink } from './links.ts';
 
 export const directoryLinkHolding: Holding = {
   ...keptById,
@@ -16,11 +16,14 @@ export const directoryLinkHolding: Holding = {
   secure: { unchanged: 'An account whose password is in the directory is blocked until an operator enables it.' },
   offboard: { unchanged: 'No sync enables the account again.' },
   remove: {
-    effect: 'Deletes the link. The person must have been deleted in the directory.',
+    effect: 'Deletes the link. The person must have been deleted in the directory, or retired.',
     async run(context, { accountId }) {
       const managed = (await readFacts(context, accountId))?.managed;
-      if (managed && (await readLink(context, 'person', managed))?.localId === accountId)
-        await removeLink(context, 'person', managed);
+      const link = managed && (await readLink(context, 'person', managed));
+      if (link?.localId !== accountId) return [];
+      const leaver = link.data && (await readLink(context, 'leaver', leaverId(link.data)));
+      if (leaver?.localId === link.id) await removeLink(context, 'leaver', leaver);
+      await removeLink(context, 'person', link);
       return [];
     },
   },

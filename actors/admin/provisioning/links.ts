@@ -9,9 +9,15 @@ import {
   type LinkType,
   type Source,
 } from '../../directory/provisioned/protocol.ts';
+import type { Identity } from '../../directory/scim/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, targetOf } from '../directory.ts';
+
+export const leaverId = ({ provider, externalId }: Identity): ExternalId => ({
+  source: 'scim',
+  id: JSON.stringify([provider, externalId]),
+});
 
 export const readLink = (context: AdminContext, type: LinkType, id: ExternalId): Promise<Link | null> =>
   query(context, linkPartitionOf(id, type), { kind: 'get', id: id.id });

@@ -26,12 +26,13 @@ const accountAdopt = adminRow({
     await requireFeature(context, '0.2.0');
     const ref = accounts.ref((await accountOf(context, text)).accountId);
     const { address, managed } = await query(context, ref, { kind: 'facts' });
-    if (managed !== undefined || (await isShared(context, address))) {
+    if (managed?.state === 'enabled' || (await isShared(context, address))) {
       throw refused('notAdoptable', {
         problem: `${address} is ${managed ? `already managed by ${sourceNames[managed.source]}` : 'a shared mailbox'}.`,
         fix: managed ? `run "ringpost account release ${address}" first.` : 'name the account of a person.',
       });
     }
+    if (managed !== undefined) await requireFeature(context, '0.3.0');
     await ask(context, ref, { kind: 'setAdoptable', isAdoptable: !cancels });
     return { address, isAdoptable: !cancels };
   },
@@ -50,14 +51,23 @@ const accountRelease = adminRow({
     const ref = accounts.ref((await accountOf(context, text)).accountId);
     const { address, managed, enabled } = await query(context, ref, { kind: 'facts' });
     if (managed === undefined) return { address, releasedFrom: null, enabled, needsPassword: false };
-    // Only the directory has kept a leaver from signing in through the provider.
-    if (managed.state !== 'enabled')
-      await (await import('../sign-in/holdings.ts')).blockSingleSignOn(context, { accountId: ref.key });
+    // Only the directory has kept a leaver from signing in.
+    const isSuspended = managed.state !== 'enabled';
+    if (isSuspended) {
+      const { endSuspended, suspendAccount } = await import('../life-cycle/suspension.ts');
+      if (managed.state === 'leaving') await suspendAccount(context, ref.key);
+      await endSuspended(context, ref.key);
+    }
     // The link comes first, because only the mark leads to it.
     const link = await readLink(context, 'person', managed);
     if (link !== null) await putLink(context, 'person', { ...link, state: 'released', digest: null });
     await ask(context, ref, { kind: 'setManaged', managed: null });
-    return { address, releasedFrom: managed.source, enabled, needsPassword: managed.fields.includes('password') };
+    return {
+      address,
+      releasedFrom: managed.source,
+      enabled,
+      needsPassword: isSuspended || managed.fields.includes('password'),
+    };
   },
 });
 
@@ -72,7 +82,8 @@ export const managedCli: readonly CliRow[] = [
     summary: accountAdopt.summary,
     details:
       'The next LDAP sync or SCIM request that has a person with this address links the account to them. It keeps its mail and\n' +
-      'its app passwords. With LDAP, the password in the directory replaces the local one.',
+      'its app passwords. With LDAP, the password in the directory replaces the local one.\n' +
+      'For an account that its directory has suspended, it confirms that the next person with this address is the same one.',
     args,
     options: [{ flags: '--cancel', summary: 'withdraw the permission before it is used' }],
     examples: ['ringpost account adopt ann@example.org'],
@@ -90,7 +101,7 @@ export const managedCli: readonly CliRow[] = [
     summary: accountRelease.summary,
     details:
       'The account keeps its mail, addresses and state. The directory no longer changes it, and no longer disables it when the\n' +
-      'person leaves. "ringpost account adopt" undoes this.',
+      'person leaves. "ringpost account adopt" undoes this. A suspended account loses its credentials and what was paused.',
     args,
     examples: ['ringpost account release ann@example.org'],
     needs: 'node',

@@ -7,7 +7,7 @@
  */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type ErrorData, errorData, OperationError, tryLater } from '../../../runtime/base/errors.ts';
+import { type ErrorData, errorData, OperationError } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { type AccountFacts, accounts, type ManagedAccount } from '../../directory/account/protocol.ts';
 import type { DomainPolicy } from '../../directory/local-domain/protocol.ts';
@@ -22,7 +22,7 @@ import { addAccount, type MadeAccount } from '../account/account-lifecycle.ts';
 import { impliedAddress } from '../address/deliverable.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, domainPolicy, findEntry, query, targetOf } from '../directory.ts';
-import { endAllAccess } from '../life-cycle/life-cycle-admin.ts';
+import { resumeAccount, suspendAccount } from '../life-cycle/suspension.ts';
 import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { putLink, readFacts, readLink } from './links.ts';
@@ -79,6 +79,10 @@ export function personDigest(person: Person): string {
 const isOf = (facts: AccountFacts | null, { source, id }: ExternalId): boolean =>
   facts?.managed?.source === source && facts.managed.id === id;
 
+/** An operator has declared a new LDAP id to be the suspended person. SCIM gives that person their old id instead. */
+const isReassigned = (facts: AccountFacts | null, { source, isEnabled }: Person): boolean =>
+  source === 'ldap' && isEnabled && facts?.managed?.source === source && facts.isAdoptable === true;
+
 function problemOf(error: unknown): ErrorData {
   if (error instanceof OperationError) return errorData(error);
   throw error;
@@ -105,7 +109,7 @@ export async function applyPeople(
   });
 }
 
-/** Offboards a person who is deleted in the directory. The link stays, so the same id gets the same mailbox back. */
+/** Suspends a person who is deleted in the directory. The link stays, so the same id gets the same mailbox back. */
 export async function applyDeparture(context: AdminContext, who: ExternalId, options: Options = {}): Promise<Outcome> {
   const notes: string[] = [];
   let outcome: Outcome = { id: who.id, address: '', accountId: null, steps: [], problems: [], notes };
@@ -122,7 +126,7 @@ export async function applyDeparture(context: AdminContext, who: ExternalId, opt
     await audit(context, who, outcome.address, steps, async () => {
       await putLink(context, 'person', { ...link, state: 'gone', digest: null });
       if (mark !== undefined && isActive)
-        notes.push(...(await offboard(context, link.localId, { ...mark, state: 'gone' })));
+        notes.push(...(await suspend(context, link.localId, { ...mark, state: 'gone' })));
       else if (mark !== undefined) await setMark(context, link.localId, { ...mark, state: 'gone' });
       await putLink(context, 'person', { ...link, state: 'gone', digest: goneDigest });
     });
@@ -143,19 +147,11 @@ async function setMark(
 }
 
 /** @throws {OperationError} `stepsFailed`; the account is disabled by then */
-async function offboard(context: AdminContext, accountId: string, mark: ManagedAccount): Promise<string[]> {
+async function suspend(context: AdminContext, accountId: string, mark: ManagedAccount): Promise<string[]> {
   await setMark(context, accountId, { ...mark, state: 'leaving' });
-  const { address, failures, kept } = await endAllAccess(context, accountId);
-  if (failures.length === 0) {
-    await setMark(context, accountId, mark);
-    return kept
-      .filter(({ group }) => group !== 'in')
-      .flatMap(({ title, items }) => items.map(({ label, keptBecause }) => `${title}: ${label}. ${keptBecause}`));
-  }
-  throw tryLater('stepsFailed', {
-    problem: `${address} is disabled, but these parts failed: ${failures.map(({ title }) => title).join(', ')}.`,
-    fix: 'repeat the sync or the request. "ringpost status" shows whether the cluster has a problem.',
-  });
+  const notes = await suspendAccount(context, accountId);
+  await setMark(context, accountId, mark);
+  return notes;
 }
 
 async function audit(
@@ -234,6 +230,7 @@ class Batch {
           address,
           aliases: aliasesOf(person),
           droppedAliases: isComplete ? [] : situation.droppedAliases,
+          ...(link?.data !== undefined && { data: link.data }),
           ...(isRefused && link),
           digest: isComplete ? digest : null,
           state: person.isEnabled && !isRefused ? 'enabled' : 'disabled',
@@ -305,7 +302,10 @@ class Batch {
       const holder = await readFacts(context, target.accountId);
       const isCandidate = account === null && address === person.address;
       // The mark finds the account even if a recovery has lost the link.
-      if (isCandidate && (isOf(holder, person) || (target.primary && (await this.#mayAdopt(holder))))) {
+      if (
+        isCandidate &&
+        (isOf(holder, person) || (target.primary && (isReassigned(holder, person) || (await this.#mayAdopt(holder)))))
+      ) {
         account = holder;
         claims.set(address, 'own');
       } else if (holder?.managed?.source === person.source) {
@@ -388,7 +388,12 @@ class Batch {
   async #change(person: Person, { kind, address }: Step, mark: ManagedAccount, accountId: string): Promise<string[]> {
     const context = this.#context;
     if (kind === 'adopt') await excludeFromPostmasters(context, accountId);
-    if (kind === 'disable') return await offboard(context, accountId, mark);
+    if (kind === 'disable') return await suspend(context, accountId, mark);
+    if (kind === 'enable') {
+      // If this is interrupted and the directory disables the person again, all must be paused again.
+      await setMark(context, accountId, { ...mark, state: 'leaving' });
+      await resumeAccount(context, accountId);
+    }
     if (kind === 'rename') return await renameTo(context, accountId, address);
     if (kind === 'removeAlias') return await removeAlias(context, accountId, address);
     if (kind === 'addAlias') await addAlias(context, accountId, address);

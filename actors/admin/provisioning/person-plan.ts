@@ -81,7 +81,7 @@ function conflictOf(address: string, claim: Claim | undefined): OperationError |
     case 'person':
       return conflict(
         'another person of the directory',
-        `give one of them another address there. If the directory no longer lists it for that person, run "ringpost address remove ${address}".`,
+        `give one of them another address there. If that person has left, run "ringpost directory retire ${address}". If it is only an old address of theirs, run "ringpost address remove ${address}".`,
       );
     case 'localAccount':
       return refused('addressConflict', {
@@ -115,7 +115,6 @@ export function planPerson(person: Person, { account, quotaBytes, droppedAliases
     all.flatMap((one) => (isExcused(one) ? [] : (conflictOf(one, claims.get(one)) ?? [])));
 
   const state = account?.managed?.state ?? 'enabled';
-  // An unfinished offboarding is completed even before an enable, or an old credential would work again.
   const isLeaving = account !== null && (state === 'leaving' || (state === 'enabled' && !isEnabled));
   const disable = isLeaving ? [step('disable', account.address)] : [];
   const conflicts = conflictsOf([address]);

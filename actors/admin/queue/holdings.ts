@@ -40,6 +40,13 @@ export const queuedMailHolding: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  suspend: {
+    effect: 'Holds it. Enabling releases only what the suspension has held.',
+    async setPaused(context, { accountId }, isPaused) {
+      await ask(context, sendLimits.ref(accountId), { kind: 'pauseForwards', isPaused });
+      await controlQueued(context, accountId, { action: isPaused ? 'hold' : 'release', isPause: true });
+    },
+  },
   rename: { unchanged: 'Entries name the account by its id.' },
   remove: {
     effect: 'Queued mail is still delivered, and held mail stays held.',
@@ -100,7 +107,15 @@ async function holdQueued(context: AdminContext, { accountId }: Account): Promis
   await requireFeature(context, '0.2.0');
   // From now on the couriers hold what is still on its way to a queue.
   await ask(context, sendLimits.ref(accountId), { kind: 'holdAccepted' });
-  const command = { kind: 'control', action: 'hold', filter: { accountId }, preview: false } as const;
+  await controlQueued(context, accountId, { action: 'hold' });
+}
+
+async function controlQueued(
+  context: AdminContext,
+  accountId: string,
+  change: { readonly action: 'hold' | 'release'; readonly isPause?: true },
+): Promise<void> {
+  const command = { kind: 'control', ...change, filter: { accountId }, preview: false } as const;
   let domains: readonly string[] = [];
   do {
     domains = await queueDomains(context, domains.at(-1) ?? null, domainsPerPage);

@@ -3,8 +3,9 @@ import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { query } from '../directory.ts';
+import { ask, query } from '../directory.ts';
 import { type Account, type Holding, type Item, runIfOn, uncheckedItem } from '../life-cycle/holding.ts';
+import { controlMsMax } from '../queue/queue-control.ts';
 import { controlScheduled } from './scheduled.ts';
 
 /** For each partition. There is no index by account, and showing an account must stay quick. */
@@ -24,6 +25,14 @@ export const scheduledMailHolding: Holding = {
   end: async (context, { accountId }) => void (await controlScheduled(context, accountId, 'hold')),
   secure: 'end',
   offboard: 'end',
+  suspend: {
+    effect: 'Holds it. Enabling releases only what the suspension has held.',
+    async setPaused(context, { accountId }, isPaused) {
+      const action = isPaused ? 'hold' : 'release';
+      const command = { kind: 'control', action, accountId, preview: false, isPause: true } as const;
+      await Promise.all(schedulePartitions.map((ref) => ask(context, ref, command, controlMsMax)));
+    },
+  },
   rename: { unchanged: 'Messages name the account by its id, and keep their sender address.' },
   remove: {
     effect: 'It is held until an operator releases or cancels it.',

@@ -76,6 +76,7 @@ const ownShares: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  suspend: { effect: 'They stay. A user can share only within the domain.' },
   restore: restoreShares,
 };
 
@@ -112,6 +113,7 @@ const passedOn: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  suspend: { effect: 'They stay.' },
   remove: { unchanged: 'They stay with those mailboxes. Offboard the account first to end them.' },
 };
 

@@ -4,7 +4,7 @@ import { commandLine } from '../../../runtime/cli/advice.ts';
 import { mailboxes, scriptLimits } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { type Account, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { type Account, type Holding, keptById, listIfOn, pausedIf } from '../life-cycle/holding.ts';
 import { isFeatureOn } from '../require-feature.ts';
 import { activeTargets, reportRedirects, restoreVacation, scriptSteps, targetWords } from './owner-steps.ts';
 
@@ -30,13 +30,22 @@ const activeScript: Holding = {
     });
     const label = `script "${script.name}"${sends.length === 0 ? '' : `, which ${sends.join(' and ')}`}`;
     const undo = commandLine('sieve activate', [account.address, script.name]);
-    return [{ id: 'active', label, ending: { effect: 'Deactivate it. The script is kept.', undo } }];
+    const { isPaused } = await filterOf(context, account);
+    return [
+      pausedIf(isPaused, { id: 'active', label, ending: { effect: 'Deactivate it. The script is kept.', undo } }),
+    ];
   }),
   async end(context, { mailboxId }) {
     await ask(context, mailboxes.ref(mailboxId), { kind: 'activateScript', name: null });
   },
   secure: 'end',
   offboard: 'end',
+  suspend: {
+    effect: 'Pauses the active script.',
+    async setPaused(context, { mailboxId }, isPaused) {
+      await ask(context, mailboxes.ref(mailboxId), { kind: 'pauseScript', isPaused });
+    },
+  },
   ...scriptSteps,
 };
 
@@ -68,6 +77,7 @@ const vacationReply: Holding = {
   },
   secure: 'end',
   offboard: 'end',
+  suspend: { effect: 'It goes on.' },
   restore: restoreVacation,
 };
 

@@ -63,6 +63,7 @@ export async function reportRedirects(context: AdminContext, name: string): Prom
 const timeMs = z.number().nullable();
 const storedFilter = z.object({
   active: z.string().nullable(),
+  isPaused: z.boolean().optional(),
   vacation: z
     .object({ subject: z.string().nullable(), text: z.string(), fromMs: timeMs, untilMs: timeMs, days: z.number() })
     .nullable(),
@@ -73,7 +74,7 @@ const scriptsIn = (rows: readonly BackedUpRow[]) => rowsOf(rows, 'scriptSource',
 
 export const scriptSteps: OwnerSteps = {
   restore: {
-    effect: 'Restores all scripts, and activates the one that was active.',
+    effect: 'Restores all scripts, and activates the one that was active and not paused.',
     rows: ({ mailboxId }) => ['scriptSource', 'filter'].map((row) => ({ ...mailboxes.ref(mailboxId), prefix: [row] })),
     list: (rows) => mapBounded(scriptsIn(rows), 1, ({ name, value }) => backedUpLabel(name, value)),
     async run(context, { mailboxId, rows }) {
@@ -86,7 +87,8 @@ export const scriptSteps: OwnerSteps = {
       const active = (await query(context, mailbox, { kind: 'scripts' })).find(
         ({ name }) => name === filterIn(rows)?.active,
       );
-      if (active !== undefined) await ask(context, mailbox, { kind: 'activateScript', name: active.name });
+      if (active !== undefined && filterIn(rows)?.isPaused !== true)
+        await ask(context, mailbox, { kind: 'activateScript', name: active.name });
     },
   },
 };

@@ -15,10 +15,6 @@ const refOf = ({ accountId }: Pick<Account, 'accountId'>) => signInOf({ realm: '
 const factsOf = (context: AdminContext, { accountId }: Account) =>
   query(context, accounts.ref(accountId), { kind: 'facts' });
 
-/** The directory's own offboarding is under way. It can enable the person again, and no operator then restores anything. */
-const isLeaving = async (context: AdminContext, account: Account): Promise<boolean> =>
-  (await factsOf(context, account)).managed?.state === 'leaving';
-
 const wayIn = { ...keptById, group: 'in', secure: 'end', offboard: 'end' } as const;
 
 /** One item, because nothing tells the owner's factors from an intruder's, and any of them can replace the recovery codes. */
@@ -42,9 +38,9 @@ const secondFactors: Holding = {
     const times = { ...(createdMs > 0 && { createdMs }), ...(lastUsedMs > 0 && { lastUsedMs }) };
     const ending = { effect: 'Remove them.', undo: 'The user sets them up again at /account.' };
     // Only a passkey is a way in. Without the others, the unchanged password alone would open the account again.
-    const isKept = passkeys.length === 0 && (await isLeaving(context, account));
-    const kept = isKept && { keptBecause: 'They protect the account if the directory enables it again.' };
-    return [{ id: 'all', label: names.join(', '), ...times, ending, ...kept }];
+    return [
+      { id: 'all', label: names.join(', '), ...times, ending, ...(passkeys.length === 0 && { onlyRestricts: true }) },
+    ];
   }),
   async end(context, account) {
     await ask(context, refOf(account), { kind: 'reset', keepsIdentity: true });
@@ -58,7 +54,7 @@ const isOffered = async (context: AdminContext): Promise<boolean> =>
   (await settingOf(context, 'oidc.issuer')) !== '' && (await settingOf(context, 'oidc.accounts')) !== 'off';
 
 /** It is blocked and not only unbound: an intruder who has confirmed the address at the provider would simply be bound again. */
-export async function blockSingleSignOn(context: AdminContext, account: Pick<Account, 'accountId'>): Promise<void> {
+async function blockSingleSignOn(context: AdminContext, account: Pick<Account, 'accountId'>): Promise<void> {
   const ref = refOf(account);
   const bound = await query(context, ref, { kind: 'identity' });
   if (bound === null && !(await isOffered(context))) return;
@@ -82,8 +78,7 @@ const identity: Holding = {
     if (bound === null && !(await isOffered(context))) return [];
     const label =
       bound === null ? 'the user who has this address at the provider' : `user ${bound.user} of the provider`;
-    const kept = (await isLeaving(context, account)) && { keptBecause: 'A disabled account accepts no sign-in.' };
-    return [{ id: 'provider', label, ending: { effect: 'Block it.', undo }, ...kept }];
+    return [{ id: 'provider', label, ending: { effect: 'Block it.', undo } }];
   }),
   end: blockSingleSignOn,
   restore: restoreIdentity,

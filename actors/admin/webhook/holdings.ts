@@ -6,7 +6,7 @@ import { removeWebhooksOf } from '../../tracking/webhooks/manage.ts';
 import { webhookRegistry, webhooksPerDomainMax } from '../../tracking/webhooks/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';
-import { type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { type Holding, listIfOn, pausedIf, runIfOn } from '../life-cycle/holding.ts';
 
 const storedWebhook = z.object({
   scope: z.object({ accountId: z.string().optional() }),
@@ -21,15 +21,17 @@ export const webhookHolding: Holding = {
   list: listIfOn('sendingAtScale', async (context, { accountId }) =>
     (await query(context, webhookRegistry, { kind: 'list' }))
       .filter(({ scope }) => 'accountId' in scope && scope.accountId === accountId)
-      .map(({ id, destination, createdMs, isEnabled }) => ({
-        id,
-        // The rest of the URL can hold a secret.
-        label: `to ${new URL(destination.url).host}${isEnabled ? '' : ' (disabled)'}`,
-        createdMs,
-        ...(isEnabled && {
-          ending: { effect: 'Disable it.', undo: commandLine('webhook set', [id], { enable: true }) },
+      .map(({ id, destination, createdMs, isEnabled, isPaused }) =>
+        pausedIf(isPaused, {
+          id,
+          // The rest of the URL can hold a secret.
+          label: `to ${new URL(destination.url).host}${isEnabled || isPaused ? '' : ' (disabled)'}`,
+          createdMs,
+          ...((isEnabled || isPaused) && {
+            ending: { effect: 'Disable it.', undo: commandLine('webhook set', [id], { enable: true }) },
+          }),
         }),
-      })),
+      ),
   ),
   async end(context, _account, id) {
     await ask(context, webhookRegistry, { kind: 'update', id, change: { isEnabled: false } });
@@ -37,6 +39,12 @@ export const webhookHolding: Holding = {
   endPermission: 'webhook.write',
   secure: { unchanged: 'Only an operator can add one.' },
   offboard: 'end',
+  suspend: {
+    effect: 'Pauses them.',
+    async setPaused(context, { accountId }, isPaused) {
+      await ask(context, webhookRegistry, { kind: 'pauseAccount', accountId, isPaused });
+    },
+  },
   rename: {
     effect: 'They follow the account.',
     run: runIfOn('sendingAtScale', async (context, { accountId, address }) => {

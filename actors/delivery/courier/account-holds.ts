@@ -38,8 +38,11 @@ export class AccountHolds {
   async holderOf({ holdChecks = [] }: Pick<Job, 'holdChecks'>): Promise<string | null> {
     const holds = await Promise.all(holdChecks.map(({ accountId }) => this.#holdsOf(accountId)));
     const held = holdChecks.find(({ acceptedMs, isForward }, at) => {
-      const { holdsUpToMs = -Infinity, holdsForwardsUpToMs = -Infinity } = holds[at]!;
-      return acceptedMs <= holdsUpToMs || (isForward === true && acceptedMs <= holdsForwardsUpToMs);
+      const { holdsUpToMs = -Infinity, holdsForwardsUpToMs = -Infinity, pausesForwardsUpToMs = -Infinity } = holds[at]!;
+      return (
+        acceptedMs <= holdsUpToMs ||
+        (isForward === true && acceptedMs <= Math.max(holdsForwardsUpToMs, pausesForwardsUpToMs))
+      );
     });
     return held?.accountId ?? null;
   }

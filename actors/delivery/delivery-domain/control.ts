@@ -50,6 +50,17 @@ const actions: Readonly<Record<Control['action'], Changes>> = {
   reroute: (_, item, { route = null }) => (item.state.route === route ? null : { route }),
 };
 
+/** An operator's hold, release or drop takes an item over from a suspension. */
+const changesOf: Changes = (queue, item, command) => {
+  const { action, isPause } = command;
+  const { isPaused = false, isStopping } = item.state;
+  if (isPause && action === 'release')
+    return isPaused ? { isPaused: false, ...(isStopping === true ? { isStopping: false } : dueNow(queue)) } : null;
+  const changes = actions[action](queue, item, command);
+  if (isPause) return changes && { ...changes, isPaused: true };
+  return isPaused && ['hold', 'release', 'drop'].includes(action) ? { ...changes, isPaused: false } : changes;
+};
+
 /** @throws {OperationError} `badRoute` */
 export function control(queue: Queue, command: Control): DeliveryDomainAnswers['control'] | Continue<Control> {
   const { turn, head } = queue;
@@ -67,7 +78,7 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
   for (const id of ids) {
     const item = queue.item(id);
     if (item === null || !matches(item, filter, turn.nowMs)) continue;
-    const changes = actions[action](queue, item, command);
+    const changes = changesOf(queue, item, command);
     if (changes === null) continue;
     count++;
     if (preview) continue;
@@ -84,7 +95,7 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
       isBrief: traced > namedPerTurnMax,
     });
   }
-  if (!preview && action !== 'hold' && action !== 'drop') {
+  if (!preview && !command.isPause && action !== 'hold' && action !== 'drop') {
     head.unreached = 0;
     head.unreachedUntilMs = 0;
   }

@@ -66,7 +66,13 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
   }
   const attempts = item.state.attempts + 1;
   const common = { left: positions, attempts, lastReply: `in doubt: ${causes[cause]}` };
-  if (policy.inDoubt === 'hold') return queue.change(item, { ...common, state: 'held', dueMs: null });
+  if (policy.inDoubt === 'hold')
+    return queue.change(item, {
+      ...common,
+      state: 'held',
+      dueMs: null,
+      ...(item.state.isPaused && { isPaused: false }),
+    });
   // Not before the attempt's time is up: until then the remote server may still be at it.
   const dueMs = Math.max(attempt.untilMs, turn.nowMs + retryMs(policy, attempts));
   queue.change(item, { ...common, state: 'inDoubt', dueMs });

@@ -262,6 +262,8 @@ export type DeliveryDomainCommand =
       readonly route?: string | null;
       /** For `undrop`: the item is held instead of due. An older leader ignores this. */
       readonly staysHeld?: boolean;
+      /** Marks a `hold` as that of a suspension, and limits a `release` to such holds. Needs the level 0.3.0. */
+      readonly isPause?: true;
       readonly progress?: { readonly after: ItemId; readonly count: number };
     };
 

@@ -94,6 +94,7 @@ function holdItem(
   const {
     rank: _rank,
     isStopping: _isStopping,
+    isPaused: _isPaused,
     ...before
   } = actor.get<StateRow>(stateKey(id)) ?? newState(actor.nowMs, false);
   // No result of an earlier attempt can arrive any more.

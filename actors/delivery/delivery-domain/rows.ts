@@ -201,6 +201,8 @@ export interface StateRow {
   readonly doubted?: readonly string[];
   /** The running attempt may send no further final dot, and the item is held when it ends. */
   readonly isStopping?: boolean;
+  /** Only the suspension of its account holds it. */
+  readonly isPaused?: boolean;
   /** An operator has released the item, so an earlier hold of its account no longer applies. */
   readonly isReleased?: true;
   /** Both select the index of a waiting item in a shaped queue. `flows.ts` sets them. */

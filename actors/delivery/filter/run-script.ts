@@ -41,8 +41,8 @@ export async function loadFilter({ core, options, pacer }: FilterRun, mailboxId:
   cacheByCore.set(core, compiledScripts);
   let known = compiledScripts.get(mailboxId);
   const query = { kind: 'filter', knownDigest: known?.digest ?? null } as const;
-  const { script, vacation } = await core.query(mailboxes.ref(mailboxId), query, options);
-  if (script === null) return { script, vacation };
+  const { script, vacation, isPaused } = await core.query(mailboxes.ref(mailboxId), query, options);
+  if (script === null || isPaused) return { script: null, vacation };
   if (script.source !== null || known === undefined) {
     const source = script.source ?? '';
     known = { digest: script.digest, source, compiled: await pacer.run(() => compileSieve(source)) };

@@ -198,7 +198,8 @@ export function members(
   if (mailboxId !== null) gathered.ends.set(key, mailboxId);
   if (mailboxId !== null && isFiltered === true) gathered.filtered.add(mailboxId);
   // An account's forward does not let its targets send as the account. A relay host applies its own forward.
-  const forward = target.type === 'mailbox' && !isOwnership && relayAs === undefined ? target.forward : undefined;
+  const stored = target.type === 'mailbox' && !isOwnership && relayAs === undefined ? target.forward : undefined;
+  const forward = stored?.isPaused ? undefined : stored;
   if (relayAs !== undefined && !isOwnership) addRelayed(gathered, key, relayAs, reachedBy, mailboxId);
   else if (mailboxId !== null && forward?.keepsCopy === false) gathered.bypassed.set(key, { mailboxId, full });
   else if (mailboxId !== null) addMailbox(gathered, mailboxId, full);

@@ -34,6 +34,8 @@ export type ScheduledMailCommand =
       readonly action: ScheduleAction;
       readonly accountId: string;
       readonly preview: boolean;
+      /** Marks a `hold` as that of a suspension, and limits a `release` to such holds. Needs the level 0.3.0. */
+      readonly isPause?: true;
       readonly progress?: { readonly after: string; readonly count: number };
     }
   /** Replaces a message that still has this revision, and brings its new bodies. Needs the release level 0.2.0. */

@@ -13,6 +13,8 @@ export interface HeldRow {
   readonly isRestored?: true;
   /** An operator has held it. */
   readonly isStopped?: boolean;
+  /** Only the suspension of its account has stopped it. */
+  readonly isPaused?: true;
   /** How often changed rules have replaced `accept`. */
   readonly revision?: number;
 }

@@ -112,9 +112,9 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
   },
 
   control(turn, command) {
-    const { action, accountId, preview, progress } = command;
-    if (!preview && action === 'hold') turn.put(stoppedKey(accountId), turn.nowMs);
-    if (!preview && action === 'release') turn.delete(stoppedKey(accountId));
+    const { action, accountId, preview, isPause, progress } = command;
+    if (!preview && !isPause && action === 'hold') turn.put(stoppedKey(accountId), turn.nowMs);
+    if (!preview && !isPause && action === 'release') turn.delete(stoppedKey(accountId));
     const from = progress === undefined ? {} : { from: heldKey(progress.after) };
     const rows = turn.range<HeldRow>({ prefix: ['m'], ...from, limit: controlledPerTurnMax });
     const reached = { after: '', count: progress?.count ?? 0 };
@@ -123,12 +123,16 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
       const { mailId, accountId: submitter, recipientCount, isHeld = false } = summaryOf(row);
       if (recipients >= changedRecipientsPerTurn) return new Continue({ ...command, progress: reached });
       reached.after = mailId;
-      if (submitter !== accountId || action === (isHeld ? 'hold' : 'release')) continue;
+      // An operator's hold takes a message over from a suspension, which releases only its own.
+      const isDone = row.isPaused
+        ? isPause && action === 'hold'
+        : action === (isHeld ? 'hold' : 'release') || (isPause && isHeld);
+      if (submitter !== accountId || isDone) continue;
       reached.count++;
       if (preview) continue;
       recipients += recipientCount;
       if (action === 'cancel') cancel(turn, row);
-      else setStopped(turn, row, action === 'hold');
+      else setStopped(turn, row, action === 'hold', isPause);
     }
     return rows.length < controlledPerTurnMax
       ? { count: reached.count }
@@ -202,9 +206,9 @@ function cancel(turn: Turn, row: HeldRow): void {
   tellCancelled(turn, row.accept.message);
 }
 
-function setStopped(turn: Turn, row: HeldRow, isStopped: boolean): void {
+function setStopped(turn: Turn, { isPaused: _replaced, ...row }: HeldRow, isStopped: boolean, isPause?: true): void {
   leaveIndexes(turn, row);
-  enter(turn, { ...row, isStopped });
+  enter(turn, { ...row, isStopped, ...(isStopped && isPause && { isPaused: true }) });
   recordChange(turn, row, isStopped ? 'held' : 'released');
 }
 

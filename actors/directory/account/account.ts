@@ -120,27 +120,29 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
 
   unlock,
 
-  setEnabled(turn, { enabled }) {
-    const { isBlocked: _replaced, ...row } = accountOf(turn);
+  setEnabled(turn, { enabled, isOffboarded }) {
+    const { isBlocked: _replaced, isOffboarded: wasOffboarded, ...row } = accountOf(turn);
     if (enabled && row.managed?.state !== 'enabled') refuseIfManaged(row, 'enabled');
     turn.put(accountKey, {
       ...row,
       enabled,
       ...(enabled ? {} : { disabledMs: turn.nowMs }),
       ...(!enabled && row.managed && { isBlocked: true }),
+      ...(!enabled && (isOffboarded ?? wasOffboarded) && { isOffboarded: true }),
     } satisfies AccountRow);
     return {};
   },
 
   setManaged(turn, { managed, displayName }) {
     const stored = accountOf(turn);
-    const { managed: before, isBlocked: wasBlocked, isAdoptable: _used, ...row } = stored;
+    const { managed: before, isBlocked: wasBlocked, isAdoptable, ...row } = stored;
     if (managed === null) {
       turn.put(accountKey, row satisfies AccountRow);
       for (const { id, isInLdap } of credentialsOf(turn)) if (isInLdap) removeCredential(turn, id);
       return {};
     }
-    if (before?.source !== managed.source || before.id !== managed.id) refuseIfManaged(stored, 'address');
+    const isNewId = before?.source !== managed.source || before.id !== managed.id;
+    if (isNewId && !isAdoptable) refuseIfManaged(stored, 'address');
     const isBlocked = before === undefined ? !row.enabled : wasBlocked === true;
     const enabled = managed.state === 'enabled' && !isBlocked;
     turn.put(accountKey, {
@@ -149,9 +151,10 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
       enabled,
       displayName: displayName ?? row.displayName,
       ...(isBlocked && { isBlocked }),
+      ...(isAdoptable && !isNewId && managed.state !== 'enabled' && { isAdoptable }),
       ...(row.enabled && !enabled && { disabledMs: turn.nowMs }),
     } satisfies AccountRow);
-    const isNewPassword = before === undefined || before.passwordVersion !== managed.passwordVersion;
+    const isNewPassword = isNewId || before.passwordVersion !== managed.passwordVersion;
     if (managed.fields.includes('password') && isNewPassword) replaceWithLdapPassword(turn);
     return {};
   },

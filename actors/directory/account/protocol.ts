@@ -81,7 +81,9 @@ export interface AccountFacts {
   readonly managed?: ManagedAccount;
   /** Set while an operator keeps a managed account disabled. The directory cannot lift that. */
   readonly isBlocked?: true;
-  /** Set when an operator has allowed a directory to take over this local account. */
+  /** Set from a complete `account offboard` until the account is enabled. */
+  readonly isOffboarded?: true;
+  /** Set when an operator has allowed a directory to give this local or suspended account to the person with its address. */
   readonly isAdoptable?: true;
 }
 
@@ -89,7 +91,7 @@ export type ManagedField = 'address' | 'enabled' | 'displayName' | 'aliases' | '
 
 export interface ManagedAccount extends Managed {
   readonly fields: readonly ManagedField[];
-  /** `leaving`: disabled, but some ways in and out may remain. `gone`: offboarded, and deleted in the directory. */
+  /** `leaving`: disabled, but some ways out may not be paused. `gone`: suspended, and deleted in the directory. */
   readonly state: 'enabled' | 'leaving' | 'disabled' | 'gone';
   readonly passwordVersion?: string;
 }
@@ -176,12 +178,13 @@ export type AccountCommand =
   | { readonly kind: 'unlock' }
   /**
    * Stores what the directory says, and enables or disables the account to match. Null makes it local, in its present state.
-   * Refused with `managedByDirectory` if another person has it. Needs the level 0.2.0.
+   * Refused with `managedByDirectory` if another person has it, unless it is adoptable. Needs the level 0.2.0.
    */
   | { readonly kind: 'setManaged'; readonly managed: ManagedAccount | null; readonly displayName?: string }
   /** Needs the level 0.2.0. */
   | { readonly kind: 'setAdoptable'; readonly isAdoptable: boolean }
-  | { readonly kind: 'setEnabled'; readonly enabled: boolean }
+  /** `isOffboarded` needs the level 0.3.0. */
+  | { readonly kind: 'setEnabled'; readonly enabled: boolean; readonly isOffboarded?: true }
   /** Needs the feature `accessControl`. Turning it on also ends the mail sessions that used the main password. */
   | SetAppPasswordsOnly
   | { readonly kind: 'setSavesSent'; readonly savesSent: boolean }

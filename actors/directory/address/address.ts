@@ -11,6 +11,7 @@ import { hasRoute, parseSender } from '../../mail/address.ts';
 import { addressTerms } from '../../mail/address-terms.ts';
 import { addressRoute } from '../../mail/refusals.ts';
 import {
+  type AccountForward,
   type AddressAnswers,
   type AddressCommand,
   type AddressNotice,
@@ -94,7 +95,7 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
     if (there?.target.type !== 'mailbox' || there.target.mailboxId !== command.mailboxId) return {};
     const { forward: stored, ...rest } = there.target;
     const { primary = rest.primary, forward = stored } = command;
-    const target = { ...rest, primary, ...(forward && { forward }) };
+    const target = { ...rest, primary, ...(forward && { forward: withPause(forward, command.isPaused) }) };
     checkTarget(turn.key, target);
     turn.put(rowKey, { ...there, target } satisfies TargetRow);
     return {};
@@ -166,6 +167,10 @@ export const address: ActorKind<AddressProtocol> = {
     turn.put(rowKey, { ...row, full } satisfies TargetRow);
   },
 };
+
+function withPause({ isPaused: wasPaused, ...forward }: AccountForward, isPaused: boolean | undefined): AccountForward {
+  return (isPaused ?? wasPaused) === true ? { ...forward, isPaused: true } : forward;
+}
 
 function requireRow(turn: Turn): TargetRow {
   const row = turn.get<TargetRow>(rowKey);

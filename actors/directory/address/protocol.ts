@@ -5,6 +5,8 @@ import { defineActor } from '../../../runtime/actor/actor.ts';
 export interface AccountForward {
   readonly targets: readonly string[];
   readonly keepsCopy: boolean;
+  /** Set while its account is suspended. The mailbox then gets the mail. Needs the level 0.3.0. */
+  readonly isPaused?: true;
 }
 
 export type AddressTarget =
@@ -76,6 +78,8 @@ export type AddressCommand =
       readonly mailboxId: string;
       readonly primary?: boolean;
       readonly forward?: AccountForward | null;
+      /** Pauses or resumes the forward. Needs the level 0.3.0. */
+      readonly isPaused?: boolean;
     }
   /** Replaces one target of an alias or forward, if it has it. Needs the feature `accountChanges`. */
   | { readonly kind: 'replaceTarget'; readonly from: string; readonly to: string }

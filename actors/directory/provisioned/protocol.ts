@@ -1,6 +1,7 @@
 /** The people and groups that an outside directory manages. All of it needs the release level 0.2.0. */
 import { hash } from 'node:crypto';
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { Identity } from '../scim/protocol.ts';
 
 /** An account that OpenID Connect has created is an ordinary local account afterwards. */
 export type Source = 'ldap' | 'scim';
@@ -40,7 +41,8 @@ export interface Managed extends ExternalId {
   readonly fields: readonly string[];
 }
 
-export type LinkType = 'person' | 'group';
+/** A `leaver` link leads from the externalId of a deleted SCIM user to their SCIM id. It needs the level 0.3.0. */
+export type LinkType = 'person' | 'group' | 'leaver';
 
 /** Ties a stable id to an account or a group. */
 export interface Link extends ExternalId {
@@ -55,8 +57,8 @@ export interface Link extends ExternalId {
   readonly droppedAliases?: readonly string[];
   /** `gone`: deleted in the directory. `released`: an operator has made the account local again. */
   readonly state: 'enabled' | 'disabled' | 'gone' | 'released';
-  /** Further attributes that the source must be able to return. */
-  readonly data?: unknown;
+  /** The identity of a SCIM resource at its last deletion. */
+  readonly data?: Identity;
 }
 
 export const linksPerPageMax = 500;

@@ -7,6 +7,24 @@ export type Attributes = Record<string, unknown>;
 /** A caller needs all of these domains. Null is for callers without a limit. */
 export type Domains = readonly string[] | null;
 
+/** What tells one person or group from another. The names are in lower case. Storing it needs the level 0.3.0. */
+export interface Identity {
+  /** The name of the operator whose token the provider uses. */
+  readonly provider?: string;
+  readonly externalId?: string;
+  /** Set with `externalId`. True if that is only a login name. */
+  readonly isReusable?: boolean;
+  readonly name?: string;
+  readonly givenName?: string;
+  readonly familyName?: string;
+  /** When the user last changed from inactive to active. */
+  readonly returnedMs?: number;
+  /** Another person may have had the account, so only an operator can let it be enabled. */
+  readonly isContested?: true;
+  /** An operator has declared that the person has left. */
+  readonly isRetired?: true;
+}
+
 export interface NewResource {
   readonly id: string;
   /** Without `id`, `schemas` and `meta`. */
@@ -18,6 +36,8 @@ export interface NewResource {
     readonly aliases?: readonly string[];
     readonly isEnabled?: boolean;
   };
+  /** Who the user was when last active. */
+  readonly identity?: Identity;
   /** Its creation has not finished. It keeps the id for a repeated request, and is in no listing. */
   readonly isDraft: boolean;
 }

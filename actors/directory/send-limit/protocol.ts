@@ -43,6 +43,8 @@ export interface Backlog extends Readonly<Record<BacklogPlace, Amount>> {
   readonly holdsUpToMs?: number;
   /** Applies after a release, and only to forwards: scheduled mail of others may still name the target that an intruder set. */
   readonly holdsForwardsUpToMs?: number;
+  /** The same while the account is suspended. */
+  readonly pausesForwardsUpToMs?: number;
 }
 
 export type SendLimitCommand =
@@ -60,6 +62,8 @@ export type SendLimitCommand =
   | { readonly kind: 'holdAccepted' }
   /** Moves `Backlog.holdsUpToMs` to `holdsForwardsUpToMs`. */
   | { readonly kind: 'releaseAccepted' }
+  /** Sets `Backlog.pausesForwardsUpToMs` to now, or clears it. Needs the level 0.3.0. */
+  | { readonly kind: 'pauseForwards'; readonly isPaused: boolean }
   /** Forgets what was sent, and the backlog. Each source reports its total again when that changes. */
   | { readonly kind: 'reset' };
 
@@ -71,6 +75,7 @@ export interface SendLimitAnswers {
   usage: PerPeriod;
   holdAccepted: Record<string, never>;
   releaseAccepted: Record<string, never>;
+  pauseForwards: Record<string, never>;
   backlog: Backlog;
 }
 

@@ -86,6 +86,12 @@ const commands: CommandTable<Turn, SendLimitCommand, SendLimitAnswers> = {
     return {};
   },
 
+  pauseForwards(turn, { isPaused }) {
+    const { pausesForwardsUpToMs: _replaced, ...rest } = backlogOf(turn);
+    saveBacklog(turn, isPaused ? { ...rest, pausesForwardsUpToMs: turn.nowMs } : rest);
+    return {};
+  },
+
   reset(turn, command) {
     const sources = turn.range({ prefix: ['s'], limit: resetPerTurnMax });
     for (const { key } of sources) turn.delete(key);
@@ -105,13 +111,13 @@ const queries: CommandTable<View, SendLimitQuery, SendLimitAnswers> = {
 export const sendLimit: ActorKind<SendLimitProtocol> = {
   kind: sendLimits.kind,
   rowVersion: 1,
-  runsOnFullDisk: (command) => command === 'holdAccepted' || command === 'releaseAccepted',
+  runsOnFullDisk: (command) => ['holdAccepted', 'releaseAccepted', 'pauseForwards'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice: noteWaiting,
   timer: (turn) => turn.delete(rowKey),
   repairTimes(turn) {
-    for (const name of ['holdsUpToMs', 'holdsForwardsUpToMs'] as const)
+    for (const name of ['holdsUpToMs', 'holdsForwardsUpToMs', 'pausesForwardsUpToMs'] as const)
       if ((backlogOf(turn)[name] ?? 0) > turn.nowMs) saveBacklog(turn, { ...backlogOf(turn), [name]: turn.nowMs });
     const endMs = (Math.floor(turn.nowMs / slotMs) + 1) * slotMs;
     const { ahead, past = [] } = Object.groupBy(slotsOf(turn, 'day'), ([atMs]) => (atMs > endMs ? 'ahead' : 'past'));
@@ -149,7 +155,7 @@ function noteWaiting(turn: Turn, { place, source, amount }: SendLimitProtocol['n
 function saveBacklog(turn: Turn, backlog: Backlog): void {
   if (
     backlog.queued.count + backlog.scheduled.count === 0 &&
-    (backlog.holdsUpToMs ?? backlog.holdsForwardsUpToMs) === undefined
+    (backlog.holdsUpToMs ?? backlog.holdsForwardsUpToMs ?? backlog.pausesForwardsUpToMs) === undefined
   )
     turn.delete(backlogKey);
   else turn.put(backlogKey, backlog);

@@ -64,6 +64,8 @@ export type WebhookChange = Partial<Omit<WebhookSpec, 'scope' | 'topic'>>;
 export interface Webhook extends WebhookSpec {
   readonly id: string;
   readonly createdMs: number;
+  /** It is disabled only while its account is suspended. */
+  readonly isPaused?: true;
 }
 
 export interface SigningSecret {
@@ -86,6 +88,8 @@ export type RegistryCommand =
   /** Refused with `noSuchWebhook`, like `rotate`. */
   | { readonly kind: 'update'; readonly id: string; readonly change: WebhookChange }
   | { readonly kind: 'rotate'; readonly id: string; readonly secret: string; readonly overlapMs: number }
+  /** Pauses the enabled webhooks of an account, or resumes them. Needs the level 0.3.0. */
+  | { readonly kind: 'pauseAccount'; readonly accountId: string; readonly isPaused: boolean }
   /** Moves the webhooks of an account to its new address and domain. */
   | { readonly kind: 'renameAccount'; readonly accountId: string; readonly address: string; readonly domain: string }
   /** Answers false if the webhook does not exist. */
@@ -95,6 +99,7 @@ export interface RegistryAnswers {
   add: Webhook;
   update: Webhook;
   rotate: Webhook;
+  pauseAccount: null;
   renameAccount: null;
   remove: boolean;
   /** Oldest first. */

@@ -56,6 +56,7 @@ const commands: CommandTable<Turn, RegistryCommand, RegistryAnswers> = {
   update(turn, { id, change }) {
     const before = existing(turn, id);
     const after = { ...before, ...change };
+    if (change.isEnabled !== undefined) delete after.isPaused;
     if (change.destination !== undefined || (after.isEnabled && !before.isEnabled)) {
       turn.tell(webhookProgress.ref(id), { kind: 'retryNow' });
     }
@@ -68,6 +69,15 @@ const commands: CommandTable<Turn, RegistryCommand, RegistryAnswers> = {
       .map((each) => ({ ...each, expiresMs: Math.min(each.expiresMs ?? Infinity, turn.nowMs + overlapMs) }))
       .filter(({ expiresMs }) => expiresMs > turn.nowMs);
     return store(turn, { ...row, secrets: [{ secret, expiresMs: null }, ...replaced].slice(0, secretsMax) });
+  },
+
+  pauseAccount(turn, { accountId, isPaused }) {
+    for (const { isPaused: wasPaused, ...row } of allOf(turn)) {
+      if (!('accountId' in row.scope) || row.scope.accountId !== accountId) continue;
+      if (isPaused && row.isEnabled) store(turn, { ...row, isEnabled: false, isPaused });
+      else if (!isPaused && wasPaused) store(turn, { ...row, isEnabled: true });
+    }
+    return null;
   },
 
   renameAccount(turn, { accountId, address, domain }) {
@@ -100,7 +110,7 @@ const queries: CommandTable<View, RegistryProtocol['query'], RegistryAnswers> = 
 export const webhookRegistryKind: ActorKind<RegistryProtocol> = {
   kind: webhookRegistry.kind,
   rowVersion: 1,
-  runsOnFullDisk: (command) => ['update', 'rotate', 'remove'].includes(command),
+  runsOnFullDisk: (command) => ['update', 'pauseAccount', 'rotate', 'remove'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

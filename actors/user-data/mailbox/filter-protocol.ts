@@ -56,6 +56,8 @@ type FilterEdit =
   | { readonly kind: 'retargetScript'; readonly name: string; readonly source: string; readonly activates: false }
   /** Null deactivates the active script. Refused with `noSuchScript`. */
   | { readonly kind: 'activateScript'; readonly name: string | null }
+  /** Pauses or resumes the active script. Activating a script also ends the pause. Needs the level 0.3.0. */
+  | { readonly kind: 'pauseScript'; readonly isPaused: boolean }
   /** Refused with `noSuchScript` or `scriptActive`. */
   | { readonly kind: 'removeScript'; readonly name: string }
   /** Refused with `noSuchScript`, `badScriptName` or `scriptExists`. */
@@ -87,6 +89,7 @@ export interface FilterAnswers {
   putScript: FilterChange;
   retargetScript: FilterChange;
   activateScript: FilterChange;
+  pauseScript: Changed;
   removeScript: Changed;
   renameScript: Changed;
   setVacation: FilterChange;
@@ -97,6 +100,8 @@ export interface FilterAnswers {
     readonly script: { readonly name: string; readonly digest: string; readonly source: string | null } | null;
     readonly vacation: VacationNotice | null;
     readonly disabled?: VacationNotice;
+    /** Set if the script must not run. */
+    readonly isPaused?: true;
   };
   filterMarks: readonly string[];
 }

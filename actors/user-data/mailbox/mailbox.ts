@@ -41,6 +41,7 @@ import { expireMarks, filterMarks, markTimer } from './filter/marks.ts';
 import {
   activateScript,
   filter,
+  pauseScript,
   putScript,
   removeScript,
   renameScript,
@@ -148,6 +149,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   syncAppend,
   syncUpdate,
   syncForget,
+  pauseScript,
   putScript,
   retargetScript: putScript,
   activateScript,
@@ -268,6 +270,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'setRights',
       'activateScript',
       'retargetScript',
+      'pauseScript',
       'setVacation',
       'pruneIndex',
       'dropIndex',

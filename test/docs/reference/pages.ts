@@ -54,6 +54,9 @@ function holdingSection(holding: Holding): string[] {
   const steps: Record<string, 'end' | Step<never>> = {
     'account secure': holding.secureEffect === undefined ? holding.secure : { unchanged: holding.secureEffect },
     'account offboard': holding.offboard,
+    ...(holding.suspend && {
+      'directory sync': { unchanged: `While LDAP or SCIM suspends the account: ${holding.suspend.effect}` },
+    }),
     'account rename': holding.rename,
     'account remove': holding.remove,
     'domain remove': holding.removeDomain,

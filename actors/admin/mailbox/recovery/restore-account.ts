@@ -38,7 +38,10 @@ export async function findAccount(
   if (target?.type !== 'mailbox' && now.account !== null) target = await readAddress(reader, now.account.address);
   if (target !== null && target.type !== 'mailbox') throw notAMailbox(now.address, target.targets);
   const found = target === null ? null : await readAccount(reader, target.accountId);
-  const account = found === null ? null : { ...found, ...(target?.forward && { forward: target.forward }) };
+  const account =
+    found === null
+      ? null
+      : { ...found, ...(target?.forward && !target.forward.isPaused && { forward: target.forward }) };
   const renamed = await renamedSince(reader, now.account, account);
   if (renamed !== null)
     return { account: renamed, state: 'existing', isSameMailbox: renamed.mailboxId === now.account?.mailboxId };

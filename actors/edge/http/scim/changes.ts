@@ -5,6 +5,7 @@
  * Locks are taken in this order: a user, a name, the groups.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { dayMs } from '../../../../runtime/base/durations.ts';
 import { type ErrorData, errorData, OperationError, problemOf } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { seesAddress } from '../../../admin/access/scope.ts';
@@ -13,9 +14,19 @@ import { GroupProvisioner } from '../../../admin/provisioning/groups.ts';
 import { readFacts, readLink } from '../../../admin/provisioning/links.ts';
 import { applyDeparture, applyPerson } from '../../../admin/provisioning/people.ts';
 import { isConflict } from '../../../admin/provisioning/person-plan.ts';
-import type { Attributes, Lock, NewResource, ResourceType, StoredResource } from '../../../directory/scim/protocol.ts';
-import { accountReleased, noSuchResource, notUnique } from './codes.ts';
-import { identify, mapGroup, mapUser, memberIds } from './mapping.ts';
+import { isFeatureOn } from '../../../admin/require-feature.ts';
+import type {
+  Attributes,
+  Identity,
+  Lock,
+  NewResource,
+  ResourceType,
+  StoredResource,
+} from '../../../directory/scim/protocol.ts';
+import { accountReleased, noSuchResource, notUnique, personInDoubt, resourceBusy } from './codes.ts';
+import { doubtAbout, identityOf } from './identity.ts';
+import { identify, mapGroup, type Mapping, mapUser, memberIds } from './mapping.ts';
+import { knownIdentity, linkedAccount, rememberDeleted, returningGroup, returningUser } from './returns.ts';
 import { listOf, nameAttribute, valueIn } from './schema.ts';
 import { findIds, findResources, readResource, removeResource, saveResource, withLock } from './store.ts';
 
@@ -38,20 +49,51 @@ export async function liveResource(context: AdminContext, type: ResourceType, id
   return resource;
 }
 
-export function createResource(context: AdminContext, type: ResourceType, given: Attributes): Promise<StoredResource> {
+/** Returns the field that stores an identity, once all nodes keep it up to date. */
+const identityField = async (context: AdminContext, identity: Identity): Promise<Pick<NewResource, 'identity'>> =>
+  (await isFeatureOn(context, '0.3.0')) ? { identity } : {};
+
+export async function createResource(
+  context: AdminContext,
+  type: ResourceType,
+  given: Attributes,
+): Promise<StoredResource> {
+  const id = type === 'User' ? await returningUser(context, await mapUser(context, given, null)) : null;
+  if (id === null) return await create(context, type, given, null);
+  const isLive = async (): Promise<boolean> => (await readResource(unlimited(context), type, id))?.isDraft === false;
+  // Okta can send a POST for a user whom it has deactivated.
+  if (await isLive()) return await changeResource(context, type, id, () => given);
+  return await withLock(context, lockOf(type, id), async () => {
+    if (await isLive()) throw resourceBusy();
+    return await create(context, type, given, id);
+  });
+}
+
+/** @param userId of a deleted user who returns */
+function create(
+  context: AdminContext,
+  type: ResourceType,
+  given: Attributes,
+  userId: string | null,
+): Promise<StoredResource> {
   const name = String(given[nameAttribute[type]]);
   return withLock(context, type === 'Group' ? 'groups' : `name ${name}`, async (lock) => {
     const mapping = await mappers[type](context, given, null);
-    const left = await claimName(context, type, lock, given);
-    const id = left?.id ?? timeOrderedId(context.clock.nowMs(), context.random);
-    const resource = { id, ...mapping, isDraft: false };
+    const oldId = type === 'Group' ? await returningGroup(context, mapping) : userId;
+    const left =
+      (await claimName(context, type, lock, given, oldId ?? '')) ??
+      (oldId === null ? null : await readResource(unlimited(context), type, oldId));
+    const id = oldId ?? left?.id ?? timeOrderedId(context.clock.nowMs(), context.random);
+    const identity = type === 'User' && (await identityField(context, identityOf(given, context.caller.name)));
+    const resource = { id, ...mapping, ...identity, isDraft: false };
     // Without the draft, an account that a crash has left would block its own address permanently.
     const draft = await saveResource(context, { type, lock }, left, { ...resource, isDraft: true });
     try {
       await (type === 'User' ? applyUser(context, resource) : applyGroups(context, resource));
     } catch (error) {
       const link = await readLink(context, type === 'User' ? 'person' : 'group', { source, id });
-      if (link === null && !errorData(error).transient) await removeResource(context, { type, lock }, draft);
+      if ((link === null || link.state === 'gone') && !errorData(error).transient)
+        await removeResource(context, { type, lock }, draft);
       throw error;
     }
     return await saveResource(context, { type, lock }, draft, resource);
@@ -64,8 +106,18 @@ async function claimName(context: AdminContext, type: ResourceType, lock: Lock, 
   let draft: StoredResource | null = null;
   for await (const other of findResources(context, type, key, attributes[key])) {
     if (other.id === ownId) continue;
-    if (!other.isDraft) throw notUnique(`Another ${type} has this ${key}.`, 'change that one, or delete it first.');
-    if (ownId === '' && other.attributes.externalId === attributes.externalId) draft = other;
+    if (!other.isDraft) {
+      const retire = `that user is inactive. If the person has left, run "ringpost directory retire ${other.mapped.address}".`;
+      throw notUnique(
+        `Another ${type} has this ${key}.`,
+        other.mapped.isEnabled === false ? retire : 'change that one, or delete it first.',
+      );
+    }
+    // The draft of a person who returns leads to old mail.
+    const isSame =
+      other.attributes.externalId === attributes.externalId &&
+      doubtAbout(knownIdentity(other), identityOf(attributes), true) === null;
+    if (ownId === '' && isSame) draft = other;
     else await erase(context, type, lock, other);
   }
   return draft;
@@ -79,7 +131,10 @@ export function changeResource(
 ): Promise<StoredResource> {
   return withLock(context, lockOf(type, id), async (lock) => {
     const before = await liveResource(context, type, id);
-    const resource = { id, ...(await mappers[type](context, change(before.attributes), before)), isDraft: false };
+    const mapping = await mappers[type](context, change(before.attributes), before);
+    const identity =
+      type === 'User' && (await identityField(context, await checkedIdentity(context, lock, before, mapping)));
+    const resource: NewResource = { id, ...mapping, ...identity, isDraft: false };
     const name = String(resource.attributes[nameAttribute[type]]);
     const isRenamed = name !== before.attributes[nameAttribute[type]];
     if (type === 'User') await requireNotReleased(context, id);
@@ -91,11 +146,51 @@ export function changeResource(
       if (isRenamed) await claimName(context, type, lock, resource.attributes, id);
       if (type === 'Group') await applyGroups(context, resource);
       else if (!isLeaver) await changeUser(context, before, resource);
-      const isSame = (['attributes', 'mapped'] as const).every((key) => isDeepStrictEqual(resource[key], before[key]));
+      const isSame = (['attributes', 'mapped', 'identity'] as const).every((key) =>
+        isDeepStrictEqual(resource[key], before[key]),
+      );
       return isSame ? before : await saveResource(context, { type, lock }, before, resource);
     };
     return await (isRenamed && type === 'User' ? withLock(context, `name ${name}`, apply) : apply());
   });
+}
+
+/** Returns the identity of a user after a change. @throws {OperationError} `scimPersonInDoubt`; the user is inactive by then */
+async function checkedIdentity(
+  context: AdminContext,
+  lock: Lock,
+  before: NewResource,
+  after: Mapping,
+): Promise<Identity> {
+  const known = knownIdentity(before);
+  if (after.mapped.isEnabled === false) return { provider: context.caller.name, ...known };
+  const sent = identityOf(after.attributes, context.caller.name);
+  const facts = await linkedAccount(context, await readLink(context, 'person', { source, id: before.id }));
+  if (facts === null) return sent;
+  if (facts.isAdoptable) {
+    // Enabling uses up the operator's decision, which a repeated request still needs.
+    await saveResource(context, { type: 'User', lock }, before, { ...before, identity: sent });
+    return sent;
+  }
+
+  const nowMs = context.clock.nowMs();
+  const isActive = facts.managed?.state === 'enabled';
+  const wasAway = !isActive || before.mapped.isEnabled === false;
+  // A provider may activate the user first, and send the new profile afterwards.
+  const isReturning = wasAway || nowMs - (known.returnedMs ?? -Infinity) < dayMs;
+  const doubt = known.isContested ? 'the profile of another person before' : doubtAbout(known, sent, isReturning);
+  if (doubt === null) return { ...known, ...sent, ...(wasAway && { returnedMs: nowMs }) };
+  if (facts.managed?.state === 'leaving' || isActive) {
+    const inactive: NewResource = {
+      ...before,
+      attributes: { ...before.attributes, active: false },
+      mapped: { ...before.mapped, isEnabled: false },
+      ...(await identityField(context, { ...known, isContested: true })),
+    };
+    await changeUser(context, before, inactive);
+    await saveResource(context, { type: 'User', lock }, before, inactive);
+  }
+  throw personInDoubt(facts.address, doubt);
 }
 
 /** A success would tell the provider that a deactivation has ended the access. @throws {OperationError} `scimReleased` */
@@ -120,7 +215,7 @@ async function changeUser(context: AdminContext, before: NewResource, user: NewR
   const link = await readLink(context, 'person', { source, id: user.id });
   await applyUser(context, user);
   const isSteady = link?.state === 'enabled' && before.mapped.isEnabled === true && user.mapped.isEnabled === true;
-  // Offboarding does not take this lock, so a concurrent request may have added a leaver to a group.
+  // Suspending does not take this lock, so a concurrent request may have added a leaver to a group.
   if (!isSteady) await withLock(context, 'groups', () => applyGroups(context, user, [user.id]));
 }
 
@@ -132,8 +227,22 @@ export function deleteResource(context: AdminContext, type: ResourceType, id: st
   });
 }
 
+/** Deletes an inactive user for an operator. A new user who only resembles them is then another person. */
+export function retireUser(context: AdminContext, id: string): Promise<void> {
+  return withLock(context, lockOf('User', id), async (lock) => {
+    const link = await readLink(context, 'person', { source, id });
+    if ((await linkedAccount(context, link))?.managed?.state === 'enabled') throw resourceBusy();
+    const resource = await readResource(unlimited(context), 'User', id);
+    const identity: Identity = { ...(resource === null ? link?.data : knownIdentity(resource)), isRetired: true };
+    if (resource !== null) return await erase(context, 'User', lock, { ...resource, identity });
+    throwProblem((await applyDeparture(context, { source, id })).problems);
+    await rememberDeleted(context, 'User', id, identity);
+  });
+}
+
 async function erase(context: AdminContext, type: ResourceType, lock: Lock, resource: NewResource): Promise<void> {
   const { id } = resource;
+  await rememberDeleted(context, type, id, resource.identity ?? identityOf(resource.attributes, context.caller.name));
   if (type === 'Group') {
     throwGroupProblem(await groupProvisioner(context, resource).retire({ source, id }));
     await leaveGroups(context, lock, id, true);

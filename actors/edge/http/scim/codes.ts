@@ -28,6 +28,12 @@ export const tooMany = (problem: string, fix: string): OperationError => refused
 
 export const notUnique = (problem: string, fix: string): OperationError => refused('scimNotUnique', { problem, fix });
 
+export const personInDoubt = (address: string, reason: string): OperationError =>
+  refused('scimPersonInDoubt', {
+    problem: `This user may not be the person who had the mailbox ${address}: the provider has sent ${reason}.`,
+    fix: `for the same person, run "ringpost account adopt ${address}". For a new one, run "ringpost directory retire ${address}". Then provision the user again.`,
+  });
+
 export const noSuchResource = (): OperationError =>
   refused('scimNotFound', { problem: 'No such resource.', fix: 'list /scim/v2/Users or /scim/v2/Groups.' });
 
@@ -55,6 +61,7 @@ const replies: Readonly<Record<string, readonly [status: number, scimType?: stri
   scimTooMany: [400, 'tooMany'],
   scimReleased: [400, 'mutability'],
   scimNotUnique: [409, 'uniqueness'],
+  scimPersonInDoubt: [409, 'uniqueness'],
   scimNotFound: [404],
   scimWrongMethod: [405],
   scimNotOffered: [501],

@@ -136,7 +136,8 @@ function literalOf(token: string): Literal | null | undefined {
     const value: unknown = JSON.parse(token.startsWith('"') ? token : token.toLowerCase());
     return isObject(value) ? undefined : (value as Literal | null);
   } catch {
-    return undefined;
+    // Some versions of authentik send a userName without quotes.
+    return /^[\p{L}\p{N}_]/u.test(token) ? token : undefined;
   }
 }
 

@@ -52,13 +52,13 @@ export function attributesOf(type: ResourceType, body: Attributes): Attributes {
 }
 
 export function patched(type: ResourceType, before: Attributes, body: Attributes): Attributes {
-  const operations = valueIn(body, 'Operations');
-  if (!Array.isArray(operations) || operations.length === 0 || operations.length > operationsMax)
+  const given = valueIn(body, 'Operations');
+  const operations = Array.isArray(given) ? joined(given.map(operationOf)) : [];
+  if (operations.length === 0 || operations.length > operationsMax)
     throw invalidSyntax(`Operations must be a list of 1 to ${operationsMax} operations.`);
   const attributes = structuredClone(before);
   const visit = newBudget();
-  for (const { op, path, value } of joined(operations.map(operationOf)))
-    editPath({ op, visit }, type, attributes, path, value);
+  for (const { op, path, value } of operations) editPath({ op, visit }, type, attributes, path, value);
   return checkAttributes(type, attributes);
 }
 
@@ -80,7 +80,7 @@ function namedMembers({ op, path: { names, filter, part }, value }: Operation): 
   return isById ? [{ value: String(filter.value) }] : null;
 }
 
-/** Providers send an operation for each member. Joined, a run of them reads a large group once. */
+/** Providers send an operation for each member. Joined, a run of them reads a large group once, and counts as one. */
 function joined(operations: readonly Operation[]): Operation[] {
   const result: Operation[] = [];
   let run: unknown[] | null = null;

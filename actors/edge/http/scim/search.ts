@@ -23,6 +23,8 @@ export function representation(base: string, type: ResourceType, resource: Store
   return {
     schemas: [coreUrn(type), ...Object.keys(attributes).filter((name) => /^urn:/i.test(name))],
     id,
+    // Without the attribute, a full sync of authentik adds no member.
+    ...(type === 'Group' && { members: [] }),
     ...attributes,
     meta: { resourceType: type, created, lastModified, location: `${base}/${type}s/${id}` },
   };

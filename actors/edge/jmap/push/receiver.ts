@@ -131,6 +131,7 @@ export class Receiver {
     const isValid = await hasValidCredential(this.#sending, this.#subscription);
     const { earliestMs, latestMs } = timeRangeOf(clock);
     const endMs = Math.min(expiresMs ?? Infinity, isVerified ? Infinity : createdMs + unverifiedMsMax);
+    if (!isValid && endMs > latestMs && (await isSuspended(this.#sending, accountId))) return this.#pause(turnedOffMs);
     // A credential can also seem expired by a wrong clock, so nothing is destroyed while the time is in doubt.
     if (!isValid || endMs <= latestMs)
       return earliestMs === latestMs ? await this.#destroy() : this.#pause(retryMs.first);
@@ -185,6 +186,11 @@ export class Receiver {
     await this.#sending.core.ask(pushSubscriptions, { kind: 'remove', accountId, id }, senderOptions);
     this.stop();
   }
+}
+
+async function isSuspended({ core }: Sending, accountId: string): Promise<boolean> {
+  const { managed } = await core.query(accounts.ref(accountId), { kind: 'facts' }, senderOptions);
+  return managed !== undefined && managed.state !== 'enabled';
 }
 
 async function hasValidCredential(

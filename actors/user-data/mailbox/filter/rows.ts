@@ -18,6 +18,8 @@ export const sentKey: Key = ['filterSent'];
 
 export interface FilterRow {
   readonly active: string | null;
+  /** The active script does not run, because the account is suspended. */
+  readonly isPaused?: true;
   readonly vacation: VacationNotice | null;
 }
 

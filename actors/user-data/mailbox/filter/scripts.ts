@@ -54,14 +54,25 @@ export function putScript(
   const row: ScriptRow = { id, digest: digest([source]), sizeBytes: Buffer.byteLength(source), changedMs: turn.nowMs };
   turn.put(scriptKey(name), row);
   turn.put(sourceKey(name), source);
-  return { ...changed, ...(activates ? saveState(turn, { ...state, active: name }) : { newlyFiltered: [] }) };
+  return {
+    ...changed,
+    ...(activates
+      ? saveState(turn, name === state.active ? state : { vacation: state.vacation, active: name })
+      : { newlyFiltered: [] }),
+  };
 }
 
 export function activateScript(turn: Turn, { name, ifInState }: Command<'activateScript'>): FilterChange {
   const state = stateOf(turn);
   const changed = advance(turn, 'scripts', ifInState);
   if (name !== null) scriptOf(turn, name);
-  return { ...changed, ...saveState(turn, { ...state, active: name }) };
+  return { ...changed, ...saveState(turn, { vacation: state.vacation, active: name }) };
+}
+
+export function pauseScript(turn: Turn, { isPaused }: Command<'pauseScript'>): FilterAnswers['pauseScript'] {
+  const { isPaused: _replaced, ...state } = turn.get<FilterRow>(filterKey) ?? unfiltered;
+  if (state.active !== null) saveState(turn, isPaused ? { ...state, isPaused } : state);
+  return {};
 }
 
 export function removeScript(turn: Turn, { name, ifInState }: Command<'removeScript'>): FilterAnswers['removeScript'] {
@@ -126,13 +137,13 @@ export function script(view: View, { name }: Query<'script'>): FilterAnswers['sc
 
 /** Never refuses: the delivery that follows reports a missing mailbox. */
 export function filter(view: View, { knownDigest, withDisabled }: Query<'filter'>): FilterAnswers['filter'] {
-  const { active: name, vacation } = view.get<FilterRow>(filterKey) ?? unfiltered;
+  const { active: name, vacation, isPaused } = view.get<FilterRow>(filterKey) ?? unfiltered;
   const disabled = withDisabled && view.get<VacationNotice>(disabledVacationKey);
   const notices = { vacation, ...(disabled && { disabled }) };
   const row = name === null ? undefined : view.get<ScriptRow>(scriptKey(name));
   if (name === null || row === undefined) return { script: null, ...notices };
   const source = row.digest === knownDigest ? null : sourceOf(view, name);
-  return { script: { name, digest: row.digest, source }, ...notices };
+  return { script: { name, digest: row.digest, source }, ...notices, ...(isPaused && { isPaused }) };
 }
 
 export const isFiltered = (view: View): boolean => view.get(filterKey) !== undefined;

@@ -354,6 +354,12 @@ void describe('a domain admin', () => {
     assert.deepEqual(tested.answer.recipients[0].rules, []);
   });
 
+  void test('it retires only people of its own domain', async () => {
+    for (const address of [other.user, 'link@alpha.example'])
+      assert.equal((await clean('directory-retire', { address })).error?.code, 'notAllowed');
+    assert.equal((await clean('directory-retire', { address: own.user })).error?.code, 'notRetirable');
+  });
+
   // held.test.ts has mail that is held in both domains.
   void test('held mail is closed to it beyond its own domain', async () => {
     assert.deepEqual((await clean('held-list', {})).answer.rows, []);

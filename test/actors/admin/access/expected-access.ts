@@ -40,7 +40,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     `domain-add domain-set domain-remove domain-recipients-change dkim-rotate dkim-activate dkim-retire dkim-remove
      account-add account-import account-enable account-remove account-rename account-set account-vacation mailbox-quota mailbox-index-update
      address-add address-remove token-revoke app-password-revoke shared-create shared-revoke shared-remove account-offboard
-     account-adopt account-release`,
+     account-adopt account-release directory-retire`,
   ],
   [
     'admin observer',

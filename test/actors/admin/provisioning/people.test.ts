@@ -97,7 +97,7 @@ void test('a local account is taken over only on request', async (t) => {
   assert.deepEqual(await countLinks(context, 'person', 'ldap'), { enabled: 2, disabled: 0, gone: 0, released: 0 });
 });
 
-void test("a leaver's credentials stay dead, and no sync lifts an operator's block", async (t) => {
+void test("an interrupted suspension destroys nothing, and no sync lifts an operator's block", async (t) => {
   const { run, say, held, apply, failAfterAsks } = await setUp(t);
   const [ann, disabled] = [person('ann'), person('ann', { isEnabled: false })];
   const state = async (): Promise<string> => (await run('account show ann@')).state;
@@ -110,10 +110,10 @@ void test("a leaver's credentials stay dead, and no sync lifts an operator's blo
   assert.match((await say('account enable ann@')).err, /the LDAP directory/);
   await apply(ann);
   assert.equal(await state(), 'active');
-  assert.deepEqual(
-    (await held('ann')).filter((kind) => ['appPasswords', 'forward'].includes(kind)),
-    [],
-  );
+  assert.deepEqual((await held('ann')).filter((kind) => ['appPasswords', 'forward'].includes(kind)).sort(), [
+    'appPasswords',
+    'forward',
+  ]);
 
   await run('account secure ann@');
   assert.deepEqual([await apply(disabled), await apply(ann), await state()], ['disable', 'enable', 'disabled']);
@@ -144,6 +144,23 @@ void test("a new person with a leaver's address gets nothing of theirs", async (
   assert.equal(await apply(next), 'takeAddress addAlias');
   await run(`account remove ${parked.address} --yes`);
   assert.deepEqual(await countLinks(context, 'person', 'ldap'), { enabled: 2, disabled: 0, gone: 0, released: 0 });
+});
+
+void test('an operator gives a suspended account to a new id, or retires it', async (t) => {
+  const { context, run, say, apply } = await setUp(t);
+  const { accountId } = await applyPerson(context, person('ann'));
+  for (const verb of ['account adopt', 'directory retire']) assert.notEqual((await say(`${verb} ann@`)).status, 0);
+  await applyDeparture(context, person('ann'));
+  await run('account adopt ann@');
+  const rebuilt = person('rebuilt', { address: at('ann') });
+  assert.equal(await apply(rebuilt), 'update enable');
+  assert.equal((await run('account show ann@')).accountId, accountId);
+  assert.equal(await apply(person('ann')), '!addressUnavailable');
+
+  await apply({ ...rebuilt, isEnabled: false });
+  await run('directory retire ann@');
+  assert.equal(await apply({ ...rebuilt, isEnabled: false }), '');
+  await run('account remove ann@ --yes');
 });
 
 void test('only an operator makes a provisioned account the postmaster, and doctor asks for one', async (t) => {

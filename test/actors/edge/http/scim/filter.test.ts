@@ -36,6 +36,13 @@ void test('any string in a path stays a value', () => {
   fc.assert(property, seeded);
 });
 
+void test('a bare word means the same as the quoted one', () => {
+  const property = fc.property(fc.emailAddress(), (rest) => {
+    deepEqual(parseFilter(`userName eq b${rest}`), parseFilter(`userName eq "b${rest}"`));
+  });
+  fc.assert(property, seeded);
+});
+
 void test('any text is parsed or refused, within the limits', () => {
   const token = fc.oneof(
     fc.constantFrom(...'( ) [ ] " a a.b .c eq pr not and or "x" null urn:a:b'.split(' ')),

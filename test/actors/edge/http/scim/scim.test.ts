@@ -1,6 +1,6 @@
 /** The SCIM API, with requests of the kinds that Entra ID and Okta send. */
 // Tier: heavy
-import { deepEqual, equal, notEqual, throws } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, throws } from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { ask, query, targetOf } from '../../../../../actors/admin/directory.ts';
 import { readFacts } from '../../../../../actors/admin/provisioning/links.ts';
@@ -40,6 +40,7 @@ before(async () => {
   for (const [name, role] of Object.entries({
     all: 'provisioner',
     b: 'provisioner --domain b.example',
+    other: 'provisioner',
     help: 'support',
   })) {
     await world.json(`operator add ${name} --role ${role}`.split(' '));
@@ -191,7 +192,7 @@ void test('a provisioner reaches no local account, other domain or other permiss
   for (const method of ['GET', 'DELETE']) equal((await send(method, `/Users/${id}`, undefined, 'b')).status, 404);
   deepEqual(await found('/Users', 'userName eq "cy"', 'b'), []);
   equal((await send('POST', '/Users', { userName: 'new@a.example' }, 'b')).status, 400);
-  equal((await done('POST', '/Groups', { displayName: 'x', members: [{ value: id }] }, 'b')).members, undefined);
+  equal((await done('POST', '/Groups', { displayName: 'x', members: [{ value: id }] }, 'b')).members.length, 0);
   equal((await send('POST', '/Users', { userName: 'x'.repeat(2 ** 22) })).status, 413);
 });
 
@@ -225,6 +226,91 @@ void test('a deactivation ends access although its new name is taken, and an ena
   deepEqual(await state(), [false, 0]);
   await done('PATCH', `/Users/${ed.id}`, replacing({ active: true }));
   deepEqual(await state(), [true, 1]);
+});
+
+const named = (givenName: string) => ({ name: { givenName, familyName: 'Meier' } });
+
+async function leaver(userName: string, externalId: string, method: 'PATCH' | 'DELETE') {
+  const sent = { userName, externalId, active: true, ...named('Jan') };
+  const path = `/Users/${(await done('POST', '/Users', sent)).id}`;
+  const { mailboxId } = await accountAt(userName);
+  await done(method, path, method === 'PATCH' ? replacing({ active: false }) : undefined);
+  const state = async (address = userName): Promise<string> => {
+    const now = await accountAt(address);
+    return now.enabled ? (now.mailboxId === mailboxId ? 'old mailbox' : 'new mailbox') : 'locked';
+  };
+  return { sent, path, state };
+}
+
+async function isDoubted(method: string, path: string, body: object, as?: string): Promise<void> {
+  const response = await send(method, path, body, as);
+  equal(response.status, 409);
+  match(response.body.detail, /account adopt.*directory retire/);
+}
+
+void test("another person does not get an inactive user's mailbox, in any order of requests", async () => {
+  const { sent, path, state } = await leaver('jm@a.example', 'p17', 'PATCH');
+  const julia = { userName: sent.userName, active: true, ...named('Julia') };
+  for (const body of [{ ...sent, externalId: 'p940' }, julia, { ...sent, ...julia }])
+    await isDoubted('PUT', path, body);
+  await done('PUT', path, { ...julia, active: false });
+  await isDoubted('PATCH', path, replacing({ active: true }));
+  equal(await state(), 'locked');
+
+  await done('PUT', path, { ...sent, externalId: undefined });
+  equal(await state(), 'old mailbox');
+  await isDoubted('PUT', path, julia);
+  await isDoubted('PATCH', path, replacing({ active: true }));
+  equal(await state(), 'locked');
+  await world.json(['account', 'adopt', sent.userName]);
+  await done('PUT', path, julia);
+  equal(await state(), 'old mailbox');
+
+  await done('PATCH', path, replacing({ active: false, userName: `${'ab'.repeat(16)}${sent.userName}` }));
+  match((await send('POST', '/Users', sent)).body.detail, /directory retire/);
+  await world.json(['directory', 'retire', sent.userName]);
+  equal((await send('GET', path)).status, 404);
+  await done('POST', '/Users', julia);
+  equal(await state(), 'new mailbox');
+});
+
+void test('a POST brings back the same person of the same provider, and asks in doubt', async () => {
+  const inactive = await leaver('in@a.example', 'p1', 'PATCH');
+  await done('POST', '/Users', inactive.sent);
+  equal(await inactive.state(), 'old mailbox');
+
+  const { sent, state } = await leaver('del@a.example', 'p2', 'DELETE');
+  await isDoubted('POST', '/Users', sent, 'other');
+  await done('POST', '/Users', { ...sent, userName: 'del2@a.example' }, 'other');
+  await done('POST', '/Users', { ...sent, externalId: 'p3' });
+  equal((await send('POST', '/Users', { ...sent, userName: 'del', emails: [{ value: sent.userName }] })).status, 409);
+  await done('POST', '/Users', { ...sent, userName: 'del3@a.example' });
+  deepEqual(
+    [await state(), await state('del2@a.example'), await state('del3@a.example')],
+    ['new mailbox', 'new mailbox', 'old mailbox'],
+  );
+
+  const nicknamed = await leaver('nick@a.example', 'Nick', 'DELETE');
+  await isDoubted('POST', '/Users', nicknamed.sent);
+  await world.json(['account', 'adopt', 'nick@a.example']);
+  await done('POST', '/Users', nicknamed.sent);
+  equal(await nicknamed.state(), 'old mailbox');
+});
+
+void test('only its provider gets a deleted group back, and not after an operator has filled it', async () => {
+  const sent = {
+    displayName: 'back@a.example',
+    externalId: 'g3',
+    members: [{ value: (await addUser('hal@a.example')).id }],
+  };
+  await done('DELETE', `/Groups/${(await done('POST', '/Groups', sent)).id}`);
+  equal((await send('POST', '/Groups', sent, 'other')).status, 409);
+  equal((await send('POST', '/Groups', { ...sent, externalId: 'g4' })).status, 409);
+  const { id } = await done('POST', '/Groups', sent);
+  equal(await memberCount(sent.displayName), 1);
+  await done('DELETE', `/Groups/${id}`);
+  await world.json(['group', 'add-member', sent.displayName, 'local@a.example']);
+  equal((await send('POST', '/Groups', sent)).status, 409);
 });
 
 void test('an address that only looks like a soft-deleted one is kept', async () => {
@@ -273,8 +359,8 @@ void test('odd values cause no bug, and the work of a PATCH is bounded', async (
   await done('POST', '/Groups', { displayName: 'odd', userName: { toString: 1 } });
   const members = Array.from({ length: 20_000 }, (_, n) => ({ value: `m${n}` }));
   const apply = (...Operations: object[]) => patched('Group', { displayName: 'x', members }, { Operations });
-  const removals = members.slice(0, 500).map(({ value }) => ({ op: 'remove', path: `members[value eq "${value}"]` }));
-  const additions = members.slice(0, 499).map((member) => ({ op: 'Add', path: 'members', value: [member] }));
+  const removals = members.slice(0, 1_500).map(({ value }) => ({ op: 'remove', path: `members[value eq "${value}"]` }));
+  const additions = members.slice(0, 1_499).map((member) => ({ op: 'Add', path: 'members', value: [member] }));
   equal((apply(...removals, ...additions).members as unknown[]).length, 19_999);
   throws(() => apply({ op: 'add', path: 'members.x', value: 'x'.repeat(4_000) }), { code: 'scimTooMany' });
 });
@@ -303,6 +389,6 @@ void test('a custom role that had the name provisioner first can still be change
     [['account.read', 'domain.read']],
   );
   equal((await send('GET', '/Users')).status, 403);
-  for (const name of ['all', 'b']) await world.json(['operator', 'set', name, '--role', 'support']);
+  for (const name of ['all', 'b', 'other']) await world.json(['operator', 'set', name, '--role', 'support']);
   await world.json(['role', 'remove', 'provisioner']);
 });

@@ -352,6 +352,12 @@ void test('a subscription ends with its password, its session, its expiry and th
   await deliver(user);
   await requested(6);
   assert.deepEqual([await ids(), received.length], [[byProvider, byPassword], 6]);
+  const mark = { source: 'scim', id: 'x', fields: [] } as const;
+  await core.ask(accounts.ref(accountId), { kind: 'setManaged', managed: { ...mark, state: 'disabled' } }, options);
+  await world.publish('accountChanged', accountId);
+  await deliver(user);
+  assert.deepEqual([await ids(), received.length], [[byProvider, byPassword], 6], 'a suspension only pauses them');
+  await core.ask(accounts.ref(accountId), { kind: 'setManaged', managed: { ...mark, state: 'enabled' } }, options);
   await core.ask(
     accounts.ref(accountId),
     { kind: 'removeCredential', credentialId: user.caller.credential.id },

@@ -1,0 +1,112 @@
+/** A directory disables and enables an account that has some of every holding, on the real engine. */
+// Tier: heavy
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { listHoldings } from '../../../../actors/admin/life-cycle/walk.ts';
+import { applyDeparture, applyPerson } from '../../../../actors/admin/provisioning/people.ts';
+import { RecipientRouter, routeLimits } from '../../../../actors/delivery/routing/recipient-router.ts';
+import { parseAddress } from '../../../../actors/mail/address.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
+import { adminWorld, type Inspection } from '../admin-world.ts';
+import { ann, bob, giveEverything, kindsAfter, liveKinds } from './samples.ts';
+
+const person = { source: 'scim', id: 'ann', address: ann, isEnabled: true } as const;
+/** Sign-ins end with the suspension, and the other two are written in the background. */
+const unsteady = ['sessions', 'signInLinks', 'events', 'directoryLink'];
+const steady = (kinds: readonly string[]): string[] => kinds.filter((kind) => !unsteady.includes(kind));
+
+async function setUp(t: TestContext, inspections: Record<string, Inspection> = {}) {
+  const world = await adminWorld(inspections);
+  t.after(() => world.stop());
+  const { context } = world;
+  const account = await giveEverything(context);
+  await applyPerson(context, person, { adopts: true });
+  return {
+    ...world,
+    run: (line: string) => world.json(line.split(' ')),
+    live: async () => steady(await liveKinds(context, account)),
+    listed: async () =>
+      (await listHoldings(context, account)).filter(({ kind, group }) => group !== 'data' && !unsteady.includes(kind)),
+    setEnabled: async (isEnabled: boolean): Promise<string> => {
+      const { problems, notes } = await applyPerson(context, { ...person, isEnabled });
+      assert.deepEqual(problems, []);
+      return notes.join('\n');
+    },
+    /** Returns where mail for the account goes. */
+    reached: async (): Promise<string[]> => {
+      const router = new RecipientRouter(context.core, routeLimits, { principal: context.principal }, null);
+      const route = await router.route(parseAddress(ann));
+      assert.equal(route.kind, 'taken');
+      return [
+        ...route.mailboxIds.map((id) => (id === account.mailboxId ? ann : bob)),
+        ...route.remote.map(({ address }) => address),
+      ];
+    },
+  };
+}
+
+void test('nothing leaves a suspended account, and enabling gives back all, also after an interruption', async (t) => {
+  const { context, cli, listed, live, setEnabled, reached, failAfterAsks } = await setUp(t);
+  const redirects = async (): Promise<boolean> =>
+    (await cli(['sieve', 'test', ann, '-'], 'Subject: x\r\n\r\nx\r\n')).text.includes('r@outside');
+  const before = [await listed(), await reached(), true];
+  assert.match(await setEnabled(false), /Forward: to f@outside.test[^.]*\(paused\).*Webhooks: \S+ \S+ \(paused\)/);
+  assert.deepEqual([await reached(), await redirects()], [[ann], false]);
+  assert.doesNotMatch((await live()).join(), /queuedMail|scheduledMail/);
+  for (const asks of [2, 6]) {
+    failAfterAsks(asks);
+    assert.notDeepEqual((await applyPerson(context, person)).problems, []);
+    await setEnabled(false);
+    assert.deepEqual(await reached(), [ann]);
+  }
+  await applyDeparture(context, person);
+  await setEnabled(true);
+  assert.deepEqual([await listed(), await reached(), await redirects()], before);
+});
+
+void test('what an operator ends or sets, before or during a suspension, stays so', async (t) => {
+  const { context, run, live, listed, setEnabled, reached } = await setUp(t);
+  await setEnabled(false);
+  await run(`account secure ${ann}`);
+  await run(`webhook set ${(await listed()).find(({ kind }) => kind === 'webhooks')!.items[0]!.id} --disable`);
+  for (const isEnabled of [true, false, true]) await setEnabled(isEnabled);
+  assert.deepEqual(
+    await live(),
+    steady(kindsAfter('secure')).filter((kind) => kind !== 'webhooks'),
+  );
+
+  await run(`account set ${ann} --forward ${bob}`);
+  await setEnabled(false);
+  assert.deepEqual(await reached(), [bob]);
+  await setEnabled(true);
+  await run(`account offboard ${ann} --hand-to ${bob} --reply Gone`);
+  await run(`account set ${ann} --forward lawyer@outside.test`);
+  const chosen = await listed();
+  await applyDeparture(context, person);
+  assert.deepEqual([await listed(), await reached()], [chosen, ['lawyer@outside.test']]);
+});
+
+void test("a leaver's credentials and forward do not work in an account that is released and enabled", async (t) => {
+  const { run, live, setEnabled } = await setUp(t);
+  await setEnabled(false);
+  for (const verb of ['release', 'enable']) await run(`account ${verb} ${ann}`);
+  assert.doesNotMatch((await live()).join(), /password|tokens|sesKeys|forward|sieve|webhooks/i);
+  assert.ok((await live()).includes('secondFactors'));
+});
+
+void test('beside an older node, a way out is ended and reported, and the rest stays', async (t) => {
+  const { live, setEnabled, reached } = await setUp(t, {
+    [clusterPort.requireFeature.name]: (level) => {
+      if (level === '0.3.0') throw refused('featureOff', 'A node is older.');
+    },
+  });
+  assert.match(await setEnabled(false), /To undo that: ringpost account set/);
+  await setEnabled(true);
+  assert.deepEqual(await reached(), [ann]);
+  const ended = ['forward', 'sieve', 'webhooks', 'queuedMail', 'scheduledMail'];
+  assert.deepEqual(
+    await live(),
+    steady(kindsAfter()).filter((kind) => !ended.includes(kind)),
+  );
+});
