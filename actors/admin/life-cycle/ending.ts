@@ -86,6 +86,12 @@ export class Lockdown {
     });
   }
 
+  /** Runs a check, also in a dry run. Returns false, and reports the error, if it fails. */
+  async passes(part: Named, check: () => Promise<void>): Promise<boolean> {
+    await this.attempt(part, check);
+    return !this.#failures.has(part.kind);
+  }
+
   /** @param lockLogin runs before each pass, because a request that was under way may have changed the password again */
   async endAll(step: 'secure' | 'offboard', lockLogin: () => Promise<void>): Promise<void> {
     const all = await this.#context.holdings();
@@ -108,7 +114,9 @@ export class Lockdown {
       if (this.#isDryRun || (pass > 1 && busy.length === 0)) break;
       if (pass === passesMax) for (const holding of busy) this.#fail(holding, 'New ones keep appearing.');
     }
-    for (const holding of ordered.filter((each) => each[step] !== 'end' && ['in', 'out'].includes(each.group))) {
+    const isListed = (rule: Holding['offboard'], group: string): boolean =>
+      rule !== 'end' && (rule.isListed ?? ['in', 'out'].includes(group));
+    for (const holding of ordered.filter((each) => isListed(each[step], each.group))) {
       await this.attempt(holding, () => this.#endHolding(holding, holding[step]));
     }
   }

@@ -167,7 +167,8 @@ export const accountOffboard = adminRow({
     await lockdown.endAll('offboard', set);
     if (!dryRun && lockdown.answer.failures.length === 0)
       await lockdown.attempt(login, () => markOffboarded(context, account));
-    if (colleague !== null) await handOver(context, lockdown, address, colleague, reply != null);
+    if (colleague !== null && (await mayHandOver(context, lockdown, account)))
+      await handOver(context, lockdown, address, colleague, reply != null);
     if (reply != null) {
       const vacation = { subject: null, text: reply, fromMs: null, untilMs: null, days: 7 };
       const change = { kind: 'reply', title: 'Automatic reply', label: address, effect: 'Send it to each sender.' };
@@ -193,6 +194,11 @@ async function colleagueOf(context: AdminContext, account: Account, text: string
     problem: `Cannot hand the mail to ${address}: it is the same account, a disabled one or a shared mailbox.`,
     fix: 'name the account of a colleague who can log in.',
   });
+}
+
+async function mayHandOver(context: AdminContext, lockdown: Lockdown, account: Account): Promise<boolean> {
+  const { refuseIfArchive } = await import('../rule/rule-references.ts');
+  return await lockdown.passes({ kind: 'handOver', title: 'Hand-over' }, () => refuseIfArchive(context, account));
 }
 
 /** @param keepsCopy the mailbox must receive a message in order to reply to it */

@@ -1,96 +1,152 @@
-/** What happens to the rules that name an address or a domain when it is renamed or removed. */
+/** What happens to the rules that name an account, a group or a domain when it is renamed or removed, or loses an address. */
 import { isDeepStrictEqual } from 'node:util';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
-import { type Condition, mailRules, type Rule, ruleLimits } from '../../delivery/rules/protocol.ts';
-import { domainOfAddress } from '../../mail/address.ts';
+import { liveRules } from '../../delivery/rules/live-rules.ts';
+import { type Condition, type Rule, ruleLimits, scopeKey } from '../../delivery/rules/protocol.ts';
+import { domainOfAddress, parseAddress } from '../../mail/address.ts';
 import { seesDomain } from '../access/scope.ts';
+import { targetsAmong, withAliasDomains } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { query } from '../directory.ts';
-import { type Holding, type Item, listIfOn, runIfOn } from '../life-cycle/holding.ts';
-import { changeRules, hasTarget, namesGroups, rulesSince, visibleScopes } from './rule-admin.ts';
+import { addressIn, targetOf } from '../directory.ts';
+import { type Account, type AddressMove, type Holding, type Item, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { changeRules, rulesSince } from './rule-admin.ts';
+import {
+  allRules,
+  hasPatterns,
+  hasTarget,
+  labelOf,
+  namedBy,
+  namesAccounts,
+  namesGroups,
+  patternOf,
+  plainAddress,
+} from './rule-references.ts';
 
 const scopesAtOnce = 8;
 
-const labelOf = ({ name, domain }: Rule): string => `"${name}" of ${domain ?? 'the server'}`;
-
-/** Edits the rules of all scopes, whichever the caller sees. Returns the notes on those that it sees. */
-async function editAll(
-  context: AdminContext,
-  edit: (rule: Rule) => Rule,
-  note?: (changed: Rule) => string,
-): Promise<string[]> {
-  const index = await query(context, mailRules, { kind: 'index' });
-  const notes = await mapBounded(index, scopesAtOnce, async ([scope]) => {
+/** Edits the rules of all scopes, whichever the caller sees. Returns the changed ones that it sees, each before and after. */
+async function editAll(context: AdminContext, edit: (rule: Rule) => Rule): Promise<(readonly [Rule, Rule])[]> {
+  const isChanged = (rule: Rule): boolean => !isDeepStrictEqual(edit(rule), rule);
+  const scopes = new Set((await allRules(context)).filter(isChanged).map(({ domain }) => scopeKey(domain)));
+  const changes = await mapBounded([...scopes], scopesAtOnce, async (scope) => {
     let changed: readonly Rule[] = [];
     await changeRules(context, scope, 'reduce', (before) => {
-      const rules = before.map(edit);
-      changed = rules.filter((rule, at) => !isDeepStrictEqual(rule, before[at]));
-      return rules;
+      changed = before.filter(isChanged);
+      return before.map(edit);
     });
-    return note !== undefined && seesDomain(context.caller, scope) ? changed.map(note) : [];
+    return seesDomain(context.caller, scope) ? changed.map((rule) => [rule, edit(rule)] as const) : [];
   });
-  return notes.flat();
+  if (scopes.size > 0) await liveRules(context.core).catchUp();
+  return changes.flat();
+}
+
+/** An exception without a value goes. A condition without one keeps its old values, and its rule is switched off. */
+function withValues(rule: Rule, replace: (value: string, condition: Condition) => readonly string[]): Rule {
+  let { mode } = rule;
+  const conditions = rule.conditions.flatMap((condition): Condition[] => {
+    if (!hasPatterns(condition) && !namesGroups(condition) && !namesAccounts(condition)) return [condition];
+    const values = condition.values.flatMap((value) => replace(value, condition));
+    if (isDeepStrictEqual(values, condition.values)) return [condition];
+    if (values.length > 0) return [{ ...condition, values: [...new Set(values)] }];
+    if (condition.isNegated) return [];
+    mode = 'off';
+    return [condition];
+  });
+  return { ...rule, conditions, mode };
+}
+
+const lossNote = (rule: Rule, lost: string): string =>
+  `The rule ${labelOf(rule)} named ${lost}, and ${rule.mode === 'off' ? 'is now off' : 'continues without it'}.`;
+
+/** A rule that would have no action left keeps its target, and cannot be switched on while that does not exist. */
+async function forget(
+  context: AdminContext,
+  isGone: (address: string) => boolean,
+  covers: (condition: Condition) => boolean,
+): Promise<string[]> {
+  const changes = await editAll(context, (before) => {
+    const rule = withValues(before, (value, condition) => (covers(condition) && isGone(value) ? [] : [value]));
+    const actions = rule.actions.filter((action) => !hasTarget(action) || !isGone(action.address));
+    return actions.length > 0 ? { ...rule, actions } : { ...rule, mode: 'off' };
+  });
+  return changes.map(([, rule]) => lossNote(rule, 'it'));
+}
+
+/** Takes targets and groups out of all rules, so that their next owner gets no copies and no exceptions. Returns notes for the operator. */
+export const leaveRules = runIfOn(rulesSince, (context, { addresses }: { readonly addresses: readonly string[] }) =>
+  forget(context, (address) => addresses.includes(address), namesGroups),
+);
+
+/** Returns the new spelling of each address that the rules name and that moves. It keeps its detail and its alias domain. */
+async function spellingsOf(context: AdminContext, { from, names, to }: AddressMove): Promise<Map<string, string>> {
+  const moving = await targetsAmong(context, (await allRules(context)).flatMap(namedBy), names);
+  if (moving.length === 0) return new Map();
+
+  const next = parseAddress(to);
+  const nextNames = await withAliasDomains(context, [to]);
+  return new Map(
+    moving.map((address) => {
+      const { local, domain } = parseAddress(address);
+      const detail = local.slice(parseAddress(from).local.length);
+      const keepsDomain = nextNames.includes(addressIn(next.local, domain).normalised);
+      return [address, addressIn(next.local + detail, keepsDomain ? domain : next.domain).normalised];
+    }),
+  );
 }
 
 /**
- * A removed group counts as empty: an exception for it goes, and a rule that needs it is switched off. So is a rule that would have
- * no action left. Such a rule keeps the address, and cannot be switched on while that does not exist.
+ * Accounts, groups and targets move to the new address. A pattern stands for one address, and moves only with a primary one:
+ * a rule that rejects the mail to an alias must not come to reject all mail of its owner.
  */
-function without(rule: Rule, isGone: (address: string) => boolean): Rule {
-  let canAct = true;
-  const conditions = rule.conditions.flatMap((condition): Condition[] => {
-    if (!namesGroups(condition)) return [condition];
-    const values = condition.values.filter((group) => !isGone(group));
-    if (values.length > 0) return [{ ...condition, values }];
-    if (condition.isNegated) return [];
-    canAct = false;
-    return [condition];
+async function follow(context: AdminContext, move: AddressMove): Promise<string[]> {
+  const { from, to, cause } = move;
+  const spellings = await spellingsOf(context, move);
+  if (spellings.size === 0) return [];
+
+  const owner = await targetOf(context, parseAddress(from));
+  const isParking = cause === 'restore' || (cause === 'remove' && owner?.type === 'mailbox' && owner.primary);
+  const replaced = ({ domain }: Rule, value: string, condition: Condition): string[] => {
+    const next = spellings.get(hasPatterns(condition) ? (plainAddress(value) ?? '') : value);
+    if (next === undefined) return [value];
+    if (!hasPatterns(condition)) return cause === 'remove' && namesGroups(condition) ? [] : [to];
+    if (cause !== 'rename') return isParking ? [patternOf(next)] : [];
+    // One domain does not learn the addresses of another.
+    return domain === null || domain === domainOfAddress(to) ? [value, patternOf(next)] : [value];
+  };
+  const changes = await editAll(context, (rule) => ({
+    ...withValues(rule, (value, condition) => replaced(rule, value, condition)),
+    actions: rule.actions.map((action) =>
+      hasTarget(action) && spellings.has(action.address) ? { ...action, address: to } : action,
+    ),
+  }));
+
+  return changes.flatMap(([before, rule]) => {
+    if (cause === 'rename' || before.mode === 'off') return [];
+    if (cause === 'restore') return `The rule ${labelOf(rule)} applies to ${to} again.`;
+    const hasFollowed = cause === 'release' && rule.mode !== 'off' && namedBy(rule).includes(to);
+    return hasFollowed ? `The rule ${labelOf(rule)} names ${to} instead of ${from}.` : lossNote(rule, from);
   });
-  const actions = rule.actions.filter((action) => !hasTarget(action) || !isGone(action.address));
-  const mode = canAct && actions.length > 0 ? rule.mode : 'off';
-  return { ...rule, conditions, actions: actions.length > 0 ? actions : rule.actions, mode };
 }
 
-const forget = (context: AdminContext, isGone: (address: string) => boolean): Promise<string[]> =>
-  editAll(
-    context,
-    (rule) => without(rule, isGone),
-    (rule) => `The rule ${labelOf(rule)} named it, and ${rule.mode === 'off' ? 'is now off' : 'continues without it'}.`,
-  );
-
-/** Takes addresses out of all rules, so that their next owner gets no copies and no exceptions. Returns notes for the operator. */
-export const leaveRules = runIfOn(rulesSince, (context, { addresses }: { readonly addresses: readonly string[] }) =>
-  forget(context, (address) => addresses.includes(address)),
-);
-
-/** A condition keeps the old address too, which may stay as an alias. One domain does not learn the addresses of another. */
-function renamed(rule: Rule, from: string, to: string): Rule {
-  const isOwn = rule.domain === null || [from, to].every((address) => domainOfAddress(address) === rule.domain);
-  const conditions = rule.conditions.map((condition) => {
-    if (!isOwn || (condition.kind !== 'sender' && condition.kind !== 'recipient')) return condition;
-    const { values } = condition;
-    const pattern = (address: string): string => address.replace(/[*?\\]/g, '\\$&');
-    return values.includes(from) && !values.includes(pattern(to))
-      ? { ...condition, values: [...values, pattern(to)] }
-      : condition;
-  });
-  const actions = rule.actions.map((action) =>
-    hasTarget(action) && action.address === from ? { ...action, address: to } : action,
-  );
-  return { ...rule, conditions, actions };
+async function visibleRules(context: AdminContext): Promise<Rule[]> {
+  return (await allRules(context)).filter(({ domain }) => seesDomain(context.caller, scopeKey(domain)));
 }
 
-async function rulesNaming(context: AdminContext, addresses: readonly string[]): Promise<Rule[]> {
-  const scopes = await mapBounded(await visibleScopes(context), scopesAtOnce, (scope) =>
-    query(context, mailRules, { kind: 'scope', scope }),
-  );
-  const namedBy = ({ conditions, actions }: Rule): string[] => [
-    ...conditions.flatMap((each) => (each.kind === 'sender' || each.kind === 'recipient' ? each.values : [])),
-    ...actions.filter(hasTarget).map(({ address }) => address),
-  ];
-  return scopes.flatMap(({ rules }) =>
-    rules.filter((rule) => namedBy(rule).some((address) => addresses.includes(address))),
-  );
+async function listRules(context: AdminContext, { addresses }: Account): Promise<Item[]> {
+  const rules = (await visibleRules(context)).filter(({ mode }) => mode !== 'off');
+  if (rules.length === 0) return [];
+
+  const own = await targetsAmong(context, rules.flatMap(namedBy), await withAliasDomains(context, addresses));
+  return rules
+    .filter((rule) => namedBy(rule).some((address) => own.includes(address)))
+    .map((rule) => {
+      const action = rule.actions.filter(hasTarget).find(({ address }) => own.includes(address));
+      const keptBecause =
+        action === undefined
+          ? 'A condition names the account.'
+          : `It ${action.kind}s mail to the account, even while that is disabled. To change that, use "ringpost rule set".`;
+      return { id: `${rule.domain ?? ''}/${rule.name}`, label: labelOf(rule), keptBecause };
+    });
 }
 
 export const ruleHolding: Holding = {
@@ -98,32 +154,28 @@ export const ruleHolding: Holding = {
   title: 'Mail rules',
   group: 'addresses',
   bound: `${ruleLimits.rulesPerScope} for the server and for each domain. Only an operator can add one.`,
-  list: listIfOn(rulesSince, async (context, { addresses }) =>
-    (await rulesNaming(context, addresses))
-      .filter(({ mode }) => mode !== 'off')
-      .map((rule): Item => ({ id: `${rule.domain ?? ''}/${rule.name}`, label: labelOf(rule) })),
-  ),
+  list: listIfOn(rulesSince, listRules),
   secure: { unchanged: 'Only an operator can add one.' },
-  offboard: { unchanged: 'They belong to the server or the domain.' },
-  rename: {
-    effect: 'Copies and redirects go to the new address, and conditions name both.',
-    run: runIfOn(rulesSince, (context, { oldAddress, address }) =>
-      editAll(context, (rule) => renamed(rule, oldAddress, address)),
-    ),
-  },
+  offboard: { unchanged: 'Lists them. An account that gets archive reports is not handed over.', isListed: true },
+  rename: { unchanged: 'They follow the account. A condition on the old address names both.' },
   remove: {
-    effect: 'Ends the copies and redirects to it. A rule without another action is switched off.',
+    effect:
+      'Ends the copies and redirects to it, and parks its conditions. A rule without another action is switched off.',
     run: leaveRules,
   },
   removeDomain: {
-    effect: 'Deletes those of the domain, and takes its targets and groups out of the others.',
+    effect: 'Deletes those of the domain, and takes its targets, accounts and groups out of the others.',
     run: runIfOn(rulesSince, async (context, domain) => {
       await changeRules(context, domain, 'reduce', () => []);
-      return await forget(context, (address) => domainOfAddress(address) === domain);
+      const isGone = (address: string): boolean => domainOfAddress(address) === domain;
+      return await forget(context, isGone, (condition) => !hasPatterns(condition));
     }),
   },
-  restore: { unchanged: 'Not restored.' },
+  restore: { unchanged: 'Its conditions apply again. Copies and redirects are not restored.' },
   inherited: runIfOn(rulesSince, async (context, address) =>
-    (await rulesNaming(context, [address])).map((rule) => `The rule ${labelOf(rule)} already names this address.`),
+    (await visibleRules(context))
+      .filter((rule) => namedBy(rule).includes(address))
+      .map((rule) => `The rule ${labelOf(rule)} already names this address.`),
   ),
+  follow: runIfOn(rulesSince, follow),
 };

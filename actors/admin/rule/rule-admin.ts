@@ -13,16 +13,27 @@ import {
   type Rule,
   scopeKey,
 } from '../../delivery/rules/protocol.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import { holds } from '../access/roles.ts';
-import { seesDomain, targetDomains } from '../access/scope.ts';
+import { accountDomains, seesDomain, targetDomains } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchAddress } from '../codes.ts';
-import { ask, domainPolicy, mainAddressOf, namedTarget, query, requireDomain, targetOf } from '../directory.ts';
+import {
+  accountOf,
+  ask,
+  domainPolicy,
+  mainAddressOf,
+  namedTarget,
+  query,
+  requireDomain,
+  targetOf,
+} from '../directory.ts';
 import { requireGroup } from '../group/lookup.ts';
 import { requireFeature } from '../require-feature.ts';
+import { hasTarget, namesAccounts, namesGroups } from './rule-references.ts';
 import { checkPatterns, checkRule, invalidRule, ruleName, ruleParts } from './rule-shape.ts';
-import { warningsOf } from './rule-warnings.ts';
+import { addressWarnings, warningsOf } from './rule-warnings.ts';
 import { describeAction, describeCondition } from './rule-words.ts';
 
 export interface ShownRule extends Rule {
@@ -39,6 +50,7 @@ export interface ChangedRule extends ShownRule {
 }
 
 export const rulesSince = '0.2.0';
+const accountConditionsSince = '0.3.0';
 const attemptsMax = 5;
 /** A page ends with the scope that reaches it. */
 const pageRules = 500;
@@ -68,10 +80,6 @@ export async function changeRules(
     }
   }
 }
-
-export const hasTarget = (action: Action): action is Extract<Action, { address: string }> => 'address' in action;
-export const namesGroups = (condition: Condition): condition is Extract<Condition, { kind: `${string}Group` }> =>
-  condition.kind === 'senderGroup' || condition.kind === 'recipientGroup';
 
 /** A rule that ends its scope decides which mail the later rules copy. */
 function governsCopies(rules: readonly Rule[], at: number): boolean {
@@ -103,10 +111,24 @@ async function resolvedTarget(context: AdminContext, action: Extract<Action, { a
   return main.normalised;
 }
 
-/** Checks a rule, and returns it with its groups and targets in their stored spelling. */
-async function resolved(context: AdminContext, rule: Rule): Promise<Rule> {
+async function primaryAddress(context: AdminContext, text: string): Promise<string> {
+  const { accountId } = await accountOf(context, (await mainAddressOf(context, parseAddress(text))).normalised);
+  return (await query(context, accounts.ref(accountId), { kind: 'facts' })).address;
+}
+
+/** Checks a rule, and returns it with its accounts, groups and targets in their stored spelling. */
+async function resolved(context: AdminContext, rule: Rule, old?: Rule): Promise<Rule> {
   checkRule(rule);
+  // The parked address of a removed account must not prevent other changes.
+  const stored = old?.conditions.filter(namesAccounts).flatMap(({ values }) => values) ?? [];
   const conditions = rule.conditions.map(async (condition) => {
+    if (namesAccounts(condition)) {
+      await requireFeature(context, accountConditionsSince);
+      const values = condition.values.map(async (text) =>
+        stored.includes(text) ? text : primaryAddress(context, text),
+      );
+      return { ...condition, values: [...new Set(await Promise.all(values))] };
+    }
     if (!namesGroups(condition)) return condition;
     const groups = await Promise.all(condition.values.map((text) => requireGroup(context, text)));
     return { ...condition, values: groups.map(({ address }) => address) };
@@ -124,7 +146,9 @@ const indexOfName = (rules: readonly Rule[], name: string): number =>
 
 async function changed(context: AdminContext, rules: readonly ShownRule[], name: string): Promise<ChangedRule> {
   const at = indexOfName(rules, name);
-  return { ...rules[at]!, warnings: [...warningsOf(rules, at), ...(await applyToScheduled(context, rules[at]!))] };
+  const rule = rules[at]!;
+  const warnings = [...warningsOf(rules, at), ...(await addressWarnings(context, rule))];
+  return { ...rule, warnings: [...warnings, ...(await applyToScheduled(context, rule))] };
 }
 
 /** Returns a warning if it fails, because the rule is already stored. The cause may concern another domain. */
@@ -172,7 +196,7 @@ const position = z.int().min(1).optional();
 const domainOf = ({ domain }: { readonly domain: string | null }): string | null =>
   domain === null ? null : parseDomain(domain);
 
-/** The groups and the hosted targets of a rule must be in the caller's domains too. A rule of the server names no domain. */
+/** The accounts, groups and hosted targets of a rule must be in the caller's domains too. A rule of the server names no domain. */
 async function namedDomains(
   args: {
     domain: string | null;
@@ -187,7 +211,16 @@ async function namedDomains(
   if (context.caller.domains === null) return [domain];
   const groups = (args.conditions ?? []).filter(namesGroups).flatMap(({ values }) => values);
   const targets = (args.actions ?? []).filter(hasTarget).map(({ address }) => address);
-  return [domain, ...groups.map(domainOfAddress), ...(await targetDomains(context, targets))];
+  const people = (args.conditions ?? []).filter(namesAccounts).flatMap(({ values }) => values);
+  const ofPeople = await Promise.all(
+    people.map(async (text) => accountDomains(context, (await mainAddressOf(context, parseAddress(text))).normalised)),
+  );
+  return [
+    domain,
+    ...[...groups, ...people].map(domainOfAddress),
+    ...ofPeople.flat(),
+    ...(await targetDomains(context, targets)),
+  ];
 }
 
 /** An answer has only the text of the domain's own rules, which a form must be able to send back unchanged. */
@@ -261,7 +294,7 @@ export const ruleSet = adminRow({
           mode: mode ?? old.mode,
           stops: stops ?? old.stops,
         };
-        const checked = isSwitchOff ? rule : await resolved(context, rule);
+        const checked = isSwitchOff ? rule : await resolved(context, rule, old);
         return inserted(context, before.toSpliced(at, 1), checked, (args.position ?? at + 1) - 1);
       },
     );

@@ -54,7 +54,7 @@ function fieldOf(text: string): { name: string; value: string } {
 function listFlag(
   name: string,
   value: string,
-  kind: 'sender' | 'recipient' | `${'sender' | 'recipient'}Group` | `attachment${'Name' | 'Type'}`,
+  kind: `${'sender' | 'recipient'}${'' | 'Account' | 'Group'}` | `attachment${'Name' | 'Type'}`,
   summary: string,
 ): Flag<Condition> {
   return { name, value, summary, kind, parts: (words) => [{ kind, values: commaSeparated(words) }] };
@@ -63,6 +63,13 @@ function listFlag(
 const negatable: readonly Flag<Condition>[] = [
   listFlag('from', 'pattern', 'sender', 'the envelope sender or From is this address or domain; * and ? are wildcards'),
   listFlag('to', 'pattern', 'recipient', 'the envelope recipient is this address or domain'),
+  listFlag(
+    'from-account',
+    'account',
+    'senderAccount',
+    'the authenticated sender is this account, with any of its addresses',
+  ),
+  listFlag('to-account', 'account', 'recipientAccount', 'the recipient is this account, at any of its addresses'),
   listFlag('from-group', 'group', 'senderGroup', 'the authenticated sender is a member of this group'),
   listFlag('to-group', 'group', 'recipientGroup', 'the recipient is this group or a member of it'),
   {

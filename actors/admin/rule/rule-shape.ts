@@ -66,6 +66,7 @@ const isNegated = z.boolean().optional();
 export const conditionShape = z
   .discriminatedUnion('kind', [
     z.strictObject({ kind: z.enum(['sender', 'recipient']), values: addressPatterns, isNegated }),
+    z.strictObject({ kind: z.enum(['senderAccount', 'recipientAccount']), values: list(line(320), 50), isNegated }),
     z.strictObject({ kind: z.enum(['senderGroup', 'recipientGroup']), values: list(line(320), 10), isNegated }),
     z.strictObject({ kind: z.literal('header'), name: fieldName, match, values: texts, isNegated }),
     z.strictObject({ kind: z.literal('text'), match, values: texts, isNegated }),

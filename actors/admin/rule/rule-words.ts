@@ -4,7 +4,7 @@ import type { Action, Condition, TextMatch } from '../../delivery/rules/protocol
 
 const shownMax = 5;
 
-function anyOf(values: readonly string[]): string {
+export function anyOf(values: readonly string[]): string {
   const more = values.length - shownMax;
   return [...values.slice(0, shownMax), ...(more > 0 ? [`${more} more`] : [])].join(' or ');
 }
@@ -25,6 +25,9 @@ export function describeCondition(condition: Condition): string {
     case 'sender':
     case 'recipient':
       return `the ${condition.kind} ${is} ${anyOf(condition.values)}`;
+    case 'senderAccount':
+    case 'recipientAccount':
+      return `the ${condition.kind.replace('Account', '')} ${is} the account ${anyOf(condition.values)}`;
     case 'senderGroup':
     case 'recipientGroup':
       return `the ${condition.kind.replace('Group', '')} ${is} in the group ${anyOf(condition.values)}`;

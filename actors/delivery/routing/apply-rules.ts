@@ -10,6 +10,9 @@
  * - The archive report of a domain waits in each quarantine in which an earlier scope holds the message.
  * - An account whose forward is stopped gets the message itself.
  */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { parseSender } from '../../mail/address.ts';
+import { authorsOf } from '../../mail/authors.ts';
 import { archiveDepthOf, type RuleEdit } from '../../mail/rule-edits.ts';
 import type { QuarantineCause, QuarantinePlace } from '../held-mail/protocol.ts';
 import { liveRules, loadRuleEvaluator, matchRules } from '../rules/live-rules.ts';
@@ -62,6 +65,8 @@ class RuleRun {
   /** True if the message originates here. */
   readonly #isOwn: boolean;
   readonly #routes: RuleRoutes;
+  /** As in `RuledMail`. */
+  #sentAs: string | undefined;
   #archiveDepth: number | undefined;
   readonly #archives = new Map<string, Omit<Archive, 'recipients'> & { readonly recipients: Set<string> }>();
   readonly #events: NonNullable<Extras['events']>[number][] = [];
@@ -79,6 +84,7 @@ class RuleRun {
     const scopes = await liveRules(this.#context.core).revisions();
     if (virus == null && scopes.size === 0) return null;
     this.#routes.hasDomainRules = scopes.size > Number(scopes.has(''));
+    if (this.#isOwn && forwarder === undefined) this.#sentAs = authorOf(this.#mail.bytes);
     await this.#routes.readOwners(recipients);
     let paths: Path[] = [];
     for (const recipient of recipients) {
@@ -115,13 +121,22 @@ class RuleRun {
     const recipients = byAddress.map(([normalised, group]) => ({
       normalised,
       mailboxIds: group.flatMap(({ to }) => to.mailboxIds),
+      groupId: group.length === 1 ? group[0]!.to.groups?.[0]?.groupId : undefined,
       isShared:
         rules === undefined && (group.length > 1 || group[0]!.to.groups !== undefined || isForward(group[0]!.to)),
     }));
     const { reversePath } = message.envelope;
     const skips = (rule: RuleName): boolean =>
       (rule.domain === null && kind === 'hosted') || acted.some((each) => isSameRule(each, rule));
-    const mail = { bytes, reversePath, origin, recipients, checks, skips };
+    const mail = {
+      bytes,
+      reversePath,
+      origin,
+      sentAs: kind === 'named' ? this.#sentAs : undefined,
+      recipients,
+      checks,
+      skips,
+    };
     const evaluation = await (rules === undefined
       ? matchRules(this.#context, mail)
       : (await loadRuleEvaluator()).evaluateOpen(this.#context, rules, mail));
@@ -221,6 +236,17 @@ class RuleRun {
     return isOutbound
       ? { address: origin || `mailer-daemon@${this.#context.hostname}`, isOutbound, cause }
       : { address, cause };
+  }
+}
+
+/** Returns the address whose domain signs the message. */
+function authorOf(bytes: Uint8Array): string | undefined {
+  const author = authorsOf(bytes).from?.[0];
+  try {
+    return author === undefined ? undefined : parseSender(author).normalised;
+  } catch (error) {
+    if (error instanceof OperationError) return undefined;
+    throw error;
   }
 }
 

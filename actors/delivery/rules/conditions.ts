@@ -9,15 +9,14 @@ import { folded } from '../../user-data/search/fold.ts';
 import type { DomainFacts, RuleDirectory } from './directory.ts';
 import { keysOfAuthor } from './look-alikes.ts';
 import type { MessageFacts, Values } from './message-facts.ts';
-import type { AuthenticationResult, Condition, RuledChecks, RuledMail, TextMatch } from './protocol.ts';
+import type { AuthenticationResult, Condition, RuledChecks, RuledMail, RuledRecipient, TextMatch } from './protocol.ts';
 
 /** Null means undecided: a limit ended the search before it found a match. */
 export type Truth = boolean | null;
 
-export interface Party {
+export interface Party extends Omit<RuledRecipient, 'normalised'> {
   readonly address: string;
   readonly domain: DomainFacts;
-  readonly mailboxIds?: readonly string[] | undefined;
 }
 
 /** One message in one scope. */
@@ -26,6 +25,10 @@ export interface Subject {
   readonly facts: MessageFacts;
   readonly directory: RuleDirectory;
   readonly origin: Party | null;
+  /** Null unless `RuledMail.sentAs` is hosted. */
+  readonly sentAs: Party | null;
+  /** The mailboxes of the addresses that were looked up for this message. */
+  readonly mailboxes: Map<string, string | null>;
   /** Null for the server. */
   readonly scope: DomainFacts | null;
   /** By stage, so that a large body cannot leave the cheap conditions undecided. */
@@ -89,6 +92,19 @@ export function compileCondition(condition: Condition, budget: Budget): Compiled
       return ofMessage(stages.envelope, ({ mail: { checks } }) => {
         return checks !== undefined && condition.values.some((result) => hasResult(checks, result));
       });
+    case 'senderAccount':
+      return ofMessage(stages.directory, async (subject) => {
+        const ids = await subject.directory.accounts.get(condition.values);
+        return (
+          (await hasMailbox(subject, await provenSender(subject), ids)) || hasMailbox(subject, subject.sentAs, ids)
+        );
+      });
+    case 'recipientAccount':
+      return {
+        stage: stages.directory,
+        isPerRecipient: true,
+        test: async (subject, to) => hasMailbox(subject, to, await subject.directory.accounts.get(condition.values)),
+      };
     case 'senderGroup':
       return ofMessage(stages.directory, async (subject) =>
         isMember(subject, await provenSender(subject), condition.values),
@@ -136,18 +152,35 @@ async function provenSender({ origin, mail, directory }: Subject): Promise<Party
   const address = origin?.address ?? mail.checks?.findings.authenticatedAuthor;
   if (!address) return null;
   const domain = origin?.domain ?? (await directory.domains.get(domainPartOf(address)));
-  return { address, domain, mailboxIds: domain.isHosted ? await directory.mailboxes.get(address) : [] };
+  return { address, domain };
 }
 
-async function isMember({ directory }: Subject, party: Party | null, groups: readonly string[]): Promise<Truth> {
+/** An alias for several people is none of them. An account that forwards is itself, and not its targets. */
+async function hasMailbox(
+  { directory, mailboxes }: Subject,
+  party: Party | null,
+  ids: ReadonlySet<string>,
+): Promise<boolean> {
   if (party === null) return false;
-  const { domain, mailboxIds = [] } = party;
+  const { address, domain, mailboxIds = [], isShared } = party;
+  if (mailboxIds.length > 0) {
+    if (!mailboxIds.some((id) => ids.has(id))) return false;
+    if (isShared !== true && new Set(mailboxIds).size === 1) return true;
+  }
+  if (!domain.isHosted) return false;
+  if (!mailboxes.has(address)) mailboxes.set(address, await directory.mailboxOf(address));
+  return ids.has(mailboxes.get(address) ?? '');
+}
+
+async function isMember(subject: Subject, party: Party | null, groups: readonly string[]): Promise<Truth> {
+  if (party === null) return false;
+  const { domain, mailboxIds = [], groupId = '' } = party;
   // An alias for several people is not a member because one of them is.
-  const own = [...formsOf(party), `@${domain.main}`, ...(new Set(mailboxIds).size === 1 ? mailboxIds : [])];
+  const own = [...formsOf(party), `@${domain.main}`, groupId, ...(new Set(mailboxIds).size === 1 ? mailboxIds : [])];
   let truth: Truth = false;
   for (const group of groups) {
-    const { keys, isComplete } = await directory.members.get(group);
-    if (own.some((key) => keys.has(key))) return true;
+    const { keys, isComplete } = await subject.directory.members.get(group);
+    if (own.some((key) => keys.has(key)) || (await hasMailbox(subject, party, keys))) return true;
     if (!isComplete) truth = null;
   }
   return truth;

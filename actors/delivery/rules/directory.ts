@@ -1,10 +1,13 @@
 /** What the rules read from the directory: hosted domains, the members of groups, and the names of accounts. It caches them briefly. */
+import { OperationError } from '../../../runtime/base/errors.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { addresses } from '../../directory/address/protocol.ts';
+import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
 import { type LocalDomainAnswers, localDomains } from '../../directory/local-domain/protocol.ts';
+import { type Address, parseSender } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { AddressLookup } from '../routing/lookup.ts';
 import { MemberWalk } from '../routing/member-walk.ts';
 import { ruleAskOptions, type RuleContext } from './live-rules.ts';
 import { keysOfAccount } from './look-alikes.ts';
@@ -18,7 +21,7 @@ export interface DomainFacts {
 }
 
 export interface Members {
-  /** Addresses, `@domain` and mailbox ids. Nested groups and the targets of aliases are included. */
+  /** Addresses, `@domain`, and the ids of mailboxes and groups. Nested groups and the targets of aliases are included. */
   readonly keys: ReadonlySet<string>;
   readonly isComplete: boolean;
 }
@@ -36,19 +39,19 @@ const namedAddressesMax = 100_000;
 const queriesAtOnce = 25;
 
 /** Reads each key once at a time. A large value stays longer, and is then read again in the background. */
-class Cache<T extends object> {
-  readonly #entries = new LruCache<string, Entry<T>>(1_000_000, { weigh: ({ size }) => 50 + size });
+class Cache<T extends object, Key extends string | object = string> {
+  readonly #entries = new LruCache<Key, Entry<T>>(1_000_000, { weigh: ({ size }) => 50 + size });
   readonly #clock: RuleContext['clock'];
-  readonly #read: (key: string) => Promise<T>;
+  readonly #read: (key: Key) => Promise<T>;
   readonly #sizeOf: (value: T) => number;
 
-  constructor({ clock }: RuleContext, read: (key: string) => Promise<T>, sizeOf: (value: T) => number = () => 0) {
+  constructor({ clock }: RuleContext, read: (key: Key) => Promise<T>, sizeOf: (value: T) => number = () => 0) {
     this.#clock = clock;
     this.#read = read;
     this.#sizeOf = sizeOf;
   }
 
-  get(key: string): T | Promise<T> {
+  get(key: Key): T | Promise<T> {
     const known = this.#entries.get(key);
     const nowMs = this.#clock.monotonicMs();
     if (known !== undefined && nowMs < known.untilMs) return known.value;
@@ -61,7 +64,7 @@ class Cache<T extends object> {
     return entry.value;
   }
 
-  async #refresh(key: string): Promise<T> {
+  async #refresh(key: Key): Promise<T> {
     const value = await this.#read(key);
     const size = this.#sizeOf(value);
     const untilMs = this.#clock.monotonicMs() + Math.min(freshMsMax, freshMsMin + 50 * size);
@@ -77,8 +80,8 @@ export class RuleDirectory {
   readonly members: Cache<Members>;
   /** By domain: the keys of its enabled accounts (`look-alikes.ts`). */
   readonly names: Cache<ReadonlySet<string>>;
-  /** By a hosted address: the mailbox of its account, if it has one. */
-  readonly mailboxes: Cache<readonly string[]>;
+  /** The mailboxes of the accounts in a condition. The key is its array of values, so a changed rule finds no earlier owner. */
+  readonly accounts: Cache<ReadonlySet<string>, readonly string[]>;
   /** By mailbox id: the primary address of its account, if it has one. */
   readonly owners: Cache<{ readonly address?: string }>;
   readonly #core: CoreApi;
@@ -91,7 +94,7 @@ export class RuleDirectory {
       (group) => this.#readMembers(group),
       ({ keys }) => keys.size,
     );
-    this.mailboxes = new Cache(context, (address) => this.#readMailboxes(address));
+    this.accounts = new Cache(context, (values) => this.#readAccounts(values));
     this.owners = new Cache(context, (mailboxId) => this.#readOwner(mailboxId));
     this.names = new Cache(
       context,
@@ -115,17 +118,21 @@ export class RuleDirectory {
 
   async #readMembers(group: string): Promise<Members> {
     const keys = new Set<string>();
-    const found = await this.#core.query(addresses.ref(group), { kind: 'resolve' }, ruleAskOptions);
-    if (!found.known || found.target.type !== 'group') return { keys, isComplete: true };
-    keys.add(group);
-    const end = await new MemberWalk(this.#core, ruleAskOptions).visit(found.target.groupId, {
+    const named = await this.#targetOf(group);
+    // The old address of a renamed group is an alias for it.
+    const target =
+      named?.type === 'alias' && named.targets.length === 1 ? await this.#targetOf(named.targets[0]!) : named;
+    if (target?.type !== 'group') return { keys, isComplete: true };
+    keys.add(group).add(target.groupId);
+    const end = await new MemberWalk(this.#core, ruleAskOptions).visit(target.groupId, {
       page(_outside, behindAliases, members) {
         for (const { address, account, suspended } of members) {
           if (suspended === 'unsubscribed') continue;
-          keys.add(address);
-          if (account !== undefined) keys.add(account.mailboxId);
+          // The address of an account can change hands while this is cached.
+          keys.add(account?.mailboxId ?? address);
         }
-        for (const { mailboxIds, remote } of behindAliases) {
+        for (const { mailboxIds, remote, groups = [] } of behindAliases) {
+          for (const { groupId } of groups) keys.add(groupId);
           for (const id of mailboxIds) keys.add(id);
           for (const { normalised } of remote) keys.add(normalised);
         }
@@ -135,10 +142,31 @@ export class RuleDirectory {
     return { keys, isComplete: end === 'complete' };
   }
 
-  async #readMailboxes(address: string): Promise<readonly string[]> {
-    if (Buffer.byteLength(address) > 254) return [];
-    const found = await this.#core.query(addresses.ref(address), { kind: 'resolve' }, ruleAskOptions);
-    return found.known && found.target.type === 'mailbox' ? [found.target.mailboxId] : [];
+  /** Returns the mailbox of the account that has the address now, in any spelling. It is not cached. */
+  async mailboxOf(address: string): Promise<string | null> {
+    const target = await this.#targetOf(address);
+    return target?.type === 'mailbox' ? target.mailboxId : null;
+  }
+
+  async #targetOf(text: string): Promise<AddressTarget | null> {
+    let address: Address;
+    try {
+      address = parseSender(text);
+    } catch (error) {
+      if (error instanceof OperationError) return null;
+      throw error;
+    }
+    const found = await new AddressLookup(this.#core, ruleAskOptions, null).find(address);
+    return found.kind === 'target' && found.isFallback !== true ? found.target : null;
+  }
+
+  async #readAccounts(values: readonly string[]): Promise<ReadonlySet<string>> {
+    const all = await Promise.all(
+      values.map((address) => this.#core.query(addresses.ref(address), { kind: 'resolve' }, ruleAskOptions)),
+    );
+    return new Set(
+      all.flatMap((found) => (found.known && found.target.type === 'mailbox' ? found.target.mailboxId : [])),
+    );
   }
 
   async #readOwner(mailboxId: string): Promise<{ readonly address?: string }> {

@@ -26,6 +26,7 @@ import {
   type OpenRule,
   type Rule,
   type RuledMail,
+  type RuledRecipient,
   type RuleEvent,
   type RuleMatch,
   scopeKey,
@@ -70,8 +71,9 @@ const compiled = new WeakMap<readonly Rule[], readonly CompiledRule[]>();
 /** A stored pattern was valid when it was added. */
 const uncompilable: CompiledCondition = { stage: 0, isPerRecipient: false, test: () => null };
 
-const isOnAddress = ({ kind }: Condition): boolean => kind === 'recipient' || kind === 'recipientGroup';
-const needsMember = ({ kind, isNegated }: Condition): boolean => kind === 'recipientGroup' && isNegated !== true;
+const isOnPerson = ({ kind }: Condition): boolean => kind === 'recipientGroup' || kind === 'recipientAccount';
+const isOnAddress = (condition: Condition): boolean => condition.kind === 'recipient' || isOnPerson(condition);
+const needsMember = (condition: Condition): boolean => isOnPerson(condition) && condition.isNegated !== true;
 
 /** An undecided rule must not let the message pass, and must not refuse or change one that may be harmless. */
 function cautious(actions: readonly Action[]): Action[] {
@@ -109,14 +111,17 @@ class Evaluator {
   readonly #mail: RuledMail;
   readonly #facts: MessageFacts;
   readonly #origin: Party | null;
+  readonly #sentAs: Party | null;
+  readonly #mailboxes = new Map<string, string | null>();
   readonly #scopes = new Map<string, ScopeRun>();
   readonly #hits = new Map<RuleMatch, { readonly rule: CompiledRule; readonly recipients: Party[] }>();
 
-  constructor(source: RuleSource, mail: RuledMail, origin: Party | null) {
+  constructor(source: RuleSource, mail: RuledMail, origin: Party | null, sentAs: Party | null) {
     this.#source = source;
     this.#mail = mail;
     this.#facts = new MessageFacts(mail);
     this.#origin = origin;
+    this.#sentAs = sentAs;
   }
 
   async matchesOf(recipient: Party, index: number): Promise<RuleMatch[]> {
@@ -145,6 +150,8 @@ class Evaluator {
       facts: this.#facts,
       directory,
       origin: this.#origin,
+      sentAs: this.#sentAs,
+      mailboxes: this.#mailboxes,
       scope: key === '' ? null : await directory.domains.get(key),
       budgets: Object.values(stages).map(() => new Budget()),
       rules: compiled.get(rules) ?? compileRules(rules),
@@ -257,14 +264,13 @@ const eventsMax = 100;
 
 /** Returns null if no rule matches or stays open. @throws {OperationError} transient if the rules or the directory cannot be read */
 export async function runRules(source: RuleSource, mail: RuledMail): Promise<Evaluation | null> {
-  const partyOf = async (address: string, mailboxIds?: readonly string[]): Promise<Party> => {
-    return { address, domain: await source.directory.domains.get(domainPartOf(address)), mailboxIds };
+  const partyOf = async (address: string, recipient?: RuledRecipient): Promise<Party> => {
+    return { ...recipient, address, domain: await source.directory.domains.get(domainPartOf(address)) };
   };
   const origin = mail.origin === null ? null : await partyOf(mail.origin && comparableAddress(mail.origin));
-  const recipients = await Promise.all(
-    mail.recipients.map(({ normalised, mailboxIds }) => partyOf(normalised, mailboxIds)),
-  );
-  const evaluator = new Evaluator(source, mail, origin);
+  const author = mail.sentAs === undefined ? null : await partyOf(mail.sentAs);
+  const recipients = await Promise.all(mail.recipients.map((each) => partyOf(each.normalised, each)));
+  const evaluator = new Evaluator(source, mail, origin, author?.domain.isHosted === true ? author : null);
   const matches: RuleMatch[][] = [];
   for (const [index, recipient] of recipients.entries()) matches.push(await evaluator.matchesOf(recipient, index));
   const { open } = evaluator;

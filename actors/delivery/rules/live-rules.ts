@@ -21,11 +21,14 @@ export interface RuleContext {
 
 export const ruleAskOptions = { principal: { kind: 'node', id: 'rules' }, timeoutMs: 20_000 } as const;
 
+const confirmedMs = 50;
+
 class LiveRules {
   readonly #core: CoreApi;
   readonly #scopes = new Map<string, ScopeRules>();
   /** Null until the topic has published. */
   #revisions: ReadonlyMap<string, number> | null = null;
+  #confirmedAtMs = -Infinity;
 
   constructor(core: CoreApi) {
     this.#core = core;
@@ -47,10 +50,10 @@ class LiveRules {
   /** Returns the revision of each scope that has rules. */
   async revisions(): Promise<ReadonlyMap<string, number>> {
     if (this.#revisions !== null) return this.#revisions;
-    return new Map(await this.#index());
+    return new Map(await this.index());
   }
 
-  async #index(): Promise<RuleIndex> {
+  async index(): Promise<RuleIndex> {
     try {
       return await this.#core.query(mailRules, { kind: 'index' } as const, ruleAskOptions);
     } catch (error) {
@@ -64,10 +67,21 @@ class LiveRules {
   async catchUp(): Promise<void> {
     const before = this.#revisions;
     if (before === null) return;
-    const index = await this.#index();
+    const index = await this.index();
     // An index that the topic has published meanwhile may be newer, and is then not replaced.
-    const isNewer = index.some(([, revision]) => [...this.#revisions!.values()].every((known) => revision > known));
+    const newest = Math.max(0, ...this.#revisions!.values());
+    const isNewer = index.some(([, revision]) => revision > newest);
     if (this.#revisions === before || isNewer) this.#revisions = new Map(index);
+  }
+
+  /** As `catchUp`, unless that has just been done. Returns true if a scope has changed since `used` was current. */
+  async confirm(used: ReadonlyMap<string, number>, nowMs: number): Promise<boolean> {
+    if (nowMs - this.#confirmedAtMs >= confirmedMs) {
+      await this.catchUp();
+      this.#confirmedAtMs = nowMs;
+    }
+    const current = this.#revisions ?? used;
+    return current !== used && [...used].some(([scope, revision]) => current.get(scope) !== revision);
   }
 
   /** Returns the same array until the scope changes. */
@@ -112,6 +126,14 @@ export const loadRuleEvaluator = (): Promise<typeof Evaluator> => (evaluator ??=
  * @throws {OperationError} transient if the rules or the directory cannot be read
  */
 export async function matchRules(context: RuleContext, mail: RuledMail): Promise<Evaluation | null> {
-  const revisions = await liveRules(context.core).revisions();
-  return revisions.size === 0 ? null : (await loadRuleEvaluator()).evaluate(context, revisions, mail);
+  const live = liveRules(context.core);
+  const revisions = await live.revisions();
+  if (revisions.size === 0) return null;
+  const { evaluate } = await loadRuleEvaluator();
+  const evaluation = await evaluate(context, revisions, mail);
+
+  // The topic can lag for seconds in a failover. An address in an outdated rule may have another owner by then.
+  const sendsOn = evaluation?.matches.flat().some(({ actions }) => actions.some((action) => 'address' in action));
+  const isOutdated = sendsOn === true && (await live.confirm(revisions, context.clock.monotonicMs()));
+  return isOutdated ? evaluate(context, await live.revisions(), mail) : evaluation;
 }

@@ -15,6 +15,8 @@ export type Condition = { readonly isNegated?: true } & (
       readonly kind: 'sender' | 'recipient' | 'attachmentName' | 'attachmentType';
       readonly values: readonly string[];
     }
+  /** Primary addresses. Each stands for all addresses of its account. Needs the release level 0.3.0. */
+  | { readonly kind: 'senderAccount' | 'recipientAccount'; readonly values: readonly string[] }
   /** Addresses of groups. Nested members count. */
   | { readonly kind: 'senderGroup' | 'recipientGroup'; readonly values: readonly string[] }
   | { readonly kind: 'header'; readonly name: string; readonly match: TextMatch; readonly values: readonly string[] }
@@ -85,6 +87,8 @@ export interface RuledMail {
    * For a program without an account, it is the reverse-path, even if that is ''. Null for an unauthenticated client.
    */
   readonly origin: string | null;
+  /** The From address of a message that originates here. If its domain is hosted, the sender has the right to it. */
+  readonly sentAs?: string | undefined;
   readonly recipients: readonly RuledRecipient[];
   /** Absent if the message was not inspected. An `Assessment` fits. */
   readonly checks?: RuledChecks | undefined;
@@ -96,11 +100,13 @@ export interface RuledRecipient {
   readonly normalised: string;
   /** With them, an alias of a group's member counts as a member. */
   readonly mailboxIds?: readonly string[];
+  /** Set if a group is its only destination, as for the address that the group had before a rename. */
+  readonly groupId?: string | undefined;
   /** Set for a group or an alias that leads to other people. */
   readonly isShared?: boolean;
 }
 
-/** A rule that needs a member of a group. It does not match a shared recipient, but can match the people behind it. */
+/** A rule that needs an account or a member of a group. It does not match a shared recipient, but can match the people behind it. */
 export interface OpenRule extends Pick<Rule, 'name' | 'domain'> {
   /** Set if one of its conditions on the message was undecided. */
   readonly isUndecided: boolean;

@@ -74,6 +74,8 @@ const everyCondition: Filled = [
   ['spamScoreOver', { Score: '-1.5' }],
   ['authentication'],
   ['impersonation'],
+  ['senderAccount', { Accounts: bea }],
+  ['recipientAccount', { Accounts: ann }],
 ];
 
 const otherActions: Filled = [

@@ -111,6 +111,7 @@ void test('a bad rule is refused with its cause', async () => {
     ['add r --add-header X-A:_b\r\nBcc:_c', /one line/],
     ['add r --archive nobody@a.example', /nobody@a.example/],
     ['add r --to-group ann@a.example --junk', /group/],
+    ['add r --to-account inner@a.example --junk', /account/],
     ['add r --archive inner@a.example', /no mailbox/],
     ['add r --domain c.example --junk', /c.example/],
     ['set one', /what to change/],
@@ -165,6 +166,7 @@ void test('only a reader of mail decides what is copied, and only within the own
     ['rule-set', { name: 'plain', actions: [{ kind: 'redirect', address: 'x@out.test' }] }],
     ['rule-set', { name: 'plain', stops: true }],
     ['rule-set', { name: 'plain', conditions: [{ kind: 'senderGroup', values: ['team@b.example'] }] }],
+    ['rule-set', { name: 'plain', conditions: [{ kind: 'senderAccount', values: ['bob@b.example'] }] }],
     ['rule-set', { name: 'exempt', position: 3 }],
     ['rule-remove', { name: 'exempt' }],
     ['rule-remove', { name: 'copy' }],
@@ -214,8 +216,8 @@ void test('rules follow a rename, and do not pass to the next owner of an addres
   );
   await json('account remove safe@c.example --yes');
   await json('domain remove c.example');
-  assert.deepEqual(await state(), [
-    `off; ${copy}`,
+  assert.match((await state())[0]!, /^off; the sender is (former-\w+@c.example); archive to \1$/);
+  assert.deepEqual((await state()).slice(1), [
     'enforce; file in Junk',
     'off; the recipient is in the group vips@c.example; file in Junk',
   ]);
@@ -258,6 +260,8 @@ void test('a rule that will not do what was meant gets a warning, and a footer c
   assert.match(await warned('rule add no --direction inbound --attachment-name exe --reject No'), /write \.exe/);
   assert.match(await warned('rule add last --direction inbound --footer A\\nB --stop'), /--footer-file/);
   assert.match(await warned('rule add journal --archive j@out.test'), /"no" refuses[^]*"last" stops.*--position 1/);
+  assert.match(await warned('rule add ann --to ann@a.example --junk'), /not cover boss@a.example.*--to-account/);
+  assert.equal(await warned('rule set ann --to ann@a.example,b*@a.example --from ann@a.example'), '');
   assert.doesNotMatch(await warned('rule set journal --position 1'), /stops/);
   assert.equal(await warned('rule set no --attachment-name .exe --archive j@out.test'), '');
   assert.deepEqual((await json('rule set last --footer-file -', 'A\r\nB\r\n')).actions, [

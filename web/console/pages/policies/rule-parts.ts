@@ -31,6 +31,10 @@ const negation = (yes: string, no: string): Field => ({
 
 const listed = negation('it is one of these', 'it is none of these');
 const addresses = lines('Addresses or domains', 'For example ann@example.org, example.org or *@*.example.org.');
+const people = {
+  isNegated: listed,
+  values: lines('Accounts', 'For example ann@example.org. It covers all addresses of the account.'),
+};
 const membership = {
   isNegated: negation('they are a member', 'they are not a member'),
   values: lines('Groups', 'For example sales@example.org.'),
@@ -53,8 +57,14 @@ const textFields = {
 };
 
 export const conditionForms: Readonly<Record<Condition['kind'], PartForm>> = {
-  sender: { label: 'Sender', fields: { isNegated: listed, values: addresses } },
-  recipient: { label: 'Recipient', fields: { isNegated: listed, values: addresses } },
+  sender: { label: 'Address of the sender', fields: { isNegated: listed, values: addresses } },
+  senderAccount: { label: 'Account of the sender', fields: people },
+  recipientAccount: { label: 'Account of the recipient', fields: people },
+  recipient: {
+    label: 'Address of the recipient',
+    hint: 'For a person here, choose "Account of the recipient", which covers all their addresses.',
+    fields: { isNegated: listed, values: addresses },
+  },
   senderGroup: { label: 'Group of the sender', fields: membership },
   recipientGroup: { label: 'Group of the recipient', fields: membership },
   text: { label: 'Subject or body', fields: textFields },
