@@ -9,6 +9,8 @@ export interface GroupTarget {
   readonly address: string;
   /** Set if the forward of an account leads to it. The author did not choose the group, so the author's rights do not apply. */
   readonly isForwarded?: true;
+  /** Set if the message was addressed to these mailboxes of the group. The members get no copy. Needs the release level 0.3.0. */
+  readonly onlyMailboxIds?: readonly string[];
 }
 
 /** Who has provably written a message. Each group's rule on posting is checked against it. */

@@ -1,6 +1,7 @@
 /** Checks and applies the settings of a group, and creates its shared mailbox and its archive. */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
+import { addresses } from '../../directory/address/protocol.ts';
 import {
   type Group,
   type GroupCommand,
@@ -17,6 +18,7 @@ import { isShared } from '../access/rules/accounts.ts';
 import { displayNameText } from '../account/account-set.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { accountOf, ask, type Holder, query, targetOf } from '../directory.ts';
+import { isFeatureOn } from '../require-feature.ts';
 import { sharedCreate } from '../shared/shared-admin.ts';
 import { addressOfMailbox, requireLocal, searchGroups } from './lookup.ts';
 
@@ -100,7 +102,23 @@ export async function applySettings(context: AdminContext, group: Group, args: S
     if (role === 'sharedMailbox') await ask(context, ref, { kind: 'forget', members: [address] });
     notes.push(detachedNote(address));
   }
+  for (const mailboxId of Object.values(after))
+    notes.push(...(await coverMailbox(context, { ...group, ...defined({ posting: args.posting }) }, mailboxId)));
   return notes;
+}
+
+/** Lets the rule on posting cover a mailbox of the group. Returns a note when that begins to restrict its mail. */
+async function coverMailbox(
+  context: AdminContext,
+  { id, posting }: Group,
+  mailboxId: string | null,
+): Promise<string[]> {
+  const address = await addressOfMailbox(context, mailboxId);
+  if (mailboxId === null || address === null || !(await isFeatureOn(context, '0.3.0'))) return [];
+  const found = await query(context, addresses.ref(address), { kind: 'resolve' });
+  if (found.known && found.groupId === id) return [];
+  await ask(context, mailboxes.ref(mailboxId), { kind: 'setGroup', groupId: id });
+  return posting === 'anyone' ? [] : [`The rule on posting (${posting}) also applies to the mail for ${address}.`];
 }
 
 export const detachedNote = (address: string): string =>

@@ -24,6 +24,7 @@ import {
 import { groups } from '../../directory/group/protocol.ts';
 import { domainOfAddress, parseAddress } from '../../mail/address.ts';
 import { DomainView } from '../access/domain-view.ts';
+import { seesAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query, settingOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
@@ -178,6 +179,18 @@ function requireRightToRelease({ caller }: AdminContext, { id, quarantine }: Hel
   });
 }
 
+async function nestedGroupNotes({ core, caller }: AdminContext, groupIds: readonly string[]): Promise<string[]> {
+  const notes = new Set<string>();
+  for (const groupId of new Set(groupIds)) {
+    const { groupsBeyondRelease } = await import('../../delivery/fan-out/released-posts.ts');
+    for (const address of await groupsBeyondRelease(core, groupId)) {
+      const group = seesAddress(caller, address) ? `The nested group ${address}` : 'A nested group of another domain';
+      notes.add(`${group} holds a released post again, unless its author may post there.`);
+    }
+  }
+  return [...notes];
+}
+
 export const heldRelease = adminRow({
   name: 'held-release',
   permission: 'held.write',
@@ -195,12 +208,17 @@ export const heldRelease = adminRow({
         fix: `run "ringpost held reject ${id}".`,
       });
     }
-    return await decideEach(ids, async (id) => {
+    const notes = await nestedGroupNotes(
+      context,
+      found.flatMap(({ outcome, groupId }) => (outcome === null && groupId !== '' ? groupId : [])),
+    );
+    const { decisions } = await decideEach(ids, async (id) => {
       const command = { kind: 'release', id, by: context.caller.name, force } as const;
       if (found[ids.indexOf(id)]!.groupId !== '') return await ask(context, heldMailWith(id), command);
       const { releaseQuarantined } = await import('./release.ts');
       return await releaseQuarantined(context, { ...command, isHam: train });
     });
+    return { decisions, ...(notes.length > 0 && { notes }) };
   },
 });
 

@@ -6,6 +6,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { formatCount, formatTime } from '../../../runtime/cli/units.ts';
 import type { Decision, HeldOutcome, HeldPosition, QuarantineCause } from '../../delivery/held-mail/protocol.ts';
 import { postReasons } from '../../mail/post-events.ts';
+import { withNotes } from '../life-cycle/walk.ts';
 import {
   decidedAtOnce,
   heldList,
@@ -233,18 +234,24 @@ async function decideAll(
   cli: Cli,
   input: Input,
   wanted: HeldOutcome,
-  decide: (ids: string[]) => Promise<{ readonly decisions: readonly Decision[] }>,
+  decide: (ids: string[]) => Promise<{ readonly decisions: readonly Decision[]; readonly notes?: readonly string[] }>,
 ): Promise<void> {
   const ids = await heldIdsOf(cli, input, input.arguments('ids'));
   const decisions: Decision[] = [];
-  for (let at = 0; at < ids.length; at += decidedAtOnce)
-    decisions.push(...(await decide(ids.slice(at, at + decidedAtOnce))).decisions);
+  const notes: string[] = [];
+  for (let at = 0; at < ids.length; at += decidedAtOnce) {
+    const answer = await decide(ids.slice(at, at + decidedAtOnce));
+    decisions.push(...answer.decisions);
+    notes.push(...(answer.notes ?? []));
+  }
   const lineOf = ({ id, outcome, isChanged, isSenderNotified }: Decision): string => {
     if (!isChanged) return `${id} was already ${outcome}.`;
     if (outcome === 'released') return `Released ${id}.`;
     return `Rejected ${id}. The sender ${isSenderNotified ? 'is notified' : 'is not notified'}.`;
   };
-  await cli.print({ decisions }, () => decisions.map(lineOf).join('\n'));
+  await cli.print({ decisions, ...(notes.length > 0 && { notes }) }, () =>
+    withNotes(decisions.map(lineOf).join('\n'), { notes }),
+  );
   const other = decisions.find(({ outcome }) => outcome !== wanted);
   if (other === undefined) return;
   throw refused('heldMailDecided', {

@@ -81,7 +81,7 @@ async function allRules(cli: Cli, domain: string | null): Promise<ShownRule[]> {
   return rules;
 }
 
-function formatStep({ name, domain, mode, direction, outcome, conditions }: ExplainedRule): string[] {
+function formatStep({ name, domain, mode, direction, outcome, conditions, at }: ExplainedRule): string[] {
   const outcomes = {
     matched: mode === 'report' ? 'matches, but only reports' : 'matches',
     undecided: 'undecided, because the message exceeds a limit',
@@ -93,15 +93,16 @@ function formatStep({ name, domain, mode, direction, outcome, conditions }: Expl
   const lines = conditions.map(
     ({ text, result }) => `    ${result === null ? '?  ' : result ? 'yes' : 'no '}  ${text}`,
   );
-  return [`  ${name} (${domain ?? 'server'}): ${outcomes[outcome]}`, ...lines];
+  return [`  ${name} (${domain ?? 'server'})${at === undefined ? '' : ` for ${at}`}: ${outcomes[outcome]}`, ...lines];
 }
 
 function formatExplanation({ from, isSubmitted, hasAllScopes, recipients }: RuleExplanation): string {
-  const lines = recipients.flatMap(({ address, rules, actions }) => [
+  const lines = recipients.flatMap(({ address, rules, actions, notes = [] }) => [
     '',
     `To ${address}:`,
     ...rules.flatMap(formatStep),
     `  Result: ${actions.join('; ') || `no rule${hasAllScopes ? '' : ' of your domains'} acts`}${hasAllScopes ? '' : ' (the rules of the server and of other domains were not tested)'}`,
+    ...notes.map((note) => `  ${note}`),
   ]);
   const first = `From ${from || '<>'}, ${isSubmitted ? 'sent with a login' : 'received from another server'}.`;
   return [first, ...lines].map((line) => safeText(line)).join('\n');
@@ -199,6 +200,7 @@ export const ruleCli: readonly CliRow[] = [
         flags: '--outsider',
         summary: 'take it as received from another server, even if the sender is of a hosted domain',
       },
+      { flags: '--login <account>', summary: 'the account that sends it (default: that of the envelope sender)' },
       { flags: '--score <score>', summary: 'its spam score' },
       { flags: '--auth <result>', summary: `its results: ${authenticationResults.join(', ')}`, isRepeatable: true },
     ],
@@ -212,6 +214,7 @@ export const ruleCli: readonly CliRow[] = [
         from: input.option('from') ?? undefined,
         to: commaSeparated(input.options('to')),
         isSubmitted: input.flag('outsider') ? false : undefined,
+        login: input.option('login') ?? undefined,
         spamScore: score === null ? undefined : scoreOf('score', score),
         authentication: commaSeparated(input.options('auth')).map((word) => oneOf('auth', authenticationResults, word)),
       };

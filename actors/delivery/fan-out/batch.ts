@@ -43,6 +43,7 @@ import {
   type Run,
   type Step,
 } from './protocol.ts';
+import { isCoveredByRelease, reportHeldAgain } from './released-posts.ts';
 
 export interface BatchContext {
   readonly core: CoreApi;
@@ -121,12 +122,13 @@ export class Batches {
     const isStart = cursor === null && step.domain === undefined;
     if (isStart && step.isAdmitted !== true) {
       const admission = await admissionOf(core, options, group, step.isForwarded ? unknownPoster : post.poster);
-      if (admission !== 'admit') return this.endStep(ref, run, { hold: post.junk === undefined ? admission : 'spam' });
+      if (admission !== 'admit' && !(await isCoveredByRelease(core, step, group)))
+        return this.#hold(ref, run, post.junk === undefined ? admission : 'spam');
     }
     const nearest = group.list === null && step.listId !== undefined ? await factsOf(core, step.listId) : group;
-    const list = nearest?.list == null ? null : nearest;
+    const list = nearest?.list == null || step.onlyMailboxIds !== undefined ? null : nearest;
     const form = await this.#formOf(ref, run, list);
-    if (form === null) return this.endStep(ref, run, { hold: 'automatic' });
+    if (form === null) return this.#hold(ref, run, 'automatic');
 
     const unreached = (mailboxIds: string[]): Promise<readonly string[]> =>
       core.query(ref.actor, { kind: 'unreached', mailId: post.message.mailId, mailboxIds }, options);
@@ -159,6 +161,11 @@ export class Batches {
     const progress = { cursor: page.next, nested, events, ...(isWithheld && { hold: 'spam' as const }) };
     const parts = await this.#partsOf(sending, ruled, isSpam ? null : archive);
     return this.#send(sending, parts, progress, ruled);
+  }
+
+  async #hold(ref: RunRef, run: Run, hold: NonNullable<Progress['hold']>): Promise<FanOutAnswers['batch']> {
+    await reportHeldAgain(this.#context, run);
+    return this.endStep(ref, run, { hold });
   }
 
   /** Ends the current step without further copies. */
@@ -386,9 +393,15 @@ function isOnlyOutside(member: RoutedRecipient, left: RoutedRecipient): boolean 
   return member.remote.some((each) => each.forwarder === undefined && !left.remote.includes(each));
 }
 
-async function nestedSteps(core: CoreApi, step: RuledStep, listId: string | undefined, page: Page): Promise<Step[]> {
+export async function nestedSteps(
+  core: CoreApi,
+  step: RuledStep,
+  listId: string | undefined,
+  page: Page,
+): Promise<Step[]> {
   const { groupId, address, given, isForwarded } = step;
   const path = [...step.path, groupId];
+  const releasedIn = step.isReleased ? groupId : step.releasedIn;
   const targets = new Map<string, GroupTarget>();
   for (const target of page.routed.flatMap(({ groups: found = [] }) => found)) {
     // A group that is a member keeps the rights of the author, even if a forward also leads to it.
@@ -406,7 +419,9 @@ async function nestedSteps(core: CoreApi, step: RuledStep, listId: string | unde
         ...(earlierEntries && { earlierEntries }),
         ...(step.memberRules && { memberRules: step.memberRules }),
       };
-      return { ...target, given, path, via: address, ...inherited, ...ruled };
+      // The moderator did not choose the group to which a member forwards.
+      const released = releasedIn !== undefined && !target.isForwarded && { releasedIn };
+      return { ...target, given, path, via: address, ...inherited, ...ruled, ...released };
     });
   return [...page.domains.map((domain) => ({ ...step, domain })), ...(await Promise.all(inner))];
 }

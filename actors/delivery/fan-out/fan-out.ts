@@ -257,7 +257,7 @@ function queueStep({ turn, runId, row }: OpenRun, step: Step): void {
 
 function hold({ turn, runId, post, row }: OpenRun, held: Step, reason: HoldNotice['reason']): void {
   const { domain: _domain, index: _ofRoot, isReleased, ...step } = held;
-  const { groupId, address, given } = step;
+  const { groupId, address, given, onlyMailboxIds } = step;
   const key = holdKey(row.mailId, groupId);
   const earlier = turn.get<HoldRow>(key);
   row.hasOutcome = true;
@@ -279,7 +279,7 @@ function hold({ turn, runId, post, row }: OpenRun, held: Step, reason: HoldNotic
       turn.range({ prefix: ['q', runId, row.target], limit: 1 }).length > 0);
   const parcel: HeldParcel = {
     kind: 'post',
-    post: { ...post, targets: [{ groupId, address, given, ...tracked }] },
+    post: { ...post, targets: [{ groupId, address, given, ...tracked, ...(onlyMailboxIds && { onlyMailboxIds }) }] },
     ...(isPartial && { isPartial }),
   };
   const notice = {

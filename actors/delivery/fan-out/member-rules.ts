@@ -5,7 +5,7 @@
 import type { PostEvent } from '../../mail/post-events.ts';
 import { ruleOnward } from '../routing/apply-rules.ts';
 import type { Forwarder } from '../routing/rule-routes.ts';
-import { type RuledBranch, untreated } from '../routing/ruling.ts';
+import { type RulableMail, type RuledBranch, type Ruling, type RulingContext, untreated } from '../routing/ruling.ts';
 import type { RoutedRecipient } from '../routing/copies.ts';
 import { type OnwardExtras, onwardExtras } from '../routing/onward-rules.ts';
 import { checkQuarantineRoom } from '../routing/quarantine.ts';
@@ -33,14 +33,11 @@ export async function ruleMembers(
   { bytes, isList }: { readonly bytes: Uint8Array; readonly isList: boolean },
   members: readonly RoutedRecipient[],
 ): Promise<RuledMembers> {
-  const { address: from, entry, earlierEntries, memberRules }: RuledStep = step;
+  const { address: from } = step;
   const context = { core, clock, random, options, hostname: from.slice(from.lastIndexOf('@') + 1) };
   const { message, contentHash, outgoing } = post;
   const mail = { message, contentHash, dsn: outgoing.dsn, bytes, isSenderKnown: true };
-  // A nested group has a step of its own, in which its members pass the rules.
-  const all: RoutedRecipient[] = members.map(({ groups: _nested, ...member }) => member);
-  const targets = all.filter(({ mailboxIds, remote }) => mailboxIds.length + remote.length > 0);
-  const ruling = await ruleOnward(context, mail, { from, entry, earlierEntries, memberRules, signs: isList }, targets);
+  const { all, targets, ruling } = await rulingOnMembers(context, mail, step, isList, members);
   const branches = ruling?.branches ?? [{ ...untreated, recipients: targets }];
   await checkQuarantineRoom(
     context,
@@ -55,4 +52,19 @@ export async function ruleMembers(
     skipped: stopped.map(({ normalised }) => ({ kind: 'skipped', address: normalised, via: from, reason: 'rule' })),
     more: await onwardExtras(context, mail, all, ruling),
   };
+}
+
+/** @returns `all` members without their nested groups, and as `targets` those that have a destination left */
+export async function rulingOnMembers(
+  context: RulingContext,
+  mail: RulableMail,
+  { address: from, entry, earlierEntries, memberRules }: RuledStep,
+  isList: boolean,
+  members: readonly RoutedRecipient[],
+): Promise<{ all: RoutedRecipient[]; targets: RoutedRecipient[]; ruling: Ruling | null }> {
+  // A nested group has a step of its own, in which its members pass the rules.
+  const all: RoutedRecipient[] = members.map(({ groups: _nested, ...member }) => member);
+  const targets = all.filter(({ mailboxIds, remote }) => mailboxIds.length + remote.length > 0);
+  const ruling = await ruleOnward(context, mail, { from, entry, earlierEntries, memberRules, signs: isList }, targets);
+  return { all, targets, ruling };
 }

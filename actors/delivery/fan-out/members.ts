@@ -148,10 +148,18 @@ async function withReaders(
 
 async function readCandidates(
   core: CoreApi,
-  { groupId, domain }: Step,
+  { groupId, domain, onlyMailboxIds }: Step,
   after: string | null,
   limit: number,
 ): Promise<{ readonly candidates: readonly Candidate[]; readonly next: string | null }> {
+  if (onlyMailboxIds !== undefined) {
+    const owners = onlyMailboxIds.map(async (id): Promise<Candidate[]> => {
+      const { accountId } = await core.query(mailboxes.ref(id), { kind: 'summary' }, options);
+      const facts = accountId === null ? null : await core.query(accounts.ref(accountId), { kind: 'facts' }, options);
+      return facts?.exists === true ? [{ address: facts.address, account: facts }] : [];
+    });
+    return { candidates: (await Promise.all(owners)).flat(), next: null };
+  }
   if (domain === undefined) {
     const { members, next } = await core.query(groups.ref(groupId), { kind: 'members', after, limit }, options);
     return { candidates: members, next };

@@ -32,6 +32,8 @@ export interface Step extends PostTarget {
   /** The nearest list that contains a plain group. Its members get the copy of that list. */
   readonly listId?: string;
   readonly isReleased?: true;
+  /** The id of the nearest group around it whose moderator has released the post. An older node ignores it, and holds the post. */
+  readonly releasedIn?: string;
   /** The last nested group on the path that has another domain than the group that contains it, and that group. */
   readonly entry?: { readonly address: string; readonly origin: string };
 }

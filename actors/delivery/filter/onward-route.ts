@@ -4,6 +4,7 @@ import { hasRoute, parseSender } from '../../mail/address.ts';
 import type { Onward } from '../../mail/filter-plan.ts';
 import { unknownPoster } from '../../mail/post.ts';
 import { type CopiedMail, headerLines, localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
+import { withPostingRules } from '../routing/group-mailboxes.ts';
 import { screenPost } from '../routing/posting.ts';
 import { destinationCount, remoteAddress, type RouteRefusal } from '../routing/recipient-router.ts';
 import type { FilterRun } from './filtered-mail.ts';
@@ -38,7 +39,8 @@ export async function routeOnward(
   const count = destinationCount(destinations);
   if (count > Math.min(destinationsMax, run.destinationsLeft)) throw actionFailed(refusals.aliasTooWide);
   run.destinationsLeft -= count;
-  const routed: RoutedRecipient = { ...destinations, ...wishes, given, normalised: address.normalised };
+  const resolved: RoutedRecipient = { ...destinations, ...wishes, given, normalised: address.normalised };
+  const routed = (await withPostingRules(run, [resolved], unknownPoster))[0]!;
   if (routed.groups !== undefined) await requireRoomToHold(run, routed);
   return routed;
 }

@@ -94,13 +94,14 @@ export interface Work {
 export async function acceptMail(
   given: AcceptContext,
   incoming: Arrival,
-  routed: readonly RoutedRecipient[],
+  resolved: readonly RoutedRecipient[],
   options: AskOptions,
 ): Promise<Accepted> {
   const { core, clock, random, hostname, sendLimiter, sign } = given;
   const queryOptions = { principal: options.principal, timeoutMs: queryMsMax };
   const context = { core, clock, random, hostname, sendLimiter, sign, options: queryOptions };
   const { origin, virus, assessment, account } = incoming;
+  const routed = resolved.some(hasGroupMailbox) ? await screenMailboxes(context, incoming, resolved) : resolved;
   const isScheduled = incoming.message.envelope.tracking?.notBeforeMs !== undefined;
   const rulesBefore = isScheduled && origin !== undefined ? await currentRules(core) : null;
   const isRuled = origin !== undefined && (virus != null || !hasNoRules(core));
@@ -164,6 +165,20 @@ async function applyLateRules(
 ): Promise<void> {
   if ([...(await currentRules(context.core))].every(([scope, revision]) => before.get(scope) === revision)) return;
   await (await import('./review-scheduled.ts')).reviewMessage(context, mailId);
+}
+
+const hasGroupMailbox = ({ groupMailboxes }: RoutedRecipient): boolean => groupMailboxes !== undefined;
+
+/** The server's own mail passes, such as the bounce of a message that was sent as the mailbox. */
+async function screenMailboxes(
+  context: Work['context'],
+  arrival: Arrival,
+  routed: readonly RoutedRecipient[],
+): Promise<readonly RoutedRecipient[]> {
+  if (arrival.origin === undefined || arrival.isBounce) return routed;
+  const { withPostingRules } = await import('./group-mailboxes.ts');
+  const { poster } = await arrival.admit([]);
+  return withPostingRules(context, routed, poster);
 }
 
 async function currentRules(core: CoreApi): Promise<ReadonlyMap<string, number>> {

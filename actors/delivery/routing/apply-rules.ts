@@ -165,8 +165,7 @@ class RuleRun {
     let path: Path = { ...before, stages };
     let redirect: { rule: RuleName; address: string; place: QuarantinePlace } | undefined;
     for (const { actions, ...rule } of matches) {
-      const isOutbound =
-        origin !== null && [null, domainOf(origin), await this.#routes.mainOf(origin)].includes(rule.domain);
+      const isOutbound = await this.#isRuleOf(rule, origin);
       const place = this.#placeOf(stage, isOutbound, { reason: 'rule', rule });
       const stop = isOutbound && stage.kind !== 'named' && { isStopped: true };
       for (const given of actions) {
@@ -177,9 +176,10 @@ class RuleRun {
         else if (action.kind === 'junk') path = { ...path, isJunk: true, junkPlace: path.junkPlace ?? place };
         else if (action.kind === 'requireTls') path = { ...path, requiresTls: true };
         else if (action.kind === 'archive') this.#archive(path, { ...rule, actions }, action.address, stage.address);
-        else if (action.kind !== 'redirect')
-          path = withEdit(path, action, this.#isOwn && isOutbound && stage.kind === 'named');
-        else if (redirect === undefined) {
+        else if (action.kind !== 'redirect') {
+          const isOfSender = isOutbound || (action.kind === 'footer' && (await this.#isRuleOf(rule, this.#sentAs)));
+          path = withEdit(path, action, this.#isOwn && isOfSender && stage.kind === 'named');
+        } else if (redirect === undefined) {
           redirect = { rule, address: action.address, place };
           path = { ...path, ...stop };
         }
@@ -201,6 +201,10 @@ class RuleRun {
       target,
       place.address,
     );
+  }
+
+  async #isRuleOf({ domain }: RuleName, sender: string | null | undefined): Promise<boolean> {
+    return sender != null && [null, domainOf(sender), await this.#routes.mainOf(sender)].includes(domain);
   }
 
   /** An outside archive may forward its reports back. Merely not archiving them would let a forged depth evade the archive. */

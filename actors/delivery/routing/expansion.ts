@@ -20,11 +20,20 @@ export interface RemoteAddress {
   readonly forwarder?: string;
 }
 
+/** The shared mailbox or the archive of a group (`group-mailboxes.ts`). */
+export interface GroupMailbox {
+  readonly mailboxId: string;
+  readonly groupId: string;
+  /** True if the recipient is an address of the mailbox itself. */
+  readonly isNamed: boolean;
+}
+
 interface Gathered {
   /** Visited addresses in their outgoing form, because a remote local part may be case-sensitive (RFC 5321 §2.4). */
   readonly seen: Set<string>;
   readonly mailboxIds: Set<string>;
   readonly filtered: Set<string>;
+  readonly groupMailboxes: GroupMailbox[];
   /** The address through which each mailbox was first reached. */
   readonly mailboxAddresses: Map<string, string>;
   /** The id of the mailbox or group of each key that has one. */
@@ -78,6 +87,7 @@ export function startExpansion(first: Address, isOwnership: boolean): Gathered {
     seen: new Set([first.normalised]),
     mailboxIds: new Set(),
     filtered: new Set(),
+    groupMailboxes: [],
     mailboxAddresses: new Map(),
     ends: new Map(),
     hasIndirectForward: false,
@@ -177,7 +187,7 @@ export function linksOf({ namedBy, ends, hasIndirectForward }: Gathered, domain:
 /** Records the target's mailbox, if any, and returns its alias or forward targets that have not been visited. */
 export function members(
   key: string,
-  { target, full, relayAs, isFiltered, isFallback, mainAddress, ownAddress }: FoundTarget,
+  { target, full, relayAs, isFiltered, isFallback, mainAddress, ownAddress, groupId: attachedTo }: FoundTarget,
   gathered: Gathered,
   reachedBy: Member['origin'],
 ): Member[] {
@@ -197,6 +207,12 @@ export function members(
   if (mailboxId !== null && !gathered.mailboxAddresses.has(mailboxId)) gathered.mailboxAddresses.set(mailboxId, key);
   if (mailboxId !== null) gathered.ends.set(key, mailboxId);
   if (mailboxId !== null && isFiltered === true) gathered.filtered.add(mailboxId);
+  if (mailboxId !== null && attachedTo !== undefined)
+    gathered.groupMailboxes.push({
+      mailboxId,
+      groupId: attachedTo,
+      isNamed: seen.size === 1 && target.type === 'mailbox',
+    });
   // An account's forward does not let its targets send as the account. A relay host applies its own forward.
   const stored = target.type === 'mailbox' && !isOwnership && relayAs === undefined ? target.forward : undefined;
   const forward = stored?.isPaused ? undefined : stored;

@@ -19,6 +19,8 @@ export interface FoundTarget {
   readonly full: boolean;
   /** True if the target's mailbox has a Sieve script or a vacation notice. */
   readonly isFiltered?: boolean;
+  /** As in `Resolution`. */
+  readonly groupId?: string;
   /** The address at a relay host that gets the mail instead of the target's mailbox. */
   readonly relayAs?: Address;
   /** Set if the address does not exist, and the domain's postmaster or catch-all gets its mail. */
@@ -193,11 +195,17 @@ export class AddressLookup {
   }
 
   #targetOf(
-    { target, full, relayAs, isFiltered }: Extract<Resolution, { known: true }>,
+    { target, full, relayAs, isFiltered, groupId }: Extract<Resolution, { known: true }>,
     stored: string,
   ): Found | Promise<Found> {
     if (target.type === 'group') return { kind: 'target', target, full: false, ownAddress: stored };
-    const found = { kind: 'target', target, full, ...(isFiltered && { isFiltered }) } as const;
+    const found = {
+      kind: 'target',
+      target,
+      full,
+      ...(isFiltered && { isFiltered }),
+      ...(groupId !== undefined && { groupId }),
+    } as const;
     if (relayAs === undefined) return found;
     const address = parseSender(relayAs);
     // The mark has no effect once the domain has stopped relaying, so that ending the relay is one atomic change.
@@ -220,6 +228,7 @@ export class AddressLookup {
       found.known &&
       !found.full &&
       found.isFiltered !== true &&
+      found.groupId === undefined &&
       found.target.type === 'mailbox' &&
       !found.target.forward &&
       found.relayAs === undefined

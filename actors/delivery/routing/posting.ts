@@ -185,7 +185,13 @@ function distinctTargets(routed: readonly RoutedRecipient[]): PostTarget[] {
   for (const { given, groups: reached = [] } of routed) {
     for (const target of reached) {
       const known = targets.get(target.groupId);
-      if (known === undefined || known.isForwarded) targets.set(target.groupId, { ...target, given });
+      if (known !== undefined && target.onlyMailboxIds !== undefined) {
+        // A post to the group itself reaches its mailboxes too.
+        if (known.onlyMailboxIds === undefined) continue;
+        const onlyMailboxIds = [...new Set([...known.onlyMailboxIds, ...target.onlyMailboxIds])];
+        targets.set(target.groupId, { ...known, onlyMailboxIds });
+      } else if (known === undefined || known.isForwarded || known.onlyMailboxIds !== undefined)
+        targets.set(target.groupId, { ...target, given });
     }
   }
   if (targets.size <= groupsMax) return [...targets.values()];

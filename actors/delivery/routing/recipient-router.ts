@@ -22,6 +22,7 @@ import { clusterSettings } from '../../base/settings/protocol.ts';
 import {
   addRelayed,
   clearSharedForwarders,
+  type GroupMailbox,
   keepUnforwarded,
   type Link,
   linksOf,
@@ -41,6 +42,8 @@ export interface Destinations {
   readonly groups?: readonly GroupTarget[];
   /** Set if the address is that of the one group itself, and not an alias or a forward to it. */
   readonly isGroup?: true;
+  /** Absent if there is none. */
+  readonly groupMailboxes?: readonly GroupMailbox[];
   /** The mailboxes of accounts that forward without a copy. They get what must not be forwarded. */
   readonly bypassedMailboxIds?: readonly string[];
   /** The mailboxes that have a Sieve script or a vacation notice. Absent if there is none. */
@@ -178,7 +181,7 @@ export class RecipientRouter {
     }
     if (found.kind === 'unknown') return refuse('unknownUser');
     const { target, full } = found;
-    if (target.type !== 'mailbox' || target.forward || found.relayAs !== undefined)
+    if (target.type !== 'mailbox' || target.forward || found.relayAs !== undefined || found.groupId !== undefined)
       return this.#expand(lookup, address, found, evenFull);
     if (full && !evenFull) return refuse('full');
     const mailboxIds = [target.mailboxId];
@@ -318,6 +321,7 @@ export class RecipientRouter {
       ...bypassed,
       ...filtered,
       ...posted,
+      ...(gathered.groupMailboxes.length > 0 && { groupMailboxes: gathered.groupMailboxes }),
       ...(links && { links }),
       ...(crossings.length > 0 && { crossings: Object.fromEntries(crossings) }),
     };

@@ -202,6 +202,7 @@ const directories = new WeakMap<CoreApi, RuleDirectory>();
 
 /** Returns the one that all messages of this thread share. */
 export function directoryOf(context: RuleContext): RuleDirectory {
+  if (context.trial !== undefined) return context.trial.directory;
   if (!directories.has(context.core)) directories.set(context.core, new RuleDirectory(context));
   return directories.get(context.core)!;
 }

@@ -29,6 +29,7 @@ import {
   type RuledRecipient,
   type RuleEvent,
   type RuleMatch,
+  type RulePart,
   scopeKey,
 } from './protocol.ts';
 
@@ -40,6 +41,8 @@ export interface RuleStep {
   readonly outcome: 'matched' | 'undecided' | 'notMatched' | 'off' | 'otherDirection' | 'stopped';
   /** In the order of the rule, with negation applied. Empty if the rule did not run. */
   readonly truths: readonly Truth[];
+  /** What is done. */
+  readonly actions: readonly Action[];
 }
 
 export interface RuleSource {
@@ -47,7 +50,7 @@ export interface RuleSource {
   /** Returns null if the scope has no rules. The result is compiled once for each array. */
   rulesOf(scope: string): Promise<readonly Rule[]> | null;
   /** If present, every condition runs, even after one has failed. */
-  observe?(recipientIndex: number, step: RuleStep): void;
+  readonly observe?: ((recipient: string, step: RuleStep) => void) | undefined;
 }
 
 interface Check extends CompiledCondition {
@@ -63,6 +66,7 @@ interface CompiledRule {
 
 interface ScopeRun extends Subject {
   readonly rules: readonly CompiledRule[];
+  readonly part: RulePart | undefined;
   /** Of the conditions that are the same for all recipients. */
   readonly known: Map<Check, Truth> | null;
 }
@@ -99,7 +103,22 @@ function compileRules(rules: readonly Rule[]): readonly CompiledRule[] {
   return result;
 }
 
-function directionOf({ scope, origin }: Subject, { domain }: Party): Direction {
+const parts = new WeakMap<readonly Rule[], Record<RulePart, readonly Rule[]>>();
+
+/** Returns the rules with only those actions. A rule that stops the later ones stays, even without an action. */
+function partOf(rules: readonly Rule[], part: RulePart | undefined): readonly Rule[] {
+  if (part === undefined) return rules;
+  const select = (isFooter: boolean): Rule[] =>
+    rules
+      .map((rule) => ({ ...rule, actions: rule.actions.filter(({ kind }) => (kind === 'footer') === isFooter) }))
+      .filter(({ actions, stops }) => actions.length > 0 || stops);
+  if (!parts.has(rules)) parts.set(rules, { footers: select(true), others: select(false) });
+  return parts.get(rules)![part];
+}
+
+function directionOf(run: ScopeRun, { domain }: Party): Direction {
+  const { scope } = run;
+  const origin = run.part === 'footers' ? run.sentAs : run.origin;
   const isFromInside = origin !== null && (scope === null || origin.domain.main === scope.main);
   if (!isFromInside) return 'inbound';
   return (scope === null ? domain.isHosted : domain.main === scope.main) ? 'internal' : 'outbound';
@@ -114,6 +133,7 @@ class Evaluator {
   readonly #sentAs: Party | null;
   readonly #mailboxes = new Map<string, string | null>();
   readonly #scopes = new Map<string, ScopeRun>();
+  readonly #footerScopes = new Map<string, ScopeRun>();
   readonly #hits = new Map<RuleMatch, { readonly rule: CompiledRule; readonly recipients: Party[] }>();
 
   constructor(source: RuleSource, mail: RuledMail, origin: Party | null, sentAs: Party | null) {
@@ -131,20 +151,27 @@ class Evaluator {
     const matches: RuleMatch[] = [];
     const has = (kind: Action['kind']): boolean =>
       matches.some(({ actions }) => actions.some((each) => each.kind === kind));
+    const ofAuthor = this.#sentAs === null ? ofSender : ['', ...scopesOf(this.#sentAs)];
     for (const key of new Set([...ofSender, ...scopesOf(recipient)])) {
-      const scope = this.#scopes.get(key) ?? (await this.#open(key));
+      const part = ofSender.includes(key) === ofAuthor.includes(key) ? undefined : 'others';
+      const scope = this.#scopes.get(key) ?? (await this.#open(key, part));
       if (scope === null) continue;
       // A redirected message is no longer mail for the recipient's domain.
       const isStopped = has('reject') || (!ofSender.includes(key) && has('redirect'));
       matches.push(...(await this.#run(scope, recipient, index, isStopped)));
     }
+    for (const key of new Set(ofAuthor.filter((each) => !ofSender.includes(each)))) {
+      const scope = this.#footerScopes.get(key) ?? (await this.#open(key, 'footers'));
+      if (scope !== null) matches.push(...(await this.#run(scope, recipient, index, has('reject'))));
+    }
     return matches;
   }
 
-  async #open(key: string): Promise<ScopeRun | null> {
+  async #open(key: string, part: RulePart | undefined): Promise<ScopeRun | null> {
     const { directory } = this.#source;
-    const rules = await this.#source.rulesOf(key);
-    if (rules === null) return null;
+    const all = await this.#source.rulesOf(key);
+    if (all === null) return null;
+    const rules = partOf(all, part);
     const scope: ScopeRun = {
       mail: this.#mail,
       facts: this.#facts,
@@ -155,9 +182,10 @@ class Evaluator {
       scope: key === '' ? null : await directory.domains.get(key),
       budgets: Object.values(stages).map(() => new Budget()),
       rules: compiled.get(rules) ?? compileRules(rules),
+      part,
       known: this.#mail.recipients.length > 1 ? new Map() : null,
     };
-    this.#scopes.set(key, scope);
+    (part === 'footers' ? this.#footerScopes : this.#scopes).set(key, scope);
     return scope;
   }
 
@@ -173,7 +201,7 @@ class Evaluator {
       if (rule.mode === 'off' || isStopped || !rule.directions.includes(direction)) {
         const outcome =
           rule.mode === 'off' ? 'off' : rule.directions.includes(direction) ? 'stopped' : 'otherDirection';
-        observe?.(index, { rule, direction, outcome, truths: [] });
+        observe?.(recipient.address, { rule, direction, outcome, truths: [], actions: [] });
         continue;
       }
       const truths: Truth[] = [];
@@ -188,20 +216,21 @@ class Evaluator {
         if (observe !== undefined) truths[rule.conditions.indexOf(check.condition)] = truth;
         else if (verdict === false) break;
       }
-      observe?.(index, {
+      const match = verdict === null ? each.undecidedMatch : each.match;
+      observe?.(recipient.address, {
         rule,
         direction,
         outcome: verdict === null ? 'undecided' : verdict ? 'matched' : 'notMatched',
         truths,
+        actions: verdict === false ? [] : match.actions,
       });
       if (verdict === false) {
         if (isShared && rule.conditions.some(needsMember)) await this.#keepOpen(scope, each, recipient, index);
         continue;
       }
-      const match = verdict === null ? each.undecidedMatch : each.match;
       matches.push(match);
       if (!this.#hits.has(match)) this.#hits.set(match, { rule: each, recipients: [] });
-      this.#hits.get(match)!.recipients.push(recipient);
+      if (scope.part === undefined || rule.actions.length > 0) this.#hits.get(match)!.recipients.push(recipient);
       isStopped =
         verdict === true &&
         rule.mode === 'enforce' &&
@@ -219,7 +248,8 @@ class Evaluator {
       if (truth === (check.condition.isNegated ?? false)) return;
       isUndecided ||= truth === null;
     }
-    this.open.set(index, [...(this.open.get(index) ?? []), { name: rule.name, domain: rule.domain, isUndecided }]);
+    const open = { name: rule.name, domain: rule.domain, isUndecided, ...(scope.part && { part: scope.part }) };
+    this.open.set(index, [...(this.open.get(index) ?? []), open]);
   }
 
   events(): RuleEvent[] {
@@ -288,10 +318,10 @@ export async function evaluateOpen(
   const live = liveRules(context.core);
   const revisions = await live.revisions();
   const rules: Rule[] = [];
-  for (const { name, domain, isUndecided } of open) {
+  for (const { name, domain, isUndecided, part } of open) {
     const revision = revisions.get(scopeKey(domain));
     const all = revision === undefined ? [] : await live.rulesOf(scopeKey(domain), revision);
-    const rule = all.find((each) => each.name === name);
+    const rule = partOf(all, part).find((each) => each.name === name);
     if (rule === undefined) continue;
     const actions = isUndecided ? cautious(rule.actions) : rule.actions;
     // All scopes run as one, so a stop must not reach the rules of the next.
@@ -299,7 +329,7 @@ export async function evaluateOpen(
     rules.push({ ...rule, directions, conditions: rule.conditions.filter(isOnAddress), actions, stops });
   }
   const rulesOf: RuleSource['rulesOf'] = (scope) => (scope === '' ? Promise.resolve(rules) : null);
-  return runRules({ directory: directoryOf(context), rulesOf }, mail);
+  return runRules({ directory: directoryOf(context), rulesOf, observe: context.trial?.observe }, mail);
 }
 
 /** Runs the rules that this thread follows. @param revisions of the scopes that have rules */
@@ -311,7 +341,9 @@ export function evaluate(
   const { core } = context;
   const rulesOf: RuleSource['rulesOf'] = (scope) => {
     const revision = revisions.get(scope);
-    return revision === undefined ? null : liveRules(core).rulesOf(scope, revision);
+    return revision === undefined || context.trial?.hasScope(scope) === false
+      ? null
+      : liveRules(core).rulesOf(scope, revision);
   };
-  return runRules({ directory: directoryOf(context), rulesOf }, mail);
+  return runRules({ directory: directoryOf(context), rulesOf, observe: context.trial?.observe }, mail);
 }

@@ -17,6 +17,8 @@ import {
 export interface RuleContext {
   readonly core: CoreApi;
   readonly clock: Clock;
+  /** Set by `rule test`, which reads the directory afresh, runs only some scopes, and sees each step. */
+  readonly trial?: Pick<Evaluator.RuleSource, 'directory' | 'observe'> & { hasScope(scope: string): boolean };
 }
 
 export const ruleAskOptions = { principal: { kind: 'node', id: 'rules' }, timeoutMs: 20_000 } as const;
@@ -133,7 +135,9 @@ export async function matchRules(context: RuleContext, mail: RuledMail): Promise
   const evaluation = await evaluate(context, revisions, mail);
 
   // The topic can lag for seconds in a failover. An address in an outdated rule may have another owner by then.
-  const sendsOn = evaluation?.matches.flat().some(({ actions }) => actions.some((action) => 'address' in action));
+  const sendsOn =
+    context.trial === undefined &&
+    evaluation?.matches.flat().some(({ actions }) => actions.some((action) => 'address' in action));
   const isOutdated = sendsOn === true && (await live.confirm(revisions, context.clock.monotonicMs()));
   return isOutdated ? evaluate(context, await live.revisions(), mail) : evaluation;
 }

@@ -110,7 +110,11 @@ export interface RuledRecipient {
 export interface OpenRule extends Pick<Rule, 'name' | 'domain'> {
   /** Set if one of its conditions on the message was undecided. */
   readonly isUndecided: boolean;
+  readonly part?: RulePart;
 }
+
+/** Mail that is sent as another domain gets the `footers` of that domain, and the `others` actions of its own. */
+export type RulePart = 'footers' | 'others';
 
 /** The open rules of one evaluation. */
 export interface MemberRules extends Pick<RuledMail, 'origin'> {

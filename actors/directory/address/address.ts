@@ -31,6 +31,7 @@ interface TargetRow {
   readonly relayed?: { readonly mailboxId: string; readonly address: string };
   /** The mailbox that last reported that its mail is filtered. */
   readonly filteredBy?: string;
+  readonly attached?: { readonly mailboxId: string; readonly groupId: string };
   readonly sinceMs?: number;
 }
 
@@ -131,7 +132,7 @@ const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
   resolve(view, { withSince }): Resolution {
     const row = view.get<TargetRow>(rowKey);
     if (row === undefined) return { known: false };
-    const { target, full, relayed, filteredBy, sinceMs } = row;
+    const { target, full, relayed, filteredBy, attached, sinceMs } = row;
     const mailboxId = mailboxBehind(target);
     return {
       known: true,
@@ -139,6 +140,7 @@ const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
       full,
       ...(relayed?.mailboxId === mailboxId && { relayAs: relayed.address }),
       ...(filteredBy === mailboxId && { isFiltered: true }),
+      ...(attached?.mailboxId === mailboxId && { groupId: attached.groupId }),
       ...(withSince && sinceMs !== undefined && { sinceMs }),
     };
   },
@@ -161,6 +163,7 @@ export const address: ActorKind<AddressProtocol> = {
 
   notice(turn: Turn, notice: AddressNotice) {
     if (notice.kind === 'filter') return setFiltered(turn, notice.mailboxId, notice.filtered);
+    if (notice.kind === 'group') return setGroup(turn, notice.mailboxId, notice.groupId);
     const { full, mailboxId } = notice;
     const row = turn.get<TargetRow>(rowKey);
     if (row === undefined || row.full === full || mailboxBehind(row.target) !== mailboxId) return;
@@ -187,6 +190,12 @@ function putTarget(turn: Turn, row: TargetRow, target: AddressTarget): void {
 
 const addressChanged = (address: string): OperationError =>
   refused('addressChanged', { problem: `Another command has just changed ${address}.`, fix: 'repeat this command.' });
+
+function setGroup(turn: Turn, mailboxId: string, groupId: string): void {
+  const row = turn.get<TargetRow>(rowKey);
+  if (row === undefined || mailboxBehind(row.target) !== mailboxId) return;
+  turn.put(rowKey, { ...row, attached: { mailboxId, groupId } } satisfies TargetRow);
+}
 
 function setFiltered(turn: Turn, mailboxId: string, filtered: boolean): void {
   const row = turn.get<TargetRow>(rowKey);

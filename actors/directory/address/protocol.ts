@@ -50,6 +50,8 @@ export type Resolution =
       readonly relayAs?: string;
       /** Set while its mailbox has an active Sieve script or a vacation notice. */
       readonly isFiltered?: true;
+      /** The group that last made its mailbox its shared mailbox or its archive. */
+      readonly groupId?: string;
       /** When it began to lead to its mailbox. Needs `withSince`, and version 0.1.0 did not record it. */
       readonly sinceMs?: number;
     }
@@ -92,6 +94,8 @@ export type AddressQuery = { readonly kind: 'resolve'; readonly withSince?: true
 /** `mailboxId` tells who says so: a mailbox that the address does not lead to any more is not listened to. */
 export type AddressNotice =
   | { readonly kind: 'quota'; readonly full: boolean; readonly mailboxId: string }
+  /** Needs the release level 0.3.0. */
+  | { readonly kind: 'group'; readonly groupId: string; readonly mailboxId: string }
   | { readonly kind: 'filter'; readonly filtered: boolean; readonly mailboxId: string };
 
 export interface AddressAnswers {

@@ -233,6 +233,7 @@ function take(
     filteredMailboxIds,
     ...mark,
     ...posted,
+    ...(!isElsewhere && route.groupMailboxes && { groupMailboxes: route.groupMailboxes }),
     ...(!isElsewhere && route.crossings && { crossings: route.crossings }),
     ...(!isElsewhere && route.links && { links: route.links }),
   });

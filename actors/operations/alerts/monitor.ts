@@ -41,6 +41,7 @@ export interface MonitorOptions extends Channels {
   readonly pausedSenders?: () => Promise<NonNullable<Facts['pausedSenders']> | null>;
   readonly preservedBytes?: () => Promise<number | null>;
   readonly unreachableArchives?: () => readonly string[] | null;
+  readonly unreadRedirects?: () => readonly string[] | null;
   /** Returns null if the node cannot measure now. */
   readonly reading: () => Promise<Reading | null>;
   /** Starts a test message if one is due, and returns the result of the last. */
@@ -237,6 +238,7 @@ export class Monitor {
       pausedSenders,
       preservedBytes,
       unreachableArchives: this.#o.unreachableArchives?.() ?? null,
+      unreadRedirects: this.#o.unreadRedirects?.() ?? null,
       setting: settings.number,
       problems: await problems(),
     };

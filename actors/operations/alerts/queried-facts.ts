@@ -1,11 +1,13 @@
-/** Reads the facts of the alerts SenderPaused, PreservedMailLarge and ArchiveUnreachable from their actors. */
+/** Reads the facts of the alerts SenderPaused, PreservedMailLarge, ArchiveUnreachable and RedirectUnread from their actors. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { ruleTargets } from '../../delivery/rules/live-rules.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { senders, type SenderState } from '../../tracking/senders/protocol.ts';
 import { legalHolds } from '../../user-data/legal-holds/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 
 /** The other alerts wait for these queries. */
 const options = { principal: { kind: 'node', id: 'alerts' }, timeoutMs: 1_500 } as const;
@@ -41,18 +43,46 @@ export async function unreachableArchives(core: CoreApi): Promise<readonly strin
   }
 }
 
-const archivesFreshMs = 60_000;
+/** Returns the addresses to which enforced rules redirect, and behind which are only disabled accounts. Null if that cannot be read now. */
+export async function unreadRedirects(core: CoreApi): Promise<readonly string[] | null> {
+  const isUnread = async (mailboxId: string): Promise<boolean> => {
+    const { accountId } = await core.query(mailboxes.ref(mailboxId), { kind: 'summary' }, options);
+    return accountId === null || !(await core.query(accounts.ref(accountId), { kind: 'facts' }, options)).enabled;
+  };
+  try {
+    const redirects = (await ruleTargets(core)).filter(
+      ({ kind, rule }) => kind === 'redirect' && rule.mode === 'enforce',
+    );
+    const found: string[] = [];
+    for (const address of new Set(redirects.map((each) => each.address))) {
+      const { routeOfRule } = await import('../../delivery/routing/rule-routes.ts');
+      const route = await routeOfRule({ core, options }, address);
+      if (route === null || route.isDiscarded || route.remote.length > 0 || route.groups !== undefined) continue;
+      if ((await Promise.all(route.mailboxIds.map(isUnread))).every(Boolean)) found.push(address);
+    }
+    return found;
+  } catch (error) {
+    if (error instanceof OperationError) return null;
+    throw error;
+  }
+}
+
+const targetsFreshMs = 60_000;
 
 /** Returns the last result and reads the next in the background, because thousands of domains can have an archive. */
-export function watchArchives(core: CoreApi, clock: Clock): () => readonly string[] | null {
+export function watchTargets(
+  core: CoreApi,
+  clock: Clock,
+  read: typeof unreachableArchives,
+): () => readonly string[] | null {
   let known: readonly string[] | null = null;
   let dueMs = -Infinity;
   return () => {
     if (clock.monotonicMs() < dueMs) return known;
     dueMs = Infinity;
-    void unreachableArchives(core).then((found) => {
+    void read(core).then((found) => {
       known = found;
-      dueMs = clock.monotonicMs() + archivesFreshMs;
+      dueMs = clock.monotonicMs() + targetsFreshMs;
     });
     return known;
   };

@@ -31,6 +31,8 @@ export interface Facts {
   readonly preservedBytes?: number | null;
   /** The archive addresses of mail rules that lead nowhere. Absent or null if that is unknown. */
   readonly unreachableArchives?: readonly string[] | null;
+  /** The same for redirects that reach only disabled accounts. */
+  readonly unreadRedirects?: readonly string[] | null;
 }
 
 export interface Finding {
@@ -376,6 +378,17 @@ export const ruleAlerts: RuleTable = {
       return [{ node: null, summary, fix }];
     },
     isKnown: ({ unreachableArchives }) => unreachableArchives != null,
+  },
+  RedirectUnread: {
+    severity: 'warning',
+    find({ unreadRedirects }) {
+      const [first, ...others] = unreadRedirects ?? [];
+      if (first === undefined) return [];
+      const more = others.length === 0 ? '' : ` and ${others.length} more`;
+      const summary = `a rule redirects mail to ${first}${more}, where only disabled accounts get it`;
+      return [{ node: null, summary, fix: 'run "ringpost rule list", then change the rule or forward the account' }];
+    },
+    isKnown: ({ unreadRedirects }) => unreadRedirects != null,
   },
 };
 

@@ -18,7 +18,7 @@ import type { Episode } from './ledger.ts';
 import { localCopyIn } from './local-copy.ts';
 import { Monitor } from './monitor.ts';
 import { type Notification, testAlert } from './notification.ts';
-import { pausedSenders, preservedBytes, watchArchives } from './queried-facts.ts';
+import { pausedSenders, preservedBytes, unreachableArchives, unreadRedirects, watchTargets } from './queried-facts.ts';
 import { receiversOf } from './receivers.ts';
 import { SettingsCopy } from './settings-copy.ts';
 import { type SettingCatalogue, settingsTopic } from '../../base/settings/protocol.ts';
@@ -81,7 +81,8 @@ export class AlertService {
       problems: async () => (await clusterPort.summary.call(core)).problems,
       pausedSenders: () => pausedSenders(core, tracking),
       preservedBytes: () => preservedBytes(core),
-      unreachableArchives: watchArchives(core, clock),
+      unreachableArchives: watchTargets(core, clock, unreachableArchives),
+      unreadRedirects: watchTargets(core, clock, unreadRedirects),
       reading: () => readingOf(core),
       canary: (node) => canary.check(node, this.#isDrained),
       request: requestUrl,

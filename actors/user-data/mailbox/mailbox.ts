@@ -73,7 +73,7 @@ import {
   setMinimums,
 } from './preserved.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
-import { addAddress, create, purge, purgeOn, removeAddress, setQuota } from './provision.ts';
+import { addAddress, create, purge, purgeOn, removeAddress, setGroup, setQuota } from './provision.ts';
 import {
   bodyHeldSinceMs,
   bodyOutline,
@@ -142,6 +142,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   warnOfQuota,
   addAddress,
   removeAddress,
+  setGroup,
   purge,
   adoptUids,
   adoptUidNext,

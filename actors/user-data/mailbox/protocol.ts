@@ -136,6 +136,8 @@ export type MailboxCommand =
   | { readonly kind: 'setQuota'; readonly quotaBytes: number }
   /** An address that leads here, so that it can be told of a full mailbox. */
   | { readonly kind: 'addAddress' | 'removeAddress'; readonly address: string }
+  /** Lets the group's rule on posting cover its addresses. Needs the release level 0.3.0. */
+  | { readonly kind: 'setGroup'; readonly groupId: string }
   /** Removes everything that need not be preserved, in a chain of turns. What stays is listed under `address`. */
   | {
       readonly kind: 'purge';
@@ -224,6 +226,7 @@ export interface MailboxAnswers
   create: { readonly created: boolean };
   warnOfQuota: { readonly isStored: boolean };
   setQuota: Record<string, never>;
+  setGroup: Record<string, never>;
   addAddress: Record<string, never>;
   removeAddress: Record<string, never>;
   purge: { readonly removed: number };

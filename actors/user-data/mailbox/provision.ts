@@ -1,5 +1,6 @@
 /** Provisions a mailbox for the account commands: creation with default folders, quota, addresses and removal. */
 import { Continue, type RangeQuery, type Turn } from '../../../runtime/actor/actor.ts';
+import { addresses } from '../../directory/address/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { tombstoneTimer } from './feed.ts';
 import { markTimer } from './filter/marks.ts';
@@ -92,7 +93,20 @@ export function addAddress(turn: Turn, command: Command<'addAddress'>): Record<s
   // Also when it is not full: the address may have been told otherwise in an earlier life.
   tellAddress(turn, address, head.isFull);
   if (isFiltered(turn)) tellFiltered(turn, address, true);
+  if (head.groupId !== undefined) tellGroup(turn, address, head.groupId);
   return {};
+}
+
+export function setGroup(turn: Turn, { groupId }: Command<'setGroup'>): Record<string, never> {
+  const box = openMailbox(turn);
+  box.head.groupId = groupId;
+  box.save();
+  for (const { key } of turn.range({ prefix: ['a'], limit: addressesMax })) tellGroup(turn, String(key[1]), groupId);
+  return {};
+}
+
+function tellGroup(turn: Turn, address: string, groupId: string): void {
+  turn.tell(addresses.ref(address), { kind: 'group', groupId, mailboxId: turn.key });
 }
 
 export function removeAddress(turn: Turn, command: Command<'removeAddress'>): Record<string, never> {

@@ -102,6 +102,8 @@ export interface HeadRow {
   readonly lastUidValidity: number;
   /** What the addresses were told last. */
   readonly isFull: boolean;
+  /** The group that last made it its shared mailbox or its archive. The addresses are told. */
+  readonly groupId?: string;
   /** The inbox got a warning, and use has not fallen well below its threshold since. Older nodes keep it unchanged. */
   readonly isWarnedOfQuota?: boolean;
   /** A timer that forgets old fingerprints is set; the same for tombstones. */

@@ -192,7 +192,9 @@ export const ownHeldRelease = ownEndpoint({
   audited: ({ group, ...rest }) => ({ target: group, ...rest }),
   async run(context, { group, ...args }) {
     await requireOwnedPosts(context, group, args.ids);
-    return await heldRelease.handle(asOwner(context), args, noUpload);
+    // The notes can name groups of other domains. An owner gets a notice instead.
+    const { decisions } = await heldRelease.handle(asOwner(context), args, noUpload);
+    return { decisions };
   },
 });
 

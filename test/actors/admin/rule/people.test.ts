@@ -7,6 +7,7 @@ import { followAddress } from '../../../../actors/admin/life-cycle/references.ts
 import { changeRules } from '../../../../actors/admin/rule/rule-admin.ts';
 import { patternOf, plainAddress } from '../../../../actors/admin/rule/rule-references.ts';
 import { addresses } from '../../../../actors/directory/address/protocol.ts';
+import { unreadRedirects } from '../../../../actors/operations/alerts/queried-facts.ts';
 import { runPosts } from '../../delivery/fan-out/run-posts.ts';
 import { FilterWorld, options } from '../../delivery/filter/filter-world.ts';
 
@@ -128,6 +129,41 @@ void test('offboarding lists the rules, and does not hand over an archive', asyn
   }
   assert.equal(await folderOf(await world.account(), junior), '');
   assert.match((await cli('rule set bills --position 1')).err, /disabled account/);
+  assert.deepEqual(await unreadRedirects(world.admin.context.core), [lee]);
+  await run(`account set ${lee} --forward ${junior}`);
+  assert.deepEqual(await unreadRedirects(world.admin.context.core), []);
+});
+
+void test('mail gets the footer of the domain in From and the other actions of its own, as the test predicts', async () => {
+  const ann = await world.account();
+  for (const domain of ['example.org', 'brand.example'])
+    await run(`rule add legal --domain ${domain} --direction outbound --footer Of-${domain} --tag-subject ${domain}`);
+  for (const [domain, footer] of [
+    ['brand.example', 'Of-brand.example'],
+    ['alias.example', 'Of-example.org'],
+    ['out.test', 'Of-example.org'],
+  ]) {
+    const to = `eve@${domain}.test`;
+    const message = world.text([to], { from: `shop@${domain}` });
+    const { recipients } = await world.admin.json(['rule', 'test', '-', '--login', ann], message);
+    assert.deepEqual(recipients[0].actions, ['tag the subject with "example.org"', `add the footer "${footer}"`]);
+    await world.send([to], { from: `shop@${domain}`, reversePath: ann });
+    const { text } = (await world.sent(`${domain}.test`, 1))[0]!;
+    assert.deepEqual(text.match(/\[[a-z.]+\]|Of-\S+/g), ['[example.org]', footer]);
+  }
+});
+
+void test('the test follows nested groups and forwards', async () => {
+  const member = await world.account();
+  await run(`account set ${member} --forward home@far.test --keep`);
+  await run(`group create inner@example.org ${member}`);
+  await run('group create outer@example.org inner@example.org');
+  await run(`rule add member --to-account ${member} --tag-subject M`);
+  await run('rule add leaving --direction outbound --quarantine');
+  const message = world.text(['outer@example.org', 'nobody@example.org']);
+  const [group, unknown] = (await world.admin.json(['rule', 'test', '-'], message)).recipients;
+  assert.deepEqual(group.actions, [`tag the subject with "M" (for ${member})`, 'quarantine (for home@far.test)']);
+  assert.match(unknown.notes.join(), /^Unknown recipient nobody@example.org. A real/);
 });
 
 void test('a pattern is read as an address only if it has no wildcard', () => {

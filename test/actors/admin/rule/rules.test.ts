@@ -131,7 +131,9 @@ void test('groups include nested members and their aliases, and names are those 
   await json('rule add fake --domain a.example --impersonation --junk');
   const matched = async (from: string, options: string): Promise<string> => {
     const { recipients } = await json(`rule test - ${options}`, `From: ${from}\nSubject: s\n\nbody\n`);
-    return recipients[0].rules.flatMap(({ name, outcome }: any) => (outcome === 'matched' ? name : [])).join(' ');
+    return recipients[0].rules
+      .flatMap(({ name, outcome, at }: any) => (outcome === 'matched' && !at ? name : []))
+      .join(' ');
   };
   const cases = [
     ['x@out.test', '--to boss@a.example', 'to'],

@@ -15,6 +15,8 @@ export const required =
 
 export interface Draft {
   readonly from?: string;
+  /** Default: `from`. */
+  readonly reversePath?: string;
   readonly id?: string;
   /** Further header lines, each with its CRLF. */
   readonly header?: string;
@@ -55,7 +57,7 @@ export class FilterWorld {
   /** Returns the mail id. */
   async send(to: readonly string[], draft: Draft = {}): Promise<string> {
     const { mailId } = await submit(this.admin.context, {
-      reversePath: draft.from ?? 'sender@outside.example',
+      reversePath: draft.reversePath ?? draft.from ?? 'sender@outside.example',
       submitter: 'test',
       recipients: to.map((address) => ({ address, notify: null, orcpt: null })),
       bytes: new TextEncoder().encode(this.text(to, draft)),

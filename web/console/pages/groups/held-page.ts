@@ -42,11 +42,12 @@ export function senderCell(row: Row): ComponentChildren {
 }
 
 /** An owner or another operator may have decided first. */
-export function report({ decisions }: Answer<'held-release'>): void {
+export function report({ decisions, notes = [] }: Answer<'held-release'>): void {
   for (const { outcome, isChanged, isSenderNotified } of decisions) {
     if (isChanged) toast(`The message is ${outcome}.${isSenderNotified ? ' The sender is notified.' : ''}`);
     else toast(`Nothing changed: the message was already ${outcome}.`, { tone: 'bad' });
   }
+  for (const note of notes) toast(note, { tone: 'bad' });
 }
 
 async function release({ id, isRestored }: Row): Promise<void> {

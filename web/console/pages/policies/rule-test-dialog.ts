@@ -30,7 +30,10 @@ const outcomes: Readonly<Record<Step['outcome'], readonly [Tone, string]>> = {
 };
 
 const columns: readonly Column<Step>[] = [
-  { title: 'Rule', cell: ({ name, domain }) => twoLines(name, domain ?? 'Server') },
+  {
+    title: 'Rule',
+    cell: ({ name, domain, at }) => twoLines(name, `${domain ?? 'Server'}${at === undefined ? '' : `, for ${at}`}`),
+  },
   {
     title: 'Outcome',
     cell: ({ outcome, mode }) =>
@@ -62,12 +65,13 @@ function explanationOf({ from, isSubmitted, hasAllScopes, recipients }: Explanat
     muted(
       `${origin}${hasAllScopes ? '' : ' The rules of the server and of other domains also apply, but are not shown.'}`,
     ),
-    recipients.map(({ address, rules, actions }) => [
+    recipients.map(({ address, rules, actions, notes }) => [
       h(
         Notice,
         null,
         h('strong', null, `To ${address}: `),
         `${capitalized(actions.join('; ') || `no rule${hasAllScopes ? '' : ' of your domains'} acts`)}.`,
+        notes.map((note) => ` ${note}`),
       ),
       table({ label: `Rules for ${address}`, columns, rows: rules, keyOf: (step) => rules.indexOf(step), empty: null }),
     ]),
