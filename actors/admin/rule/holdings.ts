@@ -157,6 +157,7 @@ export const ruleHolding: Holding = {
   list: listIfOn(rulesSince, listRules),
   secure: { unchanged: 'Only an operator can add one.' },
   offboard: { unchanged: 'Lists them. An account that gets archive reports is not handed over.', isListed: true },
+  suspend: { effect: 'Reports them.' },
   rename: { unchanged: 'They follow the account. A condition on the old address names both.' },
   remove: {
     effect:
