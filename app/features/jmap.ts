@@ -19,5 +19,10 @@ export default {
   },
   runsInRehearsal: true,
   jmapMethods: async () => (await import('../../actors/edge/jmap/methods.ts')).mailMethods,
-  lifeCycle: async () => [(await import('../../actors/admin/account/identity-holding.ts')).identityHolding],
+  async lifeCycle() {
+    const { identityHolding, identityReferenceHolding } = await import(
+      '../../actors/admin/account/identity-holding.ts'
+    );
+    return [identityHolding, identityReferenceHolding];
+  },
 } satisfies Feature;

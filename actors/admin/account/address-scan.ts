@@ -316,14 +316,14 @@ export async function grantHolders(
 }
 
 /** Returns the accounts that have an active Sieve script or a vacation reply. */
-export async function filteredAccounts(context: AdminContext): Promise<{ address: string; mailboxId: string }[]> {
+async function filteredAccounts(context: AdminContext): Promise<{ address: string; mailboxId: string }[]> {
   return (await searchAddresses(context, ['filteredBy'])).flatMap(({ address, target, isFiltered }) =>
     isFiltered && target.type === 'mailbox' && target.primary ? [{ address, mailboxId: target.mailboxId }] : [],
   );
 }
 
 /**
- * Returns at least the accounts with a Sieve script that names one of the addresses or domains. Until all nodes have the index, it
+ * Returns at least the accounts with a script or identity that names one of the addresses or domains. Until all nodes have the index, it
  * finds only accounts with an active script.
  */
 export async function mailboxesNaming(

@@ -1,5 +1,7 @@
-/** The JMAP identities of an account that make clients add a Reply-To or a Bcc to each message. */
+/** The JMAP identities that make clients add a Reply-To or a Bcc to each message: those of an account, and those that name it. */
 import { errorData } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { parseAddress } from '../../mail/address.ts';
 import {
   addressesNamedBy,
   allRecords,
@@ -8,15 +10,18 @@ import {
   recordLimits,
   type Stored,
 } from '../../user-data/mailbox/protocol.ts';
+import { seesAddress } from '../access/scope.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { type Account, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
+import { type Account, type Holding, keptById, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { textsNaming } from '../life-cycle/respell.ts';
+import { addressesAtOnceMax, mailboxesNaming, withAliasDomains, withDetailOf } from './address-scan.ts';
 
 const fieldNames = { replyTo: 'Reply-To', bcc: 'Bcc' } as const;
 
 async function readIdentities(
   context: AdminContext,
-  { mailboxId }: Account,
+  { mailboxId }: Pick<Account, 'mailboxId'>,
 ): Promise<readonly Stored<IdentityRecord>[]> {
   const ref = mailboxes.ref(mailboxId);
   try {
@@ -51,4 +56,54 @@ export const identityHolding: Holding = {
   secure: 'end',
   offboard: 'end',
   rename: { unchanged: 'They change to the new address at the next JMAP request, and keep their signatures.' },
+};
+
+interface Mention extends Pick<Account, 'address' | 'mailboxId'> {
+  readonly id: string;
+  readonly email: string;
+}
+
+async function mentionsOf(context: AdminContext, names: readonly string[]): Promise<Mention[]> {
+  const found = await mapBounded(await mailboxesNaming(context, names), addressesAtOnceMax, async (owner) => {
+    const mentions: Mention[] = [];
+    for (const { id, value } of await readIdentities(context, owner)) {
+      const emails = addressesNamedBy(value).map(([, email]) => email);
+      for (const email of await textsNaming(context, emails, names)) mentions.push({ ...owner, id, email });
+    }
+    return mentions;
+  });
+  return found.flat();
+}
+
+const visibleOwners = ({ caller }: AdminContext, mentions: readonly Mention[]): string[] =>
+  [...new Set(mentions.map(({ address }) => address))].filter((address) => seesAddress(caller, address));
+
+const ofOtherUsers = { unchanged: 'They belong to other users.' };
+
+export const identityReferenceHolding: Holding = {
+  ...keptById,
+  kind: 'identityReferences',
+  title: 'JMAP identities that add it as Reply-To or Bcc',
+  group: 'addresses',
+  bound: 'They count as identities of their accounts.',
+  list: listIfOn('0.3.0', async (context, account) =>
+    visibleOwners(context, await mentionsOf(context, await withAliasDomains(context, account.addresses)))
+      .filter((address) => address !== account.address)
+      .map((address) => ({ id: address, label: `of ${address}` })),
+  ),
+  secure: ofOtherUsers,
+  offboard: ofOtherUsers,
+  rename: { unchanged: 'They follow the account.' },
+  remove: { unchanged: 'They lose the address.' },
+  follow: runIfOn('0.3.0', async (context, move) => {
+    const mentions = await mentionsOf(context, move.names);
+    await mapBounded(mentions, addressesAtOnceMax, async ({ mailboxId, id, email: from }) => {
+      // With a parked address, each message of the identity would be refused.
+      const to = move.cause === 'remove' ? null : await withDetailOf(context, parseAddress(from).normalised, move);
+      await ask(context, mailboxes.ref(mailboxId), { kind: 'retargetIdentity', id, from, to });
+    });
+    if (move.cause === 'rename') return [];
+    const change = move.cause === 'remove' ? 'no longer adds' : `now adds ${move.to} instead of`;
+    return visibleOwners(context, mentions).map((owner) => `A JMAP identity of ${owner} ${change} ${move.from}.`);
+  }),
 };

@@ -5,7 +5,7 @@ import { domainOfAddress } from '../../mail/address.ts';
 import type { SendTarget } from '../../mail/sieve/actions.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { seesAddress } from '../access/scope.ts';
-import { addressesAtOnceMax, filteredAccounts } from '../account/address-scan.ts';
+import { addressesAtOnceMax, mailboxesNaming } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
@@ -47,7 +47,9 @@ async function backedUpLabel(name: string, source: string): Promise<string> {
 
 /** @param name an address or a domain */
 export async function reportRedirects(context: AdminContext, name: string): Promise<string[]> {
-  const visible = (await filteredAccounts(context)).filter(({ address }) => seesAddress(context.caller, address));
+  const visible = (await mailboxesNaming(context, [name])).filter(({ address }) =>
+    seesAddress(context.caller, address),
+  );
   const notes = await mapBounded(visible, addressesAtOnceMax, async ({ address, mailboxId }) => {
     for (const { kind, text } of (await activeTargets(context, mailboxId))?.targets ?? []) {
       const target = spellingsOf(text).find((one) => one === name || one.endsWith(`@${name}`));

@@ -13,7 +13,7 @@ import { limits } from '../../mail/sieve/limits.ts';
 import { type Retarget, retargetScript, retargetString } from '../../mail/sieve/retarget.ts';
 import { type FilterChange, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { seesAddress } from '../access/scope.ts';
-import { addressesAtOnceMax, filteredAccounts, withAliasDomains } from '../account/address-scan.ts';
+import { addressesAtOnceMax, mailboxesNaming, withAliasDomains } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import type { Account, AddressMove, Item } from '../life-cycle/holding.ts';
@@ -64,7 +64,7 @@ async function* scriptsOf(context: AdminContext, { mailboxId }: Owner): AsyncGen
 
 export async function listScriptsNaming(context: AdminContext, account: Account): Promise<Item[]> {
   const names = await withAliasDomains(context, account.addresses);
-  const others = (await filteredAccounts(context)).filter(
+  const others = (await mailboxesNaming(context, names)).filter(
     ({ address, mailboxId }) => mailboxId !== account.mailboxId && seesAddress(context.caller, address),
   );
   const items = await mapBounded(others, addressesAtOnceMax, (owner) =>
@@ -91,7 +91,7 @@ async function itemsOf(context: AdminContext, owner: Owner, names: readonly stri
 }
 
 export async function followInScripts(context: AdminContext, move: AddressMove): Promise<string[]> {
-  const notes = await mapBounded(await filteredAccounts(context), addressesAtOnceMax, (owner) =>
+  const notes = await mapBounded(await mailboxesNaming(context, move.names), addressesAtOnceMax, (owner) =>
     followInMailbox(context, owner, move),
   );
   return notes.flat();
@@ -151,6 +151,7 @@ async function rewriteScripts(
     const kind = (await isFeatureOn(context, '0.3.0')) ? 'retargetScript' : 'putScript';
     const change: FilterChange = await ask(context, mailbox, { kind, name, source, activates: false, ifInState });
     ifInState = change.states!.newState;
+    if (move.cause === 'rename') continue;
     notes.add(
       move.cause === 'remove'
         ? `${subject} no longer sends mail to ${move.from}. That mail stays with ${owner.address}.`

@@ -190,6 +190,8 @@ export type EmailCommand =
     }
   /** Removes the Reply-To and Bcc addresses of an identity, also on a full disk. */
   | { readonly kind: 'clearIdentity'; readonly id: string }
+  /** Replaces an address in the Reply-To and Bcc of an identity. Null removes it. Needs the level 0.3.0. */
+  | { readonly kind: 'retargetIdentity'; readonly id: string; readonly from: string; readonly to: string | null }
   /** Empties `Preferences.remoteSenders`, also on a full disk. */
   | { readonly kind: 'clearRemoteSenders' }
   /** In the uploader's own mailbox. It drops the oldest uploads beyond `uploadLimits`. */
@@ -244,6 +246,7 @@ export interface EmailAnswers {
   putSummaries: Record<string, never>;
   setRecords: StateChange;
   clearIdentity: StateChange;
+  retargetIdentity: StateChange;
   clearRemoteSenders: StateChange;
   addUpload: { readonly id: string };
   /** Null if the mailbox does not exist, or the viewer has no grant. */

@@ -86,7 +86,15 @@ import {
 } from './queries.ts';
 import { warnOfQuota } from './quota-warning.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
-import { clearIdentity, clearRemoteSenders, recordChanges, records, setRecords } from './records.ts';
+import {
+  clearIdentity,
+  clearRemoteSenders,
+  recordChanges,
+  records,
+  recordTerms,
+  retargetIdentity,
+  setRecords,
+} from './records.ts';
 import { replace } from './replace.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import {
@@ -174,6 +182,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   putStructures,
   setRecords,
   clearIdentity,
+  retargetIdentity,
   clearRemoteSenders,
   reportSubmissions,
   addUpload,
@@ -277,6 +286,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'dropIndex',
       'changeEmails',
       'clearIdentity',
+      'retargetIdentity',
       'clearRemoteSenders',
       'destroyEmailFolder',
       'reportSubmissions',
@@ -289,7 +299,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
     (Array.isArray(value) && Array.isArray(value[0])) ||
     (typeof value === 'object' && value !== null && ('manifest' in value || 'value' in value)),
   isDerivedRow: isIndexKey,
-  indexedRows: { scriptSource: (source: string) => addressWords(source).flatMap(addressTerms) },
+  indexedRows: { r: recordTerms, scriptSource: (source: string) => addressWords(source).flatMap(addressTerms) },
   bodyHeldSinceMs,
   command(turn, command) {
     requireIds(command);

@@ -5,6 +5,7 @@
  */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
+import { addressTerms, addressWords } from '../../mail/address-terms.ts';
 import { rowsAsked } from './bulk.ts';
 import { cannotCalculateChanges, stateMismatch } from './emails/access.ts';
 import { isRowId } from './emails/rows.ts';
@@ -12,6 +13,7 @@ import { openMailbox } from './open-mailbox.ts';
 import {
   type EmailCommand,
   type EmailQuery,
+  addressesNamedBy,
   type IdentityRecord,
   type MailboxAnswers,
   type ModSeq,
@@ -117,6 +119,31 @@ export function clearIdentity(
   const changes = found.map(({ value }) => ({ id, value: { ...(value as IdentityRecord), replyTo: null, bcc: null } }));
   return setRecords(turn, { kind: 'setRecords', type: 'identity', ifInState: null, changes });
 }
+
+export function retargetIdentity(
+  turn: Turn,
+  { id, from, to }: EmailCommand & { readonly kind: 'retargetIdentity' },
+): MailboxAnswers['retargetIdentity'] {
+  const stored = turn.get<RecordRow>(recordKey('identity', id));
+  const identity = stored?.value as IdentityRecord | undefined;
+  const withEmail = (email: string | null): IdentityRecord | null => {
+    const changed = (list: IdentityRecord['bcc']): IdentityRecord['bcc'] => {
+      const kept = list?.flatMap((each) => (each.email !== from ? each : email === null ? [] : { ...each, email }));
+      return kept?.length ? kept : null;
+    };
+    return identity === undefined
+      ? null
+      : { ...identity, replyTo: changed(identity.replyTo), bcc: changed(identity.bcc) };
+  };
+  // A record at its size limit must not block the rename of another account.
+  const fits = Buffer.byteLength(JSON.stringify(withEmail(to))) <= recordLimits.identity.bytes;
+  const changes = [{ id, value: withEmail(fits ? to : null) }];
+  return setRecords(turn, { kind: 'setRecords', type: 'identity', ifInState: null, changes });
+}
+
+/** Returns the terms of a record for the index of references. Only an identity has any. */
+export const recordTerms = ({ value }: RecordRow): string[] =>
+  addressesNamedBy(value as IdentityRecord).flatMap(([, email]) => addressWords(email).flatMap(addressTerms));
 
 export function clearRemoteSenders(turn: Turn): MailboxAnswers['clearRemoteSenders'] {
   const found = records(turn, { kind: 'records', type: 'preferences', after: null }).records;

@@ -100,6 +100,7 @@ void test('mail for a removed person stays with the script, of which the admin o
   const boss = await world.account();
   const { address: user } = await run('account add hidden@bücher.example');
   const wordy = await world.account();
+  await run(`domain set example.org --catch-all ${wordy}`);
   await put(user, `redirect "${boss}";`);
   await put(wordy, `redirect "${boss}"; #`.padEnd(limits.scriptBytes, 'x'));
   const shown = await call(context, 'account-show', { address: boss }, domainAdmin);

@@ -176,6 +176,7 @@ export const samples: Readonly<Record<string, Sample>> = {
   },
   sieveReferences: {
     endsAt: 'remove',
+    isRestored: true,
     give: by('sieve-put', { address: bob, name: 'boss', source: `if false { redirect "${ann}"; }`, activates: true }),
   },
   vacation: {
@@ -228,6 +229,14 @@ export const samples: Readonly<Record<string, Sample>> = {
       const bcc = [{ name: null, email: 'x@outside.test' }];
       const changes = [{ id: 'I1', value: { email: ann, name: 'telltale', replyTo: null, bcc } }];
       return ask(context, mailboxes.ref(mailboxId), { kind: 'setRecords', type: 'identity', ifInState: null, changes });
+    },
+  },
+  identityReferences: {
+    endsAt: 'remove',
+    async give(context) {
+      const { mailboxId } = await resolveAccount(context, bob);
+      const changes = [{ id: 'I1', value: { email: bob, replyTo: null, bcc: [{ name: null, email: ann }] } }];
+      await ask(context, mailboxes.ref(mailboxId), { kind: 'setRecords', type: 'identity', ifInState: null, changes });
     },
   },
   webmail: {
