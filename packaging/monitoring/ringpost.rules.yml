@@ -330,7 +330,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The LDAP sync changes nothing until an operator confirms its changes.
+          summary: A mass change of the LDAP sync waits for a confirmation.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#directorysyncstopped
 
       - alert: RingpostDirectorySyncFailing

@@ -1,5 +1,6 @@
-/** Decides whether a sync may change anything. A wrong filter, base or server looks like many people leaving at once. */
+/** The limits of the brake for LDAP and SCIM, and the errors of a sync that stops. A wrong filter or attribute looks like a mass change. */
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import type { Loss } from '../../operations/directory-review/protocol.ts';
 import { lossCount, type Losses, type RunOptions } from '../../operations/directory-sync/protocol.ts';
 import { confirmFix, lossesText } from '../../operations/directory-sync/warnings.ts';
 
@@ -8,33 +9,41 @@ export interface GuardLimits {
   readonly disablePercent: number;
 }
 
-/** In a small organisation, a few leavers exceed any percentage. */
-const fewMax = 10;
+/** In a small organisation, one or two changes exceed any percentage. */
+const fewMax = 2;
 
-function isTooMany(lost: number, active: number, { disableMax, disablePercent }: GuardLimits): boolean {
-  const isEverything = lost > 1 && lost === active;
-  return isEverything || lost > disableMax || (lost > fewMax && 100 * lost > disablePercent * active);
+/** Returns how many losses of one kind need no confirmation. */
+export function lossesMax(active: number, { disableMax, disablePercent }: GuardLimits): number {
+  const share = disablePercent === 100 ? Infinity : Math.floor((disablePercent * active) / 100);
+  return Math.min(disableMax, Math.max(fewMax, share));
 }
 
-/** Returns why the run must stop, or null. @param active the enabled people, the groups with members, and the people with aliases */
-export function guardError(
+export function isTooMany(lost: number, active: number, limits: GuardLimits): boolean {
+  const isEverything = lost > 1 && lost === active;
+  return isEverything || lost > lossesMax(active, limits);
+}
+
+/** Counts people and groups, as `--confirm` does. */
+export function countLosses(losses: readonly Loss[]): Losses {
+  const counts: { -readonly [Kind in keyof Losses]: number } = { people: 0, groups: 0 };
+  for (const [kind, some] of Map.groupBy(losses, (loss) => loss.kind))
+    counts[kind] = new Set(some.map(({ ownerId }) => ownerId)).size;
+  return counts;
+}
+
+export function syncStopped(
   losses: Losses,
-  active: Losses,
-  limits: GuardLimits,
+  enabledPeople: number,
   { confirm, isDryRun }: Pick<RunOptions, 'confirm' | 'isDryRun'>,
-): OperationError | null {
-  if (lossCount(losses) <= confirm) return null;
-  const exceeds = (of: keyof Losses): boolean => isTooMany(losses[of] ?? 0, active[of] ?? 0, limits);
-  // An attribute that has become unreadable looks like many aliases being removed, whose mail would then be rejected.
-  if (!exceeds('people') && !exceeds('groups') && !((losses.aliases ?? 0) > fewMax && exceeds('aliases'))) return null;
+): OperationError {
   const hint =
-    losses.people > 1 && losses.people === active.people
+    losses.people > 1 && losses.people === enabledPeople
       ? ' That is everybody. If the directory was rebuilt with new ids, each person would get a new, empty mailbox.'
       : '';
   const count = lossCount(losses);
   const tooFew = confirm > 0 ? ` That makes ${count}, and you confirmed only ${confirm}.` : '';
   return refused('directorySyncStopped', {
-    problem: `The sync has changed nothing, because it would ${lossesText(losses)}.${tooFew}${hint}`,
+    problem: `The sync needs a confirmation to ${lossesText(losses)}.${tooFew}${hint}`,
     fix: isDryRun
       ? `if the list is right, run "ringpost directory sync --confirm ${count}". With --dry-run, that shows all other changes.`
       : confirmFix(losses),

@@ -13,13 +13,13 @@ import { addressesAtOnceMax } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { allDomains } from '../directory.ts';
 import { flatten, type Nested } from '../provisioning/group-members.ts';
-import { GroupProvisioner, managedGroups } from '../provisioning/groups.ts';
+import { managedGroups } from '../provisioning/groups.ts';
 import { linkPages, readFacts } from '../provisioning/links.ts';
 import { personDigest } from '../provisioning/people.ts';
 import { emptyListing } from './guard.ts';
 import type { Report } from './report.ts';
 
-type Known = Pick<Link, 'digest' | 'state' | 'address'> & { readonly hasAliases: boolean };
+type Known = Pick<Link, 'digest' | 'state' | 'address'>;
 
 export interface Plan {
   /** Linked people who are not listed. */
@@ -28,12 +28,17 @@ export interface Plan {
   readonly unusableIds: string[];
   /** People who are new or differ from their link. */
   readonly people: Person[];
+  /** Those of them who are linked and disabled. */
+  readonly lockOuts: Person[];
   readonly groups: Map<string, DirectoryGroup>;
   /** The direct members of each group, also of one whose entry is unusable. */
   readonly nested: Map<string, Pick<DirectoryGroup, 'personIds' | 'groupIds'>>;
   readonly missingGroupIds: string[];
-  /** The addresses of the enabled people who would be disabled, of the groups that would lose all members, and of the people who would lose all aliases. */
-  readonly lost: Record<keyof Losses, string[]>;
+  /** Groups that may lose all members or an alias. */
+  readonly shrinkingGroupIds: string[];
+  /** The addresses of the missing people who are enabled here, by id. */
+  readonly missingEnabled: Map<string, string>;
+  /** The number of things that each kind of loss can affect. */
   readonly active: Record<keyof Losses, number>;
 }
 
@@ -50,20 +55,25 @@ export async function planSync(
     missingIds: [],
     unusableIds: [],
     people: [],
+    lockOuts: [],
     groups: new Map(),
     nested: new Map(),
     missingGroupIds: [],
-    lost: { people: [], groups: [], aliases: [] },
-    active: { people: 0, groups: 0, aliases: 0 },
+    shrinkingGroupIds: [],
+    missingEnabled: new Map(),
+    active: { people: 0, groups: 0, aliases: 0, addresses: 0, quotas: 0 },
   };
   const unseen = new Map<string, Known>();
   for await (const links of linkPages(context, 'person', 'ldap')) {
     await mapBounded(links, addressesAtOnceMax, async (link) => {
-      const { id, digest, state, address, aliases = [] } = link;
+      const { id, digest, state, address, aliases = [], droppedAliases = [] } = link;
       const isStale = (state === 'disabled' || state === 'gone') && (await isStillActive(context, link));
-      unseen.set(id, { digest: isStale ? null : digest, state, address, hasAliases: aliases.length > 0 });
+      unseen.set(id, { digest: isStale ? null : digest, state, address });
       if (state === 'enabled') plan.active.people++;
-      if (state === 'enabled' && aliases.length > 0) plan.active.aliases++;
+      plan.active.addresses++;
+      if (state === 'gone' || state === 'released') return;
+      plan.active.quotas++;
+      plan.active.aliases += aliases.length + droppedAliases.length;
     });
   }
   const domains = new Set(await allDomains(context));
@@ -75,7 +85,7 @@ export async function planSync(
     if (entry.kind === 'problem') {
       report.skip(of, entry.dn, [{ code: 'badDirectoryEntry', what: entry.problem, fix: entry.fix }]);
       if (of === 'groups') plan.nested.set(entry.id, entry.members ?? { personIds: [], groupIds: [] });
-      else if (entry.isDisabled && depart(plan, unseen.get(entry.id))) plan.unusableIds.push(entry.id);
+      else if (entry.isDisabled && mustDepart(unseen.get(entry.id))) plan.unusableIds.push(entry.id);
       if (of === 'people') unseen.delete(entry.id);
       continue;
     }
@@ -91,7 +101,10 @@ export async function planSync(
     }
   }
   if (isEmpty) throw emptyListing();
-  for (const [id, known] of unseen) if (depart(plan, known)) plan.missingIds.push(id);
+  for (const [id, known] of unseen) {
+    if (mustDepart(known)) plan.missingIds.push(id);
+    if (known.state === 'enabled') plan.missingEnabled.set(id, known.address ?? '');
+  }
   await compareGroups(context, plan);
   return plan;
 }
@@ -116,30 +129,26 @@ function withHostedAliases(person: Person, domains: ReadonlySet<string>): Person
 function compare(plan: Plan, person: Person, known: Known | undefined): void {
   if (known?.digest === personDigest(person)) return;
   plan.people.push(person);
-  if (known?.state !== 'enabled') return;
-  if (!person.isEnabled) plan.lost.people.push(person.address);
-  else if (known.hasAliases && person.aliases?.length === 0) plan.lost.aliases.push(person.address);
+  if (known !== undefined && !person.isEnabled) plan.lockOuts.push(person);
 }
 
 /** Returns false if there is nothing left to do for this person. */
-function depart(plan: Plan, known: Known | undefined): boolean {
+function mustDepart(known: Known | undefined): boolean {
   if (known === undefined || known.state === 'released') return false;
-  if (known.state === 'gone' && known.digest !== null) return false;
-  if (known.state === 'enabled') plan.lost.people.push(known.address ?? '');
-  return true;
+  return known.state !== 'gone' || known.digest === null;
 }
 
 async function compareGroups(context: AdminContext, plan: Plan): Promise<void> {
   const nested: Nested = (id) => plan.nested.get(id) ?? null;
-  const preview = new GroupProvisioner(context, { dryRun: true, nested });
-  for (const { id, address, memberCount } of await managedGroups(context, 'ldap')) {
+  for (const { id, aliases, memberCount } of await managedGroups(context, 'ldap')) {
     const listed = plan.groups.get(id) ?? null;
     if (memberCount > 0) plan.active.groups++;
+    plan.active.aliases += aliases.length;
     // A group with an unusable entry stays as it is.
     if (listed === null && plan.nested.has(id)) continue;
     if (listed === null) plan.missingGroupIds.push(id);
     const isEmptied = listed?.address == null || (await flatten(listed, nested)).size === 0;
-    // The count of members includes a shared mailbox, which stays.
-    if (isEmptied && (await preview.retire({ source: 'ldap', id })).removed > 0) plan.lost.groups.push(address);
+    const dropsAlias = aliases.some((alias) => listed?.aliases?.includes(alias) !== true);
+    if ((isEmptied && memberCount > 0) || dropsAlias) plan.shrinkingGroupIds.push(id);
   }
 }

@@ -1,20 +1,23 @@
 /**
  * One run of the LDAP sync.
  *
- *     list everything > guard > leavers > other people > address conflicts again > dropped aliases > groups
+ *     list everything > brake > leavers > other people > address conflicts again > dropped aliases > groups
  *
- * Nothing changes before the listing is complete and the guard has passed. A run keeps no position: it works from the difference
+ * Nothing changes before the listing is complete and the brake has decided. A run keeps no position: it works from the difference
  * between the directory and the links, so the next run finishes one that was interrupted.
  */
 import { type ErrorData, OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { connect } from '../../directory/ldap/connection.ts';
 import { findDn, type Listed, listDirectory } from '../../directory/ldap/listing.ts';
 import { ldapConfig } from '../../directory/ldap/settings.ts';
 import type { DirectoryGroup, Person } from '../../directory/provisioned/protocol.ts';
+import type { Loss } from '../../operations/directory-review/protocol.ts';
 import {
   failedResult,
+  type Problem,
   type Run,
   type RunOptions,
   type RunProgress,
@@ -23,11 +26,14 @@ import {
 } from '../../operations/directory-sync/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type GroupOutcome, GroupProvisioner } from '../provisioning/groups.ts';
+import type { Brake } from '../provisioning/losses.ts';
 import { applyDeparture, applyPeople, type Options, type Outcome } from '../provisioning/people.ts';
 import { isConflict } from '../provisioning/person-plan.ts';
-import { guardError, type GuardLimits, notConfigured } from './guard.ts';
+import { countLosses, type GuardLimits, isTooMany, notConfigured, syncStopped } from './guard.ts';
 import { type Plan, planSync } from './plan.ts';
 import { Report } from './report.ts';
+import { previewLosses, SyncBrake } from './sync-brake.ts';
+import { notesAbout, warn } from './warn.ts';
 
 export interface DirectoryReader {
   /** Lists completely, or throws. */
@@ -88,31 +94,50 @@ export async function syncDirectory(
   const report = new Report();
   const departedIds: string[] = [];
   let plan: Plan;
-  let stop: OperationError | null;
+  let losses: Loss[];
+  let brake: SyncBrake;
+  let keptIds: Set<string>;
   try {
     const onRead = (done: number): void => options.onProgress({ phase: 'reading', done, total: null });
     plan = await planSync(context, directory.list(), report, onRead);
-    const [people, groups, aliases] = [plan.lost.people.length, plan.lost.groups.length, plan.lost.aliases.length];
-    Object.assign(report.losses, { people, groups }, aliases > 0 && { aliases });
-    stop = guardError(report.losses, plan.active, options, options);
+    losses = await previewLosses(context, plan, addressOptions(plan, options));
+    brake = await SyncBrake.of(context, plan, losses, options);
+    keptIds = new Set(brake.held.filter(({ kind }) => kind === 'people').map(({ ownerId }) => ownerId));
     // LDAP has no snapshots, so the listing can miss an entry that moves.
-    if (stop === null) for (const id of plan.missingIds) if (!(await directory.hasPerson(id))) departedIds.push(id);
+    for (const id of plan.missingIds) if (!keptIds.has(id) && !(await directory.hasPerson(id))) departedIds.push(id);
   } finally {
     directory.close();
   }
-  if (stop !== null) {
-    for (const address of plan.lost.people) report.change('people', 'removed', { address, what: 'disable' });
-    for (const address of plan.lost.groups) report.change('groups', 'removed', { address, what: 'remove all members' });
-    for (const address of plan.lost.aliases)
-      report.change('people', 'changed', { address, what: 'remove all aliases' });
-    return report.result('stopped', stop.data);
-  }
-  try {
-    await new Applier(context, plan, options, report).apply([...departedIds, ...plan.unusableIds]);
-    return report.result('done', null);
-  } catch (error) {
-    return report.result('failed', dataOf(error));
-  }
+
+  // A listing that lacks so many people is trusted only for its lock-outs.
+  const isTrusted = keptIds.size === 0;
+  const applier = isTrusted
+    ? new Applier(context, plan, options, report, brake.brake)
+    : new Applier(context, onlyLockOuts(plan), options, report, (_, all) => all);
+  let failure = await applier.apply([...departedIds, ...plan.unusableIds]).then(() => null, dataOf);
+  await applier.warnOfMassChanges();
+  if (!options.isDryRun)
+    failure = await brake.store(isTrusted && failure === null ? report : null).then(() => failure, dataOf);
+
+  const { held } = brake;
+  const counts = held.length > 0 ? countLosses(held) : { ...countLosses(losses), people: report.people.removed };
+  if (failure !== null) return report.result('failed', failure, counts, held);
+  if (held.length === 0) return report.result('done', null, counts, held);
+  return report.result('stopped', syncStopped(counts, plan.active.people, options).data, counts, held);
+}
+
+const onlyLockOuts = (plan: Plan): Plan => ({ ...plan, people: plan.lockOuts, groups: new Map(), missingGroupIds: [] });
+
+interface AddressOptions {
+  readonly adopts: (address: string) => boolean;
+  readonly reserved: ReadonlySet<string>;
+}
+
+function addressOptions({ people, groups }: Plan, { takeOver }: RunOptions): AddressOptions {
+  const reserved = new Set<string>();
+  for (const { address, isEnabled } of people) if (isEnabled) reserved.add(address);
+  for (const { address } of groups.values()) if (address !== null) reserved.add(address);
+  return { adopts: (address) => takeOver === 'all' || takeOver.includes(address), reserved };
 }
 
 const stepTexts: Readonly<Record<Outcome['steps'][number]['kind'], (address: string) => string>> = {
@@ -133,8 +158,9 @@ class Applier {
   readonly #plan: Plan;
   readonly #options: SyncOptions;
   readonly #report: Report;
-  readonly #mayTakeOver: (address: string) => boolean;
-  readonly #reserved = new Set<string>();
+  readonly #addressOptions: AddressOptions;
+  readonly #brake: Brake;
+  #enabledCount = 0;
   #keepsAliases: boolean;
   /** People who wait for an address or have an alias to drop, with the steps that they have had so far. */
   readonly #waiting = new Map<Person, Outcome>();
@@ -144,16 +170,45 @@ class Applier {
   /** The first error that may pass. It fails the run at the end, so that one unavailable shard does not protect other leavers. */
   #outage: ErrorData | undefined;
 
-  constructor(context: AdminContext, plan: Plan, options: SyncOptions, report: Report) {
-    const { takeOver } = options;
+  constructor(context: AdminContext, plan: Plan, options: SyncOptions, report: Report, brake: Brake) {
     this.#context = context;
     this.#plan = plan;
     this.#options = options;
     this.#report = report;
-    this.#mayTakeOver = (address) => takeOver === 'all' || takeOver.includes(address);
+    this.#addressOptions = addressOptions(plan, options);
+    this.#brake = brake;
     this.#keepsAliases = !options.isDryRun;
-    for (const { address, isEnabled } of plan.people) if (isEnabled) this.#reserved.add(address);
-    for (const { address } of plan.groups.values()) if (address !== null) this.#reserved.add(address);
+  }
+
+  /** Disabling and enabling never wait, so an operator is told afterwards. */
+  async warnOfMassChanges(): Promise<void> {
+    const fix = 'if that is a mistake, correct the directory or the ldap.* filters, and run "ringpost directory sync".';
+    for (const [verb, count] of Object.entries({
+      disabled: this.#report.people.removed,
+      'enabled again': this.#enabledCount,
+    })) {
+      if (this.#options.isDryRun || !isTooMany(count, this.#plan.active.people, this.#options)) continue;
+      await this.#warn([
+        {
+          subject: formatPlural(count, 'person', 'people'),
+          code: 'directoryMassChange',
+          what: `They were ${verb} in one sync.`,
+          fix,
+        },
+      ]);
+    }
+  }
+
+  /** No later run finds these again, so they are stored at once. */
+  async #warn(notes: readonly Problem[]): Promise<void> {
+    this.#report.note(notes);
+    await warn(this.#context, 'ldap', notes);
+  }
+
+  async #withNotes<Done extends Outcome | GroupOutcome>(work: Promise<Done>): Promise<Done> {
+    const outcome = await work;
+    await this.#warn(notesAbout(outcome.address ?? '', outcome.notes));
+    return outcome;
   }
 
   async apply(departedIds: readonly string[]): Promise<void> {
@@ -163,7 +218,9 @@ class Applier {
     await mapBounded(departedIds, departuresAtOnce, async (id, done) => {
       onProgress({ phase: 'people', done, total });
       this.#departed.add(id);
-      this.#notePerson(await applyDeparture(this.#context, { source: 'ldap', id }, { isDryRun, isForced: true }));
+      this.#notePerson(
+        await this.#withNotes(applyDeparture(this.#context, { source: 'ldap', id }, { isDryRun, isForced: true })),
+      );
     });
     // A batch runs concurrently, so the disabled have batches of their own.
     const disabled = people.filter(({ isEnabled }) => !isEnabled).length;
@@ -184,6 +241,7 @@ class Applier {
 
   async #applyPeople(people: readonly Person[]): Promise<void> {
     const outcomes = await applyPeople(this.#context, people, this.#applyOptions());
+    await this.#warn(outcomes.flatMap(({ address, notes }) => notesAbout(address, notes)));
     for (const [at, person] of people.entries()) {
       const latest = outcomes[at]!;
       const outcome = { ...latest, steps: [...(this.#waiting.get(person)?.steps ?? []), ...latest.steps] };
@@ -216,7 +274,7 @@ class Applier {
 
   #applyOptions(): Options {
     const { isDryRun } = this.#options;
-    const addresses = { adopts: this.#mayTakeOver, reserved: this.#reserved, keepsAliases: this.#keepsAliases };
+    const addresses = { ...this.#addressOptions, brake: this.#brake, keepsAliases: this.#keepsAliases };
     // The plan has compared the digests already.
     return { isDryRun, isForced: true, ...addresses, ...(isDryRun && { departed: this.#departed }) };
   }
@@ -224,6 +282,7 @@ class Applier {
   #notePerson({ id, address, steps, problems }: Outcome): void {
     const has = (kind: string): boolean => steps.some((step) => step.kind === kind);
     const subject = address || id;
+    if (has('enable')) this.#enabledCount++;
     if (steps.length > 0) {
       const what = [...new Set(steps.map((step) => stepTexts[step.kind](step.address)))].join(', ');
       const kind = has('create') ? 'added' : has('disable') ? 'removed' : 'changed';
@@ -243,20 +302,22 @@ class Applier {
     const { groups, nested, missingGroupIds } = this.#plan;
     const provisioner = new GroupProvisioner(this.#context, {
       dryRun: this.#options.isDryRun,
-      takeOver: this.#mayTakeOver,
+      takeOver: this.#addressOptions.adopts,
+      brake: this.#brake,
       nested: (id) => nested.get(id) ?? null,
     });
-    for (const id of missingGroupIds) this.#noteGroup(await provisioner.retire({ source: 'ldap', id }));
+    for (const id of missingGroupIds)
+      this.#noteGroup(await this.#withNotes(provisioner.retire({ source: 'ldap', id })));
     const waiting = new Map<DirectoryGroup, GroupOutcome>();
     let done = 0;
     for (const group of groups.values()) {
       this.#options.onProgress({ phase: 'groups', done: done++, total: groups.size });
-      const outcome = await provisioner.provision(group);
+      const outcome = await this.#withNotes(provisioner.provision(group));
       if (outcome.problems.some(isConflict) && !this.#options.isDryRun) waiting.set(group, outcome);
       else this.#noteGroup(outcome);
     }
     for (const [group, first] of waiting) {
-      const second = await provisioner.provision(group);
+      const second = await this.#withNotes(provisioner.provision(group));
       const action = first.changes.length > 0 ? first.action : second.action;
       this.#noteGroup({ ...second, action, changes: [...first.changes, ...second.changes] });
     }

@@ -8,6 +8,7 @@ import { parseAddress } from '../../mail/address.ts';
 import {
   directorySync,
   dueInMs,
+  type RunOptions,
   type RunProgress,
   type RunReport,
   syncPort,
@@ -20,8 +21,11 @@ import { ask, ifUnknown, query, settingOf } from '../directory.ts';
 import { countLinks } from '../provisioning/links.ts';
 import { requireFeature } from '../require-feature.ts';
 import { notConfigured } from './guard.ts';
+import { readReview, type Review } from './review.ts';
 
-export interface DirectoryStatus extends Pick<SyncState, 'lastSuccessMs' | 'failures' | 'stopped' | 'requested'> {
+export interface DirectoryStatus
+  extends Review,
+    Pick<SyncState, 'lastSuccessMs' | 'failures' | 'stopped' | 'requested'> {
   readonly isConfigured: boolean;
   /** 0 without a schedule. */
   readonly intervalMs: number;
@@ -46,14 +50,30 @@ async function orphanWarnings(context: AdminContext): Promise<NodeProblem[]> {
   return [{ code: 'directoryNotConfigured', what, cure }];
 }
 
+/** LDAP serves the whole cluster, so a caller that is limited to domains sees nothing of it. */
+const withoutLdap: Omit<DirectoryStatus, keyof Review> = {
+  isConfigured: false,
+  intervalMs: 0,
+  nextRunMs: null,
+  lastSuccessMs: null,
+  failures: 0,
+  stopped: null,
+  requested: null,
+  running: null,
+  last: null,
+  warnings: [],
+};
+
 export const directoryStatus = adminRow({
   name: 'directory-status',
   permission: 'directory.read',
-  summary: 'Show the state of the LDAP sync, and the report of its latest run',
+  summary: 'Show the state of the LDAP sync, and the waiting changes and warnings of LDAP and SCIM',
   args: z.strictObject({}),
-  access: clusterWide,
+  access: { scope: 'filtered' },
   async run(context): Promise<DirectoryStatus> {
     await requireFeature(context, '0.2.0');
+    const review = await readReview(context);
+    if (context.caller.domains !== null) return { ...withoutLdap, ...review };
     const isConfigured = (await settingOf(context, 'ldap.url')) !== '';
     const intervalMs = Number(await settingOf(context, 'ldap.syncInterval'));
     const state = await query(context, directorySync, { kind: 'state' });
@@ -75,9 +95,20 @@ export const directoryStatus = adminRow({
       },
       last: last && (await query(context, directorySync, { kind: 'report', id: last.id })),
       warnings: isConfigured ? syncWarnings(state) : await orphanWarnings(context),
+      ...review,
     };
   },
 });
+
+/** Returns the id of the run. */
+export async function requestRun(context: AdminContext, options: RunOptions): Promise<string> {
+  refuseInRehearsal('contact the directory');
+  await requireFeature(context, '0.2.0');
+  if ((await settingOf(context, 'ldap.url')) === '') throw notConfigured();
+  const { id } = await ask(context, directorySync, { kind: 'request', options, requestedBy: context.caller.name });
+  await syncPort.wake.call(context.core).catch(ifUnknown);
+  return id;
+}
 
 export const directorySyncStart = adminRow({
   name: 'directory-sync',
@@ -91,17 +122,8 @@ export const directorySyncStart = adminRow({
   auditFields: ['takeOver'],
   access: clusterWide,
   async run(context, args): Promise<{ readonly id: string }> {
-    refuseInRehearsal('contact the directory');
-    await requireFeature(context, '0.2.0');
-    if ((await settingOf(context, 'ldap.url')) === '') throw notConfigured();
     const takeOver = args.takeOver === 'all' ? 'all' : args.takeOver.map((text) => parseAddress(text).normalised);
-    const { id } = await ask(context, directorySync, {
-      kind: 'request',
-      options: { ...args, takeOver },
-      requestedBy: context.caller.name,
-    });
-    await syncPort.wake.call(context.core).catch(ifUnknown);
-    return { id };
+    return { id: await requestRun(context, { ...args, takeOver }) };
   },
 });
 

@@ -5,14 +5,21 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { type Progress, startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatDuration, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import { type Counts, listedMax, type RunProgress, type RunReport } from '../../operations/directory-sync/protocol.ts';
+import {
+  type Counts,
+  listedMax,
+  lossCount,
+  type RunProgress,
+  type RunReport,
+} from '../../operations/directory-sync/protocol.ts';
+import { problemText, reviewLines } from './review-text.ts';
 import { type DirectoryStatus, directoryRun, directoryStatus, directorySyncStart } from './sync-admin.ts';
 
 const pollMs = 250;
 const statusChangesMax = 20;
 const nouns = { reading: 'entries read', people: 'people', groups: 'groups' } as const;
 
-async function follow(cli: Cli, id: string, isProgressForced: boolean): Promise<RunReport> {
+export async function follow(cli: Cli, id: string, isProgressForced: boolean): Promise<RunReport> {
   let shown: { readonly phase: RunProgress['phase']; readonly line: Progress } | undefined;
   try {
     for (;;) {
@@ -56,23 +63,49 @@ function unmatchedLines({ options: { takeOver }, outcome, changes, problems }: R
     );
 }
 
-function reportLines({ options, outcome, people, groups, changes, problems }: RunReport): string[] {
+export function reportLines({
+  options,
+  outcome,
+  people,
+  groups,
+  changes,
+  problems,
+  losses,
+  waiting,
+  notes = [],
+}: RunReport): string[] {
   if (outcome === 'failed' && people.listed === 0) return [];
   const changeCount = [people, groups].reduce((sum, { added, changed, removed }) => sum + added + changed + removed, 0);
   return [
     ...listLines(
-      options.isDryRun || outcome === 'stopped' ? 'Planned changes' : 'Changes',
+      options.isDryRun || (outcome === 'stopped' && waiting === undefined) ? 'Planned changes' : 'Changes',
       changes.map(({ address, what }) => `${address}: ${what}`),
       changeCount,
     ),
+    ...listLines('Problems', problems.map(problemText), people.skipped + groups.skipped),
+    ...listLines('Warnings', notes.map(problemText), notes.length),
     ...listLines(
-      'Problems',
-      problems.map(({ subject, what, fix }) => `${subject}: ${what} Fix: ${fix}`),
-      people.skipped + groups.skipped,
+      'Changes that wait',
+      (waiting ?? []).map(({ address, what }) => `${address}: ${what}`),
+      lossCount(losses),
     ),
     `People: ${countsText(people, 'disabled')}`,
     `Groups: ${countsText(groups, 'retired')}`,
   ];
+}
+
+/** Leaves out what the lists below the report show. */
+function withoutReviewed(report: RunReport, { waiting = [], notes = [] }: Partial<DirectoryStatus>): RunReport {
+  const shown = new Set(notes.map(problemText));
+  const unlessShown = (all: RunReport['problems']): RunReport['problems'] =>
+    all.every((one) => shown.has(problemText(one))) ? [] : all;
+  const isListed = waiting.some(({ source }) => source === 'ldap');
+  return {
+    ...report,
+    problems: unlessShown(report.problems),
+    notes: unlessShown(report.notes ?? []),
+    ...(isListed && { waiting: [] }),
+  };
 }
 
 function statusText({
@@ -86,7 +119,7 @@ function statusText({
 }: DirectoryStatus): string {
   const [orphans] = isConfigured ? [] : rest.warnings;
   if (orphans !== undefined) return `${orphans.what}\nFix: ${orphans.cure}`;
-  if (!isConfigured) return 'No LDAP directory is configured. To use one, set ldap.url.';
+  if (!isConfigured) return 'No LDAP directory is configured, or you are limited to domains. To use one, set ldap.url.';
   const lines = [
     nextRunMs === null
       ? 'Schedule: none. To start one, set ldap.syncInterval.'
@@ -103,7 +136,7 @@ function statusText({
     const took = formatDuration(Math.max(0, last.finishedMs - last.startedMs));
     const times = rest.failures > 1 ? ` (${rest.failures} times in a row)` : '';
     lines.push(`Last run: ${last.outcome}${times} on ${last.node} at ${formatTime(last.finishedMs)}, after ${took}`);
-    lines.push(...reportLines({ ...last, changes: last.changes.slice(0, statusChangesMax) }));
+    lines.push(...reportLines({ ...withoutReviewed(last, rest), changes: last.changes.slice(0, statusChangesMax) }));
     if (last.error !== null) lines.push(safeText(problemOf(last.error)));
     if (last.error?.fix !== undefined) lines.push(`Fix: ${safeText(last.error.fix)}`);
   }
@@ -125,7 +158,10 @@ export const syncCli: readonly CliRow[] = [
         isRepeatable: true,
       },
       { flags: '--take-over-all', summary: 'the same for every local account and group whose address is listed' },
-      { flags: '--confirm <count>', summary: 'let a stopped sync disable or empty up to this many people and groups' },
+      {
+        flags: '--confirm <count>',
+        summary: 'apply the changes that would wait, for up to this many people and groups',
+      },
       { flags: '--progress', summary: 'show progress also when standard error is not a terminal' },
     ],
     examples: [
@@ -153,9 +189,12 @@ export const syncCli: readonly CliRow[] = [
   {
     name: 'directory status',
     permission: directoryStatus.permission,
-    summary: 'Show the schedule of the LDAP sync and the report of its latest run',
+    summary: directoryStatus.summary,
     examples: ['ringpost directory status'],
     needs: 'node',
-    run: async (cli) => await cli.print(await cli.node.call(directoryStatus, {}), statusText),
+    run: async (cli) =>
+      await cli.print(await cli.node.call(directoryStatus, {}), (status) =>
+        [statusText(status), ...reviewLines(status)].join('\n'),
+      ),
   },
 ];

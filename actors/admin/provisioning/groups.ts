@@ -31,9 +31,11 @@ import { followAddress } from '../life-cycle/references.ts';
 import { requireFeature } from '../require-feature.ts';
 import { applyMembers, flatten, type MemberChange, MemberPlanner, type Nested } from './group-members.ts';
 import { linkPages, putLink, readLink, removeLink } from './links.ts';
+import { type Brake, brakeGroup } from './losses.ts';
 
 export interface GroupOptions {
   readonly dryRun?: boolean;
+  readonly brake?: Brake;
   /** Lets the directory take over a local group, alias or forward at the address of its group. */
   readonly takeOver?: boolean | ((address: string) => boolean);
   readonly nested: Nested;
@@ -120,13 +122,13 @@ function conflict(address: string, holder: string, fix: string, take: string | n
 export async function managedGroups(
   context: AdminContext,
   source: Source,
-): Promise<{ readonly id: string; readonly address: string; readonly memberCount: number }[]> {
+): Promise<{ readonly id: string; readonly aliases: readonly string[]; readonly memberCount: number }[]> {
   const all = [];
   for await (const links of linkPages(context, 'group', source)) {
     const found = await mapBounded(links, addressesAtOnceMax, async (link) => {
       const group = await factsOf(context, link.localId);
       if (group === null || !isMarkOf(group.managed, link) || !isManaged(group, 'members')) return [];
-      return [{ id: link.id, address: group.address, memberCount: group.memberCount }];
+      return [{ id: link.id, aliases: group.managed?.aliases ?? [], memberCount: group.memberCount }];
     });
     all.push(...found.flat());
   }
@@ -151,7 +153,8 @@ export class GroupProvisioner {
     if (address === null) return await this.retire(group);
     return await this.#reporting(address, async () => {
       const problems: GroupProblem[] = [];
-      const plan = await this.#plan({ ...group, address }, only, problems);
+      const wanted = await this.#plan({ ...group, address }, only, problems);
+      const plan = only === undefined ? await this.#braked(group, wanted) : wanted;
       const changes = changesOf(plan);
       let notes: string[] = [];
       if (changes.length > 0 && this.#options.dryRun !== true) {
@@ -188,6 +191,9 @@ export class GroupProvisioner {
         };
       const { address, managed } = group;
       const members = await this.#members.plan(group, id.source, new Set());
+      const losses = { isEmptied: members.remove.length > 0, aliases: [] };
+      if ((await brakeGroup(this.#options.brake, id, address, losses)).isEmptied)
+        return { address, action: 'unchanged', changes: [], added: 0, removed: 0, problems: [], notes: [] };
       const changes = ['no longer in the directory; keeps its address', ...memberChanges(members)];
       if (this.#options.dryRun !== true) {
         await applyMembers(this.#context, group.id, members);
@@ -196,6 +202,22 @@ export class GroupProvisioner {
       }
       return { address, action: 'retired', changes, added: 0, removed: members.remove.length, problems: [], notes: [] };
     });
+  }
+
+  /** Leaves out what must wait. A group whose members are only disabled has not been emptied. */
+  async #braked(group: DirectoryGroup, plan: Plan): Promise<Plan> {
+    const { stored, facts, aliases, members } = plan;
+    if (stored === null || !isMarkOf(stored.managed, group)) return plan;
+    const isEmptied = members.remove.length > 0 && (await flatten(group, this.#options.nested)).size === 0;
+    const dropped = aliases.remove.map(({ address }) => address);
+    const held = await brakeGroup(this.#options.brake, group, stored.address, { isEmptied, aliases: dropped });
+    const managed = { ...facts.managed, aliases: [...facts.managed.aliases, ...held.aliases].sort() };
+    return {
+      ...plan,
+      facts: { ...facts, managed },
+      aliases: { ...aliases, remove: aliases.remove.filter(({ address }) => !held.aliases.includes(address)) },
+      members: held.isEmptied ? { ...members, remove: [] } : members,
+    };
   }
 
   async #reporting(address: string | null, work: () => Promise<GroupOutcome>): Promise<GroupOutcome> {

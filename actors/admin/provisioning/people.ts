@@ -26,6 +26,7 @@ import { resumeAccount, suspendAccount } from '../life-cycle/suspension.ts';
 import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { putLink, readFacts, readLink } from './links.ts';
+import { type Brake, brakePerson } from './losses.ts';
 import { addAlias, excludeFromPostmasters, removeAlias, renameTo, takeAddress } from './person-addresses.ts';
 import {
   aliasesOf,
@@ -42,6 +43,7 @@ export type { Step };
 
 export interface Options {
   readonly isDryRun?: boolean;
+  readonly brake?: Brake;
   /** Allows the take-over of all local accounts, or of those with certain addresses. */
   readonly adopts?: boolean | ((address: string) => boolean);
   /** Compares the account with the person even if the digest is the same. */
@@ -215,7 +217,13 @@ class Batch {
       if (situation === null) return result();
       accountId = situation.account?.accountId ?? null;
       isContested = [...situation.claims.values()].includes('person');
-      const { steps: planned, conflicts, isRefused } = planPerson(person, situation);
+      const plan = await brakePerson(
+        context,
+        this.#options.brake,
+        { person, situation },
+        planPerson(person, situation),
+      );
+      const { steps: planned, conflicts, isRefused, isHeld = false } = plan;
       const steps = planned.filter(({ kind }) => kind !== 'removeAlias' || this.#options.keepsAliases !== true);
       if (steps.length < planned.length) kept = { hasKeptAliases: true };
       problems.push(...conflicts.map(errorData));
@@ -253,7 +261,10 @@ class Batch {
           done.push(step);
         }
         // A contested address is looked at again by the second pass.
-        await store(accountId!, conflicts.length === 0 && steps.length === planned.length && (mayTake || !isContested));
+        await store(
+          accountId!,
+          !isHeld && conflicts.length === 0 && steps.length === planned.length && (mayTake || !isContested),
+        );
       });
     } catch (error) {
       const problem = problemOf(error);

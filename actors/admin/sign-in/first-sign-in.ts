@@ -20,6 +20,8 @@ import { displayNameText } from '../account/account-set.ts';
 import { withAliasDomains } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, domainPolicy, findEntry, query, targetOf } from '../directory.ts';
+import { notesAbout, warn } from '../directory-sync/warn.ts';
+import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { signInOptions } from './users.ts';
 
@@ -53,7 +55,14 @@ export async function createAccountOf(
   const context: AdminContext = { ...node, caller: localCaller, principal: signInOptions.principal };
   if ((await targetOf(context, address)) !== null) return;
   await requireFeature(context, '0.2.0');
-  const problem = unverifiedProblem(identity, address) ?? (await addressProblem(context, address));
+  const unverified = unverifiedProblem(identity, address);
+  const problem = unverified ?? (await addressProblem(context, address));
+  if (problem !== null && unverified === null) {
+    const what = `No account was created at the first sign-in: ${problem}${problem.endsWith('.') ? '' : '.'}`;
+    const fix = `if this person should have the address, run "ringpost account add ${text}".`;
+    // The cause can be a legal hold or a rule of the whole server, so no domain admin sees it.
+    await warn(context, 'oidc', [{ subject: text, code: 'oidcNoAccount', what, fix }]);
+  }
   if (problem !== null) throw oidcNoAccount(`no account was created for ${text}: ${problem}`);
 
   const { issuer, subject: user } = identity;
@@ -76,6 +85,7 @@ export async function createAccountOf(
       async () => {
         // Bound first, so that no other user can sign in to it, or finish its creation.
         await ask(context, signIn, { kind: 'bindIdentity', issuer, user });
+        await warn(context, 'oidc', notesAbout(text, await listInherited(context, text)), [address.domain]);
         await addAccount(context, account);
       },
     );

@@ -40,6 +40,7 @@ export interface MonitorOptions extends Channels {
   readonly problems: () => Promise<readonly ClusterProblem[]>;
   readonly pausedSenders?: () => Promise<NonNullable<Facts['pausedSenders']> | null>;
   readonly preservedBytes?: () => Promise<number | null>;
+  readonly directory?: () => Promise<NonNullable<Facts['directory']> | null>;
   readonly unreachableArchives?: () => readonly string[] | null;
   readonly unreadRedirects?: () => readonly string[] | null;
   /** Returns null if the node cannot measure now. */
@@ -229,14 +230,16 @@ export class Monitor {
       this.#pending = [];
       return this.#evaluator.reset();
     }
-    const [pausedSenders = null, preservedBytes = null] = await Promise.all([
+    const [pausedSenders = null, preservedBytes = null, directory = null] = await Promise.all([
       this.#o.pausedSenders?.(),
       this.#o.preservedBytes?.(),
+      this.#o.directory?.(),
     ]);
     const facts: Facts = {
       ...measured,
       pausedSenders,
       preservedBytes,
+      directory,
       unreachableArchives: this.#o.unreachableArchives?.() ?? null,
       unreadRedirects: this.#o.unreadRedirects?.() ?? null,
       setting: settings.number,

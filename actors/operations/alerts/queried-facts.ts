@@ -1,4 +1,4 @@
-/** Reads the facts of the alerts SenderPaused, PreservedMailLarge, ArchiveUnreachable and RedirectUnread from their actors. */
+/** Reads the facts of the alerts that need a query of an actor. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -8,6 +8,7 @@ import { accounts } from '../../directory/account/protocol.ts';
 import { senders, type SenderState } from '../../tracking/senders/protocol.ts';
 import { legalHolds } from '../../user-data/legal-holds/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { directoryReview, type ReviewFlags } from '../directory-review/protocol.ts';
 
 /** The other alerts wait for these queries. */
 const options = { principal: { kind: 'node', id: 'alerts' }, timeoutMs: 1_500 } as const;
@@ -23,6 +24,12 @@ export async function pausedSenders(core: CoreApi, feature: FeatureCheck): Promi
 /** Returns null if it cannot be read now. */
 export async function preservedBytes(core: CoreApi): Promise<number | null> {
   return await core.query(legalHolds, { kind: 'largestBytes' }, options).catch(fallback(null));
+}
+
+/** Returns null if they cannot be read now. */
+export async function directoryFlags(core: CoreApi, feature: FeatureCheck): Promise<ReviewFlags | null> {
+  if (!(await feature.isOn())) return null;
+  return await core.query(directoryReview, { kind: 'flags' }, options).catch(fallback(null));
 }
 
 /** Returns the archive addresses of enforced rules that lead nowhere, or null if that cannot be read now. */

@@ -8,6 +8,7 @@ import { formatCount, formatDuration, formatPlural } from '../../../runtime/cli/
 import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
 import type { StallCause } from '../../../runtime/observe/core-stalls.ts';
 import type { SenderState } from '../../tracking/senders/protocol.ts';
+import type { ReviewFlags } from '../directory-review/protocol.ts';
 import type { Bulletin, Reading } from './bulletin.ts';
 import type { WindowTotals } from './window.ts';
 
@@ -29,6 +30,8 @@ export interface Facts {
   readonly pausedSenders?: readonly SenderState[] | null;
   /** The most mail that one mailbox preserves. Absent or null if that is unknown. */
   readonly preservedBytes?: number | null;
+  /** Absent or null if that is unknown. */
+  readonly directory?: ReviewFlags | null;
   /** The archive addresses of mail rules that lead nowhere. Absent or null if that is unknown. */
   readonly unreachableArchives?: readonly string[] | null;
   /** The same for redirects that reach only disabled accounts. */
@@ -396,12 +399,21 @@ export const ruleAlerts: RuleTable = {
 const isSyncKnown = (facts: Facts): boolean =>
   areQueuesKnown(facts) && sum(levelsOf(facts, 'directorySyncUnknown')) === 0;
 
+const reviewRule = (flag: keyof ReviewFlags, summary: string): Rule => ({
+  severity: 'warning',
+  find: ({ directory }) =>
+    directory?.[flag] === true ? [{ node: null, summary, fix: 'run "ringpost directory status"' }] : [],
+  isKnown: ({ directory }) => directory != null,
+});
+
 export const directoryAlerts: RuleTable = {
+  ScimChangesWaiting: reviewRule('hasWaiting', 'a mass change through SCIM needs a confirmation'),
+  DirectoryWarnings: reviewRule('hasWarnings', 'LDAP, SCIM or a first sign-in has left warnings for an operator'),
   DirectorySyncStopped: {
     severity: 'warning',
     find(facts) {
       const losses = Math.max(0, ...levelsOf(facts, 'directorySyncLosses'));
-      const summary = `the LDAP sync changes nothing, because it would disable or empty ${formatCount(losses)} people or groups`;
+      const summary = `the LDAP sync needs a confirmation for its changes to ${formatCount(losses)} people or groups`;
       return losses === 0 ? [] : [{ node: null, summary, fix: 'run "ringpost directory status"' }];
     },
     isKnown: isSyncKnown,

@@ -18,7 +18,14 @@ import type { Episode } from './ledger.ts';
 import { localCopyIn } from './local-copy.ts';
 import { Monitor } from './monitor.ts';
 import { type Notification, testAlert } from './notification.ts';
-import { pausedSenders, preservedBytes, unreachableArchives, unreadRedirects, watchTargets } from './queried-facts.ts';
+import {
+  directoryFlags,
+  pausedSenders,
+  preservedBytes,
+  unreachableArchives,
+  unreadRedirects,
+  watchTargets,
+} from './queried-facts.ts';
 import { receiversOf } from './receivers.ts';
 import { SettingsCopy } from './settings-copy.ts';
 import { type SettingCatalogue, settingsTopic } from '../../base/settings/protocol.ts';
@@ -72,6 +79,7 @@ export class AlertService {
       probe: (node, round) => this.#probe(node, round),
     });
     const tracking = new FeatureCheck(core, clock, 'sendingAtScale');
+    const review = new FeatureCheck(core, clock, '0.3.0');
     this.monitor = new Monitor({
       ...options,
       actors: core,
@@ -83,6 +91,7 @@ export class AlertService {
       preservedBytes: () => preservedBytes(core),
       unreachableArchives: watchTargets(core, clock, unreachableArchives),
       unreadRedirects: watchTargets(core, clock, unreadRedirects),
+      directory: () => directoryFlags(core, review),
       reading: () => readingOf(core),
       canary: (node) => canary.check(node, this.#isDrained),
       request: requestUrl,

@@ -20,6 +20,8 @@ export interface RunOptions {
   readonly takeOver: readonly string[] | 'all';
   /** The number of losses that an operator has confirmed. A run with more is subject to the guard again. */
   readonly confirm: number;
+  /** The ids of the waiting changes that an operator has confirmed. It needs the release level 0.3.0. */
+  readonly confirmedIds?: readonly string[];
 }
 
 /** What a run would take away. */
@@ -28,11 +30,16 @@ export interface Losses {
   readonly people: number;
   /** Groups that would lose all members. */
   readonly groups: number;
-  /** People who would lose all aliases. Absent if there are none. */
+  /** People and groups that would lose aliases. Like the next two, it is absent if there are none. */
   readonly aliases?: number;
+  /** People who would get an address of another person. */
+  readonly addresses?: number;
+  /** People whose new quota would leave little or no space. */
+  readonly quotas?: number;
 }
 
-export const lossCount = ({ people, groups, aliases = 0 }: Losses): number => people + groups + aliases;
+export const lossCount = ({ people, groups, aliases = 0, addresses = 0, quotas = 0 }: Losses): number =>
+  people + groups + aliases + addresses + quotas;
 
 export interface RunProgress {
   readonly phase: 'reading' | 'people' | 'groups';
@@ -80,14 +87,17 @@ export interface Problem {
 }
 
 export interface RunResult {
-  /** `stopped`: the guard kept it from changing anything. `failed`: see `error`. */
+  /** `stopped`: `losses` wait for a confirmation. `failed`: see `error`. */
   readonly outcome: 'done' | 'stopped' | 'failed';
   readonly error: ErrorData | null;
   readonly losses: Losses;
   readonly people: Counts;
   readonly groups: Counts;
-  /** For a dry or stopped run, the changes that it would make. */
+  /** For a dry run, or a stopped one without `waiting`, the changes that it would make. */
   readonly changes: readonly Change[];
+  /** Both are absent in a report of version 0.2. */
+  readonly waiting?: readonly Change[];
+  readonly notes?: readonly Problem[];
   readonly problems: readonly Problem[];
 }
 
@@ -102,7 +112,7 @@ export interface SyncState {
   readonly requested: Run | null;
   readonly lease: Lease | null;
   /** The latest run that was not a dry run. */
-  readonly last: Omit<RunReport, 'changes' | 'problems'> | null;
+  readonly last: Omit<RunReport, 'changes' | 'problems' | 'waiting' | 'notes'> | null;
   readonly lastSuccessMs: number | null;
   /** Runs in a row that have failed. */
   readonly failures: number;

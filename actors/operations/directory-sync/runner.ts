@@ -175,7 +175,7 @@ export class SyncRunner {
     const changes = [people, groups].reduce((sum, { added, changed, removed }) => sum + added + changed + removed, 0);
     core.count('ringpost_directory_syncs_total', { outcome }, 1);
     if (error !== null) log.warn({ code: error.code }, `the LDAP sync did not finish: ${error.text}`);
-    if (outcome === 'stopped' || changes === 0) return;
+    if (changes === 0) return;
     core.count('ringpost_directory_changes_total', {}, changes);
     log.info({ people, groups }, `the LDAP sync made ${formatPlural(changes, 'change')}`);
   }

@@ -56,7 +56,7 @@ function finish(turn: Turn, { run, node, startedMs }: Lease, result: RunResult):
   const state = { ...stateOf(turn), lease: null };
   const report: RunReport = { ...run, ...result, node, startedMs, finishedMs: turn.nowMs };
   turn.put(reportKeys[run.options.isDryRun ? 'dry' : run.requestedBy === null ? 'scheduled' : 'requested'], report);
-  const { changes: _changes, problems: _problems, ...last } = report;
+  const { changes: _changes, problems: _problems, waiting: _waiting, notes: _notes, ...last } = report;
   const change = {
     done: { last, failures: 0, stopped: null, lastSuccessMs: turn.nowMs },
     stopped: { last, failures: 0, stopped: result.losses },

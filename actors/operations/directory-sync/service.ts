@@ -29,13 +29,13 @@ export const syncSettings: SettingTable = {
   'ldap.disableMax': {
     is: count(0, 1_000_000),
     byDefault: '200',
-    does: 'A sync that would disable more people, take all aliases from more, or empty more groups, changes nothing until an operator confirms it.',
+    does: 'If an LDAP sync, or SCIM within an hour, would remove more aliases, reassign more addresses, empty more groups or fill more mailboxes, these changes wait for "ringpost directory confirm". So does disabling more people who are missing from the LDAP listing.',
     permission,
   },
   'ldap.disablePercent': {
     is: count(0, 100),
     byDefault: '10',
-    does: 'The same limit as a share of the enabled people, or of the groups with members. It applies above 10 of them.',
+    does: 'The same limit as a share of the aliases, addresses, groups or mailboxes. It applies above 2 of them. Disabling a larger share of the people only raises a warning. 100 switches it off.',
     permission,
   },
 };

@@ -5,20 +5,22 @@ import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import { failuresMin, lossCount, type Losses, type SyncState } from './protocol.ts';
 
 /** Completes "it would …". */
-export const lossesText = ({ people, groups, aliases = 0 }: Losses): string =>
+export const lossesText = ({ people, groups, aliases = 0, addresses = 0, quotas = 0 }: Losses): string =>
   [
     ...(people > 0 ? [`disable ${formatPlural(people, 'person', 'people')}`] : []),
     ...(groups > 0 ? [`empty ${formatPlural(groups, 'group')}`] : []),
-    ...(aliases > 0 ? [`remove all aliases of ${formatPlural(aliases, 'person', 'people')}`] : []),
+    ...(aliases > 0 ? [`remove aliases of ${formatPlural(aliases, 'person or group', 'people or groups')}`] : []),
+    ...(addresses > 0 ? [`give ${formatPlural(addresses, 'person', 'people')} the address of another`] : []),
+    ...(quotas > 0 ? [`lower ${formatPlural(quotas, 'quota')}`] : []),
   ].join(' and ');
 
 export const confirmFix = (losses: Losses): string =>
-  `check the list with "ringpost directory sync --dry-run". If it is right, run "ringpost directory sync --confirm ${lossCount(losses)}".`;
+  `correct the directory, or check and apply the list with "ringpost directory confirm". "ringpost directory sync --confirm ${lossCount(losses)}" applies it unseen.`;
 
 export function syncWarnings({ last, failures, stopped }: SyncState): NodeProblem[] {
   const warnings: NodeProblem[] = [];
   if (stopped !== null) {
-    const what = `The LDAP sync changes nothing, because it would ${lossesText(stopped)}.`;
+    const what = `The LDAP sync needs a confirmation to ${lossesText(stopped)}.`;
     warnings.push({ code: 'directorySyncStopped', what, cure: confirmFix(stopped) });
   }
   if (failures >= failuresMin && last?.error != null) {

@@ -71,6 +71,8 @@ export async function officeNames(scratch: string): Promise<string[]> {
       'legal-hold list',
       `legal-hold remove ${gus} --yes`,
       'directory status',
+      'directory confirm',
+      'directory dismiss',
       `account show ${gus}`,
       `account secure ${gus} --yes`,
       `account offboard ${gus} --hand-to ${ann} --yes`,

@@ -79,14 +79,21 @@ void test(
     await button('Directory').waitFor();
     assert.equal(await button('Other').count(), 0);
 
-    await slapd.modify(uids.map(lock).join(''));
+    await node.admin('settings-set', { key: 'ldap.disableMax', value: '0' });
+    await node.admin('settings-set', { key: 'ldap.memberAttribute', value: 'membr' });
+    await slapd.modify(lock('bob'));
     await open('directory');
     await click('Sync now');
-    await shows('would disable 3 people');
+    await shows('needs a confirmation to empty 1 group');
+    await shows('disabled in one sync');
     await checkPage(tab, 'directory-stopped');
     await click('Confirm');
-    await click('Confirm and sync');
-    await button('Confirm').waitFor({ state: 'detached' });
+    await checkPage(tab, 'directory-confirm');
+    await click('Confirm and apply');
+    await page.getByText('needs a confirmation').waitFor({ state: 'detached' });
+    await click('Dismiss all');
+    await click('Dismiss');
+    await button('Dismiss all').waitFor({ state: 'detached' });
     await open('groups/team@example.org');
     await shows('No members yet');
     assert.deepEqual(tab.errors, []);

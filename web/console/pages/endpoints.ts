@@ -6,6 +6,7 @@ import type * as address from '../../../actors/admin/address/address-admin.ts';
 import type { auditSearch } from '../../../actors/admin/audit/audit-admin.ts';
 import type { backupStatus } from '../../../actors/admin/backup/backup-status.ts';
 import type * as certificate from '../../../actors/admin/certificate/certificate-admin.ts';
+import type { ConfirmEndpoint, directoryDismiss } from '../../../actors/admin/directory-sync/review-admin.ts';
 import type * as directory from '../../../actors/admin/directory-sync/sync-admin.ts';
 import type { directoryTest } from '../../../actors/admin/directory-sync/test.ts';
 import type * as dns from '../../../actors/admin/dns/dns.ts';
@@ -76,6 +77,8 @@ interface Endpoints {
   'block-remove': typeof listRows.block.remove;
   'certificate-list': typeof certificate.certificateList;
   'certificate-renew': typeof certificate.certificateRenew;
+  'directory-confirm': ConfirmEndpoint;
+  'directory-dismiss': typeof directoryDismiss;
   'directory-run': typeof directory.directoryRun;
   'directory-status': typeof directory.directoryStatus;
   'directory-sync': typeof directory.directorySyncStart;

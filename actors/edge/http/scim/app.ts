@@ -9,9 +9,10 @@ import type { Caller } from '../../../admin/access/caller.ts';
 import { DomainView } from '../../../admin/access/domain-view.ts';
 import { holds } from '../../../admin/access/roles.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
+import { reportingRefusal } from '../../../admin/directory-sync/scim-brake.ts';
 import { requireFeature } from '../../../admin/require-feature.ts';
 import type { Attributes, ResourceType, StoredResource } from '../../../directory/scim/protocol.ts';
-import { audited, recordAudit } from '../../../operations/audit/record.ts';
+import { type AuditedAct, audited, recordAudit } from '../../../operations/audit/record.ts';
 import { accessUnavailable, tooManyBadTokens } from '../admin-v1/codes.ts';
 import { authenticateOperatorToken } from '../admin-v1/token-caller.ts';
 import type { HttpEnv } from '../http-app.ts';
@@ -128,6 +129,12 @@ function parseBody(bytes: Uint8Array): Attributes {
   return body;
 }
 
+const recorded = <Result>(
+  context: AdminContext,
+  act: AuditedAct & { readonly target: string },
+  run: () => Promise<Result>,
+): Promise<Result> => audited(context, act, () => reportingRefusal(context, act, run));
+
 async function route(request: ScimRequest, body: () => Attributes): Promise<Response> {
   const { c, context, base } = request;
   const { method } = c.req;
@@ -154,7 +161,7 @@ async function route(request: ScimRequest, body: () => Attributes): Promise<Resp
     if (method !== 'POST') throw wrongMethod(method);
     const attributes: Attributes = { ...(type === 'User' && { active: true }), ...attributesOf(type, body()) };
     const create = () => createResource(context, type, attributes);
-    const created = await audited(context, act('create', attributes[nameAttribute[type]], null), create);
+    const created = await recorded(context, act('create', attributes[nameAttribute[type]], null), create);
     return reply(shown(created), 201, { location: `${base}/${endpoint}/${created.id}` });
   }
   if (method === 'GET') return reply(shown(await liveResource(context, type, id)));
@@ -162,7 +169,7 @@ async function route(request: ScimRequest, body: () => Attributes): Promise<Resp
   if (found === null) throw noSuchResource();
   const target = found.mapped.address ?? found.attributes[nameAttribute[type]];
   if (method === 'DELETE') {
-    await audited(context, act('delete', target, found.domains), () => deleteResource(context, type, id));
+    await recorded(context, act('delete', target, found.domains), () => deleteResource(context, type, id));
     return new Response(null, { status: 204 });
   }
   if (method !== 'PUT' && method !== 'PATCH') throw wrongMethod(method);
@@ -173,7 +180,7 @@ async function route(request: ScimRequest, body: () => Attributes): Promise<Resp
       ? patched(type, before, given)
       : { ...(before.active !== undefined && { active: before.active }), ...attributesOf(type, given) };
   const update = () => changeResource(context, type, id, change);
-  const changed = await audited(context, act('update', target, found.domains), update);
+  const changed = await recorded(context, act('update', target, found.domains), update);
   // Entra ID advises against returning the members. RFC 7644 §3.5.2 requires a body only if attributes are named.
   const isSilent = method === 'PATCH' && type === 'Group' && valueIn(c.req.query(), 'attributes') === undefined;
   return isSilent ? new Response(null, { status: 204 }) : reply(shown(changed));

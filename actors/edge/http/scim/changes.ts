@@ -10,6 +10,7 @@ import { type ErrorData, errorData, OperationError, problemOf } from '../../../.
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { seesAddress } from '../../../admin/access/scope.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
+import { reportGroup, reportPerson, scimBrake, withdrawWaiting } from '../../../admin/directory-sync/scim-brake.ts';
 import { GroupProvisioner } from '../../../admin/provisioning/groups.ts';
 import { readFacts, readLink } from '../../../admin/provisioning/links.ts';
 import { applyDeparture, applyPerson } from '../../../admin/provisioning/people.ts';
@@ -244,13 +245,35 @@ async function erase(context: AdminContext, type: ResourceType, lock: Lock, reso
   const { id } = resource;
   await rememberDeleted(context, type, id, resource.identity ?? identityOf(resource.attributes, context.caller.name));
   if (type === 'Group') {
-    throwGroupProblem(await groupProvisioner(context, resource).retire({ source, id }));
+    await retireGroup(context, id);
     await leaveGroups(context, lock, id, true);
   } else {
-    throwProblem((await applyDeparture(context, { source, id })).problems);
+    throwProblem((await reportPerson(context, await applyDeparture(context, { source, id }))).problems);
     await withLock(context, 'groups', (groupsLock) => leaveGroups(context, groupsLock, id, false));
+    await withdrawWaiting(context, id);
   }
   await removeResource(context, { type, lock }, resource);
+}
+
+async function retireGroup(context: AdminContext, id: string): Promise<void> {
+  const provisioner = new GroupProvisioner(unlimited(context), {
+    nested: () => null,
+    brake: scimBrake(context, 'Group'),
+  });
+  throwGroupProblem(await reportGroup(context, await provisioner.retire({ source, id }), true));
+}
+
+/** Applies what an operator has confirmed. A deleted user keeps their addresses. */
+export function reapplyResource(context: AdminContext, type: ResourceType, id: string): Promise<void> {
+  return withLock(context, lockOf(type, id), async () => {
+    const resource = await readResource(unlimited(context), type, id);
+    if (type === 'Group') return await (resource === null ? retireGroup(context, id) : applyGroups(context, resource));
+    if (resource === null || resource.isDraft) return;
+    // A deactivation holds even if its request has failed, and so is not in the resource.
+    const state = (await readLink(context, 'person', { source, id }))?.state;
+    if (state === 'enabled' || state === 'disabled')
+      await applyUser(context, { ...resource, mapped: { ...resource.mapped, isEnabled: state === 'enabled' } });
+  });
 }
 
 async function leaveGroups(context: AdminContext, lock: Lock, id: string, isGroup: boolean): Promise<void> {
@@ -269,10 +292,15 @@ async function applyUser(context: AdminContext, { id, attributes, mapped }: NewR
   const fullName = [part('givenName'), part('familyName')].join(' ');
   const displayName = (attributes.displayName ?? part('formatted') ?? fullName) as string;
   const person = { source, id, isEnabled: true, ...mapped, address: mapped.address!, displayName } as const;
-  const { problems } = await applyPerson(context, person, { isForced: !person.isEnabled });
+  const outcome = await applyPerson(context, person, {
+    isForced: !person.isEnabled,
+    brake: scimBrake(context, 'User'),
+  });
+  const { problems } = outcome;
   // An alias that is taken must not undo or block the rest.
   const link = problems.length === 0 ? null : await readLink(context, 'person', { source, id });
   const isApplied = link?.address === person.address && link.state === (person.isEnabled ? 'enabled' : 'disabled');
+  await reportPerson(context, outcome, isApplied ? problems.filter(isConflict) : []);
   throwProblem(problems.filter((problem) => !(isApplied && isConflict(problem))));
 }
 
@@ -299,6 +327,7 @@ const resourceAfter = (context: AdminContext, changed: NewResource, id: string):
 
 const groupProvisioner = (context: AdminContext, changed: NewResource): GroupProvisioner =>
   new GroupProvisioner(unlimited(context), {
+    brake: scimBrake(context, 'Group'),
     async nested(id) {
       const group = await resourceAfter(context, changed, id);
       return group && (await membersOf(context, group));
@@ -320,6 +349,7 @@ async function applyGroups(context: AdminContext, changed: NewResource, only?: r
       const members = address === null ? { personIds: [], groupIds: [] } : await membersOf(context, group);
       const provisioner = groupProvisioner(context, changed);
       const outcome = await provisioner.provision({ source, id, address, name, ...members }, only);
+      await reportGroup(context, outcome, isOwn && only === undefined);
       if (isOwn && only === undefined) throwGroupProblem(outcome);
     }
     for (const parent of await findIds(context, 'Group', 'members.value', id)) ids.add(parent);

@@ -6,6 +6,7 @@ import { errorData } from '../../../../runtime/base/errors.ts';
 import { seesDomain } from '../../../admin/access/scope.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
 import { domainPolicy, query } from '../../../admin/directory.ts';
+import { notesAbout, warn } from '../../../admin/directory-sync/warn.ts';
 import { type Attributes, idsAtOnce, type NewResource, scimResources } from '../../../directory/scim/protocol.ts';
 import { domainOfAddress, parseAddress } from '../../../mail/address.ts';
 import { recordAudit } from '../../../operations/audit/record.ts';
@@ -108,6 +109,9 @@ export async function mapGroup(context: AdminContext, given: Attributes, before:
       auditFields: ['provisionedBy'],
     };
     await recordAudit(context, { ...act, domains: context.caller.domains ?? [] }, 'ok');
+    const note =
+      'Members that are not provisioned here were left out. The audit log lists them as scim-group-skip-members.';
+    await warn(context, 'scim', notesAbout(address ?? act.target, [note]));
   }
   const members = listOf(given.members).filter((member) => known.delete(String(valueIn(member, 'value'))));
   const { members: _, ...others } = given;

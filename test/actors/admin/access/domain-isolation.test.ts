@@ -360,6 +360,13 @@ void describe('a domain admin', () => {
     assert.equal((await clean('directory-retire', { address: own.user })).error?.code, 'notRetirable');
   });
 
+  // brake.test.ts has waiting changes and warnings in two domains.
+  void test('it sees nothing of LDAP', async () => {
+    assert.equal((await clean('directory-status', {})).answer.intervalMs, 0);
+    assert.equal((await clean('directory-confirm', { ids: ['0'] })).answer.confirmed, 0);
+    assert.equal((await clean('directory-dismiss', { ids: ['0'] })).answer.dismissed, 0);
+  });
+
   // held.test.ts has mail that is held in both domains.
   void test('held mail is closed to it beyond its own domain', async () => {
     assert.deepEqual((await clean('held-list', {})).answer.rows, []);

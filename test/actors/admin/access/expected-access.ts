@@ -81,7 +81,9 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ['admin domain-admin', 'retention-set retention-remove retention-apply'],
   ['admin support observer domain-admin', 'rule-list rule-test'],
   ['admin domain-admin', 'rule-add rule-set rule-remove'],
-  ['admin observer', 'directory-status directory-run'],
+  ['admin observer domain-admin', 'directory-status'],
+  ['admin domain-admin', 'directory-confirm directory-dismiss'],
+  ['admin observer', 'directory-run'],
   ['admin', 'directory-sync'],
   ['socket', 'sign-in-link health'],
 ];

@@ -41,6 +41,8 @@ void test('the LDAP sync', async (t) => {
   await t.test('skips a foreign domain, and sends no command when nothing has changed', async () => {
     const { people, problems } = await sync([...staff, person('far', 'far@example.net')]);
     assert.deepEqual([people.added, problems.map(({ code }) => code)], [4, ['noSuchDomain']]);
+    // This run ends the warning.
+    await sync(staff);
     world.failAfterAsks(0);
     assert.deepEqual((await sync(staff)).problems, []);
     await assert.rejects(ask(context, directorySync, { kind: 'claim', node: 'n1', intervalMs: 0 }), {
@@ -52,16 +54,16 @@ void test('the LDAP sync', async (t) => {
     await assert.rejects(sync(staff.slice(1), {}, true), { code: 'ldapIncomplete' });
     await assert.rejects(sync([]), { code: 'directoryEmpty' });
     const rebuilt = staff.map(({ id }) => person(`new-${id}`, id));
-    assert.equal((await sync(rebuilt, { confirm: 3 })).outcome, 'stopped');
-    assert.equal((await sync(rebuilt, { confirm: 4, isDryRun: true })).outcome, 'done');
+    assert.equal((await sync(rebuilt, { confirm: 7 })).outcome, 'stopped');
+    assert.equal((await sync(rebuilt, { confirm: 8, isDryRun: true })).outcome, 'done');
     assert.deepEqual((await sync(staff.slice(0, 3))).changes, []);
   });
 
   await t.test('swaps two addresses and reuses that of a leaver in one run', async () => {
     const before = await Promise.all(['ann', 'bob', 'cy'].map(boxOf));
     const next = [person('dan', 'cy'), person('ann', 'bob'), person('bob', 'ann'), person('moved')];
-    assert.deepEqual((await sync(next, { isDryRun: true })).problems, []);
-    assert.deepEqual((await sync(next)).problems, []);
+    assert.deepEqual((await sync(next, { isDryRun: true, confirm: 3 })).problems, []);
+    assert.deepEqual((await sync(next, { confirm: 3 })).problems, []);
     assert.deepEqual([await boxOf('bob'), await boxOf('ann')], before.slice(0, 2));
     assert.ok(!before.includes(await boxOf('cy')));
     assert.deepEqual((await sync(next)).changes, []);

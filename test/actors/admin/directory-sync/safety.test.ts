@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { searchAddresses } from '../../../../actors/admin/account/address-scan.ts';
 import type { AdminContext } from '../../../../actors/admin/admin-context.ts';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';
-import { guardError } from '../../../../actors/admin/directory-sync/guard.ts';
+import { isTooMany } from '../../../../actors/admin/directory-sync/guard.ts';
 import { type SyncOptions, syncDirectory } from '../../../../actors/admin/directory-sync/run.ts';
 import { requestArgs, sourcesOf } from '../../../../actors/admin/ediscovery/sources.ts';
 import { accounts } from '../../../../actors/directory/account/protocol.ts';
@@ -29,16 +29,11 @@ const group = (id: string, personIds: string[], groupIds: string[] = [], aliases
 const codes = ({ problems }: RunResult): string[] => problems.map(({ code }) => code);
 const limits = { disableMax: 200, disablePercent: 10 };
 
-void test('the guard stops above the count, above the percentage of more than ten, and at everything', () => {
-  for (const kind of ['people', 'groups', 'aliases'] as const) {
-    const none = { people: 0, groups: 0 };
-    const stops = (lost: number, active: number, confirm = 0): boolean =>
-      guardError({ ...none, [kind]: lost }, { ...none, [kind]: active }, limits, { confirm, isDryRun: false }) !== null;
-    assert.deepEqual([stops(200, 9_000), stops(201, 9_000)], [false, true], kind);
-    assert.deepEqual([stops(11, 110), stops(11, 109), stops(10, 11)], [false, true, false], kind);
-    assert.deepEqual([stops(1, 1), stops(2, 2)], [false, kind !== 'aliases'], kind);
-    assert.deepEqual([stops(201, 9_000, 200), stops(201, 9_000, 201)], [true, false], kind);
-  }
+void test('too many is above the count, above the percentage of more than two, or everything', () => {
+  const stops = (lost: number, active: number): boolean => isTooMany(lost, active, limits);
+  assert.deepEqual([stops(200, 9_000), stops(201, 9_000)], [false, true]);
+  assert.deepEqual([stops(11, 110), stops(11, 109), stops(2, 10), stops(3, 10)], [false, true, false, true]);
+  assert.deepEqual([stops(1, 1), stops(2, 2)], [false, true]);
 });
 
 void test('the LDAP sync', async (t) => {
@@ -185,8 +180,7 @@ void test('the LDAP sync', async (t) => {
     await sync(ids.map((id) => person(id, [`${id}.alias`])));
     const stripped = await sync(ids.map((id) => person(id)));
     assert.deepEqual([stripped.outcome, stripped.losses], ['stopped', { people: 0, groups: 0, aliases: 11 }]);
-    assert.equal((await sync(ids)).outcome, 'stopped');
-    assert.equal((await sync([], { disablePercent: 100, disableMax: 10 })).outcome, 'stopped');
+    assert.equal((await sync(ids, { disablePercent: 100, disableMax: 10 })).outcome, 'stopped');
     assert.equal((await factsOf('p0.alias')).enabled, true);
     assert.equal((await sync([], { disablePercent: 100, isDryRun: true })).outcome, 'done');
   });

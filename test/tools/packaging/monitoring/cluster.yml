@@ -315,6 +315,6 @@ tests:
         exp_alerts:
           - exp_labels: { job: ringpost, severity: warning }
             exp_annotations:
-              summary: The LDAP sync changes nothing until an operator confirms its changes.
+              summary: A mass change of the LDAP sync waits for a confirmation.
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#directorysyncstopped
       - { eval_time: 33m, alertname: RingpostDirectorySyncStopped, exp_alerts: [] }

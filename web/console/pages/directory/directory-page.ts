@@ -1,7 +1,7 @@
 /** The LDAP sync: its state, its latest run, its settings, and the buttons that test and start it. */
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Losses } from '../../../../actors/operations/directory-sync/protocol.ts';
+import type { Losses, RunReport } from '../../../../actors/operations/directory-sync/protocol.ts';
 import { Button } from '../../../common/button.ts';
 import { formatCount, formatDuration, formatNumber, Time } from '../../../common/format.ts';
 import { Card, Page, Stat } from '../../../common/layout.ts';
@@ -11,6 +11,7 @@ import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, type Args, call, useMay } from '../endpoints.ts';
 import { askForm, pathOf } from '../parts.ts';
 import { settingTable } from '../settings/setting-table.ts';
+import { WaitingCard, WarningsCard } from './review.ts';
 import { explanation, ReportCard } from './run-report.ts';
 import { testDirectory } from './test-dialog.ts';
 
@@ -60,11 +61,16 @@ function progressCard({ running, requested }: Status): ComponentChildren {
   );
 }
 
-function stoppedNotice({ people, groups, aliases = 0 }: Losses, start: Start | null): VNode<any> {
+function stoppedNotice(
+  { people, groups, aliases = 0, addresses = 0, quotas = 0 }: Losses,
+  start: Start | null,
+): VNode<any> {
   const losses = [
     people > 0 && `disable ${formatCount(people, 'person', 'people')}`,
     groups > 0 && `empty ${formatCount(groups, 'group')}`,
-    aliases > 0 && `remove all aliases of ${formatCount(aliases, 'person', 'people')}`,
+    aliases > 0 && `remove aliases of ${formatCount(aliases, 'person or group', 'people or groups')}`,
+    addresses > 0 && `give ${formatCount(addresses, 'person', 'people')} the address of another`,
+    quotas > 0 && `lower ${formatCount(quotas, 'quota')}`,
   ]
     .filter(Boolean)
     .join(' and ');
@@ -76,12 +82,12 @@ function stoppedNotice({ people, groups, aliases = 0 }: Losses, start: Start | n
       submitLabel: 'Confirm and sync',
       isDanger: true,
       fields: {},
-      submit: async () => start?.({ confirm: people + groups + aliases }),
+      submit: async () => start?.({ confirm: people + groups + aliases + addresses + quotas }),
     });
   return explanation(
     'warning',
-    `The sync has stopped, because it would ${losses}.`,
-    'it changes nothing until you correct the directory or confirm. A wrong filter can look like this, so check the changes below.',
+    `The sync needs a confirmation to ${losses}.`,
+    'people who are disabled in the directory are locked out meanwhile.',
     start && h(Button, { kind: 'danger', onClick: confirm }, 'Confirm'),
   );
 }
@@ -118,12 +124,26 @@ function Settings(props: { readonly status: Status; readonly onChange: () => voi
   );
 }
 
+const isSyncListed = ({ waiting }: Status): boolean => waiting.some(({ source }) => source === 'ldap');
+
+/** Leaves out what the cards above it show. */
+function lastReport(status: Status): RunReport | null {
+  const { last, notes } = status;
+  if (last === null) return null;
+  const problems = last.problems.filter(
+    (one) => !notes.some(({ subject, what }) => subject === one.subject && what === one.what),
+  );
+  return { ...last, problems, ...(isSyncListed(status) && { waiting: [] }) };
+}
+
 export function DirectoryPage(): VNode<any> {
   const may = useMay();
   const [dryRunId, setDryRunId] = useState<string | null>(null);
   const load = useLoad(
     async () => {
-      const status = await call('directory-status', {});
+      // A node of an earlier version sends neither list.
+      const { waiting = [], notes = [], ...rest } = await call('directory-status', {});
+      const status = { ...rest, waiting, notes };
       // Another operator's dry run replaces its report.
       const dry = dryRunId === null ? null : await call('directory-run', { id: dryRunId }).catch(() => null);
       return { status, dryRun: dry?.report ?? null };
@@ -153,15 +173,27 @@ export function DirectoryPage(): VNode<any> {
   );
   return h(
     Page,
-    { title: 'Directory', description: 'Accounts and groups from LDAP or Active Directory.', actions },
+    { title: 'Directory', description: 'Accounts and groups from LDAP, Active Directory or SCIM.', actions },
     loaded(load, ({ status, dryRun }) => {
+      const { waiting, notes } = status;
+      const review = [
+        h(WaitingCard, { waiting, onChange: load.reload }),
+        h(WarningsCard, { notes, takeOver: start && takeOver(start), onChange: load.reload }),
+      ];
+      // An operator who is limited to domains sees nothing of LDAP.
+      if (!may('directory-run'))
+        return waiting.length + notes.length > 0
+          ? review
+          : h(Card, null, h(Empty, { title: 'No waiting changes or warnings', icon: 'users' }));
       if (!status.isConfigured)
-        return [status.warnings.map(({ what, cure }) => explanation('warning', what, cure)), unset];
+        return [status.warnings.map(({ what, cure }) => explanation('warning', what, cure)), review, unset];
       const failing = status.warnings.find(({ code }) => code === 'directorySyncFailing');
-      const reports = [dryRun, status.last].filter((report) => report !== null);
+      const reports = [dryRun, lastReport(status)].filter((report) => report !== null);
       return [
-        status.stopped && stoppedNotice(status.stopped, start),
+        status.stopped &&
+          stoppedNotice(status.stopped, isSyncListed(status) && may('directory-confirm') ? null : start),
         failing && explanation('bad', failing.what, failing.cure),
+        review,
         figures(status),
         progressCard(status),
         reports.map((report) => h(ReportCard, { key: report.id, report, takeOver: start && takeOver(start) })),

@@ -30,7 +30,7 @@ const countColumns: readonly Column<Counts & { readonly kind: string }>[] = [
   })),
 ];
 
-const changeColumns: readonly Column<Change>[] = [
+export const changeColumns: readonly Column<Change>[] = [
   { title: 'Address', cell: ({ address }) => address },
   { title: 'Change', cell: ({ what }) => capitalized(what) },
 ];
@@ -42,17 +42,18 @@ export const explanation = (
   more?: ComponentChildren,
 ): VNode<any> => h(Notice, { tone }, h('strong', null, problem), fix && h('p', null, capitalized(fix)), more);
 
-function Paged<Row>(props: {
+export function Paged<Row>(props: {
   readonly label: string;
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
+  readonly isUntitled?: true;
 }): ComponentChildren {
   const { label, columns, rows } = props;
   const paging = usePaging<number>('');
-  const start = paging.cursor ?? 0;
+  const start = Math.min(paging.cursor ?? 0, pageRows * Math.floor((rows.length - 1) / pageRows));
   if (rows.length === 0) return null;
   return [
-    h('h3', null, label),
+    props.isUntitled !== true && h('h3', null, label),
     table({
       label,
       columns,
@@ -70,7 +71,7 @@ export function ReportCard(props: {
   readonly takeOver: ((address: string) => unknown) | null;
 }): VNode<any> {
   const { report, takeOver } = props;
-  const { options, outcome, error, people, groups, changes, problems } = report;
+  const { options, outcome, error, people, groups, changes, problems, waiting } = report;
   const problemColumns: readonly Column<Problem>[] = [
     { title: 'Entry', cell: ({ subject }) => subject },
     { title: 'Problem and fix', cell: ({ what, fix }) => twoLines(what, capitalized(fix)) },
@@ -86,7 +87,7 @@ export function ReportCard(props: {
     `, took ${formatDuration(report.finishedMs - report.startedMs)} on ${report.node}`,
     report.requestedBy !== null && `, started by ${report.requestedBy}`,
   ];
-  const isPlan = options.isDryRun || outcome === 'stopped';
+  const isPlan = options.isDryRun || (outcome === 'stopped' && waiting === undefined);
   const title = options.isDryRun ? 'Dry run' : 'Last run';
   const rows = [
     { kind: 'People', ...people },
@@ -103,6 +104,7 @@ export function ReportCard(props: {
     outcome !== 'failed' &&
       table({ label: `${title}: counts`, columns: countColumns, rows, keyOf: ({ kind }) => kind, empty: null }),
     h(Paged<Problem>, { label: 'Problems', columns: problemColumns, rows: problems }),
+    h(Paged<Change>, { label: 'Changes that need a confirmation', columns: changeColumns, rows: waiting ?? [] }),
     h(Paged<Change>, {
       label: isPlan ? 'Changes that it would make' : 'Changes',
       columns: changeColumns,

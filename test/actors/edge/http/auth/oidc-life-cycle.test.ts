@@ -211,6 +211,10 @@ void test('the first sign-in creates an account only at a verified, unused addre
   for (const cause of [/is kept/, /already in use/, /subaddress/, /reserved/, /email_verified/, /the postmaster/])
     assert.equal(reasons.filter((reason) => cause.test(reason)).length, 1, `${cause} in ${reasons.join('; ')}`);
   assert.ok(!world.auditText().includes('"oidc"'));
+  assert.match(
+    JSON.stringify((await world.admin('directory-status', {})).notes),
+    /first sign-in: the name is reserved/,
+  );
 
   const claim = t.mock.method(world.core.bench(addresses.ref('bob@example.org')), 'ask', () => {
     throw tryLater('noLeader', 'The shard has no leader.');

@@ -35,6 +35,8 @@ const appOn = (node: AdminWorld['context']) =>
 before(async () => {
   world = await adminWorld();
   app = appOn(world.context);
+  // The tests together are a mass change. brake.test.ts covers that.
+  await world.json(['set', 'ldap.disablePercent', '100']);
   for (const line of ['domain add a.example', 'domain add b.example', 'account add local@a.example'])
     await world.json(line.split(' '));
   for (const [name, role] of Object.entries({
