@@ -65,6 +65,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
     'actors/admin/',
     'actors/operations/alerts/',
     'actors/operations/certificates/acme/',
+    'actors/edge/http/scim/retire.ts',
     'actors/edge/http/self-service/',
     'actors/edge/http/ses/',
     'actors/edge/jmap/',
