@@ -141,7 +141,10 @@ const list: CliRow = {
         { title: 'NAME', cell: (row) => row.displayName },
         {
           title: 'FORWARD',
-          cell: ({ forward }) => (forward ? `${forward.targets.join(',')}${forward.keepsCopy ? ' (keep)' : ''}` : ''),
+          cell: ({ forward }) =>
+            forward
+              ? `${forward.targets.join(',')}${forward.keepsCopy ? ' (keep)' : ''}${forward.isPaused ? ' (paused)' : ''}`
+              : '',
         },
         { title: 'MANAGED BY', cell: (row) => row.managed?.source ?? '' },
       ],
