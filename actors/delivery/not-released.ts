@@ -28,7 +28,11 @@ export function tellPostOutcome(turn: Turn, { message }: Post, target: PostTarge
 }
 
 /** Requests a DSN, which needs the body of the message. */
-export function tellRejection(turn: Turn, message: IncomingMessage, { address, text, wishes }: Rejection): void {
+export function tellRejection(
+  turn: Turn,
+  message: IncomingMessage,
+  { address, text, wishes, enhanced = '5.7.1' }: Rejection,
+): void {
   if (!wantsReport(wishes, 'failure')) return;
   let domain: string;
   try {
@@ -37,7 +41,7 @@ export function tellRejection(turn: Turn, message: IncomingMessage, { address, t
     if (error instanceof OperationError) return;
     throw error;
   }
-  const result = { address, outcome: 'failed', code: 0, enhanced: '5.7.1', text } as const;
+  const result = { address, outcome: 'failed', code: 0, enhanced, text } as const;
   turn.tell(deliveryDomains.ref(domain), { kind: 'report', report: 'failure', message, wishes, result }, [
     message.body,
   ]);

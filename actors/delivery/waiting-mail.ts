@@ -77,7 +77,7 @@ export const forwardedMail = (message: IncomingMessage, remote: readonly RemoteR
   );
 
 /** Includes those of its quarantined parcels. */
-const formsOf = (accept: SpoolCommand): ReturnType<typeof branchesOf> => [
+export const formsOf = (accept: SpoolCommand): ReturnType<typeof branchesOf> => [
   ...branchesOf(accept).filter(({ isReport }) => isReport !== true),
   ...(accept.held ?? []).flatMap(({ parcel }) => formsOf(parcel.accept)),
 ];

@@ -46,3 +46,9 @@ export function addressesIn(value: Uint8Array): readonly string[] | null {
   const addresses = addressList(Buffer.from(value).toString('utf8'));
   return addresses?.some((address) => address.includes('\uFFFD')) ? null : addresses;
 }
+
+/** RFC 7489 §3.1: the domain that the reader of a mail sees as its author's. '' when there is none. */
+export function signingDomain({ from }: Authors): string {
+  const author = from?.[0] ?? '';
+  return author.slice(author.lastIndexOf('@') + 1);
+}

@@ -45,15 +45,23 @@ export default {
     ...(await import('../../actors/admin/sender/sender-admin.ts')).senderAdmin,
     ...(await import('../../actors/admin/scheduled/scheduled.ts')).scheduledAdmin,
   ],
-  async service() {
+  async service({ config: { hostname }, clock, random, log }) {
     const { eventCounter } = await import('../../actors/tracking/event-log/metrics.ts');
     const { senderReadings } = await import('../../actors/tracking/senders/metrics.ts');
+    const { watchDueMail } = await import('../../actors/delivery/scheduled-mail/service.ts');
     let attached: Core;
+    let unwatch: (() => void) | undefined;
     return {
       attach(core, counts) {
         attached = core;
         core.engine.watchEvents(eventCounter(counts as Parameters<typeof eventCounter>[0]));
       },
+      start(core) {
+        unwatch = watchDueMail(attached.engine, { core, clock, random, hostname }, (err) =>
+          log.warn({ err }, 'could not route a scheduled message; will retry'),
+        );
+      },
+      stop: () => Promise.resolve(unwatch?.()),
       readings: () => senderReadings(attached),
     };
   },
@@ -61,6 +69,7 @@ export default {
   lifeCycle: async () => [
     (await import('../../actors/admin/sender/pause-holding.ts')).pauseHolding,
     (await import('../../actors/admin/scheduled/holdings.ts')).scheduledMailHolding,
+    (await import('../../actors/admin/scheduled/holdings.ts')).incomingScheduledHolding,
     (await import('../../actors/admin/sender/event-holding.ts')).eventHolding,
   ],
 } satisfies Feature;

@@ -133,7 +133,7 @@ const quarantineRows: readonly CliRow[] = [
       { flags: '--train', summary: 'teach the spam filter that the recipient wants such mail' },
       {
         flags: '--force',
-        summary: 'also release a virus, or mail from a backup, which the recipient may already have',
+        summary: 'also release a virus, mail from a backup, or mail to the former members of a removed alias',
       },
     ],
     examples: [`ringpost quarantine release ${exampleId} --train`],

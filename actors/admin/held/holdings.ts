@@ -1,9 +1,16 @@
 /** Ends the held mail of a group, an account or a domain that is removed, so that a later owner of the address does not get it. */
 import { formatPlural } from '../../../runtime/cli/units.ts';
-import { heldMailOf, heldPartitions, quarantineReasons, quarantineScopes } from '../../delivery/held-mail/protocol.ts';
+import {
+  heldMailOf,
+  heldPartitions,
+  listedMax,
+  quarantineReasons,
+  quarantineScopes,
+  scopesAtOnce,
+} from '../../delivery/held-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { type Account, type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { type Account, type AddressMove, type Holding, type Item, listIfOn, runIfOn } from '../life-cycle/holding.ts';
 
 /** Returns the number of deleted messages. @param scope a normalised address, or `@domain` */
 export async function discardHeldMail(context: AdminContext, scope: string): Promise<number> {
@@ -25,22 +32,51 @@ async function discardQuarantined(context: AdminContext, scopes: readonly string
   return count === 0 ? [] : [`Deleted ${formatPlural(count, 'quarantined message')}.`];
 }
 
+/** Counts the mail from and to the account that only an admin can release. */
+async function listWithheld(context: AdminContext, { mailboxId, addresses }: Account): Promise<Item[]> {
+  const all = [
+    quarantineScopes.withheldFrom(mailboxId),
+    ...addresses.flatMap((address) => [quarantineScopes.of(address, 'rule'), quarantineScopes.of(address, 'virus')]),
+  ];
+  const question = { kind: 'list', scopes: all.slice(0, scopesAtOnce), after: null, limit: listedMax } as const;
+  const pages = await Promise.all(heldPartitions.map((ref) => query(context, ref, question)));
+  const { size } = new Set(pages.flat().map(({ id }) => id));
+  const isComplete = all.length <= scopesAtOnce && pages.every(({ length }) => length < listedMax);
+  const label = `${isComplete ? '' : 'at least '}${formatPlural(size, 'message')} for an admin to review`;
+  return size === 0 ? [] : [{ id: 'withheld', label }];
+}
+
+/** The address decides which admins see a message, whose bounds it counts against, and with which domain it is deleted. */
+async function refile(context: AdminContext, { names, to }: AddressMove): Promise<void> {
+  for (const from of names) {
+    const scopes = quarantineReasons.map((reason) => quarantineScopes.of(from, reason));
+    const moves = heldPartitions.map(async (ref) => {
+      const found = await query(context, ref, { kind: 'list', scopes, after: null, limit: 1 });
+      if (found.length > 0) await ask(context, ref, { kind: 'refile', from, to });
+    });
+    await Promise.all(moves);
+  }
+}
+
 export const quarantineHolding: Holding = {
   kind: 'quarantine',
-  title: 'Quarantined spam',
+  title: 'Quarantined mail',
   group: 'data',
   bound: 'The settings quarantine.addressMessagesMax and quarantine.bytesMax.',
-  list: listIfOn('0.2.0', async (context, { mailboxId }) => {
+  list: listIfOn('0.2.0', async (context, account) => {
+    const { mailboxId } = account;
     const { address } = await query(context, heldMailOf(mailboxId), {
       kind: 'usage',
       address: mailboxId,
       pool: 'spam',
     });
-    return address.messages === 0 ? [] : [{ id: 'spam', label: formatPlural(address.messages, 'message') }];
+    const spam = address.messages === 0 ? [] : [{ id: 'spam', label: formatPlural(address.messages, 'spam message') }];
+    return [...spam, ...(await listWithheld(context, account))];
   }),
   secure: { unchanged: 'It gives no access. Outbound mail stays in quarantine until an admin decides.' },
   offboard: { unchanged: 'It stays until it expires.' },
-  rename: { unchanged: 'It belongs to the mailbox, not to its address.' },
+  rename: { unchanged: 'It stays with the account, and is listed under the new address.' },
+  follow: runIfOn('0.3.0', refile),
   remove: {
     effect: 'The quarantined mail that would reach only its mailbox is deleted.',
     run: runIfOn('0.2.0', (context, { mailboxId }: Account) =>

@@ -1,10 +1,13 @@
 /** Releases a quarantined message. The Sieve scripts of its recipients run now, so that spam causes no reply or redirect before. */
+import { refused } from '../../../runtime/base/errors.ts';
 import { startRun } from '../../delivery/filter/filter-copies.ts';
 import { withPlans } from '../../delivery/filter/plan.ts';
 import { type Decision, heldMailWith, type Release } from '../../delivery/held-mail/protocol.ts';
+import { presentRoutes } from '../../delivery/routing/addressing.ts';
 import { headerLines } from '../../delivery/routing/copies.ts';
+import { reroute, type Rerouted } from '../../delivery/routing/reroute.ts';
 import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
-import { branchesOf } from '../../delivery/spool/protocol.ts';
+import { branchesOf, checkFitsSpool, type SpoolCommand } from '../../delivery/spool/protocol.ts';
 import { groupedByMailbox, type Recipient, recipientsOf } from '../../mail/message.ts';
 import { readAll } from '../../mail/mime/open-message.ts';
 import { withoutFields } from '../../mail/sealed-fields.ts';
@@ -22,8 +25,10 @@ export async function releaseQuarantined(context: AdminContext, command: Release
   // The trace shows a redirect that a limit stopped.
   const sendLimiter = new SendLimiter(core, clock, { warn: () => undefined });
   const recipients: (readonly Recipient[])[] = [];
+  let rerouted: Rerouted | null = null;
   try {
-    for (const { message, post, recipients: stored, isReport } of branchesOf(parcel.accept)) {
+    rerouted = await forPresentMembers(context, parcel.accept, command);
+    for (const { message, post, recipients: stored, isReport } of rerouted === null ? branchesOf(parcel.accept) : []) {
       // An archive report passes no script.
       if (isReport) {
         recipients.push(stored);
@@ -47,11 +52,35 @@ export async function releaseQuarantined(context: AdminContext, command: Release
   } finally {
     sendLimiter.stop();
   }
+  if (rerouted !== null)
+    return await core.ask(ref, { ...command, accept: rerouted.accept }, { principal, bodies: rerouted.bodies });
   return await core.ask(
     ref,
     { ...command, recipients },
     { principal, bodies: [...run.bodies, ...run.variants.values()] },
   );
+}
+
+/** Returns null if the stored copies apply. @throws {OperationError} `heldRecipientRemoved`, `tooManyRecipients` */
+async function forPresentMembers(
+  admin: AdminContext,
+  accept: SpoolCommand,
+  { id, force }: Release,
+): Promise<Rerouted | null> {
+  const { addressing } = accept;
+  if (addressing === undefined) return null;
+  const context = { ...admin, options: { principal: admin.principal } };
+  const routes = await presentRoutes(context, addressing);
+  if (routes.every((route, at) => route === addressing.addressees[at]!.routed)) return null;
+
+  const rerouted = await reroute(context, { accept, addressing, routes, prepare: forInbox });
+  checkFitsSpool(rerouted.accept);
+  if (!rerouted.reachesNobody) return rerouted;
+  if (force) return null;
+  throw refused('heldRecipientRemoved', {
+    problem: `The message ${id} would reach nobody: its recipients have been removed, or no longer accept it.`,
+    fix: `run "ringpost quarantine reject ${id}", or release it with --force to the mailboxes that it was for when it arrived.`,
+  });
 }
 
 /** A script or a mail client would file a message with the spam fields into Junk again. */

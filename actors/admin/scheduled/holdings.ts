@@ -1,11 +1,11 @@
-/** The scheduled mail of an account, to local and outside recipients. */
+/** The scheduled mail that an account has sent, and that which is addressed to it. */
 import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { type Account, type Holding, type Item, runIfOn, uncheckedItem } from '../life-cycle/holding.ts';
 import { controlMsMax } from '../queue/queue-control.ts';
+import { type Account, type Holding, type Item, listIfOn, runIfOn, uncheckedItem } from '../life-cycle/holding.ts';
 import { controlScheduled } from './scheduled.ts';
 
 /** For each partition. There is no index by account, and showing an account must stay quick. */
@@ -53,6 +53,29 @@ export const scheduledMailHolding: Holding = {
   },
   removeDomain: { unchanged: 'It belongs to accounts.' },
   restore: { unchanged: 'It is not restored. What the removal held stays held.' },
+};
+
+const deliveredInTime = { unchanged: 'It is delivered at its time, with the forward that the account has then.' };
+
+export const incomingScheduledHolding: Holding = {
+  kind: 'incomingScheduledMail',
+  title: 'Scheduled mail to it',
+  group: 'data',
+  bound: 'The settings sending.scheduledMessagesMax and sending.scheduledBytesMax, for each sender.',
+  list: listIfOn('0.3.0', async (context, { accountId }) => {
+    const question = { kind: 'addressedTo', accountId, limit: listedMax } as const;
+    const counts = await Promise.all(schedulePartitions.map((ref) => query(context, ref, question)));
+    const count = counts.reduce((sum, each) => sum + each);
+    return count === 0
+      ? []
+      : [{ id: 'waiting', label: `${counts.includes(listedMax) ? 'at least ' : ''}${messages(count)}` }];
+  }),
+  secure: deliveredInTime,
+  offboard: deliveredInTime,
+  rename: { unchanged: 'Messages name the account by its id.' },
+  remove: { unchanged: 'It bounces at its time. The next owner of the address gets none of it.' },
+  removeDomain: { unchanged: 'It belongs to accounts.' },
+  restore: { unchanged: 'What still waits reaches the restored account.' },
 };
 
 async function listScheduled(context: AdminContext, { accountId, address }: Account): Promise<Item[]> {

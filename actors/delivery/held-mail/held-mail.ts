@@ -36,6 +36,9 @@ import {
   listedMax,
   newestFirst,
   type Pool,
+  poolOf,
+  quarantineReasons,
+  quarantineScopes,
   tendEveryMs,
 } from './protocol.ts';
 import * as quarantined from './quarantined.ts';
@@ -97,6 +100,26 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
     for (const { value } of rows) decide(turn, turn.get<HeldRow>(heldKey(value.id))!, 'discarded', '', null);
     const count = (command.count ?? 0) + rows.length;
     return rows.length < messagesPerTurn ? { count } : new Continue({ ...command, count });
+  },
+
+  refile(turn, command) {
+    const { from, to } = command;
+    const found = quarantineReasons.flatMap((reason) =>
+      // The parcel of spam has one copy. Any other can have a thousand.
+      turn.range<HeldMessage>({
+        prefix: ['l', quarantineScopes.of(from, reason)],
+        limit: reason === 'spam' ? messagesPerTurn : 1,
+      }),
+    );
+    if (found.length === 0 || from === to) return {};
+    for (const { value } of found) {
+      const row = turn.get<HeldRow>(heldKey(value.id))!;
+      const message = { ...row.message, address: to };
+      leave(turn, row);
+      enter(turn, { ...row, message });
+      if (poolOf(message.quarantine!) !== 'spam') remind(turn, message);
+    }
+    return new Continue(command);
   },
 
   tend(turn, command) {

@@ -154,6 +154,8 @@ export interface Release {
   readonly force: boolean;
   /** In quarantine: the local copies of each branch, with the plans of their scripts. The command brings the bodies of the plans. */
   readonly recipients?: readonly (readonly Recipient[])[];
+  /** Replaces the stored command, because its recipients have other destinations now. Needs the release level 0.3.0. */
+  readonly accept?: SpoolCommand;
   /** Teaches the spam filters that quarantined spam is wanted mail. */
   readonly isHam?: boolean;
 }
@@ -165,6 +167,8 @@ export type HeldMailCommand =
   | { readonly kind: 'reject'; readonly id: string; readonly by: string; readonly note: string | null }
   /** Deletes all mail of a scope, and notifies no sender of a post. */
   | { readonly kind: 'discard'; readonly scope: string; readonly count?: number }
+  /** Files the quarantined mail of an address under another one. Needs the release level 0.3.0. */
+  | { readonly kind: 'refile'; readonly from: string; readonly to: string }
   /** Deletes what has expired. The partition announces itself when it needs this command. */
   | { readonly kind: 'tend'; readonly keepMs: number }
   | { readonly kind: 'notified'; readonly address: string }
@@ -191,6 +195,7 @@ export interface HeldMailAnswers {
   release: Decision | null;
   reject: Decision | null;
   discard: { readonly count: number };
+  refile: Record<string, never>;
   tend: readonly DueNotice[];
   notified: Record<string, never>;
   digests: { readonly due: readonly DueDigest[]; readonly next: string | null };

@@ -70,9 +70,13 @@ function causeDetail({ cause }: QuarantineNotice): Readonly<Record<string, strin
     : { rule: cause.rule.name, ruleDomain: cause.rule.domain ?? '' };
 }
 
-export function release(turn: Turn, row: QuarantinedRow, { by, recipients, isHam }: Omit<Release, 'kind'>): void {
+export function release(
+  turn: Turn,
+  row: QuarantinedRow,
+  { by, recipients, isHam, accept: rerouted }: Omit<Release, 'kind'>,
+): void {
   const { id, quarantine: place } = row.message;
-  const stored = row.parcel.accept;
+  const stored = rerouted ?? row.parcel.accept;
   // A mailbox shows this time as the arrival, and a queue counts the age from it.
   const [first, ...branches] = branchesOf(stored).map((branch, at) => ({
     ...branch,

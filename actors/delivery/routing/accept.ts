@@ -29,6 +29,7 @@ import { hasGroups } from './posting.ts';
 import { checkQuarantineRoom } from './quarantine.ts';
 import { hasForwards, type SendLimiter } from './send-limiter.ts';
 import type { Home } from './tracked-home.ts';
+import type { Screened } from './tracker.ts';
 
 export interface AcceptContext {
   readonly core: CoreApi;
@@ -93,7 +94,7 @@ export interface Work {
  */
 export async function acceptMail(
   given: AcceptContext,
-  incoming: Arrival,
+  incoming: Arrival & { readonly tracked?: Screened | undefined },
   resolved: readonly RoutedRecipient[],
   options: AskOptions,
 ): Promise<Accepted> {
@@ -125,7 +126,9 @@ export async function acceptMail(
   const { main, outcomes, extras } = isPlain
     ? plainPlan(await builder.build(untreatedBranch(allowed), allowed, admitted), allowed)
     : await fullPlan(work, { ruling, named: routed, allowed, isForAll: isScheduled && isCounted }, options);
-  const { sentCopy, tracked, contentHash, dsn, call } = arrival;
+  const isWaiting = isScheduled || extras?.held?.some(({ cause }) => cause.reason !== 'spam') === true;
+  const addressing = isWaiting ? await (await import('./addressing.ts')).addressingOf(work, routed) : null;
+  const { sentCopy, tracked, contentHash, dsn, call } = incoming;
   // Every message passes here, and spreading these objects takes several percent of its CPU time.
   const parcel = {
     message:
@@ -141,6 +144,7 @@ export async function acceptMail(
     home: tracked !== undefined && allowed !== wanted ? ({ kind: 'spool' } as const) : arrival.home,
     call,
     extras,
+    addressing,
   };
   const reached = ruling === null ? routed : [...routed, ...allowed];
   if (isUnsure) await preserveEarly(work, parcel, reached);
@@ -249,7 +253,7 @@ async function fullPlan(work: Work, { ruling, named, allowed, isForAll }: Decide
 }
 
 /** @param others the drafts beside the main one */
-function extrasOf(
+export function extrasOf(
   { dsn }: Arrival,
   others: readonly Draft[],
   batch: Batch,
@@ -309,7 +313,7 @@ const hasScripts = ({ filteredMailboxIds }: RoutedRecipient): boolean => (filter
 const mayWait = (recipient: RoutedRecipient): boolean =>
   recipient.remote.length > 0 || recipient.groups !== undefined || hasScripts(recipient);
 
-function outcomesOf({ rejected, diverted }: Ruling): Outcome[] {
+export function outcomesOf({ rejected, diverted }: Ruling): Outcome[] {
   const redirected = {
     ...rejectedByRule('A mail rule sent the message to another address'),
     reason: 'redirectedByRule',

@@ -31,7 +31,7 @@ export interface Intake extends CopiedMail, Pick<FilteredMail, 'smtpUtf8' | 'isS
   readonly assessment?: Assessment;
   /** Returns DKIM lines. Absent for mail that does not originate here. */
   readonly sign?: ((bytes: Uint8Array, bodyHash?: string) => Promise<string>) | undefined;
-  readonly tracked?: Screened | undefined;
+  readonly tracked?: Pick<Screened, 'ownFields' | 'sharedFields'> | undefined;
 }
 
 export type Admitted = Pick<PlannedPost, 'poster' | 'targets'>;

@@ -18,6 +18,7 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { endAfter } from '../../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../../runtime/observe/tracing/tracer.ts';
+import type { Addressing } from '../addressees.ts';
 import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import type * as Filtering from '../filter/filter-copies.ts';
 import type { FilteredMail } from '../filter/filtered-mail.ts';
@@ -56,6 +57,7 @@ export interface Parcel extends CopiedMail {
   readonly call?: CallPart | undefined;
   /** `named` are the recipients before any rule, so that a resend reaches the same spool whatever the rules decide then. */
   readonly extras?: (Extras & { readonly named: readonly RoutedRecipient[] }) | undefined;
+  readonly addressing?: Addressing | null;
 }
 
 export interface Taken {
@@ -149,6 +151,7 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
     ...(discarded.length > 0 && { discarded }),
     ...(post && { post }),
     ...(extras && commandOf(extras, options)),
+    ...(parcel.addressing && { addressing: parcel.addressing }),
   });
   // Also for a time that has passed, so that a late resend is compared with the original.
   if (sendAtMs !== undefined) {

@@ -180,7 +180,7 @@ export async function screenPost(
   return targets;
 }
 
-function distinctTargets(routed: readonly RoutedRecipient[]): PostTarget[] {
+export function distinctTargets(routed: readonly RoutedRecipient[]): PostTarget[] {
   const targets = new Map<string, PostTarget>();
   for (const { given, groups: reached = [] } of routed) {
     for (const target of reached) {

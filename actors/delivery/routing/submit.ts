@@ -16,7 +16,7 @@ import type { AccountFacts } from '../../directory/account/protocol.ts';
 import type { Outcome } from '../../tracking/event-log/protocol.ts';
 import { signatureLines } from '../../directory/dkim/sign.ts';
 import { parseSender } from '../../mail/address.ts';
-import { type Authors, authorsOf } from '../../mail/authors.ts';
+import { type Authors, authorsOf, signingDomain } from '../../mail/authors.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import { withShortLines } from '../../mail/long-lines.ts';
 import { type Envelope, type HeaderFacts, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
@@ -308,12 +308,6 @@ function refusalOf(given: string, why: RouteRefusal): OperationError {
 
 function receivedOf(line: ReceivedLine | null, mailId: string, recipient: string | null): string {
   return typeof line === 'function' ? line(mailId, recipient) : (line ?? '');
-}
-
-/** RFC 7489 §3.1: the domain that the reader of a mail sees as its author's. '' when there is none. */
-function signingDomain({ from }: Authors): string {
-  const author = from?.[0] ?? '';
-  return author.slice(author.lastIndexOf('@') + 1);
 }
 
 const printable = (text: string): string => text.replace(/\p{Cc}+/gu, '_').slice(0, 320);

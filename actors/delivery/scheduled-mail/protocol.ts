@@ -40,6 +40,8 @@ export type ScheduledMailCommand =
     }
   /** Replaces a message that still has this revision, and brings its new bodies. Needs the release level 0.2.0. */
   | { readonly kind: 'revise'; readonly revision: number; readonly accept: SpoolCommand }
+  /** Sends a due message that still has this revision, with other copies if it brings them. Needs the release level 0.3.0. */
+  | { readonly kind: 'send'; readonly mailId: string; readonly revision: number; readonly accept?: SpoolCommand }
   /** With `submitter`, only a message of that account is cancelled. */
   | { readonly kind: 'cancel'; readonly mailId: string; readonly submitter?: string };
 
@@ -48,6 +50,8 @@ export type ScheduledMailQuery = {
   readonly kind: 'list';
   readonly after: Pick<ScheduledMessage, 'sendAtMs' | 'mailId'> | null;
   readonly limit: number;
+  /** Lists only the messages that wait for `send`. */
+  readonly isDue?: true;
 };
 
 export interface ScheduledMailAnswers {
@@ -58,6 +62,9 @@ export interface ScheduledMailAnswers {
   control: { readonly count: number };
   /** False if the message has left or changed. */
   revise: boolean;
+  send: boolean;
+  /** Counts the messages that name an account, up to `limit`. Needs the release level 0.3.0. */
+  addressedTo: number;
   message: { readonly accept: SpoolCommand; readonly revision: number } | null;
   list: readonly ScheduledMessage[];
   waiting: WaitingPage;
@@ -65,7 +72,11 @@ export interface ScheduledMailAnswers {
 
 export interface ScheduledMailProtocol {
   command: ScheduledMailCommand;
-  query: ScheduledMailQuery | WaitingQuery | { readonly kind: 'message'; readonly mailId: string };
+  query:
+    | ScheduledMailQuery
+    | WaitingQuery
+    | { readonly kind: 'message'; readonly mailId: string }
+    | { readonly kind: 'addressedTo'; readonly accountId: string; readonly limit: number };
   /** The answer of one partition of the suppression list to `check`. */
   notice: {
     readonly kind: 'checked';
@@ -80,6 +91,9 @@ export const bySendTime = (a: ScheduledMessage, b: ScheduledMessage): number =>
   a.sendAtMs - b.sendAtMs || (a.mailId < b.mailId ? -1 : 1);
 
 export const scheduledMail = defineActor<ScheduledMailProtocol>('scheduled-mail');
+
+/** A partition announces itself this often while a message waits for `send`. */
+export const announceEveryMs = 10_000;
 
 /** Stored data depends on this number. */
 const partitionCount = 16;

@@ -31,7 +31,7 @@ export function addressesToCheck(accept: SpoolCommand): Map<number, string> {
 
 /** Returns the message without the recipients that these entries stop, and with a `suppressed` event for each. */
 export function withoutSuppressed(accept: SpoolCommand, entries: readonly Suppression[]): SpoolCommand {
-  const { message } = accept;
+  const { message, addressing } = accept;
   const { acceptance } = message;
   if (acceptance?.recheck === undefined || entries.length === 0) return accept;
   const rank = ({ reason }: Suppression): number => suppressionReasons.indexOf(reason);
@@ -56,6 +56,12 @@ export function withoutSuppressed(accept: SpoolCommand, entries: readonly Suppre
         .map((share) => ({ ...share, recipients: share.recipients.filter(({ index }) => !indexes.has(index)) }))
         .filter((share) => share.recipients.length > 0),
     })),
+    ...(addressing && {
+      addressing: {
+        ...addressing,
+        addressees: addressing.addressees.filter(({ routed }) => !indexes.has(routed.index)),
+      },
+    }),
     message: { ...message, acceptance: { ...acceptance, outcomes: [...acceptance.outcomes, ...outcomes] } },
   };
 }

@@ -5,6 +5,7 @@
 import type { ActorRestore, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
 import { RestoredBacklog } from '../account-backlog.ts';
 import {
+  addresseeKeys,
   bodiesOf,
   chargedAccountOf,
   dueKey,
@@ -18,7 +19,8 @@ import {
 export const scheduledMailRestore: ActorRestore = {
   async actor(actor) {
     // The index is built again, in case it has lost rows or names messages that are lost. Checks of the suppression list begin again.
-    for (const name of ['d', 'h', 'c', 'r']) for await (const { key } of actor.rows([name])) actor.delete(key);
+    for (const name of ['d', 'h', 'c', 'r', 'a', 't'])
+      for await (const { key } of actor.rows([name])) actor.delete(key);
     const backlog = new RestoredBacklog();
     for await (const { key, value } of actor.rows<HeldRow>(['m'])) {
       if (!keepBodies(actor, value)) {
@@ -27,6 +29,7 @@ export const scheduledMailRestore: ActorRestore = {
       }
       backlog.add(chargedAccountOf(value), value.accept.message.body.sizeBytes);
       actor.put(dueKey(value), summaryOf(value));
+      for (const each of addresseeKeys(value)) actor.put(each, null);
       actor.put(key, { ...value, isRestored: true } satisfies HeldRow);
     }
     await backlog.save(actor);

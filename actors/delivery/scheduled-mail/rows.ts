@@ -22,6 +22,13 @@ export interface HeldRow {
 export const heldKey = (mailId: string) => ['m', mailId];
 /** Its value is the `ScheduledMessage`. The timer does not read the index of stopped messages. */
 export const dueKey = (row: HeldRow) => [row.isStopped === true ? 'h' : 'd', row.sendAtMs, row.accept.message.mailId];
+/** Replaces the `dueKey` of a message with `addressing` from its time until the command `send`. */
+export const routingKey = (row: HeldRow) => ['a', row.sendAtMs, row.accept.message.mailId];
+/** One for each account that the message names. */
+export const addresseeKeys = ({ accept: { addressing, message } }: HeldRow): string[][] =>
+  (addressing?.addressees ?? []).flatMap(({ holder }) =>
+    holder?.type === 'account' ? [['t', holder.id, message.mailId]] : [],
+  );
 /** Present from the time of sending until the suppression list has answered. The `dueKey` is gone meanwhile. */
 export interface CheckRow {
   /** The partitions of the list that have not answered. */

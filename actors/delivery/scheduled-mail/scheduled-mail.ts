@@ -1,19 +1,19 @@
 /**
  * One partition of the scheduled mail. A message leaves it and enters the notice to its spool in the same commit.
  *
- * Before that, the suppression list is asked again by notices, because a recipient may have unsubscribed while the message waited.
+ * Before that, `send-due.ts` looks up its hosted recipients again, because an alias may have other members by then. The suppression
+ * list is asked again by notices, because a recipient may have unsubscribed while the message waited.
  */
 import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
-import { refused } from '../../../runtime/base/errors.ts';
-import { limits } from '../../../runtime/base/limits.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
-import { noticesOf, type SpoolCommand, spools } from '../spool/protocol.ts';
+import { checkFitsSpool, type SpoolCommand, spools } from '../spool/protocol.ts';
 import { sentMailOf, waitingPage } from '../waiting-mail.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { tellCancelled } from '../../tracking/client/tell-events.ts';
 import { partitionOfAddress, type Suppression, suppressionPartition } from '../../tracking/suppression/protocol.ts';
 import {
+  announceEveryMs,
   bySendTime,
   type ScheduledMailAnswers,
   type ScheduledMailCommand,
@@ -24,6 +24,7 @@ import {
 } from './protocol.ts';
 import { addressesToCheck, withoutAdmissions, withoutSuppressed } from './recheck.ts';
 import {
+  addresseeKeys,
   bodiesOf,
   chargedAccountOf,
   checkKey,
@@ -35,6 +36,7 @@ import {
   knownKey,
   releaseTimer,
   repeatKey,
+  routingKey,
   stoppedKey,
   summaryOf,
   wakeKey,
@@ -100,14 +102,18 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
   revise(turn, { revision, accept }) {
     const row = turn.get<HeldRow>(heldKey(accept.message.mailId));
     if (row === undefined || (row.revision ?? 0) !== revision) return false;
-    checkFitsSpool(accept);
-    const [before, after] = [bodiesOf(row.accept), bodiesOf(accept)];
-    for (const [at, { body, tag }] of after.entries())
-      if (before[at]?.body.hash !== body.hash) turn.holdBody(body, tag);
-    for (const [at, { body, tag }] of before.entries())
-      if (after[at]?.body.hash !== body.hash) turn.releaseBody(body.hash, tag);
-    leaveIndexes(turn, row);
-    enter(turn, { ...row, accept, revision: revision + 1 });
+    replace(turn, row, accept);
+    return true;
+  },
+
+  send(turn, { mailId, revision, accept }) {
+    const stored = turn.get<HeldRow>(heldKey(mailId));
+    if (stored === undefined || (stored.revision ?? 0) !== revision || turn.get(routingKey(stored)) === undefined)
+      return false;
+    const row = accept === undefined ? stored : replace(turn, stored, accept);
+    turn.delete(routingKey(row));
+    turn.delete(dueKey(row));
+    if (!askSuppressionList(turn, row)) release(turn, row, []);
     return true;
   },
 
@@ -147,6 +153,7 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
   command: (turn, command) => runCommand(commands, turn, command),
   query(view, query) {
     if (query.kind === 'list') return list(view, query);
+    if (query.kind === 'addressedTo') return view.range({ prefix: ['t', query.accountId], limit: query.limit }).length;
     if (query.kind === 'waiting')
       return waitingPage<HeldRow>(view, 'm', query.after, ({ accept }) => [sentMailOf(accept)]);
     const row = view.get<HeldRow>(heldKey(query.mailId));
@@ -160,6 +167,10 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
     const times = ['d', 'r', 'x'].flatMap((index) =>
       turn.range({ prefix: [index], limit: 1 }).map(({ key }) => Number(key[1])),
     );
+    if (turn.range({ prefix: ['a'], limit: 1 }).length > 0) {
+      turn.announce();
+      times.push(turn.nowMs + announceEveryMs);
+    }
     if (times.length === 0) turn.delete(wakeKey);
     else wakeAt(turn, Math.min(...times));
   },
@@ -168,9 +179,9 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
   },
 };
 
-function list(view: View, { after, limit }: ScheduledMailQuery): ScheduledMessage[] {
+function list(view: View, { after, limit, isDue }: ScheduledMailQuery): ScheduledMessage[] {
   const rowsMax = Math.min(limit, listedMax);
-  const rows = ['d', 'h'].flatMap((index) => {
+  const rows = (isDue ? ['a'] : ['a', 'd', 'h']).flatMap((index) => {
     const from = after === null ? {} : { from: [index, after.sendAtMs, after.mailId] };
     return view.range<ScheduledMessage>({ prefix: [index], ...from, limit: rowsMax }).map(({ value }) => value);
   });
@@ -182,8 +193,21 @@ function list(view: View, { after, limit }: ScheduledMailQuery): ScheduledMessag
 function enter(turn: Turn, row: HeldRow): void {
   turn.put(heldKey(row.accept.message.mailId), row);
   turn.put(dueKey(row), summaryOf(row));
+  for (const key of addresseeKeys(row)) turn.put(key, null);
   if (row.isStopped !== true && row.sendAtMs < (turn.get<number>(wakeKey) ?? Number.POSITIVE_INFINITY))
     wakeAt(turn, row.sendAtMs);
+}
+
+function replace(turn: Turn, row: HeldRow, accept: SpoolCommand): HeldRow {
+  checkFitsSpool(accept);
+  const [before, after] = [bodiesOf(row.accept), bodiesOf(accept)];
+  for (const [at, { body, tag }] of after.entries()) if (before[at]?.body.hash !== body.hash) turn.holdBody(body, tag);
+  for (const [at, { body, tag }] of before.entries())
+    if (after[at]?.body.hash !== body.hash) turn.releaseBody(body.hash, tag);
+  leaveIndexes(turn, row);
+  const revised = { ...row, accept, revision: (row.revision ?? 0) + 1 };
+  enter(turn, revised);
+  return revised;
 }
 
 function precedesHold(turn: Turn, { message }: SpoolCommand): boolean {
@@ -231,7 +255,8 @@ function releaseDue(turn: Turn): void {
       const row = turn.get<HeldRow>(heldKey(String(key[2])))!;
       recipients += summaryOf(row).recipientCount;
       turn.delete(key);
-      if (!askSuppressionList(turn, row)) release(turn, row, []);
+      if (index === 'd' && row.accept.addressing !== undefined) turn.put(routingKey(row), summaryOf(row));
+      else if (!askSuppressionList(turn, row)) release(turn, row, []);
     }
   }
 }
@@ -286,19 +311,10 @@ function remove(turn: Turn, row: HeldRow): void {
 
 function leaveIndexes(turn: Turn, row: HeldRow): void {
   const { mailId } = row.accept.message;
-  turn.delete(dueKey(row));
+  for (const key of [dueKey(row), routingKey(row), ...addresseeKeys(row)]) turn.delete(key);
   const check = turn.get<CheckRow>(checkKey(mailId));
   if (check !== undefined) {
     turn.delete(checkKey(mailId));
     turn.delete(repeatKey(check.repeatAtMs, mailId));
   }
-}
-
-/** The spool cannot refuse a message whose sender has been acknowledged. */
-function checkFitsSpool(accept: SpoolCommand): void {
-  if (noticesOf(accept) < limits.turnNoticesMax) return;
-  throw refused('tooManyRecipients', {
-    problem: `A message can go to at most ${limits.turnNoticesMax} mailboxes and domains.`,
-    fix: 'split the recipients across several messages.',
-  });
 }

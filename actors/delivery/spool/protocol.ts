@@ -4,6 +4,8 @@
  * The key is the message's fingerprint, so that a resend reaches the same actor. Without a fingerprint it is the message id.
  */
 import { type ActorEvent, type BodyRef, defineActor } from '../../../runtime/actor/actor.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { limits } from '../../../runtime/base/limits.ts';
 import type { DsnWishes } from '../../mail/dsn-wishes.ts';
 import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
 import type { IncomingMessage, Recipient } from '../../mail/message.ts';
@@ -11,6 +13,7 @@ import type { Outcome } from '../../mail/outcome.ts';
 import type { Outgoing, RemoteRecipient } from '../../mail/outgoing.ts';
 import type { PlannedPost } from '../../mail/post.ts';
 import type { HiddenCopy } from '../../user-data/mailbox/protocol.ts';
+import type { Addressing } from '../addressees.ts';
 import { enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import type { QuarantineNotice, QuarantinePlace, ReleaseFacts } from '../held-mail/protocol.ts';
 
@@ -49,6 +52,8 @@ export interface Rejection {
   readonly address: string;
   readonly text: string;
   readonly wishes: DsnWishes;
+  /** Replaces 5.7.1 if no rule is the cause. */
+  readonly enhanced?: string;
 }
 
 /** What rules, the quarantine and legal holds add to a message. All of it needs the level 0.2.0. */
@@ -74,6 +79,8 @@ export interface SpoolCommand extends Branch, Extras {
   readonly isReleased?: true;
   /** With `isReleased`: the tracked recipients that count as delivered now, because no copy has their index. */
   readonly outcomes?: readonly Outcome[];
+  /** Present if the message or one of its parcels waits, and has a recipient whose destinations can change meanwhile. */
+  readonly addressing?: Addressing;
 }
 
 export interface SpoolAnswers {
@@ -146,6 +153,15 @@ export function noticesOf(accept: SpoolCommand): number {
   return Math.max(count, ...held.map(({ parcel }) => noticesOf(parcel.accept)));
 }
 
+/** The spool cannot refuse a message whose sender has been acknowledged. */
+export function checkFitsSpool(accept: SpoolCommand): void {
+  if (noticesOf(accept) < limits.turnNoticesMax) return;
+  throw refused('tooManyRecipients', {
+    problem: `A message can go to at most ${limits.turnNoticesMax} mailboxes and domains.`,
+    fix: 'split the recipients across several messages.',
+  });
+}
+
 /** Returns each body of the command once. Stored tags depend on the order. */
 export function bodiesOfAccept(accept: SpoolCommand): BodyRef[] {
   const all = branchesOf(accept).flatMap(({ message, recipients, outgoing, post }) => [
@@ -154,5 +170,6 @@ export function bodiesOfAccept(accept: SpoolCommand): BodyRef[] {
     ...[outgoing, post?.outgoing].flatMap((each) => each?.body ?? []),
   ]);
   all.push(...(accept.held ?? []).flatMap(({ parcel }) => bodiesOfAccept(parcel.accept)));
+  all.push(...[accept.addressing?.original.body, accept.addressing?.unrenamed].filter((body) => body !== undefined));
   return [...new Map(all.map((body) => [body.hash, body])).values()];
 }

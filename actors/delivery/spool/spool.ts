@@ -11,6 +11,7 @@ import { limits } from '../../../runtime/base/limits.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { addressingOfParcel } from '../addressees.ts';
 import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
 import { recordInspection } from '../../mail/inspection-record.ts';
@@ -86,7 +87,8 @@ const commands: CommandTable<Turn, SpoolProtocol['command'], SpoolAnswers> = {
       enqueue(turn, branch, isHeld);
     }
     for (const notice of held) {
-      const { accept } = notice.parcel;
+      const addressing = command.addressing && addressingOfParcel(command.addressing, notice);
+      const accept = { ...notice.parcel.accept, ...(addressing && { addressing }) };
       const parcel = { ...notice.parcel, accept: { ...accept, message: { ...accept.message, mailId, receivedAtMs } } };
       turn.tell(
         quarantineOf(notice),

@@ -10,6 +10,7 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { hasRoute, parseSender } from '../../mail/address.ts';
 import { addressTerms } from '../../mail/address-terms.ts';
 import { addressRoute } from '../../mail/refusals.ts';
+import { addFormerOwner, formerOwners, pruneFormerOwners } from './former-owners.ts';
 import {
   type AccountForward,
   type AddressAnswers,
@@ -33,6 +34,7 @@ interface TargetRow {
   readonly filteredBy?: string;
   readonly attached?: { readonly mailboxId: string; readonly groupId: string };
   readonly sinceMs?: number;
+  readonly claimedMs?: number;
 }
 
 const rowKey = ['t'];
@@ -51,8 +53,16 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
     }
     const mailboxId = mailboxBehind(target);
     const mark = relayAs === undefined || mailboxId === null ? {} : { relayed: { mailboxId, address: relayAs } };
-    if (there === undefined)
-      turn.put(rowKey, { target, full: false, sinceMs: turn.nowMs, ...mark } satisfies TargetRow);
+    if (there === undefined) {
+      turn.put(rowKey, {
+        target,
+        full: false,
+        sinceMs: turn.nowMs,
+        claimedMs: turn.nowMs,
+        ...mark,
+      } satisfies TargetRow);
+      pruneFormerOwners(turn);
+    }
     if (isFiltered === true && mailboxId !== null) setFiltered(turn, mailboxId, true);
     return { created: there === undefined };
   },
@@ -123,16 +133,19 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
 
   release(turn) {
     const there = turn.get<TargetRow>(rowKey);
-    if (there !== undefined) turn.delete(rowKey);
-    return { released: there?.target ?? null };
+    if (there === undefined) return { released: null };
+    turn.delete(rowKey);
+    addFormerOwner(turn, there.target, there.sinceMs ?? 0);
+    return { released: there.target };
   },
 };
 
 const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
   resolve(view, { withSince }): Resolution {
     const row = view.get<TargetRow>(rowKey);
-    if (row === undefined) return { known: false };
-    const { target, full, relayed, filteredBy, attached, sinceMs } = row;
+    const history = withSince && { formerOwners: formerOwners(view) };
+    if (row === undefined) return { known: false, ...history };
+    const { target, full, relayed, filteredBy, attached, sinceMs, claimedMs } = row;
     const mailboxId = mailboxBehind(target);
     return {
       known: true,
@@ -142,6 +155,8 @@ const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
       ...(filteredBy === mailboxId && { isFiltered: true }),
       ...(attached?.mailboxId === mailboxId && { groupId: attached.groupId }),
       ...(withSince && sinceMs !== undefined && { sinceMs }),
+      ...(withSince && claimedMs !== undefined && { claimedMs }),
+      ...history,
     };
   },
 };
@@ -160,6 +175,7 @@ export const address: ActorKind<AddressProtocol> = {
   },
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
+  timer: pruneFormerOwners,
 
   notice(turn: Turn, notice: AddressNotice) {
     if (notice.kind === 'filter') return setFiltered(turn, notice.mailboxId, notice.filtered);
@@ -185,6 +201,7 @@ function putTarget(turn: Turn, row: TargetRow, target: AddressTarget): void {
   checkTarget(turn.key, target);
   // Another mailbox speaks up itself, when it is told of this address (`addAddress`).
   const moved = mailboxBehind(row.target) === mailboxBehind(target) ? {} : { full: false, sinceMs: turn.nowMs };
+  if (row.target.type === 'mailbox' && 'sinceMs' in moved) addFormerOwner(turn, row.target, row.sinceMs ?? 0);
   turn.put(rowKey, { ...row, target, ...moved } satisfies TargetRow);
 }
 

@@ -40,6 +40,13 @@ export const onwardTargets = (target: AddressTarget | null): readonly string[] =
 /** True for the local part at which the references to a former account or group wait (`admin/life-cycle/references.ts`). */
 export const isParked = (local: string): boolean => /^former-[0-9a-f]{8}(?:$|[-+=_#.])/.test(local);
 
+export interface FormerOwner {
+  /** Null if the address was an alias, a forward or a group. */
+  readonly accountId: string | null;
+  readonly sinceMs: number;
+  readonly untilMs: number;
+}
+
 /** `full`: its mailbox is over quota, so RCPT answers 452. The mailbox tells the address when that changes. */
 export type Resolution =
   | {
@@ -54,8 +61,11 @@ export type Resolution =
       readonly groupId?: string;
       /** When it began to lead to its mailbox. Needs `withSince`, and version 0.1.0 did not record it. */
       readonly sinceMs?: number;
+      /** When it was created. This and `formerOwners` need `withSince`, and version 0.2.0 recorded neither. */
+      readonly claimedMs?: number;
+      readonly formerOwners?: readonly FormerOwner[];
     }
-  | { readonly known: false };
+  | { readonly known: false; readonly formerOwners?: readonly FormerOwner[] };
 
 export type AddressCommand =
   /** Creates the address, or repeats an equal creation. Refused with `addressExists` when it goes elsewhere. */

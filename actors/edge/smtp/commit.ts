@@ -123,7 +123,7 @@ async function store(
   // Without sender authentication there is no finding, so the author counts as unverified.
   const poster = { ...unknownPoster, address: findings.authenticatedAuthor ?? null };
   const screening = { poster, refuses: 'all', isUncertain: findings.isAuthorUncertain === true } as const;
-  const arrival: Arrival = {
+  const arrival: Omit<Arrival, 'tracked'> = {
     message,
     // A resend is recognised by the bytes that the client sent, because inspectors may change them differently each time.
     contentHash: mail.body.hash,

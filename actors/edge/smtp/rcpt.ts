@@ -31,7 +31,7 @@ import { refuseIfObjected } from './inspection.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { errorReply, refusalReply, type Reply, replies } from './replies.ts';
 import { refuseIfSuppressed } from './suppressed.ts';
-import { routeReturnPath } from './return-paths.ts';
+import { routeBounce, routeReturnPath } from './return-paths.ts';
 
 type Asked = Omit<TakenRecipient, 'mailboxIds' | 'remote'>;
 
@@ -94,7 +94,14 @@ export const rcptVerb: Verb = {
     ) {
       const client = { heloName: dialogue.heloName, reversePath: transaction.reversePath };
       const route = isInbound ? router.routeInbound(address, client, mayRelay(dialogue.client)) : router.route(address);
-      return settle(dialogue, transaction, asked, address, route);
+      const isBounce = transaction.reversePath === '' && ['anonymous', 'trusted'].includes(dialogue.client.kind);
+      return settle(
+        dialogue,
+        transaction,
+        asked,
+        address,
+        isBounce ? routeBounce(dialogue.edge, address, route) : route,
+      );
     }
     dialogue.reply(take(dialogue, transaction, asked, address, known));
   },

@@ -1,9 +1,10 @@
-/** Routes the mail for signed return paths, and has its reports recorded before the message is acknowledged. */
-import { parseSender } from '../../mail/address.ts';
+/** Routes bounces to the sender of their message, and has the reports to signed return paths recorded before they are acknowledged. */
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
+import { type Address, parseSender } from '../../mail/address.ts';
 import { looksSigned } from '../../tracking/return-path/address.ts';
 import type { BounceIntake } from '../../tracking/return-path/intake.ts';
 import { destinationCount, type InboundRoute } from '../../delivery/routing/recipient-router.ts';
-import { reportRecipient } from '../../delivery/routing/report-recipient.ts';
+import { hasMovedOwner, lateReportRecipient, reportRecipient } from '../../delivery/routing/report-recipient.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction } from './dialogue.ts';
 import type { EnvelopeAddress } from './envelope-address.ts';
 import { type Reply, replies } from './replies.ts';
@@ -46,8 +47,35 @@ export async function routeReturnPath(
   return hasNoMailbox ? { kind: 'taken', mailboxIds: [], remote: [] } : route;
 }
 
+/** Some servers send their reports from a mailbox instead of the null sender. */
+const isOfMailSystem = ({ reversePath }: Transaction): boolean =>
+  /^(?:$|mailer-daemon@|postmaster@)/i.test(reversePath);
+
+const optionsOf = ({ limits }: Edge): AskOptions => ({
+  principal: { kind: 'node', id: 'return-path' },
+  timeoutMs: limits.queryMsMax,
+});
+
+/** Accepts a possible bounce for an address that an account has lately lost. `takeReport` decides when it has the message. */
+export async function routeBounce(edge: Edge, address: Address, routing: Promise<InboundRoute>): Promise<InboundRoute> {
+  const route = await routing;
+  if (route.kind !== 'refused' || route.why !== 'unknownUser') return route;
+  const isExpected = await hasMovedOwner({ core: edge.core, options: optionsOf(edge) }, address);
+  return isExpected ? { kind: 'taken', mailboxIds: [], remote: [] } : route;
+}
+
+function mayQuoteHeader(bytes: Uint8Array): boolean {
+  if (bytes.length > searchedBytesMax) return true;
+  const text = Buffer.from(bytes).toString('latin1');
+  return /base64/i.test(text) || /received:|date:/i.test(text.slice(text.indexOf('\r\n\r\n') + 1));
+}
+
 /** A cheap test that lets ordinary mail skip `takeReport`. */
-export function mayBeReport({ recipients }: Transaction, bytes: Uint8Array): boolean {
+export function mayBeReport(transaction: Transaction, bytes: Uint8Array): boolean {
+  const { recipients } = transaction;
+  // `routeBounce` leaves a recipient without a destination.
+  if (isOfMailSystem(transaction) && (mayQuoteHeader(bytes) || recipients.some((each) => destinationCount(each) === 0)))
+    return true;
   if (recipients.some(({ given, normalised }) => looksSigned(given) || normalised.startsWith('abuse@'))) return true;
   const start = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, searchedBytesMax));
   return reportWords.some(({ word, ending }) => {
@@ -64,22 +92,29 @@ export function mayBeReport({ recipients }: Transaction, bytes: Uint8Array): boo
  */
 export async function takeReport(
   { edge }: Dialogue,
-  { recipients }: Transaction,
+  transaction: Transaction,
   bytes: Uint8Array,
 ): Promise<TakenRecipient[] | Reply> {
+  const { recipients } = transaction;
   const addresses = recipients.map(({ given }) => given);
   const intake = await intakeOf(edge);
   const { handled, senders, signed, isForwarded } = await intake.take(bytes, addresses);
-  const options = { principal: { kind: 'node', id: 'return-path' }, timeoutMs: edge.limits.queryMsMax } as const;
+  const options = optionsOf(edge);
+  const isUnsigned = isOfMailSystem(transaction) && signed.size < recipients.length;
+  const sent = isUnsigned
+    ? (await import('../../mail/bounce/sent-time.ts')).sentTimeOf(bytes, transaction.reversePath)
+    : null;
   const kept: TakenRecipient[] = [];
   for (const recipient of recipients) {
     const { given, order, notify, orcpt } = recipient;
     if (handled.has(given) && !isForwarded) continue;
-    const [path, reversePath = null] = [signed.get(given), senders.get(given)];
-    const to =
-      path === undefined || reversePath === null
-        ? reversePath
-        : await reportRecipient(edge, { reversePath, ...(await intake.originOf(path)) }, options);
+    const path = signed.get(given);
+    const isLate = path === undefined && sent !== null && given.includes('@');
+    const reversePath = isLate ? given : (senders.get(given) ?? null);
+    let to = reversePath;
+    if (isLate) to = await lateReportRecipient(edge, given, sent, options);
+    else if (path !== undefined && reversePath !== null)
+      to = await reportRecipient(edge, { reversePath, ...(await intake.originOf(path)) }, options);
     if (to === reversePath) {
       if (destinationCount(recipient) > 0 || recipient.isDiscarded) kept.push(addressedTo(to, recipient));
     } else if (to !== null) {

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { localCaller } from '../../../actors/admin/access/caller.ts';
 import { edgesLearnMs } from '../../../actors/admin/legal-hold/legal-hold-admin.ts';
 import { settleMs } from '../../../actors/admin/life-cycle/ending.ts';
+import { watchDueMail } from '../../../actors/delivery/scheduled-mail/service.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { kinds } from '../../../app/kinds.ts';
 import { MailboxSearch } from '../../../actors/user-data/search/mailbox-search.ts';
@@ -259,5 +260,15 @@ async function realCore(
     inspect: async (topic, argument) => await known[topic]?.(argument),
     count: () => undefined,
   };
-  return { api: new LocalCore({ target, clock: restlessClock, random: systemRandom }), close: () => core.close() };
+  const api = new LocalCore({ target, clock: restlessClock, random: systemRandom });
+  const sender = { core: api, clock: restlessClock, random: systemRandom, hostname: 'mail.test' };
+  let isOpen = true;
+  watchDueMail(engine, sender, (error) => isOpen && fatal(error));
+  return {
+    api,
+    close() {
+      isOpen = false;
+      return core.close();
+    },
+  };
 }

@@ -169,7 +169,7 @@ void test('a bounce follows the account that sent the message, and never reaches
   await run('account rename ann@ anna@');
   await run('address remove ann@');
   await run('account add ann@');
-  assert.deepEqual(await recipients(), ['anna@x.example', bob.address, null]);
+  assert.deepEqual(await recipients(), ['anna@x.example', bob.address, 'anna@x.example']);
   await run('account remove anna@');
   assert.deepEqual(await recipients(), [null, bob.address, null]);
 });

@@ -49,7 +49,7 @@ const token = (scope: string): Give => by('token-create', { address, scope, labe
 const incoming = by('send', { from: bob, to: [ann], subject: 'telltale' });
 
 const outgoing =
-  (delayMs: number): Give =>
+  (delayMs: number, to = 'x@outside.test'): Give =>
   async (context, { accountId }) => {
     const { core, clock, random, principal } = context;
     await submit(
@@ -64,7 +64,7 @@ const outgoing =
         submitter: accountId,
         account: await query(context, accounts.ref(accountId), { kind: 'facts' }),
         tracking: { origin: 'api', ...(delayMs > 0 && { notBeforeMs: clock.nowMs() + delayMs }) },
-        recipients: [{ address: 'x@outside.test', notify: null, orcpt: null }],
+        recipients: [{ address: to, notify: null, orcpt: null }],
         bytes: new TextEncoder().encode(`From: ${ann}\r\nSubject: telltale\r\n\r\n${delayMs}\r\n`),
         signs: false,
         sentCopy: null,
@@ -250,6 +250,7 @@ export const samples: Readonly<Record<string, Sample>> = {
   },
   queuedMail: { endsAt: 'secure', give: outgoing(0) },
   scheduledMail: { endsAt: 'secure', give: outgoing(dayMs) },
+  incomingScheduledMail: { endsAt: 'never', give: outgoing(3 * dayMs, ann) },
   events: { endsAt: 'never', give: outgoing(2 * dayMs) },
   sendLimits: { endsAt: 'remove', isRestored: true, give: by('account-limit', { address, perDay: 7 }) },
   senderPause: { endsAt: 'remove', isRestored: true, give: by('sender-pause', { sender: ann }) },

@@ -1,0 +1,59 @@
+/** Sends the due messages of one partition to the present destinations of their recipients. Any step can be repeated. */
+import type { ActorRef } from '../../../runtime/actor/actor.ts';
+import { errorData } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { recipientsOf } from '../../mail/message.ts';
+import type { Work } from '../routing/accept.ts';
+import { presentRoutes } from '../routing/addressing.ts';
+import type { Rerouting } from '../routing/reroute.ts';
+import { branchesOf, type SpoolCommand } from '../spool/protocol.ts';
+import type { ScheduledMailProtocol, ScheduledMessage } from './protocol.ts';
+
+type Partition = ActorRef<ScheduledMailProtocol>;
+
+const listedAtOnce = 200;
+/** A message that is routed again is in memory. */
+const sentAtOnce = 4;
+
+/** @throws {OperationError} the first failure, after it has tried every message */
+export async function sendDue(context: Work['context'], partition: Partition): Promise<void> {
+  const failures: unknown[] = [];
+  let page: readonly ScheduledMessage[] = [];
+  do {
+    const query = { kind: 'list', isDue: true, after: page.at(-1) ?? null, limit: listedAtOnce } as const;
+    page = await context.core.query(partition, query, context.options);
+    await mapBounded(page, sentAtOnce, ({ mailId }) =>
+      send(context, partition, mailId).catch((error: unknown) => void failures.push(error)),
+    );
+  } while (page.length === listedAtOnce);
+  if (failures.length > 0) throw failures[0];
+}
+
+async function send(context: Work['context'], partition: Partition, mailId: string): Promise<void> {
+  const { core, options } = context;
+  const stored = await core.query(partition, { kind: 'message', mailId } as const, options);
+  const addressing = stored?.accept.addressing;
+  if (stored === null || addressing === undefined) return;
+
+  const command = { kind: 'send', mailId, revision: stored.revision } as const;
+  const routes = await presentRoutes(context, addressing);
+  const unchanged = routes.map((route, at) => (route === addressing.addressees[at]!.routed ? route : null));
+  if (!unchanged.includes(null) && !isRedirected(stored.accept))
+    return void (await core.ask(partition, command, options));
+
+  const { reroute } = await import('../routing/reroute.ts');
+  const sendTo = async (change: Pick<Rerouting, 'routes' | 'failure'>): Promise<void> => {
+    const { accept, bodies } = await reroute(context, { accept: stored.accept, addressing, ...change });
+    await core.ask(partition, { ...command, accept }, { ...options, bodies });
+  };
+  await sendTo({ routes }).catch((error: unknown) => {
+    if (errorData(error).code !== 'tooManyRecipients') throw error;
+    return sendTo({ routes: unchanged, failure: 'the recipients now lead to too many mailboxes for one message' });
+  });
+}
+
+/** The script that has planned a redirect may have been switched off since, and the target may have other members. */
+const isRedirected = (accept: SpoolCommand): boolean =>
+  branchesOf(accept).some(({ recipients }) =>
+    recipients.flatMap(recipientsOf).some(({ filter }) => (filter?.redirects.length ?? 0) > 0),
+  );

@@ -1,0 +1,35 @@
+/**
+ * Remembers who had an address, for as long as a bounce can come back to it.
+ *
+ * Version 0.2.0 ignores the row and its timer, and records nothing while it leads the shard.
+ */
+import type { Turn, View } from '../../../runtime/actor/actor.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
+import { nextCheckMs } from '../../../runtime/base/time-range.ts';
+import type { AddressTarget, FormerOwner } from './protocol.ts';
+
+const rowKey = ['o'];
+const forgetTimer = 'forget';
+/** A message can be scheduled for 30 days, and then wait in the queues of several servers. */
+const keptMs = 60 * dayMs;
+const ownersMax = 10;
+
+export const formerOwners = (view: View): readonly FormerOwner[] => view.get<FormerOwner[]>(rowKey) ?? [];
+
+export function addFormerOwner(turn: Turn, target: AddressTarget, sinceMs: number): void {
+  const accountId = target.type === 'mailbox' ? target.accountId : null;
+  store(turn, [...formerOwners(turn), { accountId, sinceMs, untilMs: turn.nowMs }].slice(-ownersMax));
+}
+
+/** Forgets the expired owners. An end in the future comes from a wrong clock, and would cover the mail of the next owner. */
+export function pruneFormerOwners(turn: Turn): void {
+  const owners = formerOwners(turn).map((owner) => ({ ...owner, untilMs: Math.min(owner.untilMs, turn.nowMs) }));
+  const kept = owners.filter(({ untilMs }) => untilMs + keptMs > turn.earliestMs);
+  if (owners.length > 0) store(turn, kept);
+}
+
+function store(turn: Turn, owners: readonly FormerOwner[]): void {
+  if (owners[0] === undefined) return turn.delete(rowKey);
+  turn.put(rowKey, owners);
+  turn.setTimer(forgetTimer, nextCheckMs(turn, owners[0].untilMs + keptMs, dayMs));
+}
