@@ -57,6 +57,9 @@ export function withOnly<Route extends Destinations>(route: Route, keys: Readonl
     mailboxIds: route.mailboxIds.filter((id) => keys.has(id)),
     remote: route.remote.filter((target) => keys.has(remoteKey(target))),
     ...(route.groups && { groups: route.groups.filter(({ groupId }) => keys.has(groupId)) }),
+    ...(route.groupMailboxes && {
+      groupMailboxes: route.groupMailboxes.filter(({ mailboxId }) => keys.has(mailboxId)),
+    }),
     bypassedMailboxIds: [],
   };
 }

@@ -13,6 +13,8 @@ export interface Slapd {
   readonly url: string;
   readonly secureUrl: string;
   readonly caFile: string;
+  /** The key of `caFile`. The server also trusts the two as a client's. */
+  readonly keyFile: string;
   /** The `ldap.*` settings for `secureUrl`. */
   readonly settings: Readonly<Record<string, string>>;
   /** Applies LDIF as the root DN. A record without a `changetype` is added. */
@@ -70,13 +72,15 @@ const skeleton = [
 ].join('');
 
 /** It accepts a bind with an empty password, as Active Directory does. */
-const configuration = (folder: string, sizeLimit: string): string => `
+const configuration = (folder: string, sizeLimit: string, more: string): string => `
 ${['core', 'cosine', 'inetorgperson', 'nis', 'misc'].map((name) => `include /etc/ldap/schema/${name}.schema`).join('\n')}
 modulepath /usr/lib/ldap
 moduleload back_mdb
 moduleload ppolicy
 TLSCertificateFile ${folder}/certificate.pem
 TLSCertificateKeyFile ${folder}/key.pem
+TLSCACertificateFile ${folder}/certificate.pem
+${more}
 allow bind_anon_dn
 sizelimit ${sizeLimit}
 database mdb
@@ -97,7 +101,9 @@ ppolicy_default "cn=policy,${baseDn}"
  * The certificate is for localhost and 127.0.0.1. The TLS port is also open on 127.0.0.3, for which it is not valid.
  * @param options `sizeLimit` as in slapd.conf, such as `500` or `size.soft=500 size.prtotal=unlimited`
  */
-export async function startSlapd(options: { sizeLimit?: string; ldif?: string } = {}): Promise<Slapd> {
+export async function startSlapd(
+  options: { sizeLimit?: string; ldif?: string; directives?: string } = {},
+): Promise<Slapd> {
   const folder = await mkdtemp(join(tmpdir(), 'ringpost-slapd-'));
   const [file, caFile, data] = [
     join(folder, 'slapd.conf'),
@@ -106,7 +112,7 @@ export async function startSlapd(options: { sizeLimit?: string; ldif?: string } 
   ];
   const program = findTool('slapd') ?? 'slapd';
   await mkdir(join(folder, 'data'));
-  await writeFile(file, configuration(folder, options.sizeLimit ?? 'unlimited'));
+  await writeFile(file, configuration(folder, options.sizeLimit ?? 'unlimited', options.directives ?? ''));
   await writeFile(data, skeleton + (options.ldif ?? ''));
   await run('openssl', [
     ...'req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 30 -subj /CN=localhost'.split(' '),
@@ -121,6 +127,7 @@ export async function startSlapd(options: { sizeLimit?: string; ldif?: string } 
     url,
     secureUrl,
     caFile,
+    keyFile: join(folder, 'key.pem'),
     settings: {
       'ldap.bindDn': bindDn,
       'ldap.bindPassword': 'service-password',

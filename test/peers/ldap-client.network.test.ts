@@ -140,3 +140,82 @@ void test('a small directory', tools, async (t) => {
     assert.equal((await listAll({ ...config, ignoresReferrals: true })).length, 7);
   });
 });
+
+void test('a server that requires a client certificate', tools, async (t) => {
+  const slapd = await startSlapd({ ldif: personLdif('ann'), directives: 'TLSVerifyClient demand' });
+  t.after(() => slapd.close());
+  const certificate = { 'ldap.certFile': slapd.caFile };
+  for (const url of [slapd.url, slapd.secureUrl]) {
+    const list = (settings: Record<string, string>) => listAll(slapdConfig(slapd, { 'ldap.url': url, ...settings }));
+    assert.equal((await list({ ...certificate, 'ldap.keyFile': slapd.keyFile })).length, 1);
+    await assert.rejects(list({}), { fix: /ldap\.certFile/ });
+    await assert.rejects(list(certificate), { code: 'ldapCertFileUnusable' });
+    await assert.rejects(list({ ...certificate, 'ldap.keyFile': slapd.keyFile, 'ldap.caFile': '' }), {
+      code: 'ldapCertificateRejected',
+    });
+  }
+});
+
+void test('the attributes of FreeIPA and Exchange, and contacts', tools, async (t) => {
+  const names = ['nsAccountLock', 'ipaUniqueID', 'targetAddress', 'userAccountControl', 'msExchRecipientTypeDetails'];
+  const directives = [
+    ...names.map((name, at) => `attributetype ( 1.1.2.1.${at} NAME '${name}' SUP name )`),
+    "objectclass ( 1.1.2.2.1 NAME 'ipaUserGroup' AUXILIARY )",
+  ].join('\n');
+  const user = (uid: string, more: Record<string, string>): string =>
+    personLdif(uid, {
+      objectClass: ['inetOrgPerson', 'extensibleObject'],
+      ipaUniqueID: uid,
+      userAccountControl: '512',
+      ...more,
+    });
+  const outside = (cn: string): string => `cn=${cn},dc=example,dc=org`;
+  const contact = (cn: string, more: Record<string, string>): string =>
+    entryLdif(outside(cn), { objectClass: ['person', 'extensibleObject'], cn, sn: cn, ...more });
+  const ldif = [
+    user('ann', { nsAccountLock: 'FALSE' }),
+    user('bob', { nsAccountLock: 'True', userAccountControl: '514', msExchRecipientTypeDetails: '4' }),
+    user('staged', { ipaUniqueID: 'autogenerate', mail: 'private@home.test' }),
+    contact('law', { mail: 'law@example.org', targetAddress: 'SMTP:Law@firm.test' }),
+    contact('tax', { mail: 'tax@firm.test' }),
+    groupLdif(
+      'board',
+      [personDn('bob'), personDn('staged'), groupDn('inner'), ...['law', 'gone', 'ringpost'].map(outside)],
+      {
+        objectClass: ['groupOfNames', 'extensibleObject', 'ipaUserGroup'],
+        mail: 'board@example.org',
+        ipaUniqueID: 'board',
+      },
+    ),
+    groupLdif('inner', [outside('tax')]),
+    groupLdif('nomail', [outside('gone')]),
+  ].join('');
+  const slapd = await startSlapd({ ldif, directives });
+  t.after(() => slapd.close());
+  const findings = (all: Listed[]) => all.flatMap((each) => (each.kind === 'problem' ? [] : (each.findings ?? [])));
+  const groups = (all: Listed[]) => all.flatMap((each) => (each.kind === 'group' ? each.group : []));
+  const enabled = (all: Listed[]) => all.flatMap((each) => (each.kind === 'person' ? each.person.isEnabled : []));
+
+  const ipa = await listAll(slapdConfig(slapd, { 'ldap.preset': 'freeipa' }));
+  assert.deepEqual([enabled(ipa), groups(ipa).map(({ personIds }) => personIds)], [[true, false], [['bob']]]);
+
+  const config = { ...slapdConfig(slapd), baseDn: 'ou=people,dc=example,dc=org', userFilter: '(mail=*@example.org)' };
+  const open = await listAll(config);
+  assert.deepEqual(enabled(open), [true, false]);
+  assert.deepEqual(
+    groups(open).flatMap(({ contacts }) => contacts),
+    ['law@firm.test', 'tax@firm.test'],
+  );
+  assert.deepEqual(
+    findings(open).map(({ problem }) => problem.split(': ')[1]),
+    [`${outside('gone')}; ${personDn('staged')}.`],
+  );
+
+  const exchange = await listAll({ ...config, preset: 'active-directory' });
+  assert.deepEqual(enabled(exchange), [true, false]);
+  assert.deepEqual(groups(exchange)[0]!.sharedIds, groups(exchange)[0]!.personIds);
+  assert.deepEqual(
+    findings(exchange).map(({ code }) => code),
+    ['expiryUnreadable', 'membersLeftOut'],
+  );
+});

@@ -90,7 +90,8 @@ export async function planSync(
       continue;
     }
     const warnings = (entry.warnings ?? []).map((what) => ({ code: 'badDirectoryValue', what, fix: entryFix }));
-    report.skip(of, entry.dn, warnings);
+    const findings = (entry.findings ?? []).map(({ code, problem, fix }) => ({ code, what: problem, fix }));
+    report.skip(of, entry.dn, [...findings, ...warnings]);
     if (entry.kind === 'group') {
       plan.groups.set(entry.group.id, entry.group);
       plan.nested.set(entry.group.id, entry.group);

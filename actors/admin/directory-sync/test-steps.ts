@@ -36,6 +36,7 @@ const connectSteps = ['name', 'connection', 'certificate', 'bind'] as const;
 const stepOfCode: Readonly<Record<string, string>> = {
   ldapNotSet: 'settings',
   ldapCaFileUnusable: 'settings',
+  ldapCertFileUnusable: 'settings',
   offInRehearsal: 'settings',
   ldapNameUnknown: 'name',
   ldapCertificateRejected: 'certificate',
@@ -141,6 +142,9 @@ async function list(
   for await (const listed of listDirectory(connection, config)) {
     counts[listed.kind]++;
     if (listed.kind === 'problem') warn(listed);
+    else
+      for (const { problem, fix } of listed.findings ?? [])
+        warn({ problem: `${printable(listed.dn)}: ${problem}`, fix });
     for (const text of 'warnings' in listed ? listed.warnings : []) {
       warn({
         problem: `${printable(listed.dn)}: ${text}`,

@@ -14,19 +14,19 @@ import {
   membersMax,
   type NewMember,
 } from '../../directory/group/protocol.ts';
-import type { DirectoryGroup, ExternalId } from '../../directory/provisioned/protocol.ts';
+import type { DirectoryGroup, DirectoryMembers, ExternalId } from '../../directory/provisioned/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import { seesAddress } from '../access/scope.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { ask, query } from '../directory.ts';
+import { ask, domainPolicy, query } from '../directory.ts';
 import { isSubscribed } from '../group/lookup.ts';
 import { memberRows } from '../group/members.ts';
+import type { GroupProblem } from './groups.ts';
 import { readFacts, readLink } from './links.ts';
 
-type Listed = Pick<DirectoryGroup, 'personIds' | 'groupIds'>;
-
 /** Returns the direct members of another group of the same source, or null if there is no such group. */
-export type Nested = (id: string) => Promise<Listed | null> | Listed | null;
+export type Nested = (id: string) => Promise<DirectoryMembers | null> | DirectoryMembers | null;
 
 export interface MemberChange {
   readonly add: readonly NewMember[];
@@ -40,17 +40,48 @@ interface Candidate {
   readonly state: 'enabled' | 'blocked' | 'left';
 }
 
-/** Returns the people of a group and of all groups inside it. */
-export async function flatten(group: DirectoryGroup, nested: Nested): Promise<Set<string>> {
-  const people = new Set<string>();
+/** The members of a group beside its enabled people, as in `DirectoryMembers`. */
+export interface OtherMembers {
+  readonly sharedIds: ReadonlySet<string>;
+  readonly contacts: readonly string[];
+}
+
+/** Returns the people, or the members in another field, of a group and of all groups inside it. */
+export async function flatten(
+  group: DirectoryGroup,
+  nested: Nested,
+  field: keyof DirectoryMembers = 'personIds',
+): Promise<Set<string>> {
+  const members = new Set<string>();
   const ids = new Set([group.id]);
   // Iterating a Set also visits what is added meanwhile, each id once.
   for (const id of ids) {
     const listed = id === group.id ? group : await nested(id);
-    for (const personId of listed?.personIds ?? []) people.add(personId);
+    for (const member of listed?.[field] ?? []) members.add(member);
     for (const groupId of listed?.groupIds ?? []) ids.add(groupId);
   }
-  return people;
+  return members;
+}
+
+/** Leaves out the contacts in a domain whose mail stays here. Such an address would pass to its next owner. */
+export async function otherMembers(
+  context: AdminContext,
+  group: DirectoryGroup,
+  nested: Nested,
+  problems: GroupProblem[],
+): Promise<OtherMembers> {
+  const contacts: string[] = [];
+  for (const [domain, all] of Map.groupBy(await flatten(group, nested, 'contacts'), domainOfAddress)) {
+    const policy = await domainPolicy(context, domain);
+    if (policy === null || policy.relay != null) contacts.push(...all);
+    else
+      problems.push({
+        code: 'membersLeftOut',
+        problem: `The contacts in the hosted domain ${domain}, such as ${all[0]}, are left out, and get no mail of the group.`,
+        fix: 'give them outside addresses, or make the users or groups with those addresses members instead.',
+      });
+  }
+  return { contacts, sharedIds: await flatten(group, nested, 'sharedIds') };
 }
 
 /** Compares groups with the people that they should have. It looks up each person once. */
@@ -71,22 +102,27 @@ export class MemberPlanner {
     source: ExternalId['source'],
     people: ReadonlySet<string>,
     only?: readonly string[],
+    others?: OtherMembers,
   ): Promise<MemberChange> {
     const context = this.#context;
     const ids = [...(only === undefined ? people : new Set(only))];
-    const found = await mapBounded(ids, addressesAtOnceMax, (id) => this.#candidate({ source, id }));
+    const found = await mapBounded(ids, addressesAtOnceMax, (id) =>
+      this.#candidate({ source, id }, others?.sharedIds.has(id) === true),
+    );
     const missing = new Map<string, Candidate>();
     for (const [at, one] of found.entries())
       if (one !== null && one.state !== 'left' && people.has(ids[at]!)) missing.set(one.address, one);
-    if (missing.size > membersMax) {
+    const contacts = new Set(others?.contacts.filter((address) => !missing.has(address)));
+    if (missing.size + contacts.size > membersMax) {
       throw refused('tooManyMembers', {
-        problem: `The group has ${missing.size} members in the directory, and can have ${membersMax} here.`,
+        problem: `The group has ${missing.size + contacts.size} members in the directory, and can have ${membersMax} here.`,
         fix: 'split it into several groups, and make those the members of a local group.',
       });
     }
     const remove: string[] = [];
     const rows = group === null ? [] : only === undefined ? memberRows(context, group.id) : this.#rowsOf(group, found);
     for await (const row of rows) {
+      if (row.account === undefined && contacts.delete(row.address)) continue;
       const wanted = missing.get(row.address);
       const isShared = row.account !== undefined && row.account.mailboxId === group?.sharedMailboxId;
       if (wanted !== undefined && wanted.account.accountId === row.account?.accountId) missing.delete(row.address);
@@ -94,7 +130,13 @@ export class MemberPlanner {
       else if (!isShared && isSubscribed(row) && wanted?.state !== 'enabled') remove.push(row.address);
     }
     const add = [...missing.values()].filter(({ state }) => state === 'enabled');
-    return { add: add.map(({ address, account }) => ({ address, account })), remove };
+    return {
+      add: [
+        ...add.map(({ address, account }) => ({ address, account })),
+        ...Array.from(contacts, (address) => ({ address })),
+      ],
+      remove,
+    };
   }
 
   async *#rowsOf({ id }: Group, candidates: readonly (Candidate | null)[]): AsyncGenerator<Member> {
@@ -106,7 +148,7 @@ export class MemberPlanner {
       });
   }
 
-  async #candidate(person: ExternalId): Promise<Candidate | null> {
+  async #candidate(person: ExternalId, isShared: boolean): Promise<Candidate | null> {
     const key = `${person.source} ${person.id}`;
     const known = this.#known.get(key);
     if (known !== undefined) return known;
@@ -116,7 +158,8 @@ export class MemberPlanner {
     if (link !== null && facts !== null && seesAddress(this.#context.caller, facts.address)) {
       const hasLeft = link.state === 'disabled' || link.state === 'gone';
       const account = { accountId: facts.accountId, mailboxId: facts.mailboxId };
-      candidate = { address: facts.address, account, state: hasLeft ? 'left' : facts.enabled ? 'enabled' : 'blocked' };
+      const state = hasLeft ? 'left' : facts.enabled ? 'enabled' : 'blocked';
+      candidate = { address: facts.address, account, state: isShared && link.state === 'disabled' ? 'enabled' : state };
     }
     this.#known.set(key, candidate);
     return candidate;

@@ -29,7 +29,7 @@ import { makeLocal } from '../group/group-admin.ts';
 import { isManaged } from '../group/lookup.ts';
 import { followAddress } from '../life-cycle/references.ts';
 import { requireFeature } from '../require-feature.ts';
-import { applyMembers, flatten, type MemberChange, MemberPlanner, type Nested } from './group-members.ts';
+import { applyMembers, flatten, type MemberChange, MemberPlanner, type Nested, otherMembers } from './group-members.ts';
 import { linkPages, putLink, readLink, removeLink } from './links.ts';
 import { type Brake, brakeGroup } from './losses.ts';
 
@@ -274,13 +274,15 @@ export class GroupProvisioner {
     const managed = { source, id, fields, aliases: names.kept, formerAddresses: names.former };
     const description = group.description === undefined ? (stored?.description ?? '') : plainText(group.description);
     const people = await flatten(group, this.#options.nested);
+    const others =
+      source === 'ldap' ? await otherMembers(this.#context, group, this.#options.nested, problems) : undefined;
     const isFollowing = stored !== null && isManaged(stored, 'members');
     return {
       stored,
       facts: { address, name: plainText(group.name), description, managed },
       target: await targetOf(this.#context, parseAddress(address)),
       aliases,
-      members: await this.#members.plan(stored, source, people, isFollowing ? only : undefined),
+      members: await this.#members.plan(stored, source, people, isFollowing ? only : undefined, others),
     };
   }
 

@@ -39,6 +39,10 @@ export const settingsSet = adminRow({
     if (name === 'relay.dkim' && value !== null) await requireFeature(context, '0.2.0');
     // An older node would withdraw the orders for this name, and with them the wait after a failed validation.
     if (name === 'clients.hostname' && value !== null) await requireFeature(context, '0.2.0');
+    // An older node would read FreeIPA with other ids, and take everyone for a leaver.
+    if (name === 'ldap.preset' && /freeipa/i.test(value ?? '')) await requireFeature(context, '0.3.0');
+    if (/^ldap\.(?:certFile|keyFile|contactFilter)$/.test(name) && value !== null)
+      await requireFeature(context, '0.3.0');
     if (name.startsWith('routes.')) await requireRouteSupport(context, value);
     const answer = await ask(context, clusterSettings, { kind: 'set', key, value });
     // Also when the value is unchanged, so that repeating an interrupted command finishes it.

@@ -127,7 +127,7 @@ export async function acceptMail(
     ? plainPlan(await builder.build(untreatedBranch(allowed), allowed, admitted), allowed)
     : await fullPlan(work, { ruling, named: routed, allowed, isForAll: isScheduled && isCounted }, options);
   const isWaiting = isScheduled || extras?.held?.some(({ cause }) => cause.reason !== 'spam') === true;
-  const addressing = isWaiting ? await (await import('./addressing.ts')).addressingOf(work, routed) : null;
+  const addressing = isWaiting ? await (await import('./addressing.ts')).addressingOf(work, resolved) : null;
   const { sentCopy, tracked, contentHash, dsn, call } = incoming;
   // Every message passes here, and spreading these objects takes several percent of its CPU time.
   const parcel = {
@@ -174,7 +174,7 @@ async function applyLateRules(
 const hasGroupMailbox = ({ groupMailboxes }: RoutedRecipient): boolean => groupMailboxes !== undefined;
 
 /** The server's own mail passes, such as the bounce of a message that was sent as the mailbox. */
-async function screenMailboxes(
+export async function screenMailboxes(
   context: Work['context'],
   arrival: Arrival,
   routed: readonly RoutedRecipient[],

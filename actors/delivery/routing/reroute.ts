@@ -13,7 +13,7 @@ import { readAll } from '../../mail/mime/open-message.ts';
 import type { Outcome } from '../../mail/outcome.ts';
 import type { Addressing } from '../addressees.ts';
 import type { Rejection, SpoolCommand } from '../spool/protocol.ts';
-import { type Arrival, extrasOf, outcomesOf, type Work } from './accept.ts';
+import { type Arrival, extrasOf, outcomesOf, screenMailboxes, type Work } from './accept.ts';
 import { applyRules } from './apply-rules.ts';
 import { batchOf } from './batch.ts';
 import { BranchBuilder } from './branch.ts';
@@ -60,7 +60,11 @@ async function rebuild(context: Context & { readonly sendLimiter: SendLimiter },
   const { accept, addressing, prepare = (copy: Recipient): Recipient => copy } = given;
   const arrival = await arrivalOf(context, given);
   const routes = await Promise.all(given.routes.map((route) => screened(context, arrival, route)));
-  const named = routes.filter((route) => route !== null);
+  const named = await screenMailboxes(
+    context,
+    arrival,
+    routes.filter((route) => route !== null),
+  );
   const ruling = await rulingOn(context, arrival, named, addressing);
   const branches = await Promise.all(
     (ruling?.branches ?? [untreatedBranch(named)]).map(async (branch) => ({

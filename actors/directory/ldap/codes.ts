@@ -53,6 +53,12 @@ export const ldapCaFileUnusable = (path: string, reason: string): OperationError
     fix: 'put the PEM certificate of the authority at that path on every node, readable by the user of Ringpost.',
   });
 
+export const ldapCertFileUnusable = ({ certFile, keyFile }: LdapConfig, error: unknown): OperationError =>
+  refused('ldapCertFileUnusable', {
+    problem: `Cannot use the client certificate ${certFile} with the key ${keyFile} (${reasonOf(error)}).`,
+    fix: 'set ldap.certFile and ldap.keyFile to a PEM certificate and its unencrypted key, readable by the user of Ringpost on every node.',
+  });
+
 export function connectFailure(url: string, error: unknown): OperationError {
   const reason = reasonOf(error);
   if (reason === 'ENOTFOUND' || reason === 'EAI_AGAIN') {
@@ -79,6 +85,7 @@ export function tlsFailure(url: string, error: unknown): OperationError {
   if (reason === 'CERT_HAS_EXPIRED' || reason === 'CERT_NOT_YET_VALID') {
     return untrusted(`is not valid now (${reason})`, 'renew it, or correct the clock of this machine.');
   }
+  if (/_ALERT_.*(?:CERTIFICATE|UNKNOWN_CA)/.test(reason)) return closedAfterHandshake(url, reason);
   if (/^(?!ERR_).*(?:CERT|SIGNATURE|INVALID_(?:CA|PURPOSE))/.test(reason)) {
     return untrusted(`is not trusted (${reason})`, 'set ldap.caFile to a PEM file with the authority that issued it.');
   }
@@ -87,6 +94,13 @@ export function tlsFailure(url: string, error: unknown): OperationError {
     fix: 'use ldaps:// for port 636 and ldap:// for port 389, and check that the server has a certificate and TLS 1.2.',
   });
 }
+
+/** In TLS 1.3, a server checks the client's certificate only after the client has finished its handshake. */
+export const closedAfterHandshake = (url: string, reason: string): OperationError =>
+  tryLater('ldapConnectionLost', {
+    problem: `The connection to ${url} ended before its first answer over TLS: ${reason}.`,
+    fix: "if the server requires a client certificate, set ldap.certFile and ldap.keyFile to one that it trusts. Otherwise check the server's log.",
+  });
 
 export const startTlsRefused = (url: string, result: LdapResult): OperationError =>
   refused('ldapTlsFailed', {
@@ -112,13 +126,13 @@ export const ldapIncomplete = (problem: string, fix = 'try again.'): OperationEr
 export const ldapBadFilter = (filter: string): OperationError =>
   refused('ldapBadFilter', {
     problem: `${filter} is not a valid LDAP filter.`,
-    fix: 'correct ldap.userFilter, ldap.groupFilter or ldap.disabledFilter. In a value, write ( as \\28 and ) as \\29.',
+    fix: 'correct ldap.userFilter, ldap.groupFilter, ldap.contactFilter or ldap.disabledFilter. In a value, write ( as \\28 and ) as \\29.',
   });
 
 export const ldapReferral = (base: string, target: string): OperationError =>
   refused('ldapReferral', {
     problem: `A part of ${base} is on another server (${printable(target)}), so the listing would be incomplete.`,
-    fix: 'narrow ldap.baseDn, use a global catalog (port 3269), or run "ringpost set ldap.referrals ignore".',
+    fix: 'narrow ldap.baseDn, or run "ringpost set ldap.referrals ignore". A global catalog (port 3269) has all domains, but not the expiry of accounts.',
   });
 
 export const ldapNoId = (dn: string, attribute: string): OperationError =>

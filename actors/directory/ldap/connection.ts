@@ -6,7 +6,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
 import * as ldap from 'ldapts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError, problemOf, tryLater } from '../../../runtime/base/errors.ts';
@@ -73,7 +73,12 @@ export async function connect(config: LdapConfig, options: ConnectOptions): Prom
       signal?.throwIfAborted();
       if (!(error instanceof OperationError) || config.urls.length === 1) throw error;
       // The same password at every server would only lock the service account sooner.
-      if (['ldapBindRefused', 'ldapNotSet', 'ldapCaFileUnusable', 'offInRehearsal'].includes(error.code)) throw error;
+      if (
+        ['ldapBindRefused', 'ldapNotSet', 'ldapCaFileUnusable', 'ldapCertFileUnusable', 'offInRehearsal'].includes(
+          error.code,
+        )
+      )
+        throw error;
       failedAtMs.set(url, clock.monotonicMs());
       failures.push(error);
     }
@@ -102,12 +107,15 @@ export class LdapConnection {
     refuseInRehearsal('contact the directory');
     if (config.baseDn === '') throw codes.ldapNotSet('ldap.baseDn', 'dc=example,dc=org');
     if (config.bindDn !== '' && config.bindPassword === '') throw codes.ldapNotSet('ldap.bindPassword', '--stdin');
-    const ca = config.caFile === '' ? undefined : await readAuthorities(config.caFile);
+    const tls: SecureContextOptions = {
+      ...(config.caFile !== '' && { ca: await readAuthorities(config.caFile) }),
+      ...(config.certFile !== '' && (await readIdentity(config))),
+    };
     options.signal?.throwIfAborted();
     const connection = new LdapConnection(url, config, options);
     const msMax = config.timeoutMs / 3;
     try {
-      await withDeadline(options.clock, msMax, connection.#start(ca), () => codes.ldapTimeout(url, msMax));
+      await withDeadline(options.clock, msMax, connection.#start(tls), () => codes.ldapTimeout(url, msMax));
       return connection;
     } catch (error) {
       connection.close();
@@ -129,13 +137,13 @@ export class LdapConnection {
     return 'encrypted' in this.#socket;
   }
 
-  async #start(ca: string | undefined): Promise<void> {
+  async #start(tls: SecureContextOptions): Promise<void> {
     const { url } = this;
     const host = hostOf(url);
     await this.#established('connect', codes.connectFailure);
     const isLocal = (host === 'localhost' || isIP(host) !== 0) && isLoopback(this.#socket.remoteAddress ?? '');
     const isImplicit = url.startsWith('ldaps:');
-    if (isImplicit || !isLocal || ca !== undefined) {
+    if (isImplicit || !isLocal || Object.keys(tls).length > 0) {
       if (!isImplicit) {
         const result = await this.#send(new ldap.ExtendedRequest({ messageId: 0, oid: startTlsOid }));
         if (result.code !== 0) throw codes.startTlsRefused(url, result);
@@ -146,7 +154,7 @@ export class LdapConnection {
         minVersion: 'TLSv1.2',
         rejectUnauthorized: true,
         ...(isIP(host) === 0 && { servername: host }),
-        ...(ca !== undefined && { ca }),
+        ...tls,
       });
       await this.#established('secureConnect', codes.tlsFailure);
     }
@@ -158,7 +166,10 @@ export class LdapConnection {
   #established(event: string, explain: (url: string, error: unknown) => OperationError): Promise<void> {
     const socket = this.#socket;
     let isUp = false;
-    const lost = (reason: string): void => this.#fail(codes.ldapConnectionLost(this.url, reason));
+    const lost = (reason: string): void => {
+      const isUnanswered = 'encrypted' in socket && socket.bytesRead === 0;
+      this.#fail((isUnanswered ? codes.closedAfterHandshake : codes.ldapConnectionLost)(this.url, reason));
+    };
     socket.on('error', (error: NodeJS.ErrnoException) =>
       isUp ? lost(error.code ?? 'socket error') : this.#fail(explain(this.url, error)),
     );
@@ -329,4 +340,15 @@ async function readAuthorities(path: string): Promise<string> {
   });
   if (text.includes('-----BEGIN CERTIFICATE-----')) return text;
   throw codes.ldapCaFileUnusable(path, 'it holds no PEM certificate');
+}
+
+/** Reads the files for each connection, so that a renewed certificate needs no restart. */
+async function readIdentity(config: LdapConfig): Promise<SecureContextOptions> {
+  try {
+    const identity = { cert: await readFile(config.certFile), key: await readFile(config.keyFile) };
+    createSecureContext(identity);
+    return identity;
+  } catch (error) {
+    throw codes.ldapCertFileUnusable(config, error);
+  }
 }

@@ -1,10 +1,9 @@
-/** Reads the people and groups of the directory. It holds one page of entries at a time, and the names and ids of all. */
+/** Reads the people and groups of the directory. It holds one page of entries at a time, the names and ids of all, and the mapped groups. */
 import { timeRangeOf } from '../../../runtime/base/clock.ts';
-import type { DirectoryGroup } from '../provisioned/protocol.ts';
 import { ldapIncomplete, printable } from './codes.ts';
 import type { Entry, LdapConnection } from './connection.ts';
-import { normalDn } from './dn.ts';
 import {
+  type Finding,
   groupAttributes,
   idOf,
   type ListedGroup,
@@ -15,12 +14,20 @@ import {
   storedId,
   textsOf,
 } from './mapping.ts';
+import { ContactFinder, MemberIndex } from './members.ts';
 import type { LdapConfig } from './settings.ts';
 
 export type Listed = ListedPerson | ListedGroup;
 
 /** A group can have many members, so its pages are shorter. */
 const groupsPerPage = 50;
+
+const expiryUnreadable: Finding = {
+  code: 'expiryUnreadable',
+  problem:
+    'accountExpires is not readable for this person, and possibly for others. They stay enabled here when they expire.',
+  fix: 'let ldap.bindDn read that attribute, and use port 636 of a domain controller: a global catalog does not have it.',
+};
 
 /**
  * Yields all people, then all groups. Nothing may be concluded from a missing entry until the iteration has ended.
@@ -41,10 +48,15 @@ export async function* listDirectory(
   const { earliestMs } = timeRangeOf(connection.clock);
   const index = new MemberIndex(config);
   const people = new Set<string>();
+  let checksExpiry = config.preset === 'active-directory';
   for await (const entry of connection.search({ base, filter: userFilter, attributes: personAttributes(config) })) {
     const id = newId(entry, config, people);
     if (groupFilter !== '') index.addPerson(entry, id);
-    yield mapPerson(entry, config, { earliestMs, isFiltered: disabled.has(id) });
+    const listed = mapPerson(entry, config, { earliestMs, isFiltered: disabled.has(id) });
+    if (checksExpiry && listed.kind === 'person' && textsOf(entry, 'accountExpires').length === 0) {
+      checksExpiry = false;
+      yield { ...listed, findings: [expiryUnreadable] };
+    } else yield listed;
   }
   if (groupFilter === '') return;
 
@@ -52,12 +64,41 @@ export async function* listDirectory(
   const search = { base: config.groupBaseDn, filter: groupFilter };
   for await (const entry of connection.search({ ...search, ...onlyIds })) index.addGroup(entry, idOf(entry, config));
   const groups = new Set<string>();
+  const read = new Map<string, ReadGroup>();
   const pageSize = Math.min(config.pageSize, groupsPerPage);
   for await (const entry of connection.search({ ...search, attributes: groupAttributes(config), pageSize })) {
-    newId(entry, config, groups);
-    yield mapGroup(entry, config, index.membersOf(entry));
+    const { unlisted, ...members } = index.membersOf(entry);
+    read.set(newId(entry, config, groups), {
+      listed: mapGroup(entry, config, members),
+      groupIds: members.groupIds,
+      unlisted,
+    });
   }
   if (!index.groupIds().every((id) => groups.has(id))) throw ldapIncomplete('The groups changed during the listing.');
+  yield* withContacts(read, new ContactFinder(connection, config));
+}
+
+interface ReadGroup {
+  readonly listed: ListedGroup;
+  readonly groupIds: readonly string[];
+  readonly unlisted: readonly string[];
+}
+
+/** Looks only at the groups that get mail: those with an address, and those inside them. */
+async function* withContacts(
+  groups: ReadonlyMap<string, ReadGroup>,
+  finder: ContactFinder,
+): AsyncGenerator<ListedGroup> {
+  const mailed = new Set<string>();
+  for (const [id, { listed }] of groups) if (listed.kind === 'group' && listed.group.address !== null) mailed.add(id);
+  // Iterating a Set also visits what is added meanwhile.
+  for (const id of mailed) for (const inner of groups.get(id)!.groupIds) mailed.add(inner);
+
+  for (const [id, { listed, unlisted }] of groups) {
+    const { contacts, findings } = await finder.among(mailed.has(id) ? unlisted : []);
+    if (listed.kind === 'group') yield { ...listed, group: { ...listed.group, contacts }, findings };
+    else yield { ...listed, members: { ...listed.members!, contacts } };
+  }
 }
 
 function newId(entry: Entry, config: LdapConfig, seen: Set<string>): string {
@@ -70,65 +111,6 @@ function newId(entry: Entry, config: LdapConfig, seen: Set<string>): string {
   }
   seen.add(id);
   return id;
-}
-
-/** Resolves the ways in which a group names its members. Members outside the bases and filters are left out. */
-class MemberIndex {
-  readonly #config: LdapConfig;
-  readonly #people = new Map<string, string>();
-  readonly #groups = new Map<string, string>();
-  /** Null for a name that two people have: neither may get the other's mail. */
-  readonly #logins = new Map<string, string | null>();
-  /** By the SID of the group. Active Directory leaves a person out of `member` in their primary group. */
-  readonly #primary = new Map<string, string[]>();
-
-  constructor(config: LdapConfig) {
-    this.#config = config;
-  }
-
-  addPerson(entry: Entry, id: string): void {
-    this.#people.set(normalDn(entry.dn) ?? entry.dn, id);
-    for (const login of textsOf(entry, this.#config.loginAttribute)) {
-      this.#logins.set(login, this.#logins.has(login) ? null : id);
-    }
-    const [rid] = textsOf(entry, 'primaryGroupID');
-    const sid = sidOf(entry);
-    if (rid === undefined || sid === null) return;
-    const key = `${sid.domain}-${rid}`;
-    const members = this.#primary.get(key) ?? [];
-    members.push(id);
-    this.#primary.set(key, members);
-  }
-
-  addGroup(entry: Entry, id: string): void {
-    this.#groups.set(normalDn(entry.dn) ?? entry.dn, id);
-  }
-
-  groupIds(): string[] {
-    return [...this.#groups.values()];
-  }
-
-  membersOf(entry: Entry): Pick<DirectoryGroup, 'personIds' | 'groupIds'> {
-    const sid = sidOf(entry);
-    const personIds = new Set(sid === null ? [] : this.#primary.get(`${sid.domain}-${sid.rid}`));
-    const groupIds = new Set<string>();
-    for (const value of textsOf(entry, this.#config.memberAttribute)) {
-      // uniqueMember may end with a bit string (RFC 4517 §3.3.21).
-      const dn = normalDn(value.replace(/#'[01]*'B$/, ''));
-      const personId = dn === null ? this.#logins.get(value) : this.#people.get(dn);
-      const groupId = dn === null ? undefined : this.#groups.get(dn);
-      if (typeof personId === 'string') personIds.add(personId);
-      else if (groupId !== undefined) groupIds.add(groupId);
-    }
-    return { personIds: [...personIds].sort(), groupIds: [...groupIds].sort() };
-  }
-}
-
-/** The last four bytes of a SID number the entry within its domain (MS-DTYP §2.4.2). */
-function sidOf(entry: Entry): { domain: string; rid: number } | null {
-  const sid = entry.values.get('objectsid')?.[0];
-  if (sid === undefined || sid.length < 12) return null;
-  return { domain: sid.subarray(0, -4).toString('hex'), rid: sid.readUInt32LE(sid.length - 4) };
 }
 
 /** Returns the current DN of a person, or null if they are gone or no longer match `ldap.userFilter`. */

@@ -2,15 +2,21 @@
 import { type Explanation, OperationError } from '../../../runtime/base/errors.ts';
 import { sizeQuantity } from '../../../runtime/base/quantities.ts';
 import { parseAddress } from '../../mail/address.ts';
-import type { DirectoryGroup, Person } from '../provisioned/protocol.ts';
+import type { DirectoryGroup, DirectoryMembers, Person } from '../provisioned/protocol.ts';
 import { ldapNoId, printable } from './codes.ts';
 import type { Entry } from './connection.ts';
 import { type LdapConfig, wordsOf } from './settings.ts';
+
+export interface Finding extends Explanation {
+  readonly code: string;
+}
 
 interface Mapped {
   readonly dn: string;
   /** The values that were left out. */
   readonly warnings: readonly string[];
+  /** Warnings with a fix of their own. */
+  readonly findings?: readonly Finding[];
 }
 
 /** An entry that exists but cannot be mapped. It is never a leaver. */
@@ -22,7 +28,7 @@ export interface Unmapped extends Explanation {
   /** True if the directory has disabled the person, which applies despite the problem. */
   readonly isDisabled: boolean;
   /** The members of a group, who stay in the groups that contain it. */
-  readonly members?: Pick<DirectoryGroup, 'personIds' | 'groupIds'>;
+  readonly members?: DirectoryMembers;
 }
 
 export type ListedPerson = (Mapped & { readonly kind: 'person'; readonly person: Person }) | Unmapped;
@@ -38,15 +44,15 @@ export const personAttributes = (config: LdapConfig): string[] =>
   named(
     ...[config.idAttribute, config.addressAttribute, config.aliasAttribute, config.nameAttribute],
     ...[config.quotaAttribute, config.loginAttribute, config.passwordChangedAttribute],
-    config.preset === 'openldap'
-      ? 'pwdAccountLockedTime'
-      : 'userAccountControl accountExpires primaryGroupID objectSid',
+    config.preset === 'active-directory'
+      ? 'userAccountControl accountExpires primaryGroupID objectSid msExchRecipientTypeDetails'
+      : 'pwdAccountLockedTime nsAccountLock',
   );
 
 export const groupAttributes = (config: LdapConfig): string[] =>
   named(
     ...[config.idAttribute, config.addressAttribute, config.aliasAttribute, config.memberAttribute, 'cn description'],
-    config.preset === 'openldap' ? '' : 'objectSid',
+    config.preset === 'active-directory' ? 'objectSid' : '',
   );
 
 const isBinaryId = ({ idAttribute }: LdapConfig): boolean =>
@@ -86,13 +92,28 @@ const windowsEpochMs = 11_644_473_600_000;
 
 /** A lock-out after wrong passwords does not count: anyone who knows an address could cause it. */
 function isDisabledEntry(entry: Entry, config: LdapConfig, earliestMs: number): boolean {
+  // FreeIPA and 389 Directory Server store it as text, in any case.
+  if (textsOf(entry, 'nsAccountLock').some((value) => /^(?:true|yes)$/i.test(value.trim()))) return true;
   // In the password policy of OpenLDAP, this time marks a lock that only an administrator can lift.
-  if (config.preset === 'openldap')
+  if (config.preset !== 'active-directory')
     return textsOf(entry, 'pwdAccountLockedTime').some((time) => time.startsWith('00000101'));
   const expires = Number(textsOf(entry, 'accountExpires')[0] ?? 0);
   const hasExpired = expires > 0 && expires / 10_000 - windowsEpochMs <= earliestMs;
   return hasExpired || (Number(textsOf(entry, 'userAccountControl')[0]) & 2) !== 0;
 }
+
+/** The shared, room and equipment mailboxes of Exchange, and the same three of Exchange Online. */
+const sharedTypes = new Set([4, 16, 32, 2 ** 35, 2 ** 33, 2 ** 34]);
+
+/** Their users are disabled. They stay so here, because a leaver's mailbox is often made a shared one. */
+export const isSharedMailbox = (entry: Entry): boolean =>
+  sharedTypes.has(Number(textsOf(entry, 'msExchRecipientTypeDetails')[0]));
+
+/** Exchange sends the mail of a contact to `targetAddress`, and may give it one of the organisation's own addresses in `mail`. */
+export const contactAddressOf = (entry: Entry, { addressAttribute }: LdapConfig): string | null =>
+  textsOf(entry, `targetAddress ${addressAttribute}`)
+    .map(addressOf)
+    .find((address) => address !== null) ?? null;
 
 /** @param state `earliestMs` is the earliest that the time can be, and `isFiltered` is true if `ldap.disabledFilter` matches */
 export function mapPerson(
@@ -133,11 +154,7 @@ export function mapPerson(
   return { kind: 'person', dn, person, warnings };
 }
 
-export function mapGroup(
-  entry: Entry,
-  config: LdapConfig,
-  members: Pick<DirectoryGroup, 'personIds' | 'groupIds'>,
-): ListedGroup {
+export function mapGroup(entry: Entry, config: LdapConfig, members: DirectoryMembers): ListedGroup {
   const id = idOf(entry, config);
   const { dn } = entry;
   const [given] = textsOf(entry, config.addressAttribute);

@@ -17,6 +17,7 @@ const presets = {
   openldap: {
     userFilter: '(&(objectClass=inetOrgPerson)(mail=*))',
     groupFilter: '(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(objectClass=posixGroup))',
+    contactFilter: '(&(objectClass=person)(!(objectClass=inetOrgPerson)))',
     disabledFilter: '',
     idAttribute: 'entryUUID',
     addressAttribute: 'mail',
@@ -30,6 +31,7 @@ const presets = {
   'active-directory': {
     userFilter: '(&(objectCategory=person)(objectClass=user)(mail=*))',
     groupFilter: '(objectCategory=group)',
+    contactFilter: '(objectClass=contact)',
     disabledFilter: '',
     idAttribute: 'objectGUID',
     addressAttribute: 'mail',
@@ -39,6 +41,21 @@ const presets = {
     loginAttribute: 'sAMAccountName',
     memberAttribute: 'member',
     passwordChangedAttribute: 'pwdLastSet',
+  },
+  // The copies under cn=compat have no id, and all staged users have the same placeholder.
+  freeipa: {
+    userFilter: '(&(objectClass=inetOrgPerson)(mail=*)(ipaUniqueID=*)(!(ipaUniqueID=autogenerate)))',
+    groupFilter: '(objectClass=ipaUserGroup)',
+    contactFilter: '',
+    disabledFilter: '',
+    idAttribute: 'ipaUniqueID',
+    addressAttribute: 'mail',
+    aliasAttribute: 'mail mailAlternateAddress',
+    nameAttribute: 'displayName cn',
+    quotaAttribute: '',
+    loginAttribute: 'uid',
+    memberAttribute: 'member',
+    passwordChangedAttribute: 'krbLastPwdChange',
   },
 };
 
@@ -52,6 +69,8 @@ export interface LdapConfig extends Readonly<Schema> {
   readonly baseDn: string;
   readonly groupBaseDn: string;
   readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
   readonly preset: keyof typeof presets;
   readonly timeoutMs: number;
   readonly pageSize: number;
@@ -62,7 +81,7 @@ export interface LdapConfig extends Readonly<Schema> {
 export function ldapConfig(setting: (key: string) => string): LdapConfig | null {
   const of = (name: string): string => setting(`ldap.${name}`) || (ldapSettings[`ldap.${name}`]?.byDefault ?? '');
   if (of('url') === '') return null;
-  const preset = of('preset') === 'active-directory' ? 'active-directory' : 'openldap';
+  const preset = Object.hasOwn(presets, of('preset')) ? (of('preset') as LdapConfig['preset']) : 'openldap';
   const schema = { ...presets[preset] };
   for (const name of Object.keys(schema) as (keyof Schema)[]) {
     if (of(name) !== 'preset') schema[name] = of(name) === 'none' ? '' : of(name);
@@ -75,6 +94,8 @@ export function ldapConfig(setting: (key: string) => string): LdapConfig | null 
     baseDn: of('baseDn'),
     groupBaseDn: of('groupBaseDn') || of('baseDn'),
     caFile: of('caFile'),
+    certFile: of('certFile'),
+    keyFile: of('keyFile') || of('certFile'),
     preset,
     timeoutMs: Number(of('timeout')),
     pageSize: Number(of('pageSize')),
@@ -94,6 +115,8 @@ const urls = orNone('up to 8 URLs without a path, such as ldaps://dc1.example.or
 const dn = orNone('a distinguished name, such as ou=people,dc=example,dc=org', (text) =>
   normalDn(text) === null ? null : text,
 );
+
+const path = orNone('an absolute path', (text) => (text.startsWith('/') ? text : null));
 
 /** Checks only the parentheses, which values must escape (RFC 4515 §3). The full parser loads with the first connection. */
 function filter(text: string): string | null {
@@ -128,8 +151,11 @@ function override(name: keyof Schema, form: keyof typeof forms, does: string, is
       return text.length > 2_000 || /\p{Cc}/u.test(text) ? null : forms[form].canonical(text);
     },
   };
-  const [open, active] = [presets.openldap[name] || 'none', presets['active-directory'][name] || 'none'];
-  const values = open === active ? `Both presets have ${open}.` : `openldap: ${open}. active-directory: ${active}.`;
+  const all = Object.entries(presets).map(([preset, schema]) => ({ preset, value: schema[name] || 'none' }));
+  const isSame = all.every(({ value }) => value === all[0]!.value);
+  const values = isSame
+    ? `All presets have ${all[0]!.value}.`
+    : all.map(({ preset, value }) => `${preset}: ${value}.`).join(' ');
   return { [`ldap.${name}`]: setting(is, 'preset', `${does} ${values}`) };
 }
 
@@ -139,7 +165,7 @@ export const ldapSettings: SettingTable = {
   'ldap.url': setting(
     urls,
     '',
-    'Servers of one directory, tried in order. ldap:// uses StartTLS, except on loopback without ldap.caFile. With none, LDAP is off.',
+    'Servers of one directory, tried in order. ldap:// uses StartTLS, except on loopback without ldap.caFile and ldap.certFile. With none, LDAP is off.',
   ),
   'ldap.bindDn': setting(
     orNone('a distinguished name, or user@domain for Active Directory', (text) => text),
@@ -154,9 +180,19 @@ export const ldapSettings: SettingTable = {
   'ldap.baseDn': setting(dn, '', 'Entry below which people are searched.'),
   'ldap.groupBaseDn': setting(dn, '', 'Entry below which groups are searched. With none, it is ldap.baseDn.'),
   'ldap.caFile': setting(
-    orNone('an absolute path', (text) => (text.startsWith('/') ? text : null)),
+    path,
     '',
     "PEM file, present on every node, with the authorities that issue the servers' certificates. It replaces the built-in ones.",
+  ),
+  'ldap.certFile': setting(
+    path,
+    '',
+    'PEM file, present on every node, with the client certificate for a directory that requires one.',
+  ),
+  'ldap.keyFile': setting(
+    path,
+    '',
+    'PEM file with the unencrypted key of ldap.certFile. With none, the key is in that file.',
   ),
   'ldap.preset': setting(
     choice(...Object.keys(presets)),
@@ -181,6 +217,11 @@ export const ldapSettings: SettingTable = {
   ),
   ...override('userFilter', 'filter', 'People who get an account. One who stops matching is a leaver.', true),
   ...override('groupFilter', 'filter', 'Groups to read, including those that are only nested in others.'),
+  ...override(
+    'contactFilter',
+    'filter',
+    'Members of groups that get no account, and get the mail at their outside address.',
+  ),
   ...override('disabledFilter', 'filter', 'People who are disabled, besides those that ldap.preset recognises.'),
   ...override('idAttribute', 'one', 'Stable id of an entry. Changing it makes everyone a new person.', true),
   ...override('addressAttribute', 'one', 'Main address. The first value counts.', true),

@@ -26,14 +26,21 @@ export interface Person extends ExternalId {
 }
 
 /** A group as the directory wants it. Without an address it gets no mail, and only passes its members to the groups that contain it. */
-export interface DirectoryGroup extends ExternalId {
+export interface DirectoryGroup extends ExternalId, DirectoryMembers {
   readonly address: string | null;
   readonly name: string;
   readonly description?: string;
   readonly aliases?: readonly string[];
+}
+
+export interface DirectoryMembers {
   /** Ids in the same source. */
   readonly personIds: readonly string[];
   readonly groupIds: readonly string[];
+  /** Those of `personIds` that are shared mailboxes. They are members although the directory disables their login. */
+  readonly sharedIds?: readonly string[];
+  /** The normalised addresses of members without an account. */
+  readonly contacts?: readonly string[];
 }
 
 /** The mark on an account or a group whose fields are read-only here. */

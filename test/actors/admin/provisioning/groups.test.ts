@@ -152,3 +152,15 @@ void test('a group that disappears loses its members and keeps its addresses', a
   assert.equal(await useOf('older'), undefined);
   assert.equal((await provision(group('new', { address: at('old') }))).action, 'created');
 });
+
+void test('contacts and disabled shared mailboxes are members, but no contact with a hosted address', async () => {
+  await world.call(localCaller, 'account-add', newAccount(at('room')));
+  await link('room', 'disabled');
+  const nested = () => ({ personIds: ['room'], groupIds: [], sharedIds: ['room'], contacts: ['tax@firm.test'] });
+  const board = group('advisers', { personIds: [], groupIds: ['inner'], contacts: ['law@firm.test', at('cy')] });
+  assert.equal((await provision(board, { nested })).problems[0]?.code, 'membersLeftOut');
+  assert.equal(await membersOf('advisers'), 'law room tax');
+  assert.equal((await provision(board, { nested })).action, 'unchanged');
+  await provision({ ...board, personIds: ['room'] });
+  assert.equal(await membersOf('advisers'), 'law');
+});
