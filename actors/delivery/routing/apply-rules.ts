@@ -175,7 +175,7 @@ class RuleRun {
         else if (action.kind === 'quarantine') path = { ...heldAt(path, place), ...stop };
         else if (action.kind === 'junk') path = { ...path, isJunk: true, junkPlace: path.junkPlace ?? place };
         else if (action.kind === 'requireTls') path = { ...path, requiresTls: true };
-        else if (action.kind === 'archive') this.#archive(path, { ...rule, actions }, action.address, stage.address);
+        else if (action.kind === 'archive') this.#archive(path, { ...rule, actions }, action.address, stage);
         else if (action.kind !== 'redirect') {
           const isOfSender = isOutbound || (action.kind === 'footer' && (await this.#isRuleOf(rule, this.#sentAs)));
           path = withEdit(path, action, this.#isOwn && isOfSender && stage.kind === 'named');
@@ -216,11 +216,13 @@ class RuleRun {
     { held: all, rejection, isBypassed }: Path,
     { actions, ...rule }: RuleMatch,
     address: string,
-    recipient: string,
+    { address: recipient, kind }: Stage,
   ): void {
     // A report that another server passes back to its archive must not cause the next one.
     const isReport = this.#mail.message.envelope.reversePath === '' && recipient === address;
-    if (isReport || isBypassed === true || (rejection !== undefined && rejection.rule.domain !== rule.domain)) return;
+    // An account that only forwards has no other path on which a rule for that person could match.
+    const isUnreached = isBypassed === true && kind !== 'member';
+    if (isReport || isUnreached || (rejection !== undefined && rejection.rule.domain !== rule.domain)) return;
     const last = all.findLastIndex(({ cause }) => cause.reason !== 'rule' || cause.rule.domain !== rule.domain);
     const held = all.slice(0, last + 1);
     const key = JSON.stringify([rule.domain, address, held]);

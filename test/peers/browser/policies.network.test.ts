@@ -91,6 +91,7 @@ const otherActions: Filled = [
 
 async function useRules(world: World): Promise<void> {
   const { page, tab, node } = world;
+  await node.admin('address-add', { address: 'boss@example.org', targets: [ann], type: 'alias', keep: null });
   await open(page, 'Rules');
   await button(page, 'Add rule').click();
   await fillParts(page, 'Condition', everyCondition);
@@ -100,6 +101,9 @@ async function useRules(world: World): Promise<void> {
   await checkPage(tab, 'rule-everything');
   await submit(page, 'Save rule', { Name: 'Everything' });
   await closed(page);
+  await shows(page, /does not cover boss@example.org.*"Account of the recipient"/);
+  await checkPage(tab, 'rule-warning');
+  await open(page, 'Rules');
   const [saved] = await rulesOf(node);
   assert.deepEqual(saved!.conditions.slice(0, 2), [
     { kind: 'sender', values: ['*@far.example', 'x@near.example'] },
@@ -111,6 +115,7 @@ async function useRules(world: World): Promise<void> {
   await submit(page, 'Save rule');
   await closed(page);
   assert.deepEqual(await rulesOf(node), [saved], 'the form sends a rule back unchanged');
+  await open(page, 'Rules');
 
   await button(page, 'Add rule').click();
   await fillParts(page, 'Condition', [['text', { 'Words or phrases': `lottery\n${hostile}` }]]);

@@ -53,6 +53,11 @@ void test('an account is matched at every address and behind groups, and no coll
   assert.equal(await folderOf(other, other, 'both@example.org'), 'Junk');
   const forged = await world.admin.json(['rule', 'test', '-', '--outsider'], world.text([bob], { from: bob }));
   assert.deepEqual(forged.recipients[0].actions, ['file in Junk']);
+
+  const vault = await world.account();
+  await run(`account set ${bob} --forward ${await world.account()}`);
+  await run(`rule add journal --to-account ${bob} --archive ${vault}`);
+  for (const to of [bob, 'both@example.org', 'team@example.org']) assert.equal(await folderOf(to, vault), 'INBOX', to);
 });
 
 for (const flag of ['to', 'to-account', 'to-group', 'from', 'from-account', 'from-group'])
