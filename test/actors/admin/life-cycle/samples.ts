@@ -211,7 +211,7 @@ export const samples: Readonly<Record<string, Sample>> = {
     give: by('rule-add', {
       name: 'copy',
       conditions: [{ kind: 'sizeOver', bytes: 1e9 }],
-      actions: [{ kind: 'archive', address }],
+      actions: [{ kind: 'redirect', address }],
     }),
   },
   pushSubscriptions: {
