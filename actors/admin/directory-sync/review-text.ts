@@ -38,8 +38,8 @@ export const warningLines = (notes: Review['notes']): string[] =>
 
 /** A node of an earlier version sends neither list. */
 export function reviewLines({ waiting = [], notes = [] }: Partial<Review>): string[] {
-  const confirm = `If they are wrong, correct the directory. To apply them: ringpost directory confirm ${codeOf(waiting)}`;
-  const dismiss = `When you have dealt with them: ringpost directory dismiss ${codeOf(notes)}`;
+  const confirm = `If they are wrong, correct the directory. To apply them, run "ringpost directory confirm ${codeOf(waiting)}".`;
+  const dismiss = `When you have dealt with them, run "ringpost directory dismiss ${codeOf(notes)}".`;
   return [
     ...(waiting.length === 0 ? [] : ['', ...waitingLines(waiting), confirm]),
     ...(notes.length === 0 ? [] : ['', ...warningLines(notes), dismiss]),

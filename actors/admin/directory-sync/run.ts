@@ -96,24 +96,23 @@ export async function syncDirectory(
   let plan: Plan;
   let losses: Loss[];
   let brake: SyncBrake;
-  let keptIds: Set<string>;
   try {
     const onRead = (done: number): void => options.onProgress({ phase: 'reading', done, total: null });
     plan = await planSync(context, directory.list(), report, onRead);
     losses = await previewLosses(context, plan, addressOptions(plan, options));
     brake = await SyncBrake.of(context, plan, losses, options);
-    keptIds = new Set(brake.held.filter(({ kind }) => kind === 'people').map(({ ownerId }) => ownerId));
+    const keptIds = new Set(brake.held.filter(({ kind }) => kind === 'people').map(({ ownerId }) => ownerId));
     // LDAP has no snapshots, so the listing can miss an entry that moves.
     for (const id of plan.missingIds) if (!keptIds.has(id) && !(await directory.hasPerson(id))) departedIds.push(id);
   } finally {
     directory.close();
   }
 
-  // A listing that lacks so many people is trusted only for its lock-outs.
-  const isTrusted = keptIds.size === 0;
+  const isTrusted = !brake.allowsOnlyLockOuts;
   const applier = isTrusted
     ? new Applier(context, plan, options, report, brake.brake)
     : new Applier(context, onlyLockOuts(plan), options, report, (_, all) => all);
+  if (isTrusted) await applier.warnOfSmallLosses(losses, brake.held);
   let failure = await applier.apply([...departedIds, ...plan.unusableIds]).then(() => null, dataOf);
   await applier.warnOfMassChanges();
   if (!options.isDryRun)
@@ -197,6 +196,17 @@ class Applier {
         },
       ]);
     }
+  }
+
+  /** A single emptied group or full mailbox does not wait, but no sender is told that its mail does. */
+  async warnOfSmallLosses(losses: readonly Loss[], held: readonly Loss[]): Promise<void> {
+    const { isDryRun, confirm, confirmedIds = [] } = this.#options;
+    if (isDryRun || confirm > 0) return;
+    const shownIds = new Set([...confirmedIds, ...held.map(({ id }) => id)]);
+    const passed = losses.filter(({ id, kind }) => (kind === 'groups' || kind === 'quotas') && !shownIds.has(id));
+    await this.#warn(
+      passed.flatMap(({ address, what }) => notesAbout(address, [`This change needed no confirmation: ${what}.`])),
+    );
   }
 
   /** No later run finds these again, so they are stored at once. */

@@ -91,6 +91,11 @@ export class SyncBrake {
     return [...this.#held.values()].sort((a, b) => a.kind.localeCompare(b.kind) || a.address.localeCompare(b.address));
   }
 
+  /** A listing that lacks too many people is not trusted. And an older node would finish a run that was applied in part. */
+  get allowsOnlyLockOuts(): boolean {
+    return this.held.some(({ kind }) => kind === 'people' || this.#stored === null);
+  }
+
   /** A loss that the preview has missed, for example during a failover, was not counted. So it waits. */
   readonly brake: Brake = (_, losses) =>
     losses.filter((loss) => {
@@ -136,10 +141,12 @@ function heldLosses(
   const confirmed = new Set(options.confirmedIds);
   // The rest of a mass change must not pass as a small one. New limits decide again.
   const waiting = new Set(stored?.limits === limitsText(options) ? stored.losses.map(({ id }) => id) : []);
+  // A lock-out can be undone completely only once all nodes are upgraded.
+  const missingLimits = stored === null ? options : { ...options, disablePercent: 100 };
   const held = [...Map.groupBy(losses, ({ kind }) => kind)]
     .filter(([kind, some]) =>
       kind === 'people'
-        ? isTooMany(some.length, active.people, { ...options, disablePercent: 100 })
+        ? isTooMany(some.length, active.people, missingLimits)
         : isTooMany(some.length, active[kind], options) || some.some(({ id }) => waiting.has(id)),
     )
     .flatMap(([, some]) => some.filter(({ id }) => !confirmed.has(id)));

@@ -15,7 +15,7 @@ export const lossesText = ({ people, groups, aliases = 0, addresses = 0, quotas 
   ].join(' and ');
 
 export const confirmFix = (losses: Losses): string =>
-  `correct the directory, or check and apply the list with "ringpost directory confirm". "ringpost directory sync --confirm ${lossCount(losses)}" applies it unseen.`;
+  `correct the directory, or run "ringpost directory confirm", which shows the list. To skip that check, run "ringpost directory sync --confirm ${lossCount(losses)}".`;
 
 export function syncWarnings({ last, failures, stopped }: SyncState): NodeProblem[] {
   const warnings: NodeProblem[] = [];

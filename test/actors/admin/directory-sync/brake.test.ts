@@ -9,7 +9,7 @@ import { codeOf } from '../../../../actors/admin/directory-sync/review-text.ts';
 import { readReview, type Review } from '../../../../actors/admin/directory-sync/review.ts';
 import { type SyncOptions, syncDirectory } from '../../../../actors/admin/directory-sync/run.ts';
 import { notesAbout, warn } from '../../../../actors/admin/directory-sync/warn.ts';
-import { readFacts } from '../../../../actors/admin/provisioning/links.ts';
+import { readFacts, readLink } from '../../../../actors/admin/provisioning/links.ts';
 import { LoginThrottle, throttleLimits } from '../../../../actors/directory/account/login-throttle.ts';
 import type { Listed } from '../../../../actors/directory/ldap/listing.ts';
 import type { Person } from '../../../../actors/directory/provisioned/protocol.ts';
@@ -140,6 +140,7 @@ void test('LDAP', async (t) => {
       await sync(undefined, { confirm }, team([]));
       assert.equal(await exists('g1@l.example'), confirm === 0);
     }
+    assert.ok((await sync()).notes?.some(({ subject }) => subject === 'g@l.example'));
   });
 
   await t.test('locks many people out with a warning, unless more than ldap.disableMax are missing', async () => {
@@ -170,6 +171,9 @@ void test('LDAP', async (t) => {
     isUpgrading = true;
     assert.equal((await sync(() => ({ aliases: [] }))).waiting?.length, 10);
     assert.deepEqual((await query(world.context, directoryReview, { kind: 'sync' })).losses, []);
+    // The guard of an older node counts these.
+    assert.equal((await readLink(world.context, 'person', { source: 'ldap', id: 'p0' }))?.aliases?.length, 1);
+    assert.equal((await sync((n) => (n < 3 ? null : {}))).outcome, 'stopped');
   });
 });
 
