@@ -208,7 +208,10 @@ export class GroupProvisioner {
   async #braked(group: DirectoryGroup, plan: Plan): Promise<Plan> {
     const { stored, facts, aliases, members } = plan;
     if (stored === null || !isMarkOf(stored.managed, group)) return plan;
-    const isEmptied = members.remove.length > 0 && (await flatten(group, this.#options.nested)).size === 0;
+    const { nested } = this.#options;
+    const isEmptied =
+      members.remove.length > 0 &&
+      (await flatten(group, nested)).size + (await flatten(group, nested, 'contacts')).size === 0;
     const dropped = aliases.remove.map(({ address }) => address);
     const held = await brakeGroup(this.#options.brake, group, stored.address, { isEmptied, aliases: dropped });
     const managed = { ...facts.managed, aliases: [...facts.managed.aliases, ...held.aliases].sort() };

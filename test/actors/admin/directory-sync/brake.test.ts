@@ -161,7 +161,7 @@ void test('LDAP', async (t) => {
     await dismissAll();
     assert.deepEqual([(await sync(broken)).problems.length, await alerts()], [1, []]);
 
-    await run('group create local@l.example p5@l.example');
+    await run('address add orders@l.example --to p5@l.example boss@l.example');
     const { notes = [] } = await sync((n) => (n === 5 ? { isEnabled: false } : {}));
     await sync();
     assert.ok((await review()).notes.some(({ what }) => what === notes[0]?.what));

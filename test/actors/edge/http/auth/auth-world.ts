@@ -9,7 +9,7 @@ import { authApp } from '../../../../../actors/edge/http/auth/auth-app.ts';
 import type { RequestClient } from '../../../../../actors/edge/http/request-client.ts';
 import { LoginLog } from '../../../../../actors/edge/listener/login-log.ts';
 import { localDomains } from '../../../../../actors/directory/local-domain/protocol.ts';
-import { clusterSettings } from '../../../../../actors/base/settings/protocol.ts';
+import { clusterSettings, settingsTopic } from '../../../../../actors/base/settings/protocol.ts';
 import type { ActorRef } from '../../../../../runtime/actor/actor.ts';
 import { randomText } from '../../../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../../../runtime/base/random.ts';
@@ -49,8 +49,8 @@ class TimedCore extends BenchCore {
     return Promise.resolve(topic === 'actors' ? [] : null);
   }
 
-  override subscribe(_topic: string, listener: (value: unknown) => void): () => void {
-    this.settingListeners.push(listener);
+  override subscribe(topic: string, listener: (value: unknown) => void): () => void {
+    if (topic === settingsTopic) this.settingListeners.push(listener);
     return () => undefined;
   }
 }

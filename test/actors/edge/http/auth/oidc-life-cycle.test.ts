@@ -196,6 +196,9 @@ void test('the first sign-in creates an account only at a verified, unused addre
   await world.admin('group-create', { address: 'team@example.org', members: [ann] });
   await world.admin('account-enable', { address: 'left@example.org', enabled: false });
   await world.admin('account-remove', { address: 'named@example.org' });
+  // An earlier version left the address in the alias.
+  const target = { type: 'alias', targets: [ann, 'named@example.org'] } as const;
+  world.core.bench(addresses.ref('info@example.org')).ask({ kind: 'retarget', target });
   await world.admin('account-remove', { address: 'held@example.org' });
   const entry: any = { mailboxId: 'm', address: 'held@example.org', removedMs: 1, hold: null, sizeBytes: 1 };
   world.core.bench(legalHolds).notify({ kind: 'report', mailboxId: 'm', entry });
