@@ -23,6 +23,7 @@ import { ask, domainPolicy, query } from '../directory.ts';
 import { isSubscribed } from '../group/lookup.ts';
 import { memberRows } from '../group/members.ts';
 import type { GroupProblem } from './groups.ts';
+import { isFeatureOn } from '../require-feature.ts';
 import { readFacts, readLink } from './links.ts';
 
 /** Returns the direct members of another group of the same source, or null if there is no such group. */
@@ -166,6 +167,23 @@ export class MemberPlanner {
   }
 }
 
+/** Returns the ids of the suspended accounts among members, if the group has a mailbox. */
+async function suspendedReaders(
+  context: AdminContext,
+  groupId: string,
+  addresses: readonly string[],
+): Promise<string[]> {
+  const ref = groups.ref(groupId);
+  const group = await query(context, ref, { kind: 'facts' });
+  if ((group?.sharedMailboxId ?? group?.list?.archiveMailboxId) == null || !(await isFeatureOn(context, '0.3.0')))
+    return [];
+  const ids = (await query(context, ref, { kind: 'find', addresses })).flatMap(
+    ({ account }) => account?.accountId ?? [],
+  );
+  const all = await mapBounded(ids, addressesAtOnceMax, (id) => readFacts(context, id));
+  return ids.filter((_id, at) => (all[at]?.managed?.state ?? 'enabled') !== 'enabled');
+}
+
 /** Removes first, so that a full group has space. A member who stays is not touched, and gets every post meanwhile. */
 export async function applyMembers(
   context: AdminContext,
@@ -173,8 +191,16 @@ export async function applyMembers(
   { add, remove }: MemberChange,
 ): Promise<void> {
   const ref = groups.ref(groupId);
-  for (let at = 0; at < remove.length; at += membersAtOnce)
-    await ask(context, ref, { kind: 'changeMembers', add: [], remove: remove.slice(at, at + membersAtOnce) });
+  for (let at = 0; at < remove.length; at += membersAtOnce) {
+    const some = remove.slice(at, at + membersAtOnce);
+    const suspendedIds = await suspendedReaders(context, groupId, some);
+    await ask(context, ref, {
+      kind: 'changeMembers',
+      add: [],
+      remove: some,
+      ...(suspendedIds.length > 0 && { suspendedIds }),
+    });
+  }
   for (let at = 0; at < add.length; at += membersAtOnce)
     await ask(context, ref, { kind: 'changeMembers', add: add.slice(at, at + membersAtOnce), remove: [] });
 }

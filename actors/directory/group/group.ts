@@ -115,18 +115,25 @@ class MemberChanges {
       this.#accounts.set(member.account.accountId, member.account);
   }
 
-  save(): void {
+  save(suspendedIds?: readonly string[]): void {
     this.#turn.put(factsKey, this.facts);
-    tellReaders(this.#turn, mailboxesOf(this.facts), [...this.#accounts.values()], true);
+    tellReaders(this.#turn, mailboxesOf(this.facts), [...this.#accounts.values()], true, suspendedIds);
   }
 }
 
 /** @param mayHaveLeft false keeps the rights that an unsubscribed account has for another reason */
-function tellReaders(turn: Turn, mailboxIds: readonly string[], all: readonly Reader[], mayHaveLeft: boolean): void {
+function tellReaders(
+  turn: Turn,
+  mailboxIds: readonly string[],
+  all: readonly Reader[],
+  mayHaveLeft: boolean,
+  suspendedIds?: readonly string[],
+): void {
   if (mailboxIds.length === 0 || all.length === 0) return;
   const joined = all.filter(({ accountId }) => rowsOfAccount(turn, accountId).some(isSubscribed));
   const left = mayHaveLeft ? all.filter((one) => !joined.includes(one)).map(({ accountId }) => accountId) : [];
-  for (const mailboxId of mailboxIds) turn.tell(mailboxes.ref(mailboxId), { kind: 'groupReaders', joined, left });
+  for (const mailboxId of mailboxIds)
+    turn.tell(mailboxes.ref(mailboxId), { kind: 'groupReaders', joined, left, ...(suspendedIds && { suspendedIds }) });
 }
 
 function checkedOwners(owners: readonly string[]): string[] {
@@ -177,7 +184,7 @@ const commands: CommandTable<Turn, GroupCommand, GroupAnswers> = {
     return groupOf(after);
   },
 
-  changeMembers(turn, { add, remove, resumes = false }) {
+  changeMembers(turn, { add, remove, resumes = false, suspendedIds }) {
     if (add.length + remove.length > membersAtOnce)
       throw refused('tooManyMembers', `One request can change at most ${membersAtOnce} members.`);
     const changes = new MemberChanges(turn);
@@ -202,7 +209,7 @@ const commands: CommandTable<Turn, GroupCommand, GroupAnswers> = {
         fix: 'split it into several groups, and make those its members.',
       });
     }
-    changes.save();
+    changes.save(suspendedIds);
     return { added, removed };
   },
 

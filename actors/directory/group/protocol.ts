@@ -119,6 +119,8 @@ export type GroupCommand =
       readonly add: readonly NewMember[];
       readonly remove: readonly string[];
       readonly resumes?: boolean;
+      /** The accounts among those that leave whose rights wait for their return. Needs the level 0.3.0. */
+      readonly suspendedIds?: readonly string[];
     }
   /** Gives a member another address, and keeps its state. */
   | { readonly kind: 'renameMember'; readonly from: string; readonly to: string }

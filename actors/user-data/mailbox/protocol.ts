@@ -186,6 +186,8 @@ export type MailboxNotice =
       readonly kind: 'groupReaders';
       readonly joined: readonly { readonly accountId: string; readonly mailboxId: string }[];
       readonly left: readonly string[];
+      /** The accounts among those that leave whose rights wait for their return. Needs the level 0.3.0. */
+      readonly suspendedIds?: readonly string[];
     }
   /** That mailbox has given this account rights, as a member of its group. */
   | { readonly kind: 'shared'; readonly mailboxId: string }

@@ -20,7 +20,16 @@ import {
 import { folderOf, folders } from './queries.ts';
 import { badId, ownerRights, tooManyFolderRights, tooManyGrantees } from './refusals.ts';
 import { entireMailbox, type Grant, type PassedOnRights, type Rights, rightsIn, rightsOn } from './rights-protocol.ts';
-import { folderKey, type FolderRow, grantKey, type GrantRow, type HeadRow, headKey, rootId } from './rows.ts';
+import {
+  absenceKey,
+  folderKey,
+  type FolderRow,
+  grantKey,
+  type GrantRow,
+  type HeadRow,
+  headKey,
+  rootId,
+} from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 type Query<Kind> = MailboxQuery & { readonly kind: Kind };
@@ -40,6 +49,7 @@ export function setRights(turn: Turn, command: Command<'setRights'>): MailboxAns
   const after = changed(before, command);
   if (stored === undefined && !isEmpty(after) && grants(turn).length >= granteesMax) throw tooManyGrantees(granteesMax);
   store(turn, accountId, after, passedOnAfter(before, after, command));
+  if (command.by === undefined && command.mode !== 'remove' && command.rights !== '') endAbsence(turn, accountId);
   announce(box);
   return { rights: rightsOn(after, folderId) };
 }
@@ -109,7 +119,7 @@ function announce(box: OpenMailbox): void {
 export function revokeRights(turn: Turn, command: Command<'revokeRights'>): MailboxAnswers['revokeRights'] {
   const { accountId, withPassedOn } = command;
   const box = openMailbox(turn);
-  const hasGrant = grantOf(turn, accountId) !== null;
+  const hasGrant = isKeyText(accountId) && turn.get(grantKey(accountId)) !== undefined;
   if (hasGrant) removeGrant(turn, accountId);
   const alsoRevoked = withPassedOn === true ? takeBackPassedOn(turn, accountId) : [];
   if (!hasGrant && alsoRevoked.length === 0) return { revoked: false };
@@ -142,16 +152,31 @@ function takeBackPassedOn(turn: Turn, accountId: string): string[] {
   return Array.from(losses.keys(), (grant) => grant.accountId);
 }
 
+/** Returns true if the account was absent. */
+function endAbsence(turn: Turn, accountId: string): boolean {
+  const wasAbsent = turn.get(absenceKey(accountId)) !== undefined;
+  if (wasAbsent) turn.delete(absenceKey(accountId));
+  return wasAbsent;
+}
+
 /** An account that has rights keeps them as they are. Beyond `granteesMax`, a member gets none. */
 export function changeGroupReaders(
   turn: Turn,
-  { joined, left }: MailboxNotice & { readonly kind: 'groupReaders' },
+  { joined, left, suspendedIds = [] }: MailboxNotice & { readonly kind: 'groupReaders' },
 ): void {
   const box = findMailbox(turn);
   if (box === null) return;
   const granted = new Set(grants(turn).map(({ accountId }) => accountId));
-  for (const accountId of left) if (granted.delete(accountId)) removeGrant(turn, accountId);
+  for (const accountId of left) {
+    if (suspendedIds.includes(accountId)) turn.put(absenceKey(accountId), true);
+    else if (granted.delete(accountId)) removeGrant(turn, accountId);
+  }
   for (const { accountId, mailboxId } of joined) {
+    // It gets back the rights that it had, which may be none.
+    if (endAbsence(turn, accountId)) {
+      if (granted.has(accountId)) turn.tell(mailboxes.ref(mailboxId), { kind: 'shared', mailboxId: turn.key });
+      continue;
+    }
     if (granted.has(accountId) || granted.size >= granteesMax || accountId === box.head.accountId) continue;
     granted.add(accountId);
     store(turn, accountId, { rights: 'lr', folders: [] }, []);
@@ -190,7 +215,9 @@ function grantOf(view: View, accountId: string): (GrantRow & { readonly ownerId:
   const head = view.get<HeadRow>(headKey);
   if (head === undefined || head.isPurging || !isKeyText(accountId)) return null;
   const grant = view.get<GrantRow>(grantKey(accountId));
-  return grant === undefined ? null : { ...grant, ownerId: head.accountId };
+  return grant === undefined || view.get(absenceKey(accountId)) !== undefined
+    ? null
+    : { ...grant, ownerId: head.accountId };
 }
 
 export function sharedFolders(view: View, { accountId }: Query<'sharedFolders'>): MailboxAnswers['sharedFolders'] {

@@ -69,6 +69,8 @@ export const originKey = (link: string, id: OriginId): Key => ['so', link, ...id
 export const metadataKey = (accountId: string, folderId: FolderId): Key => ['md', accountId, folderId];
 /** The rights of another account on this mailbox. */
 export const grantKey = (accountId: string): Key => ['acl', accountId];
+/** Exists from when a suspended account leaves the group of this mailbox until it joins again. Its grant gives no access meanwhile. */
+export const absenceKey = (accountId: string): Key => ['aclAbsence', accountId];
 /** Another mailbox on which the owner of this one may have rights. */
 export const shareKey = (mailboxId: string): Key => ['share', mailboxId];
 /** The `IndexRow` of the search index, and the prefix of its other rows, which are `IndexBytes`. */

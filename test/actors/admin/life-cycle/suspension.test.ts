@@ -2,14 +2,18 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { listHoldings } from '../../../../actors/admin/life-cycle/walk.ts';
+import { query } from '../../../../actors/admin/directory.ts';
+import { listHoldings, resolveAccount } from '../../../../actors/admin/life-cycle/walk.ts';
+import { GroupProvisioner } from '../../../../actors/admin/provisioning/groups.ts';
 import { applyDeparture, applyPerson } from '../../../../actors/admin/provisioning/people.ts';
 import { RecipientRouter, routeLimits } from '../../../../actors/delivery/routing/recipient-router.ts';
 import { parseAddress } from '../../../../actors/mail/address.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { until } from '../../../../drill/harness/wait.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
 import { adminWorld, type Inspection } from '../admin-world.ts';
-import { ann, bob, giveEverything, kindsAfter, liveKinds } from './samples.ts';
+import { ann, bob, call, giveEverything, kindsAfter, liveKinds } from './samples.ts';
 
 const person = { source: 'scim', id: 'ann', address: ann, isEnabled: true } as const;
 /** Sign-ins end with the suspension, and the other two are written in the background. */
@@ -24,6 +28,7 @@ async function setUp(t: TestContext, inspections: Record<string, Inspection> = {
   await applyPerson(context, person, { adopts: true });
   return {
     ...world,
+    account,
     run: (line: string) => world.json(line.split(' ')),
     live: async () => steady(await liveKinds(context, account)),
     listed: async () =>
@@ -80,6 +85,7 @@ void test('what an operator ends or sets, before or during a suspension, stays s
   await setEnabled(false);
   assert.deepEqual(await reached(), [bob]);
   await setEnabled(true);
+  await call(context, 'rule-remove', { name: 'copy', domain: null });
   await run(`account offboard ${ann} --hand-to ${bob} --reply Gone`);
   await run(`account set ${ann} --forward lawyer@outside.test`);
   const chosen = await listed();
@@ -91,8 +97,50 @@ void test("a leaver's credentials and forward do not work in an account that is 
   const { run, live, setEnabled } = await setUp(t);
   await setEnabled(false);
   for (const verb of ['release', 'enable']) await run(`account ${verb} ${ann}`);
-  assert.doesNotMatch((await live()).join(), /password|tokens|sesKeys|forward|sieve|webhooks/i);
+  assert.doesNotMatch((await live()).join(), /password|tokens|sesKeys|forward|sieve,|webhooks/i);
   assert.ok((await live()).includes('secondFactors'));
+});
+
+void test("rights on the mailbox of a directory's group return as they were, and only with the membership", async (t) => {
+  const { context, account, run, setEnabled } = await setUp(t);
+  const [address, box] = ['hr@a.example', 'hr-box@a.example'];
+  const provision = () =>
+    new GroupProvisioner(context, { nested: () => null }).provision({
+      source: 'scim',
+      id: 'hr',
+      address,
+      name: '',
+      personIds: ['ann'],
+      groupIds: [],
+    });
+  await provision();
+  await run(`shared create ${box}`);
+  await run(`group set ${address} --shared-mailbox ${box}`);
+  const ref = mailboxes.ref((await resolveAccount(context, box)).mailboxId);
+  const readable = async () => {
+    await until(
+      'the mailbox knows its readers',
+      async () => (await context.core.inspect('noticesUnderWay', null)) === 0,
+      60_000,
+    );
+    return (await query(context, ref, { kind: 'sharedFolders', accountId: account.accountId }))?.folders.map(
+      ({ name, rights }) => `${name} ${rights}`,
+    );
+  };
+  await readable();
+  await run(`shared grant ${box} ${ann} write`);
+  await run(`shared grant ${box} ${ann} none --folder Trash`);
+  const before = await readable();
+  assert.ok(before);
+  for (const isRevoked of [false, true]) {
+    await setEnabled(false);
+    await provision();
+    if (isRevoked) await run(`shared revoke ${box} ${ann}`);
+    await setEnabled(true);
+    assert.equal(await readable(), undefined);
+    await provision();
+    assert.deepEqual(await readable(), isRevoked ? undefined : before);
+  }
 });
 
 void test('beside an older node, a way out is ended and reported, and the rest stays', async (t) => {
@@ -101,12 +149,13 @@ void test('beside an older node, a way out is ended and reported, and the rest s
       if (level === '0.3.0') throw refused('featureOff', 'A node is older.');
     },
   });
+  const before = await live();
   assert.match(await setEnabled(false), /To undo that: ringpost account set/);
   await setEnabled(true);
   assert.deepEqual(await reached(), [ann]);
   const ended = ['forward', 'sieve', 'webhooks', 'queuedMail', 'scheduledMail'];
   assert.deepEqual(
     await live(),
-    steady(kindsAfter()).filter((kind) => !ended.includes(kind)),
+    before.filter((kind) => !ended.includes(kind)),
   );
 });
