@@ -27,7 +27,7 @@ export const domainRoleHolding: Holding = {
   },
   suspend: { effect: 'They stay, and the mailbox gets their mail.' },
   secure: { unchanged: 'Only an operator can choose them.' },
-  offboard: { unchanged: 'Their mail goes where that of the primary address goes.' },
+  offboard: { unchanged: 'Their mail goes where that of the primary address goes.', isListed: true },
   rename: { unchanged: 'The command changes them to the new address.' },
   remove: {
     unchanged: 'The command names the new postmaster of its domain. The others change to an address that gets no mail.',

@@ -122,11 +122,12 @@ export class Lockdown {
   }
 
   /** Ends what the rule covers, and notes what stays. Returns true if there was something to end. */
-  async #endHolding(holding: Holding, rule: Holding['secure']): Promise<boolean> {
+  async #endHolding(holding: Holding, rule: Holding['offboard']): Promise<boolean> {
     const { kind, title, group } = holding;
     const items = await holding.list(this.#context, this.#account);
     const kept = items.flatMap(({ ending, ...item }) => {
-      const keptBecause = item.keptBecause ?? (ending !== undefined && rule !== 'end' ? rule.unchanged : undefined);
+      const keptBecause =
+        item.keptBecause ?? (rule !== 'end' && (ending !== undefined || rule.isListed) ? rule.unchanged : undefined);
       return keptBecause === undefined ? [] : [{ ...item, keptBecause }];
     });
     this.#kept.set(kind, { kind, title, group, items: kept });

@@ -42,7 +42,7 @@ export interface Holding {
   readonly secure: 'end' | Unchanged;
   /** The text of the reference for `secure: 'end'` if every item has `keptBecause`. */
   readonly secureEffect?: string;
-  /** `isListed` reports the items with `keptBecause`, although they are no ways in or out. */
+  /** `isListed` reports the items, although they are no ways in or out. */
   readonly offboard: 'end' | (Unchanged & { readonly isListed?: true });
   /** Applies while a directory has disabled the account, and reports the items. Without it, they stay and are not reported. */
   readonly suspend?: Suspension;

@@ -71,7 +71,7 @@ export const incomingScheduledHolding: Holding = {
       : [{ id: 'waiting', label: `${counts.includes(listedMax) ? 'at least ' : ''}${messages(count)}` }];
   }),
   secure: deliveredInTime,
-  offboard: deliveredInTime,
+  offboard: { ...deliveredInTime, isListed: true },
   rename: { unchanged: 'Messages name the account by its id.' },
   remove: { unchanged: 'It bounces at its time. The next owner of the address gets none of it.' },
   removeDomain: { unchanged: 'It belongs to accounts.' },

@@ -48,7 +48,7 @@ export const settingHolding: Holding = {
     return [...keys].map((key) => ({ id: key, label: key }));
   },
   secure: leftAlone,
-  offboard: leftAlone,
+  offboard: { ...leftAlone, isListed: true },
   rename: {
     unchanged: 'Receivers of alerts, contacts, allowed senders and IP pools follow the account. Others are listed.',
   },

@@ -92,7 +92,7 @@ const scriptsNaming: Holding = {
     (await import('./references.ts')).listScriptsNaming(context, account),
   ),
   secure: ofOtherUsers,
-  offboard: ofOtherUsers,
+  offboard: { ...ofOtherUsers, isListed: true },
   rename: { unchanged: 'They follow the account.' },
   remove: { unchanged: 'They get an address without an owner, so their own mailboxes keep the mail.' },
   removeDomain: { effect: 'Lists the active scripts that redirect into the domain.', run: reportRedirects },

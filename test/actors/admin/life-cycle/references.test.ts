@@ -42,8 +42,8 @@ const followed = {
 
 /** They name accounts by id, record the past, or decide when mail leaves whom an address meant at its arrival. */
 const otherKinds =
-  listOf(`audit-log, backup-schedule, certificates, cluster, correspondents, delivery-domain, directory-sync, event-log,
-  fan-out, greylist, held-mail, ip-pools, legal-holds, login-failures, object-keys, object-owner, operators, provider-logout, provisioned,
+  listOf(`audit-log, backup-schedule, certificates, cluster, correspondents, delivery-domain, directory-review,
+  directory-sync, event-log, fan-out, greylist, held-mail, ip-pools, legal-holds, login-failures, object-keys, object-owner, operators, provider-logout, provisioned,
   push-subscriptions, refusal-log, report-archive, report-outbox, retention, scheduled-mail, scim, send-limit, sender-lists, senders,
   ses-resources, shared-directory, sign-in, spam-lessons, spam-model, spool, sts-cache, suppression, webhook-progress, webhooks`);
 
@@ -56,6 +56,7 @@ const otherOptions =
 
 /** The rows that may keep an address after its account has lost it. */
 const rowsWithOldAddress = {
+  'address o': 'its earlier owners',
   'audit-log r': 'history',
   'settings h': 'history',
   'event-log e': 'history',
@@ -63,7 +64,7 @@ const rowsWithOldAddress = {
   'legal-holds e': 'finds preserved mail by an earlier address',
   'mailbox m': 'a delivered message',
   'mailbox k': 'a deleted message',
-  'mailbox p': 'a preserved message',
+  'mailbox p': 'the earlier addresses under which mail is preserved',
   'mailbox r': 'a JMAP identity, which changes at the next request',
   'delivery-domain i': 'the sender of a message, beside the account id',
   'scheduled-mail d': 'the sender of a message, beside the account id',
@@ -140,7 +141,8 @@ void test('references wait for a removed account, reach neither the catch-all no
   await run('address add team@ --to a.smith+team@ out@outside.test');
   await run('domain set x.example --catch-all bob@');
   await run('domain add y.example --catch-all ann@');
-  assert.match(JSON.stringify(await run('account remove ann@ --dry-run')), /team@.*catch-all of y/);
+  for (const verb of ['offboard', 'remove'])
+    assert.match(JSON.stringify(await run(`account ${verb} ann@ --dry-run`)), /team@.*catch-all of y/);
   await run('address remove a.smith@');
   assert.deepEqual(await targetsOf('team'), ['ann+team@x.example', 'out@outside.test']);
 
