@@ -9,6 +9,7 @@ export interface SentTime {
   readonly isOfMailId: boolean;
 }
 
+const searchedBytesMax = 64 * 1024;
 const mailId = / id (0[\da-hjkmnp-tv-z]{25})(?:[ ;]|$)/;
 const submission = / with (?:\w*SMTPS?A|HTTPS?) id |\(Ringpost, from /;
 
@@ -18,11 +19,19 @@ export function sentTimeOf(report: Uint8Array, reversePath: string): SentTime | 
   if (reversePath !== '' && parts.status === null && !isFailureNotice(parts)) return null;
 
   const { returned } = parts;
-  const hops = valuesOf(returned, 'received').filter((value) => mailId.test(value));
+  const quoted = valuesOf(returned, 'received');
+  const hops = (quoted.length > 0 ? quoted : looseHopsOf(report)).filter((value) => mailId.test(value));
   // A later server can be Ringpost too, and a redirected message keeps the fields of its first delivery.
   const hop = hops.find((value) => submission.test(value)) ?? hops.at(-1);
   if (hop !== undefined) return { atMs: timeOfId(mailId.exec(hop)![1]!), isOfMailId: true };
 
   const atMs = Date.parse(valueOf(returned, 'resent-date') || valueOf(returned, 'date'));
   return Number.isNaN(atMs) ? null : { atMs, isOfMailId: false };
+}
+
+/** Finds the Received fields in a report that indents the quoted header, or has a broken MIME structure. */
+function looseHopsOf(report: Uint8Array): string[] {
+  const text = Buffer.from(report.subarray(0, searchedBytesMax)).toString('latin1');
+  const body = text.slice(text.search(/\n\r?\n|$/)).replaceAll(/[\s>]+/g, ' ');
+  return body.match(/ received:[^;]{0,600}/gi) ?? [];
 }

@@ -20,6 +20,7 @@ void test('the latest submission counts, then the first hop, then the Date field
     const later = hop('ESMTPS', other);
     assert.deepEqual(read(later + hop('ESMTPSA', atMs) + hop('ESMTPSA', other)), { atMs, isOfMailId: true });
     assert.deepEqual(read(later + hop('ESMTP', atMs)), { atMs, isOfMailId: true });
+    assert.deepEqual(read(`> ${hop('ESMTPSA', atMs).replaceAll('\n', '\n> ')}`), { atMs, isOfMailId: true });
     assert.deepEqual(read(`Date: ${formatDate(atMs)}\r\n`), { atMs, isOfMailId: false });
   });
   fc.assert(property, runs);
