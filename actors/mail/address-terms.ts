@@ -1,4 +1,5 @@
 /** The terms under which the index of references lists an address (`ActorKind.indexedRows`). They are stored, so they never change. */
+import { unescape } from 'node:querystring';
 import { domainOfAddress } from './address.ts';
 
 /** Returns the term to search for. @param name an address in any spelling, a domain, or an id */
@@ -23,7 +24,15 @@ const wordsMax = 500;
 
 /** Returns the words of a text that look like addresses, also in a folder path or a mailto URI. */
 export function addressWords(text: string): string[] {
-  const plain = text.replace(/%(40|2[bc])/gi, (escaped) => decodeURIComponent(escaped)).replaceAll('\\"', '');
-  const words = plain.toLowerCase().split(/[?&](?:to|b?cc)=|[\s"<>(),;:/?&]/);
+  const words = [...new Set([text, unescape(text)])]
+    .flatMap((form) =>
+      form
+        .replaceAll('\\"', '')
+        .toLowerCase()
+        .split(/[\s"<>(),;:]/),
+    )
+    .filter((word) => word.includes('@'))
+    // These characters divide a path or a URI, but a local part may have them too.
+    .flatMap((word) => [word.replace(/(@[^/?&]*)[^]*/, '$1'), ...word.split(/[?&](?:to|b?cc)=|[/?&]/)]);
   return [...new Set(words.filter((word) => word.includes('@') && word.length <= 320))].slice(0, wordsMax);
 }

@@ -5,6 +5,7 @@
  * leader indexes earlier rows in the background, and then marks the shard as complete. From then on the index lacks no term. It may
  * keep one that a row lost during the build. A backup omits the index, and the restored shard builds it again.
  */
+import { hash } from 'node:crypto';
 import type { ShardId } from '../base/ids.ts';
 import { crc32 } from '../codec/checksum.ts';
 import { encodeRow } from '../codec/row.ts';
@@ -46,8 +47,11 @@ function digestsOf(kind: ActorKind, parts: readonly KeyPart[], read: () => unkno
   }
 }
 
-const termKey = ([, shard, kind, ...row]: readonly KeyPart[], digest: number): RowKey =>
-  rowKey([keyspace.term, shard!, kind!, digest, ...row]);
+/** A hash stands for the row's own parts, which may be long. */
+function termKey([, shard, kind, actorKey, ...own]: readonly KeyPart[], digest: number): RowKey {
+  const row = hash('sha256', rowKey(own), 'base64url').slice(0, 12);
+  return rowKey([keyspace.term, shard!, kind!, digest, actorKey!, row]);
+}
 
 const put = (key: RowKey): StoreOp => ({ key, value: encodeRow(runtimeRowVersion, null) });
 

@@ -40,7 +40,7 @@ export const keyspace = {
   event: 'e',
   /** ['x', shard, entry index]: a notice that failed for good */
   deadLetter: 'x',
-  /** ['k', shard, kind, digest of a term, actor key, ...the row's own parts]; ['k', shard, 0, kind, ...]: that index is complete */
+  /** ['k', shard, kind, digest of a term, actor key, hash of the row's key]; ['k', shard, 0, kind, ...]: that index is complete */
   term: 'k',
   /** ['b', number, chunk]: the bytes of a body, in the order in which bodies came */
   body: 'b',

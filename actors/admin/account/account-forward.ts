@@ -30,7 +30,10 @@ export async function setAccountForward(
   const { accountId, mailboxId } = holder;
   const forward = targets.length === 0 ? null : await checkedForward(context, holder, targets, keepsCopy);
   const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
-  const { own } = await referencesTo(context, { mailboxId, addresses: [facts.address] });
+  const { own } = await referencesTo(context, {
+    mailboxId,
+    addresses: [facts.address, facts.renamedFrom ?? facts.address],
+  });
   const others = own.map((one) => one.address).filter((one) => one !== facts.address);
   for (const one of [...others, facts.address]) {
     await ask(context, addresses.ref(one), { kind: 'amendMailbox', mailboxId, forward });

@@ -39,7 +39,7 @@ import {
 import { ask, query, findEntry, targetOf } from '../directory.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type RelayMark, relayMarkOf, relayMarkOfNew } from '../domain/relayed-accounts.ts';
-import { followAddress, parkedAddress } from '../life-cycle/references.ts';
+import { followAddress, parkedAddress, refuseIfParked } from '../life-cycle/references.ts';
 import { runStep } from '../life-cycle/walk.ts';
 import { applyPolicyTo, forgetPolicies } from '../retention/holdings.ts';
 import { addressesNaming, referencesTo, rolesNaming, scanAddresses } from './address-scan.ts';
@@ -102,6 +102,7 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   }
   if (there !== null && (there.type !== 'mailbox' || !there.primary)) throw addressTaken(address);
   const ids = there === null ? account.ids : { accountId: there.accountId, mailboxId: there.mailboxId };
+  await refuseIfParked(context, account.address, ids?.accountId);
   const { isManaged } = account;
   const reserve = {
     kind: 'reserve',
@@ -216,18 +217,6 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const releasedAddresses = [address.normalised, ...further];
   const account = { accountId, mailboxId, address: address.normalised, addresses: releasedAddresses };
   const notes = await runStep(context, ({ remove }) => remove, account);
-  const to = parkedAddress(accountId, address.normalised);
-  // A person whose mail is at a relay host keeps the address there.
-  const { relayAs } = await relayMarkOf(context, address.normalised);
-  for (const from of releasedAddresses.filter((one) => one !== relayAs))
-    notes.push(...(await followAddress(context, { from, to, cause: 'remove' })));
-  for (const one of further) {
-    await ask(context, addresses.ref(one), { kind: 'release' });
-    notes.push(...(await forgetAddress(context, parseAddress(one))));
-  }
-  // The mailbox still lists an address that an interrupted run has released, but an older node does not return that list.
-  const strays = summary.exists && summary.addresses === undefined ? await unclaimedAliases(context) : listed;
-  for (const stray of strays) if (!releasedAddresses.includes(stray)) await forgetStray(context, stray);
   for (const { address: one, target } of found.keeping) {
     if (target.type === 'forward')
       await ask(context, addresses.ref(one), {
@@ -236,6 +225,17 @@ export async function removeAccount(context: AdminContext, text: string): Promis
         expected: target,
       });
   }
+  // A person whose mail is at a relay host keeps the address there.
+  const { relayAs } = await relayMarkOf(context, address.normalised);
+  for (const from of releasedAddresses.filter((one) => one !== relayAs))
+    notes.push(...(await followAddress(context, { from, to: parkedAddress(accountId, from), cause: 'remove' })));
+  for (const one of further) {
+    await ask(context, addresses.ref(one), { kind: 'release' });
+    notes.push(...(await forgetAddress(context, parseAddress(one))));
+  }
+  // The mailbox still lists an address that an interrupted run has released, but an older node does not return that list.
+  const strays = summary.exists && summary.addresses === undefined ? await unclaimedAliases(context) : listed;
+  for (const stray of strays) if (!releasedAddresses.includes(stray)) await forgetStray(context, stray);
   await ask(context, addresses.ref(address.normalised), { kind: 'release' });
   const purge = summary.exists
     ? await ask(
@@ -253,8 +253,9 @@ export async function removeAccount(context: AdminContext, text: string): Promis
     await ask(context, localDomains.ref(address.domain), { kind: 'markPurged', address: address.normalised });
   }
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
-  const naming = await addressesNaming(context, [to]);
-  const roles = await rolesNaming(context, [to]);
+  const parked = [...new Set(releasedAddresses.map((one) => parkedAddress(accountId, one)))];
+  const naming = await addressesNaming(context, parked);
+  const roles = await rolesNaming(context, parked);
   notes.push(...(await forgetAddress(context, address)));
   return {
     address: address.normalised,

@@ -332,9 +332,10 @@ export async function mailboxesNaming(
 ): Promise<{ address: string; mailboxId: string }[]> {
   const terms = names.flatMap((name) => (name.indexOf('@') > 0 ? addressWords(termOf(name)) : [name.replace('@', '')]));
   const search = { kind: mailboxes.kind, row: 'scriptSource', texts: [], terms };
-  const ids = (await isFeatureOn(context, '0.3.0')) ? await candidates(context, search) : null;
-  if (ids === null) return await filteredAccounts(context);
+  if (!(await isFeatureOn(context, '0.3.0'))) return await filteredAccounts(context);
 
+  const ids =
+    (await candidates(context, search)) ?? (await allEntries(context)).flatMap(({ mailboxId }) => mailboxId ?? []);
   const found = await mapBounded(ids, addressesAtOnceMax, async (mailboxId) => {
     const { accountId } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
     const facts = accountId === null ? null : await query(context, accounts.ref(accountId), { kind: 'facts' });

@@ -1,5 +1,5 @@
 /** The JMAP identities that make clients add a Reply-To or a Bcc to each message: those of an account, and those that name it. */
-import { errorData } from '../../../runtime/base/errors.ts';
+import { errorData, fallback } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { parseAddress } from '../../mail/address.ts';
 import {
@@ -66,7 +66,7 @@ interface Mention extends Pick<Account, 'address' | 'mailboxId'> {
 async function mentionsOf(context: AdminContext, names: readonly string[]): Promise<Mention[]> {
   const found = await mapBounded(await mailboxesNaming(context, names), addressesAtOnceMax, async (owner) => {
     const mentions: Mention[] = [];
-    for (const { id, value } of await readIdentities(context, owner)) {
+    for (const { id, value } of await readIdentities(context, owner).catch(fallback([], 'rowDamaged'))) {
       const emails = addressesNamedBy(value).map(([, email]) => email);
       for (const email of await textsNaming(context, emails, names)) mentions.push({ ...owner, id, email });
     }

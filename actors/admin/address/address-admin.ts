@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
-import { addresses, type AddressTarget, isParked, mailboxBehind } from '../../directory/address/protocol.ts';
+import { addresses, type AddressTarget, mailboxBehind } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { linkPartitionOf } from '../../directory/provisioned/protocol.ts';
 import { type Address, isHostable, parseAddress, parseSender } from '../../mail/address.ts';
@@ -32,7 +32,7 @@ import { ifRuleTarget } from '../access/rule-targets.ts';
 import { accountDomains, targetDomains } from '../access/scope.ts';
 import { leaveGroups } from '../group/holdings.ts';
 import { requireLocalAlias } from '../group/lookup.ts';
-import { followAddress, parkedAddress } from '../life-cycle/references.ts';
+import { followAddress, parkedAddress, refuseIfParked } from '../life-cycle/references.ts';
 import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
@@ -90,14 +90,7 @@ export async function createAddress(
   target: AddressTarget,
   relayMark?: RelayMark,
 ): Promise<boolean> {
-  const isOwn = target.type === 'mailbox' && address.normalised === parkedAddress(target.accountId, address.normalised);
-  if (isParked(address.local) && !isOwn) {
-    throw refused('addressExists', {
-      problem: `${address.normalised} is reserved for a former account or group.`,
-      fix: 'choose another address.',
-    });
-  }
-
+  await refuseIfParked(context, address, target.type === 'mailbox' ? target.accountId : undefined);
   const reserve = { kind: 'reserve', address: address.normalised, type } as const;
   const { entry } = await ask(context, localDomains.ref(address.domain), reserve);
   if (entry.type === 'account') throw addressOfAccount(address.normalised);

@@ -4,9 +4,11 @@
  * A reference is stored as an address. So before the owner loses an address, every holding changes its references to one that the
  * owner keeps. An owner without another address gets a parked one, to which no mail is delivered after a removal.
  */
+import { refused } from '../../../runtime/base/errors.ts';
+import { isParked } from '../../directory/address/protocol.ts';
 import { hashOfId } from '../../directory/provisioned/protocol.ts';
-import { domainOfAddress } from '../../mail/address.ts';
-import { withAliasDomains } from '../account/address-scan.ts';
+import { type Address, domainOfAddress } from '../../mail/address.ts';
+import { addressesNaming, mailboxesNaming, rolesNaming, withAliasDomains } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { addressIn } from '../directory.ts';
 import type { AddressMove } from './holding.ts';
@@ -14,6 +16,20 @@ import type { AddressMove } from './holding.ts';
 /** @param ownerId of an account or a group */
 export const parkedAddress = (ownerId: string, lost: string): string =>
   addressIn(`former-${hashOfId(ownerId).slice(0, 8)}`, domainOfAddress(lost)).normalised;
+
+/** Keeps parked references from anyone but their owner. @throws {OperationError} `addressExists` */
+export async function refuseIfParked(context: AdminContext, address: Address, accountId?: string): Promise<void> {
+  const { local, normalised } = address;
+  if (!isParked(local) || (accountId !== undefined && normalised === parkedAddress(accountId, normalised))) return;
+
+  for (const find of [addressesNaming, rolesNaming, mailboxesNaming]) {
+    if ((await find(context, [normalised])).length === 0) continue;
+    throw refused('addressExists', {
+      problem: `${normalised} is reserved for a former account or group.`,
+      fix: 'choose another address.',
+    });
+  }
+}
 
 /** Returns notes for the operator. It stops at the first failure, and can be repeated. */
 export async function followAddress(context: AdminContext, move: Omit<AddressMove, 'names'>): Promise<string[]> {

@@ -48,7 +48,10 @@ async function* scriptsOf(context: AdminContext, { mailboxId }: Owner): AsyncGen
   const mailbox = mailboxes.ref(mailboxId);
   const folders = await FolderFinder.load({ core, options: { principal } }, mailboxId);
   for (const { name, isActive } of await query(context, mailbox, { kind: 'scripts' })) {
-    const { source } = await query(context, mailbox, { kind: 'script', name });
+    // A corrupt script matches every search. It sends no mail, and must not block the changes of all accounts.
+    const { source } = await query(context, mailbox, { kind: 'script', name }).catch(
+      fallback({ source: '' }, 'rowDamaged'),
+    );
     const visit = (retarget: Retarget): string =>
       retargetSource(source, (text, kind) =>
         kind === 'fileinto' && !folders.isShared(`Shared/${text.replaceAll('/', '\\')}`) ? text : retarget(text, kind),

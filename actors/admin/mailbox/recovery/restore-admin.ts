@@ -247,7 +247,8 @@ async function configure(
   }
   const target = { type: 'mailbox', mailboxId, accountId, primary: false, ...(forward && { forward }) } as const;
   for (const alias of aliases) await createAddress(context, parseAddress(alias), 'alias', target, relayMark);
-  await followAddress(context, { from: parkedAddress(accountId, address), to: address, cause: 'restore' });
+  for (const from of new Set([address, ...aliases].map((one) => parkedAddress(accountId, one))))
+    await followAddress(context, { from, to: address, cause: 'restore' });
   // Last, because `account add` does not take over a disabled account.
   if (enabled) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled });
 }

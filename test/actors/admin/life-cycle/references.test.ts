@@ -139,6 +139,7 @@ void test('references wait for a removed account, reach neither the catch-all no
   const { world, run, targetsOf } = await office(t);
   await run('address add a.smith@ --to ann@');
   await run('address add team@ --to a.smith+team@ out@outside.test');
+  await run('address add copy@ --forward ann+copy@ --keep ann@');
   await run('domain set x.example --catch-all bob@');
   await run('domain add y.example --catch-all ann@');
   for (const verb of ['offboard', 'remove'])
@@ -152,6 +153,7 @@ void test('references wait for a removed account, reach neither the catch-all no
   const lookup = new AddressLookup(world.context.core, { principal: world.context.principal }, null);
   assert.deepEqual(await lookup.find(parseAddress(parked)), { kind: 'unknown' });
   await assert.rejects(run(`address add ${parked.replace('+team', '')} --to bob@`), /reserved/);
+  await assert.rejects(run(`account add ${parked}`), /reserved/);
   assert.deepEqual((await run('account add ann@')).notes, []);
 
   await run('account remove ann@');
@@ -173,4 +175,14 @@ void test('references follow a group from its alias, and do not pass to the next
   await run('group remove board@');
   assert.deepEqual((await run('account add board@')).notes, []);
   assert.match((await targetsOf('papers'))[0], /^former-/);
+});
+
+void test('a forward ends on both addresses of an interrupted rename', async (t) => {
+  const { world, run } = await office(t);
+  await run('account set ann@ --forward out@outside.test');
+  world.failAfterAsks(8);
+  await assert.rejects(run('account rename ann@ anna@'));
+  await assert.rejects(run('account remove ann@'), /renameUnfinished/);
+  await run('account set anna@ --forward none');
+  assert.doesNotMatch(JSON.stringify(await run('address list')), /outside/);
 });
