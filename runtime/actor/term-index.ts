@@ -128,8 +128,8 @@ export class TermIndex {
 
         const had = digestsOf(kind, parts, () => turn.valueBefore(key));
         const has = digestsOf(kind, parts, () => turn.get(parts.slice(4)));
-        for (const digest of had.difference(has)) rows.push({ key: termKey(parts, digest), value: null });
-        for (const digest of has.difference(had)) rows.push(put(termKey(parts, digest)));
+        for (const digest of had) if (!has.has(digest)) rows.push({ key: termKey(parts, digest), value: null });
+        for (const digest of has) if (!had.has(digest)) rows.push(put(termKey(parts, digest)));
       }
     }
   }

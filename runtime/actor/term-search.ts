@@ -27,7 +27,7 @@ export async function searchTerms(
   { kind, terms, limit, shards }: TermSearch,
   pause: () => Promise<void>,
 ): Promise<string[]> {
-  const wanted = new Set([anyTerm, ...terms.map(digestOf).sort((a, b) => a - b)]);
+  const wanted = [anyTerm, ...terms.map(digestOf).sort((a, b) => a - b)];
   const found = new Set<string>();
   let seeks = 0;
   const read = async <Result>(step: () => Result): Promise<Result> => {
@@ -43,7 +43,7 @@ export async function searchTerms(
       const [row] = await read(() => store.range({ start, end: all.end, limit: 1 }));
       if (row === undefined) return;
       const [digest, actorKey] = keyParts(row.key).slice(prefix.length) as [number, string];
-      const next = wanted.values().find((one) => one >= digest);
+      const next = wanted.find((one) => one >= digest);
       if (next === undefined) return;
 
       if (next === digest) found.add(actorKey);
@@ -58,7 +58,7 @@ export async function searchTerms(
       const before: TermPage | null = page;
       page = await read(() => (store.has(completeKey(shard, kind)) ? null : readTerms(store, shard, kind, before)));
       for (const { parts, digests } of page?.rows ?? [])
-        if (!digests.isDisjointFrom(wanted)) found.add(parts[3] as string);
+        if (wanted.some((digest) => digests.has(digest))) found.add(parts[3] as string);
     } while (page?.next != null);
     if (page === null) await searchIndex(shard);
   }

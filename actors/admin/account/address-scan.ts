@@ -276,7 +276,7 @@ export async function referencesTo(
     [mailboxId, ...(await targetTexts(context, names))],
     [mailboxId, ...names],
   );
-  const others = new Set(known).difference(new Set(indexed.map(({ address }) => address)));
+  const others = new Set(known.filter((one) => !indexed.some(({ address }) => address === one)));
   const found = [...indexed, ...(await resolveAll(context, [...others]))];
   const delivering = found.filter(({ target }) => mailboxBehind(target) === mailboxId);
   const own = delivering.filter(({ target }) => target.type === 'mailbox');

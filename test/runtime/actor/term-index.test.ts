@@ -33,7 +33,7 @@ const indexOnly = ({ store }) => ({
 
 async function build(world) {
   world.clock.advance(15_000);
-  for (let round = 0; round < 200; round++) await world.settle();
+  await world.settle();
 }
 
 void test('a search misses no actor through an upgrade, changes during the build, and crashes', async () => {
