@@ -13,7 +13,7 @@ import { until } from '../../../../drill/harness/wait.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
 import { adminWorld, type Inspection } from '../admin-world.ts';
-import { ann, bob, call, giveEverything, kindsAfter, liveKinds } from './samples.ts';
+import { ann, bob, giveEverything, kindsAfter, liveKinds } from './samples.ts';
 
 const person = { source: 'scim', id: 'ann', address: ann, isEnabled: true } as const;
 /** Sign-ins end with the suspension, and the other two are written in the background. */
@@ -85,7 +85,6 @@ void test('what an operator ends or sets, before or during a suspension, stays s
   await setEnabled(false);
   assert.deepEqual(await reached(), [bob]);
   await setEnabled(true);
-  await call(context, 'rule-remove', { name: 'copy', domain: null });
   await run(`account offboard ${ann} --hand-to ${bob} --reply Gone`);
   await run(`account set ${ann} --forward lawyer@outside.test`);
   const chosen = await listed();
