@@ -124,6 +124,7 @@ function warningText(warnings: readonly string[]): string {
   const more = warnings.length - warningsShownMax;
   return [...warnings.slice(0, warningsShownMax), ...(more > 0 ? [`Further warnings: ${more}.`] : [])]
     .join(' ')
+    .replace(/--(archive|position)/g, '$1')
     .replace(/--(?:unless-)?from-account/g, `"${conditionForms.senderAccount.label}"`)
     .replace(/--(?:unless-)?to-account/g, `"${conditionForms.recipientAccount.label}"`);
 }

@@ -65,7 +65,7 @@ function explanationOf({ from, isSubmitted, hasAllScopes, recipients }: Explanat
     muted(
       `${origin}${hasAllScopes ? '' : ' The rules of the server and of other domains also apply, but are not shown.'}`,
     ),
-    recipients.map(({ address, rules, actions, notes }) => [
+    recipients.map(({ address, rules, actions, notes = [] }) => [
       h(
         Notice,
         null,
