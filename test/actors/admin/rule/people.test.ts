@@ -74,6 +74,8 @@ for (const flag of ['to', 'to-account', 'to-group', 'from', 'from-account', 'fro
     await run(`account rename ${old} new-${old}`);
     await run(`address remove ${old}`);
     await run(`account add ${old}`);
+    // A change of the rules drops their cached accounts, which would hide a stale address.
+    await run('rule set others --rename rest');
     assert.deepEqual([await folder(`new-${old}`), await folder(old)], ['Junk', 'INBOX']);
 
     await run(`account remove new-${old} --yes`);
