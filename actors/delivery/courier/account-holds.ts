@@ -34,17 +34,21 @@ export class AccountHolds {
     this.#o = options;
   }
 
-  /** Returns the account that holds the job, or null. Never throws. */
-  async holderOf({ holdChecks = [] }: Pick<Job, 'holdChecks'>): Promise<string | null> {
+  /** Returns the account that holds the job, or null. Never throws. @param isPause looks for a suspension instead */
+  async holderOf({ holdChecks = [] }: Pick<Job, 'holdChecks'>, isPause = false): Promise<string | null> {
     const holds = await Promise.all(holdChecks.map(({ accountId }) => this.#holdsOf(accountId)));
     const held = holdChecks.find(({ acceptedMs, isForward }, at) => {
       const { holdsUpToMs = -Infinity, holdsForwardsUpToMs = -Infinity, pausesForwardsUpToMs = -Infinity } = holds[at]!;
-      return (
-        acceptedMs <= holdsUpToMs ||
-        (isForward === true && acceptedMs <= Math.max(holdsForwardsUpToMs, pausesForwardsUpToMs))
-      );
+      if (isPause) return isForward === true && acceptedMs <= pausesForwardsUpToMs;
+      return acceptedMs <= holdsUpToMs || (isForward === true && acceptedMs <= holdsForwardsUpToMs);
     });
     return held?.accountId ?? null;
+  }
+
+  /** Makes the next check ask the account again. */
+  expire(accountId: string): void {
+    const known = this.#cache.get(accountId);
+    if (known !== undefined) this.#cache.set(accountId, { ...known, untilMs: -Infinity });
   }
 
   #holdsOf(accountId: string): Promise<Partial<Backlog>> {

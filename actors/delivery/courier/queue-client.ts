@@ -134,20 +134,31 @@ export class QueueClient {
     return work && (await this.#withoutHeld(begun.queue, permits, work));
   }
 
-  /** Returns the jobs of secured accounts to the queue, as held. If the hold fails, the next attempt repeats it. */
+  /** Returns the jobs of secured and suspended accounts to the queue, as held. If the hold fails, the next attempt repeats it. */
   async #withoutHeld(queue: string, permits: Permits, work: Work): Promise<Work> {
+    return await this.#hold(queue, permits, await this.#hold(queue, permits, work, false), true);
+  }
+
+  async #hold(queue: string, permits: Permits, work: Work, isPause: boolean): Promise<Work> {
     const { dialogue, jobs: all } = work;
     if (dialogue === null || all.every(({ holdChecks }) => holdChecks === undefined)) return work;
-    const holders = await Promise.all(all.map((job) => this.#holds.holderOf(job)));
+    const holders = await Promise.all(all.map((job) => this.#holds.holderOf(job, isPause)));
     const byHolder = Map.groupBy(all, (_, at) => holders[at] ?? null);
     const jobs = byHolder.get(null) ?? [];
     let isOpen = true;
     for (const [accountId, held] of byHolder) {
       if (accountId === null) continue;
       const filter = { accountId, itemIds: held.map(({ itemId }) => itemId) };
-      await this.#report(queue, { kind: 'control', action: 'hold', filter, preview: false });
+      const control = { kind: 'control', filter, preview: false, ...(isPause && { isPause }) } as const;
+      await this.#report(queue, { ...control, action: 'hold' });
       const results = held.map((job) => attemptResult(job, [], { ...nowhere, tookMs: 0 }));
       isOpen = (await this.#tell({ queue, dialogue, jobs, permits }, results, noMail))?.dialogue != null;
+      if (!isPause) continue;
+
+      // The suspension may have ended, and released its mail, just before this hold.
+      this.#holds.expire(accountId);
+      if ((await this.#holds.holderOf(held[0]!, true)) === null)
+        await this.#report(queue, { ...control, action: 'release' });
     }
     return isOpen ? { ...work, jobs } : { ...work, dialogue: null, jobs: [] };
   }

@@ -40,8 +40,9 @@ function world(values: Readonly<Record<string, string>> = {}, mx = () => Promise
     waitMs: 3_000,
     askAgain: (key) => void askedAgain.push(key),
   });
+  const backlog = { holdsUpToMs: securedMs, pausesForwardsUpToMs: 0 };
   const client = new QueueClient({
-    core: { ask, query: () => Promise.resolve({ holdsUpToMs: securedMs }) } as unknown as CoreApi,
+    core: { ask, query: () => Promise.resolve({ ...backlog }) } as unknown as CoreApi,
     courier: { node: 'n1', start: 'first' },
     principal: { kind: 'node', id: 'n1' },
     clock,
@@ -58,6 +59,7 @@ function world(values: Readonly<Record<string, string>> = {}, mx = () => Promise
   });
   return {
     client,
+    backlog,
     queue,
     queues,
     clock,
@@ -197,6 +199,22 @@ void test('mail that reaches its queue after its account was secured is held unt
   assert.deepEqual([await begun(), bench.states()], [['new'], ['held', 'held', 'attempting']]);
   bench.ask({ kind: 'control', action: 'release', filter: { accountId: 'bob' }, preview: false });
   assert.deepEqual(await begun(), ['first', 'second']);
+});
+
+void test('a forward that reaches its queue during a suspension leaves when that ends', async () => {
+  const { client, queue, backlog } = world();
+  const bench = queue('late.example');
+  const message = { ...sampleOutgoing({ mailId: 'late' }), checkedAtMs: securedMs + 1 };
+  backlog.pausesForwardsUpToMs = message.checkedAtMs;
+  bench.notify({ kind: 'enqueue', message, recipients: [to('x@late.example', { forwarder: 'bob' })] });
+  await client.begin('late.example');
+  assert.deepEqual(bench.states(), ['held']);
+
+  backlog.pausesForwardsUpToMs = 0;
+  bench.ask({ kind: 'control', action: 'release', filter: { accountId: 'bob' }, preview: false, isPause: true });
+  // The first attempt still finds the pause in the cache.
+  for (const _ of [1, 2]) await client.begin('late.example');
+  assert.deepEqual(bench.states(), ['attempting']);
 });
 
 void test('a query for holds that times out is not repeated meanwhile, or right afterwards', async (t) => {
