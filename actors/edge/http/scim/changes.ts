@@ -124,6 +124,12 @@ async function claimName(context: AdminContext, type: ResourceType, lock: Lock, 
   return draft;
 }
 
+const deactivated = (user: NewResource): NewResource => ({
+  ...user,
+  attributes: { ...user.attributes, active: false },
+  mapped: { ...user.mapped, isEnabled: false },
+});
+
 export function changeResource(
   context: AdminContext,
   type: ResourceType,
@@ -132,7 +138,10 @@ export function changeResource(
 ): Promise<StoredResource> {
   return withLock(context, lockOf(type, id), async (lock) => {
     const before = await liveResource(context, type, id);
-    const mapping = await mappers[type](context, change(before.attributes), before);
+    // A deactivation that has failed halfway is only in the link. It holds until a request sets `active`.
+    const link = before.mapped.isEnabled === true ? await readLink(context, 'person', { source, id }) : null;
+    const current = link?.state === 'disabled' || link?.state === 'gone' ? deactivated(before) : before;
+    const mapping = await mappers[type](context, change(current.attributes), current);
     const identity =
       type === 'User' && (await identityField(context, await checkedIdentity(context, lock, before, mapping)));
     const resource: NewResource = { id, ...mapping, ...identity, isDraft: false };
@@ -178,18 +187,17 @@ async function checkedIdentity(
   const isActive = facts.managed?.state === 'enabled';
   const wasAway = !isActive || before.mapped.isEnabled === false;
   // A provider may activate the user first, and send the new profile afterwards.
-  const isReturning = wasAway || nowMs - (known.returnedMs ?? -Infinity) < dayMs;
+  const { returnedMs = -Infinity, ...settled } = known;
+  const isReturning = wasAway || Math.abs(nowMs - returnedMs) < dayMs;
   const doubt = known.isContested ? 'the profile of another person before' : doubtAbout(known, sent, isReturning);
-  if (doubt === null) return { ...known, ...sent, ...(wasAway && { returnedMs: nowMs }) };
-  if (facts.managed?.state === 'leaving' || isActive) {
-    const inactive: NewResource = {
-      ...before,
-      attributes: { ...before.attributes, active: false },
-      mapped: { ...before.mapped, isEnabled: false },
-      ...(await identityField(context, { ...known, isContested: true })),
-    };
-    await changeUser(context, before, inactive);
+  if (doubt === null) return { ...(isReturning ? known : settled), ...sent, ...(wasAway && { returnedMs: nowMs }) };
+
+  const inactive = { ...deactivated(before), ...(await identityField(context, { ...known, isContested: true })) };
+  // The mark comes first, so that no crash lets a bare activation pass. Access ends even if it cannot be stored.
+  try {
     await saveResource(context, { type: 'User', lock }, before, inactive);
+  } finally {
+    if (facts.managed?.state === 'leaving' || isActive) await changeUser(context, before, inactive);
   }
   throw personInDoubt(facts.address, doubt);
 }

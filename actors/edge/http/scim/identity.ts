@@ -36,6 +36,10 @@ const differsIn = (a: Identity, b: Identity, field: keyof Identity): boolean =>
   hasBoth(a, b, field) && a[field] !== b[field];
 const hasStableIds = (a: Identity, b: Identity): boolean => a.isReusable === false && b.isReusable === false;
 
+/** Matches a UUID, a hash, or an id of Okta or Google. Any other id may be a nickname that passes to a successor. */
+const hasGeneratedId = ({ externalId = '' }: Identity): boolean =>
+  /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-f]{20}|^00u[\da-z]{17}$/i.test(externalId);
+
 /** The parts decide where both have them, because a display name often has a department or a remark. */
 function hasOtherName(a: Identity, b: Identity): boolean {
   if (differsIn(a, b, 'givenName') || differsIn(a, b, 'familyName')) return true;
@@ -51,7 +55,9 @@ export function doubtAbout(known: Identity, sent: Identity, isReturning: boolean
   if (known.externalId !== sent.externalId)
     return isReturning || hasOtherName(known, sent) ? 'another externalId' : null;
   // A provider may only be repeating the stored externalId.
-  return isReturning && differsIn(known, sent, 'givenName') ? 'another given name' : null;
+  if (hasGeneratedId(known) && hasBoth(known, sent, 'givenName'))
+    return isReturning && differsIn(known, sent, 'givenName') ? 'another given name' : null;
+  return isReturning && hasOtherName(known, sent) ? 'another name' : null;
 }
 
 /** Compares a new user with one who is deleted or inactive. */
@@ -64,7 +70,8 @@ export function compareWithLeaver(
   const isSameId = known.externalId !== undefined && known.externalId === sent.externalId;
   if (isSameProvider && hasStableIds(known, sent)) {
     if (!isSameId) return 'other';
-    return differsIn(known, sent, 'givenName') ? 'unsure' : 'same';
+    const isInDoubt = hasGeneratedId(known) ? differsIn(known, sent, 'givenName') : hasOtherName(known, sent);
+    return isInDoubt ? 'unsure' : 'same';
   }
   const isSimilar = (isSameId || hasBoth(known, sent, 'name')) && !hasOtherName(known, sent);
   return isSameAddress && isSimilar ? 'unsure' : 'other';

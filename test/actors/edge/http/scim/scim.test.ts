@@ -226,6 +226,8 @@ void test('a deactivation ends access although its new name is taken, and an ena
   const state = async () => [(await accountAt('ed@a.example')).enabled, await memberCount('eds@a.example')];
   equal((await send('PATCH', `/Users/${ed.id}`, replacing({ active: false, userName: 'flo@a.example' }))).status, 409);
   deepEqual(await state(), [false, 0]);
+  await done('PATCH', `/Users/${ed.id}`, replacing({ title: 'Left' }));
+  deepEqual(await state(), [false, 0]);
   await done('PATCH', `/Users/${ed.id}`, replacing({ active: true }));
   deepEqual(await state(), [true, 1]);
 });
@@ -250,15 +252,42 @@ async function isDoubted(method: string, path: string, body: object, as?: string
   match(response.body.detail, /account adopt.*directory retire/);
 }
 
+void test('after the profile of another person, a bare activation is refused', async () => {
+  const julia = named('Julia');
+  const changes = [{ externalId: 'p940' }, { ...julia, externalId: undefined }, julia, { ...julia, active: false }];
+  for (const [n, change] of changes.entries()) {
+    const { sent, path, state } = await leaver(`bare${n}@a.example`, `b${n}`, 'PATCH');
+    await ('active' in change ? done : isDoubted)('PUT', path, { ...sent, ...change });
+    await isDoubted('PATCH', path, replacing({ active: true }));
+    equal(await state(), 'locked');
+  }
+});
+
+void test('only a generated externalId outweighs another family name', async () => {
+  const married = { name: { givenName: 'Jan', familyName: 'Weber' } };
+  const { sent } = await leaver('jan.meier@a.example', 'jan', 'DELETE');
+  for (const name of [married, { name: undefined, displayName: 'Jan Weber' }])
+    await isDoubted('POST', '/Users', { ...sent, userName: 'jan.weber@a.example', ...name });
+  const same = await leaver('okta@a.example', '00u1a2B3c4D5e6F7g8h9', 'DELETE');
+  await done('POST', '/Users', { ...same.sent, ...married });
+  equal(await same.state(), 'old mailbox');
+});
+
+void test('a return that a wrong clock has dated in the future does not block a new name', async () => {
+  const { sent, path } = await leaver('ahead@a.example', 'p5', 'PATCH');
+  const { clock } = world.context;
+  const aheadMs = clock.nowMs() + 30 * 86_400_000;
+  const nowMs = (): number => aheadMs;
+  const get = (_: unknown, name: string): unknown => (name === 'nowMs' ? nowMs : Reflect.get(clock, name));
+  const healthy = app;
+  app = appOn({ ...world.context, clock: new Proxy(clock, { get }) });
+  await done('PUT', path, sent).finally(() => (app = healthy));
+  await done('PUT', path, { ...sent, ...named('Johannes') });
+});
+
 void test("another person does not get an inactive user's mailbox, in any order of requests", async () => {
   const { sent, path, state } = await leaver('jm@a.example', 'p17', 'PATCH');
   const julia = { userName: sent.userName, active: true, ...named('Julia') };
-  for (const body of [{ ...sent, externalId: 'p940' }, julia, { ...sent, ...julia }])
-    await isDoubted('PUT', path, body);
-  await done('PUT', path, { ...julia, active: false });
-  await isDoubted('PATCH', path, replacing({ active: true }));
-  equal(await state(), 'locked');
-
   await done('PUT', path, { ...sent, externalId: undefined });
   equal(await state(), 'old mailbox');
   await isDoubted('PUT', path, julia);
