@@ -8,30 +8,54 @@ import { ask, query } from '../directory.ts';
 import type { Account, Suspension } from '../life-cycle/holding.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 
-async function isColleague(context: AdminContext, account: Account, text: string): Promise<boolean> {
+/** Checks the members of groups too. The forward of a colleague is that colleague's choice, and is not followed. */
+async function reachesOnlyColleagues(
+  context: AdminContext,
+  account: Account,
+  targets: readonly string[],
+): Promise<boolean> {
   const { isSameOrganisation } = await import('../../delivery/routing/posting.ts');
   const { RecipientRouter, routeLimits } = await import('../../delivery/routing/recipient-router.ts');
+  const { isSubscribed } = await import('../group/lookup.ts');
+  const { memberRows } = await import('../group/members.ts');
   const { core, principal } = context;
-  const target = parseSender(text);
-  const route = await new RecipientRouter(core, routeLimits, { principal }, null).route(target, true);
-  if (route.kind !== 'taken') return false;
-  // The forward of a colleague is that colleague's choice.
-  if (route.remote.some(({ isRelayed, forwarder }) => !isRelayed && forwarder === undefined)) return false;
-  if (await isSameOrganisation({ core, options: { principal } }, domainOfAddress(account.address), target.domain))
-    return true;
+  const router = new RecipientRouter(core, routeLimits, { principal }, null);
+  const isOurs = (domain: string): Promise<boolean> =>
+    isSameOrganisation({ core, options: { principal } }, domainOfAddress(account.address), domain);
 
+  const reached = new Set(targets);
+  // Iterating a Set also visits what is added meanwhile.
+  for (const text of reached) {
+    if (text.startsWith('@')) {
+      if (await isOurs(text.slice(1))) continue;
+      return false;
+    }
+    const target = parseSender(text);
+    const route = await router.route(target, true);
+    if (route.kind !== 'taken') return false;
+    if (route.remote.some(({ isRelayed, forwarder }) => !isRelayed && forwarder === undefined)) return false;
+    if (!(await isOurs(target.domain)) && !(await isReader(context, account, target.normalised))) return false;
+    for (const { groupId } of route.groups?.filter(({ isForwarded }) => !isForwarded) ?? []) {
+      // The accounts of one domain need only one check.
+      for await (const member of memberRows(context, groupId))
+        if (isSubscribed(member)) reached.add(member.account ? `@${domainOfAddress(member.address)}` : member.address);
+    }
+  }
+  return true;
+}
+
+async function isReader(context: AdminContext, account: Account, address: string): Promise<boolean> {
   // Only an operator can let an account of another domain read the mailbox, as a hand-over does.
   for (const { accountId } of await query(context, mailboxes.ref(account.mailboxId), { kind: 'grants' }))
-    if ((await query(context, accounts.ref(accountId), { kind: 'facts' })).address === target.normalised) return true;
+    if ((await query(context, accounts.ref(accountId), { kind: 'facts' })).address === address) return true;
   return false;
 }
 
 export const forwardSuspension: Suspension = {
   effect: 'Pauses it, unless all its targets are colleagues. The mailbox gets the mail.',
   async spares(context, account) {
-    const targets = new Set((await ownTargets(context, account)).flatMap(({ forward }) => forward?.targets ?? []));
-    for (const target of targets) if (!(await isColleague(context, account, target))) return false;
-    return true;
+    const targets = (await ownTargets(context, account)).flatMap(({ forward }) => forward?.targets ?? []);
+    return targets.length === 0 || (await reachesOnlyColleagues(context, account, targets));
   },
   async setPaused(context, { addresses: own, mailboxId }, isPaused) {
     for (const address of own)

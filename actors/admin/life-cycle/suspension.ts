@@ -41,7 +41,10 @@ export async function suspendAccount(context: AdminContext, accountId: string): 
   // A session that was still open may have added something.
   await sleep(context.clock, settleMs);
   await forEachHolding(context, account, pause);
-  return [...notes, ...(await describeRemains(context, account))];
+  const remains = await describeItems(context, account, ({ suspend }) => suspend !== undefined);
+  if (remains.length === 0) return notes;
+  const offboard = commandLine('account offboard', [account.address]);
+  return [...notes, `The suspended account keeps these. ${remains.join(' ')} If the person has left: ${offboard}`];
 }
 
 /** @throws {OperationError} `stepsFailed` */
@@ -51,17 +54,29 @@ export async function resumeAccount(context: AdminContext, accountId: string): P
   await forEachHolding(context, account, async ({ suspend }) => await suspend?.setPaused?.(context, account, false));
 }
 
-/** Ends the ways in and the paused items, before an operator can enable the account for another user. @throws {OperationError} `stepsFailed` */
-export async function endSuspended(context: AdminContext, accountId: string): Promise<void> {
+/**
+ * Ends the ways in, the paused items and what only the lock-out has stopped, before an operator can enable the account for another
+ * user. Returns notes on the ways out that stay.
+ * @throws {OperationError} `stepsFailed`
+ */
+export async function endSuspended(context: AdminContext, accountId: string): Promise<string[]> {
   const ref = accounts.ref(accountId);
   const account = await withAddresses(context, await query(context, ref, { kind: 'facts' }));
   for (const { id, kind, isInLdap } of await query(context, ref, { kind: 'credentialList' }))
     if (kind === 'password' && !isInLdap) await ask(context, ref, { kind: 'removeCredential', credentialId: id });
   await forEachHolding(context, account, async (holding) => {
-    if (holding.group !== 'in' && holding.suspend?.setPaused === undefined) return;
+    const endsAll =
+      holding.group === 'in' || (holding.group === 'out' && holding.secure === 'end' && holding.suspend === undefined);
+    if (!endsAll && holding.suspend?.setPaused === undefined) return;
     for (const item of (await holding.list(context, account)).filter(isEndable))
-      if (holding.group === 'in' ? !item.onlyRestricts : item.isPaused) await endItem(context, account, holding, item);
+      if (endsAll ? !item.onlyRestricts : item.isPaused) await endItem(context, account, holding, item);
   });
+
+  const remains = await describeItems(context, account, ({ group }) => group === 'out');
+  if (remains.length === 0) return [];
+  return [
+    `The account keeps these. ${remains.join(' ')} Review them before you enable it: ${commandLine('account show', [account.address])}`,
+  ];
 }
 
 /** A holding that fails does not stop the others. */
@@ -80,14 +95,15 @@ async function forEachHolding(
   });
 }
 
-async function describeRemains(context: AdminContext, account: Account): Promise<string[]> {
-  const reported = (await context.holdings()).filter(({ suspend }) => suspend !== undefined);
+async function describeItems(
+  context: AdminContext,
+  account: Account,
+  isReported: (holding: Holding) => boolean,
+): Promise<string[]> {
+  const reported = (await context.holdings()).filter(isReported);
   const listed = await listHoldings({ ...context, holdings: () => Promise.resolve(reported) }, account);
-  if (listed.length === 0) return [];
-  const parts = listed.map(({ title, items }) => {
+  return listed.map(({ title, items }) => {
     const labels = items.slice(0, labelsMax).map(({ label }) => label);
     return `${title}: ${labels.join(', ') || 'not checked'}${items.length > labelsMax ? ' and more' : ''}.`;
   });
-  const offboard = commandLine('account offboard', [account.address]);
-  return [`The suspended account keeps these. ${parts.join(' ')} If the person has left: ${offboard}`];
 }

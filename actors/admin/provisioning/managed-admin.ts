@@ -50,13 +50,14 @@ const accountRelease = adminRow({
   async run(context, { address: text }) {
     const ref = accounts.ref((await accountOf(context, text)).accountId);
     const { address, managed, enabled } = await query(context, ref, { kind: 'facts' });
-    if (managed === undefined) return { address, releasedFrom: null, enabled, needsPassword: false };
+    const notes: string[] = [];
+    if (managed === undefined) return { address, releasedFrom: null, enabled, needsPassword: false, notes };
     // Only the directory has kept a leaver from signing in.
     const isSuspended = managed.state !== 'enabled';
     if (isSuspended) {
       const { endSuspended, suspendAccount } = await import('../life-cycle/suspension.ts');
       if (managed.state === 'leaving') await suspendAccount(context, ref.key);
-      await endSuspended(context, ref.key);
+      notes.push(...(await endSuspended(context, ref.key)));
     }
     // The link comes first, because only the mark leads to it.
     const link = await readLink(context, 'person', managed);
@@ -67,6 +68,7 @@ const accountRelease = adminRow({
       releasedFrom: managed.source,
       enabled,
       needsPassword: isSuspended || managed.fields.includes('password'),
+      notes,
     };
   },
 });
@@ -107,11 +109,13 @@ export const managedCli: readonly CliRow[] = [
     needs: 'node',
     async run(cli, input) {
       const answer = await cli.node.call(accountRelease, { address: input.argument('address') });
-      await cli.print(answer, ({ address, releasedFrom, enabled, needsPassword }) =>
+      await cli.print(answer, ({ address, releasedFrom, enabled, needsPassword, notes }) =>
         [
           `${address} is ${releasedFrom === null ? 'already' : 'now'} a local account.`,
           ...(needsPassword ? [`It has no password. Next: ringpost account passwd ${address}`] : []),
           ...(enabled ? [] : [`It stays disabled until you run "ringpost account enable ${address}".`]),
+          // A node of 0.2 sends none.
+          ...(notes ?? []),
         ].join('\n'),
       );
     },

@@ -12,7 +12,7 @@ import { ask, query } from '../directory.ts';
 import { type Account, type Ending, type Holding, keptById, listIfOn } from '../life-cycle/holding.ts';
 import { levelOf } from './levels.ts';
 import { requesterOf } from './rights-admin.ts';
-import { heldRightsSteps, restoreShares } from './owner-steps.ts';
+import { endAbsences, heldRightsSteps, restoreShares } from './owner-steps.ts';
 
 type Owner = Pick<Account, 'address' | 'mailboxId'>;
 type Levels = Pick<Grant, 'rights' | 'folders'>;
@@ -140,6 +140,9 @@ const heldRights: Holding = {
     const found = (await heldBy(context, account)).find(({ owner, grant }) => idOf(owner, grant) === id);
     if (found === undefined) return;
     await ask(context, mailboxes.ref(found.owner.mailboxId), { kind: 'revokeRights', accountId: account.accountId });
+  },
+  async endUnlisted(context, account, step) {
+    if (step === 'offboard') await endAbsences(context, account);
   },
   endPermission: 'account.write',
   secure: { unchanged: 'Others gave these rights. An intruder could use them, so check those mailboxes.' },

@@ -8,7 +8,7 @@ import { addressesAtOnceMax } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type BackedUpRow, rowsOf } from '../life-cycle/backed-up-rows.ts';
-import { type OwnerSteps, type RestoreStep, runIfOn } from '../life-cycle/holding.ts';
+import { type Account, type OwnerSteps, type RestoreStep, runIfOn } from '../life-cycle/holding.ts';
 
 const idsIn = (rows: readonly BackedUpRow[], first: string): string[] =>
   rowsOf(rows, first, z.unknown()).map(({ name }) => name);
@@ -29,15 +29,30 @@ async function revokeIn(context: AdminContext, mailboxIds: readonly string[], ac
   });
 }
 
+/** Forgets that a suspension took the account out of groups, in the mailboxes where it has no rights left. */
+export const endAbsences = runIfOn('0.3.0', async (context, { accountId, mailboxId }: Account) => {
+  const { shares } = await query(context, mailboxes.ref(mailboxId), { kind: 'listing' });
+  await mapBounded(shares, addressesAtOnceMax, async (share) => {
+    if ((await ownerOf(context, share.mailboxId)) === null) return;
+    const ref = mailboxes.ref(share.mailboxId);
+    if ((await query(context, ref, { kind: 'grants' })).every((grant) => grant.accountId !== accountId))
+      await ask(context, ref, { kind: 'revokeRights', accountId, endsAbsence: true });
+  });
+});
+
 export const restoreShares: RestoreStep = {
   effect: 'Left out and listed. A shared mailbox returns as a shared mailbox.',
   isLeftOut: true,
   rows: ({ accountId, mailboxId }) => [
     { ...mailboxes.ref(mailboxId), prefix: ['acl'] },
+    { ...mailboxes.ref(mailboxId), prefix: ['aclAbsence'] },
     { ...sharedDirectory, prefix: ['m', accountId] },
   ],
-  list: async (rows, _account, context) =>
-    (await mapBounded(idsIn(rows, 'acl'), addressesAtOnceMax, (id) => addressOf(context, id))).flat(),
+  async list(rows, _account, context) {
+    const absentIds = new Set(idsIn(rows, 'aclAbsence'));
+    const ids = idsIn(rows, 'acl').filter((id) => !absentIds.has(id));
+    return (await mapBounded(ids, addressesAtOnceMax, (id) => addressOf(context, id))).flat();
+  },
   run: runIfOn('sharedMailboxes', async (context, { accountId, rows }) => {
     if (idsIn(rows, 'm').length > 0) await ask(context, sharedDirectory, { kind: 'add', accountId });
   }),
@@ -46,7 +61,8 @@ export const restoreShares: RestoreStep = {
 export const heldRightsSteps: OwnerSteps = {
   remove: {
     effect: 'Revokes them.',
-    run: runIfOn('sharedMailboxes', async (context, { accountId, mailboxId }) => {
+    run: runIfOn('sharedMailboxes', async (context, account: Account) => {
+      const { accountId, mailboxId } = account;
       if ((await ownerOf(context, mailboxId)) === null) return;
       const { shares } = await query(context, mailboxes.ref(mailboxId), { kind: 'listing' });
       await revokeIn(
@@ -54,6 +70,7 @@ export const heldRightsSteps: OwnerSteps = {
         shares.map((share) => share.mailboxId),
         accountId,
       );
+      await endAbsences(context, account);
     }),
   },
   restore: {

@@ -106,9 +106,14 @@ export type RightsCommand =
   | ({ readonly kind: 'setRights' } & RightsChange)
   /**
    * Removes the rights of an account on the mailbox and on all of its folders. `withPassedOn` also takes back those that it gave
-   * to others, and needs the level 0.2.0.
+   * to others, and needs the level 0.2.0. `endsAbsence` lets it join the mailbox's group like a new member, and needs 0.3.0.
    */
-  | { readonly kind: 'revokeRights'; readonly accountId: string; readonly withPassedOn?: true }
+  | {
+      readonly kind: 'revokeRights';
+      readonly accountId: string;
+      readonly withPassedOn?: true;
+      readonly endsAbsence?: true;
+    }
   | { readonly kind: 'linkShare'; readonly mailboxId: string; readonly hasPassedOn?: true }
   /** Does nothing if the link was renewed after `linkedMs`. */
   | { readonly kind: 'unlinkShare'; readonly mailboxId: string; readonly linkedMs: number }

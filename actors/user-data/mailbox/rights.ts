@@ -45,13 +45,22 @@ export function setRights(turn: Turn, command: Command<'setRights'>): MailboxAns
   if (accountId === box.head.accountId) throw ownerRights();
   if (folderId !== entireMailbox) box.folder(folderId);
   const stored = turn.get<GrantRow>(grantKey(accountId));
-  const before = stored ?? { rights: '', folders: [] };
+  const isGrant = command.by === undefined && command.mode !== 'remove' && command.rights !== '';
+  const endsAbsence = isGrant && turn.get(absenceKey(accountId)) !== undefined;
+  const current = stored ?? { rights: '', folders: [] };
+  const before = endsAbsence ? onlyRestrictions(current, folderId === entireMailbox ? command.rights : '') : current;
   const after = changed(before, command);
   if (stored === undefined && !isEmpty(after) && grants(turn).length >= granteesMax) throw tooManyGrantees(granteesMax);
   store(turn, accountId, after, passedOnAfter(before, after, command));
-  if (command.by === undefined && command.mode !== 'remove' && command.rights !== '') endAbsence(turn, accountId);
+  if (endsAbsence) endAbsence(turn, accountId);
   announce(box);
   return { rights: rightsOn(after, folderId) };
+}
+
+/** Drops the rights of an absent member. A folder that had fewer rights than the mailbox keeps at most `granted`. */
+function onlyRestrictions(grant: GrantRow, granted: Rights): GrantRow {
+  const restricted = grant.folders.filter(([, rights]) => rights === '' || without(grant.rights, rights) !== '');
+  return { rights: '', folders: restricted.map(([id, rights]) => [id, without(rights, without(rights, granted))]) };
 }
 
 function changed(grant: GrantRow, command: Command<'setRights'>): GrantRow {
@@ -121,6 +130,7 @@ export function revokeRights(turn: Turn, command: Command<'revokeRights'>): Mail
   const box = openMailbox(turn);
   const hasGrant = isKeyText(accountId) && turn.get(grantKey(accountId)) !== undefined;
   if (hasGrant) removeGrant(turn, accountId);
+  if (command.endsAbsence && isKeyText(accountId)) endAbsence(turn, accountId);
   const alsoRevoked = withPassedOn === true ? takeBackPassedOn(turn, accountId) : [];
   if (!hasGrant && alsoRevoked.length === 0) return { revoked: false };
   announce(box);

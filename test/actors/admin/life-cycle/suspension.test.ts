@@ -6,6 +6,7 @@ import { query } from '../../../../actors/admin/directory.ts';
 import { listHoldings, resolveAccount } from '../../../../actors/admin/life-cycle/walk.ts';
 import { GroupProvisioner } from '../../../../actors/admin/provisioning/groups.ts';
 import { applyDeparture, applyPerson } from '../../../../actors/admin/provisioning/people.ts';
+import { restoreShares } from '../../../../actors/admin/shared/owner-steps.ts';
 import { RecipientRouter, routeLimits } from '../../../../actors/delivery/routing/recipient-router.ts';
 import { parseAddress } from '../../../../actors/mail/address.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
@@ -81,6 +82,15 @@ void test('what an operator ends or sets, before or during a suspension, stays s
     steady(kindsAfter('secure')).filter((kind) => kind !== 'webhooks'),
   );
 
+  for (const name of ['outer', 'inner']) await run(`group create ${name}@a.example`);
+  await run('group add-member outer@a.example inner@a.example');
+  await run(`account set ${ann} --forward outer@a.example`);
+  for (const member of [bob, 'private@outside.test']) {
+    await run(`group add-member inner@a.example ${member}`);
+    assert.equal(/Forward: to outer@a.example[^.]*\(paused\)/.test(await setEnabled(false)), member !== bob, member);
+    await setEnabled(true);
+  }
+
   await run(`account set ${ann} --forward ${bob}`);
   await setEnabled(false);
   assert.deepEqual(await reached(), [bob]);
@@ -95,8 +105,11 @@ void test('what an operator ends or sets, before or during a suspension, stays s
 void test("a leaver's credentials and forward do not work in an account that is released and enabled", async (t) => {
   const { run, live, setEnabled } = await setUp(t);
   await setEnabled(false);
-  for (const verb of ['release', 'enable']) await run(`account ${verb} ${ann}`);
-  assert.doesNotMatch((await live()).join(), /password|tokens|sesKeys|forward|sieve,|webhooks/i);
+  const { notes } = await run(`account release ${ann}`);
+  await run(`account enable ${ann}`);
+  assert.doesNotMatch((await live()).join(), /password|tokens|sesKeys|forward|sieve,|webhooks|identities|push/i);
+  assert.match(notes.join(), /Send-as permissions/);
+  assert.match(notes.join(), /Rights on other mailboxes/);
   assert.ok((await live()).includes('secondFactors'));
 });
 
@@ -140,6 +153,32 @@ void test("rights on the mailbox of a directory's group return as they were, and
     await provision();
     assert.deepEqual(await readable(), isRevoked ? undefined : before);
   }
+
+  const suspend = async (): Promise<void> => {
+    await run(`shared grant ${box} ${ann} write`);
+    await setEnabled(false);
+    await provision();
+    await readable();
+  };
+  await t.test('a grant to an absent member gives only what it names', async () => {
+    await suspend();
+    await setEnabled(true);
+    await run(`shared grant ${box} ${ann} read --folder Sent`);
+    assert.equal((await readable())?.length, 1);
+  });
+  await t.test('an offboarded member joins like a new one', async () => {
+    await provision();
+    await suspend();
+    await run(`account offboard ${ann}`);
+    await setEnabled(true);
+    await run(`account enable ${ann}`);
+    await provision();
+    assert.ok((await readable())?.includes('INBOX lr'));
+  });
+  await t.test('a restore does not list an absent member as a reader', async () => {
+    const rows = ['acl', 'aclAbsence'].map((first) => ({ key: [first, account.accountId], value: true }));
+    assert.deepEqual(await restoreShares.list(rows, account, context), []);
+  });
 });
 
 void test('beside an older node, a way out is ended and reported, and the rest stays', async (t) => {
