@@ -70,7 +70,7 @@ export async function planSync(
       const isStale = (state === 'disabled' || state === 'gone') && (await isStillActive(context, link));
       unseen.set(id, { digest: isStale ? null : digest, state, address });
       if (state === 'enabled') plan.active.people++;
-      plan.active.addresses++;
+      if (address !== null) plan.active.addresses++;
       if (state === 'gone' || state === 'released') return;
       plan.active.quotas++;
       plan.active.aliases += aliases.length + droppedAliases.length;

@@ -66,10 +66,14 @@ export async function runAndReport(local: AdminContext, { options }: Run): Promi
     const setting = (key: string): string => settings[key]?.value ?? '';
     const config = ldapConfig(setting);
     if (config === null) throw notConfigured();
-    const connection = await connect(config, { clock });
+    let connection = await connect(config, { clock });
     const directory: DirectoryReader = {
       list: () => listDirectory(connection, config),
-      hasPerson: async (id) => (await findDn(connection, config, id)) !== null,
+      async hasPerson(id) {
+        // The lookup of a contact may have timed out, which ends the connection.
+        if (connection.hasFailed) connection = await connect({ ...config, urls: [connection.url] }, { clock });
+        return (await findDn(connection, config, id)) !== null;
+      },
       close: () => connection.close(),
     };
     const disableMax = Number(setting('ldap.disableMax'));

@@ -45,6 +45,8 @@ interface Candidate {
 export interface OtherMembers {
   readonly sharedIds: ReadonlySet<string>;
   readonly contacts: readonly string[];
+  /** True if `contacts` may be incomplete. */
+  readonly keepsContacts: boolean;
 }
 
 /** Returns the people, or the members in another field, of a group and of all groups inside it. */
@@ -82,7 +84,8 @@ export async function otherMembers(
         fix: 'give them outside addresses, or make the users or groups with those addresses members instead.',
       });
   }
-  return { contacts, sharedIds: await flatten(group, nested, 'sharedIds') };
+  const keepsContacts = (await flatten(group, nested, 'unreadNames')).size > 0;
+  return { contacts, keepsContacts, sharedIds: await flatten(group, nested, 'sharedIds') };
 }
 
 /** Compares groups with the people that they should have. It looks up each person once. */
@@ -123,7 +126,11 @@ export class MemberPlanner {
     const remove: string[] = [];
     const rows = group === null ? [] : only === undefined ? memberRows(context, group.id) : this.#rowsOf(group, found);
     for await (const row of rows) {
-      if (row.account === undefined && contacts.delete(row.address)) continue;
+      if (
+        row.account === undefined &&
+        (contacts.delete(row.address) || (others?.keepsContacts && !missing.has(row.address)))
+      )
+        continue;
       const wanted = missing.get(row.address);
       const isShared = row.account !== undefined && row.account.mailboxId === group?.sharedMailboxId;
       if (wanted !== undefined && wanted.account.accountId === row.account?.accountId) missing.delete(row.address);
@@ -160,7 +167,12 @@ export class MemberPlanner {
       const hasLeft = link.state === 'disabled' || link.state === 'gone';
       const account = { accountId: facts.accountId, mailboxId: facts.mailboxId };
       const state = hasLeft ? 'left' : facts.enabled ? 'enabled' : 'blocked';
-      candidate = { address: facts.address, account, state: isShared && link.state === 'disabled' ? 'enabled' : state };
+      const sharedState = facts.isBlocked ? 'blocked' : 'enabled';
+      candidate = {
+        address: facts.address,
+        account,
+        state: isShared && link.state === 'disabled' ? sharedState : state,
+      };
     }
     this.#known.set(key, candidate);
     return candidate;

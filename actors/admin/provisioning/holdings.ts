@@ -1,7 +1,7 @@
 /** The link between an account and a person in a directory. */
 import { sourceNames } from '../../directory/account/protocol.ts';
 import { type Holding, keptById } from '../life-cycle/holding.ts';
-import { leaverId, readFacts, readLink, removeLink } from './links.ts';
+import { leaverId, putLink, readFacts, readLink, removeLink } from './links.ts';
 
 export const directoryLinkHolding: Holding = {
   ...keptById,
@@ -21,6 +21,11 @@ export const directoryLinkHolding: Holding = {
       const managed = (await readFacts(context, accountId))?.managed;
       const link = managed && (await readLink(context, 'person', managed));
       if (link?.localId !== accountId) return [];
+      if (link.source === 'ldap' && link.data?.isRetired) {
+        // The entry may still be listed, and must not look like a new person.
+        await putLink(context, 'person', { ...link, address: null, aliases: [], droppedAliases: [] });
+        return [];
+      }
       const leaver = link.data && (await readLink(context, 'leaver', leaverId(link.data)));
       if (leaver?.localId === link.id) await removeLink(context, 'leaver', leaver);
       await removeLink(context, 'person', link);

@@ -82,8 +82,8 @@ const isOf = (facts: AccountFacts | null, { source, id }: ExternalId): boolean =
   facts?.managed?.source === source && facts.managed.id === id;
 
 /** An operator has declared a new LDAP id to be the suspended person. SCIM gives that person their old id instead. */
-const isReassigned = (facts: AccountFacts | null, { source, isEnabled }: Person): boolean =>
-  source === 'ldap' && isEnabled && facts?.managed?.source === source && facts.isAdoptable === true;
+const isReassigned = (facts: AccountFacts | null, { source }: Person): boolean =>
+  source === 'ldap' && facts?.managed?.source === source && facts.isAdoptable === true;
 
 function problemOf(error: unknown): ErrorData {
   if (error instanceof OperationError) return errorData(error);
@@ -238,7 +238,7 @@ class Batch {
           address,
           aliases: aliasesOf(person),
           droppedAliases: isComplete ? [] : situation.droppedAliases,
-          ...(link?.data !== undefined && { data: link.data }),
+          ...(source === 'scim' && link?.data !== undefined && { data: link.data }),
           ...(isRefused && link),
           digest: isComplete ? digest : null,
           state: person.isEnabled && !isRefused ? 'enabled' : 'disabled',
@@ -274,10 +274,12 @@ class Batch {
     return result();
   }
 
-  /** Returns null for a person whose account an operator has released. */
+  /** Returns null for a person whose account an operator has released, or who is retired and still disabled. */
   async #read(person: Person, link: Link | null, mayTake: boolean): Promise<Situation | null> {
     const context = this.#context;
     const linked = link === null ? null : await readFacts(context, link.localId);
+    const isRetired = person.source === 'ldap' && !person.isEnabled && link?.data?.isRetired === true;
+    if (isRetired && link.state === 'gone' && (!isOf(linked, person) || linked?.managed?.state === 'gone')) return null;
     const isLinked = (link?.state !== 'released' && isOf(linked, person)) || (await this.#mayAdopt(linked));
     if (link?.state === 'released' && linked !== null && !isLinked) return null;
     let account = isLinked ? linked : null;

@@ -230,6 +230,10 @@ export class LdapConnection {
     return found;
   }
 
+  get hasFailed(): boolean {
+    return this.#failure !== null;
+  }
+
   async #page(search: Search, controls: ldap.Control[]): Promise<Response> {
     const { base: baseDN, scope = 'sub' } = search;
     const attributes = [...search.attributes];

@@ -95,9 +95,9 @@ async function* withContacts(
   for (const id of mailed) for (const inner of groups.get(id)!.groupIds) mailed.add(inner);
 
   for (const [id, { listed, unlisted }] of groups) {
-    const { contacts, findings } = await finder.among(mailed.has(id) ? unlisted : []);
-    if (listed.kind === 'group') yield { ...listed, group: { ...listed.group, contacts }, findings };
-    else yield { ...listed, members: { ...listed.members!, contacts } };
+    const { findings, ...found } = await finder.among(mailed.has(id) ? unlisted : []);
+    if (listed.kind === 'group') yield { ...listed, group: { ...listed.group, ...found }, findings };
+    else yield { ...listed, members: { ...listed.members!, ...found } };
   }
 }
 

@@ -81,7 +81,7 @@ function sidOf(entry: Entry): { domain: string; rid: number } | null {
 const namedMax = 3;
 
 /** `mailless` is an entry without an address or members, such as a computer. It misses nothing. */
-type Unlisted = { readonly address: string } | 'leftOut' | 'mailless';
+type Unlisted = { readonly address: string } | 'leftOut' | 'mailless' | 'unread';
 
 /** Looks up each unlisted member once, by its name, because contacts often lie outside the bases. */
 export class ContactFinder {
@@ -95,13 +95,17 @@ export class ContactFinder {
   }
 
   /** @param names the unlisted members of one group */
-  async among(names: readonly string[]): Promise<{ contacts: string[]; findings: Finding[] }> {
+  async among(names: readonly string[]): Promise<{ contacts: string[]; unreadNames?: string[]; findings: Finding[] }> {
     const contacts = new Set<string>();
     const leftOut: string[] = [];
+    const unreadNames: string[] = [];
+    // A failed lookup must not fail the run, which also locks leavers out.
+    const ifFailed = fallback(this.#config.contactFilter === '' ? 'leftOut' : 'unread');
     for (const name of names.toSorted()) {
-      const found = this.#known.get(name) ?? (await this.#find(name));
+      const found = this.#known.get(name) ?? (await this.#find(name).catch(ifFailed));
       this.#known.set(name, found);
       if (found === 'leftOut') leftOut.push(printable(name));
+      else if (found === 'unread') unreadNames.push(name);
       else if (found !== 'mailless') contacts.add(found.address);
     }
 
@@ -111,7 +115,15 @@ export class ContactFinder {
       problem: `These members are left out, and get no mail of the group: ${leftOut.slice(0, namedMax).join('; ')}${more}.`,
       fix: 'remove them from the group, or check that ldap.bindDn can read them and that ldap.userFilter, ldap.groupFilter or ldap.contactFilter matches them.',
     };
-    return { contacts: [...contacts], findings: leftOut.length === 0 ? [] : [finding] };
+    const findings: Finding[] = leftOut.length === 0 ? [] : [finding];
+    if (unreadNames.length === 0) return { contacts: [...contacts], findings };
+
+    findings.push({
+      code: 'membersLeftOut',
+      problem: `The lookup of the member ${printable(unreadNames[0]!)} has failed, so no contact is removed from the group.`,
+      fix: 'if the next sync reports this too, check that entry and the log of the directory server.',
+    });
+    return { contacts: [...contacts], unreadNames, findings };
   }
 
   async #find(name: string): Promise<Unlisted> {
@@ -123,7 +135,6 @@ export class ContactFinder {
       ...(isDn ? { base: name, scope: 'base' } : { base: baseDn, anyOf: [{ attribute: loginAttribute, value: name }] }),
       attributes: wordsOf(attributes),
     };
-    // Any other failure ends the listing, so that it removes no contact.
     const [entry, second] = await this.#connection
       .lookUp(search)
       .catch(fallback([], 'ldapNoSuchBase', 'ldapSearchRefused'));

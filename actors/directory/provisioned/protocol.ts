@@ -41,6 +41,8 @@ export interface DirectoryMembers {
   readonly sharedIds?: readonly string[];
   /** The normalised addresses of members without an account. */
   readonly contacts?: readonly string[];
+  /** The members whose lookup has failed. Each may be a contact. */
+  readonly unreadNames?: readonly string[];
 }
 
 /** The mark on an account or a group whose fields are read-only here. */
@@ -64,7 +66,7 @@ export interface Link extends ExternalId {
   readonly droppedAliases?: readonly string[];
   /** `gone`: deleted in the directory. `released`: an operator has made the account local again. */
   readonly state: 'enabled' | 'disabled' | 'gone' | 'released';
-  /** The identity of a SCIM resource at its last deletion. */
+  /** The identity of a SCIM resource at its last deletion. An LDAP person has only `isRetired`. */
   readonly data?: Identity;
 }
 

@@ -13,10 +13,9 @@ import { accounts, type ManagedAccount, sourceNames } from '../../../directory/a
 async function retireLdapPerson(context: AdminContext, managed: ManagedAccount): Promise<void> {
   const { applyDeparture } = await import('../../../admin/provisioning/people.ts');
   const link = await readLink(context, 'person', managed);
+  if (link !== null) await putLink(context, 'person', { ...link, data: { isRetired: true } });
   const [problem] = (await applyDeparture(context, managed)).problems;
   if (problem !== undefined) throw new OperationError(problem);
-  // With its old digest, the sync passes over the entry until that changes.
-  if (link?.state === 'disabled') await putLink(context, 'person', { ...link, state: 'gone' });
 }
 
 export const directoryRetire = adminRow({

@@ -177,6 +177,34 @@ void test('LDAP', async (t) => {
   });
 });
 
+void test('after a rebuild with new ids, the steps of the manual keep all mailboxes and groups', async () => {
+  const list = (prefix: string, options: Partial<SyncOptions> = {}): Promise<RunResult> => {
+    const teams = [1, 2, 3].map((n): Listed => {
+      const id = `${prefix}-team${n}`;
+      const members = { personIds: [`${prefix}${n}`], groupIds: [] };
+      const group = { source: 'ldap', id, address: `team${n}@l.example`, name: '', ...members } as const;
+      return { kind: 'group', dn: id, warnings: [], group };
+    });
+    return sync((n) => ({ id: `${prefix}${n}`, isEnabled: n > 0 }), options, teams);
+  };
+  const owners = (): Promise<string[]> => Promise.all(ten.map((n) => ownerOf(`p${n}@l.example`)));
+  await list('p');
+  const earlier = await owners();
+  assert.equal((await list('rebuilt')).outcome, 'stopped');
+
+  for (const n of ten) await run(`account ${n > 0 ? 'release' : 'adopt'} p${n}@l.example`);
+  for (const n of [1, 2, 3]) await run(`group set team${n}@l.example --local`);
+  for (const takeOver of ['all', []] as const) {
+    const { outcome, problems } = await list('rebuilt', { takeOver });
+    assert.deepEqual([outcome, problems, await owners()], ['done', [], earlier]);
+  }
+  assert.deepEqual(
+    [await isEnabled('p0@l.example'), await isEnabled('p1@l.example'), await sizeOf('team1@l.example')],
+    [false, true, 1],
+  );
+  await dismissAll();
+});
+
 type Send = (method: string, path: string, body?: object) => Promise<{ status: number; id: string }>;
 
 async function provider(name: string): Promise<Send> {

@@ -7,6 +7,7 @@ import { accountOf, ask } from '../../../../actors/admin/directory.ts';
 import { requireGroup, searchGroups } from '../../../../actors/admin/group/lookup.ts';
 import { type GroupOptions, GroupProvisioner, managedGroups } from '../../../../actors/admin/provisioning/groups.ts';
 import { putLink } from '../../../../actors/admin/provisioning/links.ts';
+import { applyPerson } from '../../../../actors/admin/provisioning/people.ts';
 import { groups } from '../../../../actors/directory/group/protocol.ts';
 import type { DirectoryGroup, Link } from '../../../../actors/directory/provisioned/protocol.ts';
 import { type AccessWorld, accessWorld, newAccount } from '../access/access-world.ts';
@@ -163,4 +164,19 @@ void test('contacts and disabled shared mailboxes are members, but no contact wi
   assert.equal((await provision(board, { nested })).action, 'unchanged');
   await provision({ ...board, personIds: ['room'] });
   assert.equal(await membersOf('advisers'), 'law');
+});
+
+void test('an offboarded leaver who becomes a shared mailbox does not join again', async () => {
+  await applyPerson(world.admin.context, { source: 'ldap', id: 'left', address: at('left'), isEnabled: false });
+  const converted = group('converted', { personIds: ['left'], sharedIds: ['left'] });
+  assert.equal((await provision(converted)).added, 1);
+  await run(`account offboard ${at('left')}`);
+  await provision(converted);
+  assert.equal(await membersOf('converted'), '');
+});
+
+void test('a group keeps its contacts while a member cannot be looked up, and its people still change', async () => {
+  await provision(group('unread', { contacts: ['law@firm.test'] }));
+  await provision(group('unread', { personIds: [], unreadNames: ['cn=law'] }));
+  assert.equal(await membersOf('unread'), 'law');
 });

@@ -159,8 +159,10 @@ void test('an operator gives a suspended account to a new id, or retires it', as
 
   await apply({ ...rebuilt, isEnabled: false });
   await run('directory retire ann@');
-  assert.equal(await apply({ ...rebuilt, isEnabled: false }), '');
+  assert.equal(await apply({ ...rebuilt, isEnabled: false, displayName: 'Left' }), '');
   await run('account remove ann@ --yes');
+  assert.equal(await apply({ ...rebuilt, isEnabled: false }), '');
+  assert.equal(await apply(rebuilt), 'create');
 });
 
 void test('only an operator makes a provisioned account the postmaster, and doctor asks for one', async (t) => {

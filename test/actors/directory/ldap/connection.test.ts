@@ -123,3 +123,18 @@ void test('a group has its ranged members, and those whose primary group it is',
   const last = (await Array.fromAsync(listDirectory(connection, config))).at(-1);
   assert.deepEqual(last?.kind === 'group' && last.group.personIds, ['a', 'b', 'c']);
 });
+
+void test('a member who cannot be looked up does not fail the listing', async (t) => {
+  const group = [entry('cn=g', { id: ['g'], mail: ['g@x.test'], member: ['cn=law'] }), done()];
+  for (const filter of ['(objectClass=contact)', 'none']) {
+    const { connection, config } = await scripted(t, [[done()], group, group, [done(null, 51)]], {
+      'ldap.preset': 'active-directory',
+      'ldap.idAttribute': 'id',
+      'ldap.contactFilter': filter,
+    });
+    const [listed] = await Array.fromAsync(listDirectory(connection, config));
+    assert.equal(listed?.kind, 'group');
+    assert.deepEqual(listed.group.unreadNames, filter === 'none' ? undefined : ['cn=law']);
+    assert.equal(listed.findings?.length, 1);
+  }
+});
