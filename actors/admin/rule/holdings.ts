@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { liveRules } from '../../delivery/rules/live-rules.ts';
-import { type Condition, type Rule, ruleLimits, scopeKey } from '../../delivery/rules/protocol.ts';
+import { type Action, type Condition, type Rule, ruleLimits, scopeKey } from '../../delivery/rules/protocol.ts';
 import { domainOfAddress, parseAddress } from '../../mail/address.ts';
 import { seesDomain } from '../access/scope.ts';
 import { targetsAmong, withAliasDomains } from '../account/address-scan.ts';
@@ -95,6 +95,21 @@ async function spellingsOf(context: AdminContext, { from, names, to }: AddressMo
 }
 
 /**
+ * Returns true if a pattern keeps an address that its owner loses. Removing an address must not lift a restriction, or end a rule that
+ * the caller cannot see. The next owner gets neither an exception nor a redirect of their incoming mail.
+ */
+function staysWithAddress({ caller }: AdminContext, { domain, actions, stops }: Rule, condition: Condition): boolean {
+  const has = (...kinds: Action['kind'][]): boolean => actions.some(({ kind }) => kinds.includes(kind));
+  const isHidden = !seesDomain(caller, scopeKey(domain));
+  const restricts = has('reject', 'quarantine', 'junk', 'requireTls');
+  const sendsOn = actions.some(hasTarget) && !has('reject');
+  // Such a rule exempts from the later ones, so its negated conditions are the ones that restrict.
+  if (stops && !restricts && !sendsOn) return condition.isNegated === true && (isHidden || actions.length === 0);
+  if (condition.isNegated || (condition.kind === 'recipient' && has('redirect'))) return false;
+  return isHidden || (restricts && !sendsOn);
+}
+
+/**
  * Accounts, groups and targets move to the new address. A pattern stands for one address, and moves only with a primary one:
  * a rule that rejects the mail to an alias must not come to reject all mail of its owner.
  */
@@ -105,13 +120,14 @@ async function follow(context: AdminContext, move: AddressMove): Promise<string[
 
   const owner = await targetOf(context, parseAddress(from));
   const isParking = cause === 'restore' || (cause === 'remove' && owner?.type === 'mailbox' && owner.primary);
-  const replaced = ({ domain }: Rule, value: string, condition: Condition): string[] => {
+  const replaced = (rule: Rule, value: string, condition: Condition): string[] => {
     const next = spellings.get(hasPatterns(condition) ? (plainAddress(value) ?? '') : value);
     if (next === undefined) return [value];
     if (!hasPatterns(condition)) return cause === 'remove' && namesGroups(condition) ? [] : [to];
+    if ((cause === 'release' || cause === 'remove') && staysWithAddress(context, rule, condition)) return [value];
     if (cause !== 'rename') return isParking ? [patternOf(next)] : [];
     // One domain does not learn the addresses of another.
-    return domain === null || domain === domainOfAddress(to) ? [value, patternOf(next)] : [value];
+    return rule.domain === null || rule.domain === domainOfAddress(to) ? [value, patternOf(next)] : [value];
   };
   const changes = await editAll(context, (rule) => ({
     ...withValues(rule, (value, condition) => replaced(rule, value, condition)),

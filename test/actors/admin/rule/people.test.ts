@@ -67,7 +67,8 @@ for (const flag of ['to', 'to-account', 'to-group', 'from', 'from-account', 'fro
     await run(`group create of-${old} ${old}`);
     const named = flag.endsWith('group') ? `of-${old}` : old;
     await run(`rule add others --unless-${flag} ${named} --add-header X-Other:1 --stop`);
-    await run(`rule add own --${flag} ${named} --junk`);
+    // A pattern would stay with the address if the rule only restricted it.
+    await run(`rule add own --${flag} ${named} --junk --archive vault@out.test`);
     const folder = (person: string) => (flag.startsWith('to') ? folderOf(person) : folderOf(reader, reader, person));
     assert.equal(await folder(old), 'Junk');
 
@@ -88,9 +89,9 @@ void test('a condition on an alias does not widen to its owner, and a restore br
   await run('account add sam@example.org');
   for (const name of ['shop', 'jobs']) {
     await run(`address add ${name}@example.org --to sam@example.org`);
-    await run(`rule add ${name} --to ${name}@example.org --reject Closed`);
+    await run(`rule add ${name} --to ${name}@example.org --redirect closed@out.test`);
   }
-  await run('rule add own --to sam@example.org,sam+news@alias.example,sam*@example.org --junk');
+  await run('rule add own --to sam@example.org,sam+news@alias.example,sam*@example.org --junk --archive v@out.test');
   const [, , own] = await run('rule list');
   assert.match((await run('address remove shop@example.org')).notes.join(), /"shop" .* is now off/);
   await run('account remove sam@example.org --yes');

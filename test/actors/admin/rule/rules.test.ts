@@ -226,6 +226,33 @@ void test('rules follow a rename, and do not pass to the next owner of an addres
   assert.equal(await codeOf(localCaller, 'rule-set', { name: 'vips', mode: 'enforce' }), 'noSuchGroup');
 });
 
+void test('a removed address keeps its restrictions and hidden rules, and loses its exceptions and redirects', async () => {
+  const news = 'news@a.example';
+  const staying = [
+    `--domain a.example --to ${news} --reject No`,
+    `--domain b.example --from ${news} --quarantine`,
+    `--from ${news} --archive bob@b.example`,
+    `--from ${news} --redirect bob@b.example`,
+    `--unless-from ${news} --tag-subject Trusted --stop`,
+  ];
+  const leaving = [
+    `--domain a.example --to ${news} --archive al@a.example`,
+    `--to ${news} --junk --redirect bob@b.example`,
+    `--unless-from ${news} --text secret --reject No`,
+    `--from ${news} --tag-subject Trusted --stop`,
+  ];
+  for (const kind of ['address', 'account']) {
+    await call(`${kind}-add`, kind === 'account' ? newAccount(news) : newAlias(news, 'ann@a.example'));
+    for (const [at, flags] of [...staying, ...leaving].entries()) await json(`rule add ${kind}${at} ${flags}`);
+    await world.call(adminOfA, `${kind}-remove`, { address: news });
+    const active = (await listed()).filter(
+      ({ name, mode, conditions }) =>
+        name.startsWith(kind) && mode === 'enforce' && JSON.stringify(conditions).includes(news),
+    );
+    assert.deepEqual(new Set(active.map(({ name }) => name)), new Set(staying.map((_, at) => `${kind}${at}`)));
+  }
+});
+
 void test('the target of a copy is removed or changed only by a reader of mail who sees the rule', async () => {
   const reader: Caller = { ...adminOfA, permissions: ['account.write', 'address.write', 'mail.read'] };
   for (const address of ['own@a.example', 'all@a.example']) await call('account-add', newAccount(address));
