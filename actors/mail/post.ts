@@ -52,3 +52,11 @@ export interface Post {
 
 /** The part of a post that travels beside its message, until an actor tells the fan-out. */
 export type PlannedPost = Omit<Post, 'message' | 'reached'>;
+
+/** Returns the ids of the groups whose members get the post. */
+export const postedGroupIds = (targets: readonly GroupTarget[]): string[] =>
+  targets.flatMap(({ groupId, onlyMailboxIds }) => (onlyMailboxIds === undefined ? groupId : []));
+
+/** Returns the id of the group. A post for only its mailboxes has an id of its own, so that it cannot replace one for the members. */
+export const targetIdOf = ({ groupId, onlyMailboxIds = [] }: GroupTarget): string =>
+  [groupId, ...onlyMailboxIds.toSorted()].join(' ');

@@ -17,7 +17,7 @@ import { type IncomingMessage, type Recipient, withoutSubmitter } from '../../ma
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import type { RemoteRecipient } from '../../mail/outgoing.ts';
 import type { PostEvent } from '../../mail/post-events.ts';
-import { type GroupTarget, type Post, unknownPoster } from '../../mail/post.ts';
+import { type GroupTarget, type Post, postedGroupIds, unknownPoster } from '../../mail/post.ts';
 import { deliveredToLine, returnPathLine } from '../../mail/received.ts';
 import { type RuleEdit, withRuleEdits } from '../../mail/rule-edits.ts';
 import { withoutFields } from '../../mail/sealed-fields.ts';
@@ -273,7 +273,7 @@ export class Batches {
     const { contentHash, outgoing } = run.post;
     const filtering = startRun(core, this.#context, options);
     const { dsn, smtpUtf8 } = outgoing;
-    const groupIds = [...run.step.path, ...[run.step, ...run.post.targets].map(({ groupId }) => groupId)];
+    const groupIds = [...run.step.path, ...postedGroupIds([run.step, ...run.post.targets])];
     const signature = async (): Promise<string> => signaturesOf(unedited);
     const mail = { message, contentHash, dsn, bytes, smtpUtf8, sendLimiter, groupIds, signature, isSenderKnown: false };
     const unplanned = part.filter((each) => 'mailboxId' in each);

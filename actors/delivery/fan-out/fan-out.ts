@@ -15,7 +15,7 @@ import { isFuture, nextCheckMs } from '../../../runtime/base/time-range.ts';
 import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { recordPostEvent } from '../../mail/post-events.ts';
-import type { Post } from '../../mail/post.ts';
+import { type Post, targetIdOf } from '../../mail/post.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { deliveryDomains } from '../delivery-domain/protocol.ts';
 import { heldMailOf, type HeldParcel, type HoldNotice, type QuarantinePlace } from '../held-mail/protocol.ts';
@@ -74,18 +74,20 @@ const notices: CommandTable<Turn, FanOutNotice, Record<FanOutNotice['kind'], voi
   post(turn, { post, isRestored }) {
     const steps: Step[] = [];
     for (const target of post.targets) {
-      const key = targetKey(post.message.mailId, target.groupId);
+      const key = targetKey(post.message.mailId, targetIdOf(target));
       // A resend, or the redirect of a member back to the group.
       if (turn.get(key) !== undefined) continue;
       turn.put(key, true);
       steps.push({ ...target, path: [] });
     }
+    // Mailboxes come last, so that `hold` knows whether their group holds the post.
+    steps.sort((a, b) => Number(a.onlyMailboxIds !== undefined) - Number(b.onlyMailboxIds !== undefined));
     begin(turn, post, steps, isRestored);
   },
 
   released(turn, { post: { junk: _junk, ...post }, isRestored }) {
     const steps = post.targets.map((target): Step => {
-      const step = endHold(turn, post.message.mailId, target.groupId) ?? { ...target, path: [] };
+      const step = endHold(turn, post.message.mailId, targetIdOf(target)) ?? { ...target, path: [] };
       return { ...step, isAdmitted: true, isReleased: true };
     });
     begin(turn, post, steps, isRestored);
@@ -246,7 +248,7 @@ function queueStep({ turn, runId, row }: OpenRun, step: Step): void {
   const key = seenKey(row.mailId, runId, step);
   const seenFor = turn.get<number>(key);
   // Only its own moderator decides on a group that holds the post.
-  const isHeld = step.domain === undefined && turn.get(holdKey(row.mailId, step.groupId)) !== undefined;
+  const isHeld = step.domain === undefined && turn.get(holdKey(row.mailId, targetIdOf(step))) !== undefined;
   if (seenFor !== undefined || isHeld) {
     row.hasOutcome ||= seenFor !== row.target;
     return;
@@ -258,11 +260,14 @@ function queueStep({ turn, runId, row }: OpenRun, step: Step): void {
 function hold({ turn, runId, post, row }: OpenRun, held: Step, reason: HoldNotice['reason']): void {
   const { domain: _domain, index: _ofRoot, isReleased, ...step } = held;
   const { groupId, address, given, onlyMailboxIds } = step;
-  const key = holdKey(row.mailId, groupId);
+  const key = holdKey(row.mailId, targetIdOf(step));
   const earlier = turn.get<HoldRow>(key);
   row.hasOutcome = true;
   if (earlier !== undefined && (earlier.isOpen || isReleased !== true)) return;
   const { index, ...root } = row.root;
+  // A release to the members reaches the mailboxes too. A tracked recipient needs a decision of its own for its outcome.
+  const isCovered = onlyMailboxIds !== undefined && turn.get<HoldRow>(holdKey(row.mailId, groupId))?.isOpen === true;
+  if (isCovered && index === undefined) return;
   // The outcome of the target now depends on the moderator, so its index moves to the held post.
   const tracked = index !== undefined && root.groupId === groupId && { index };
   if (tracked) {

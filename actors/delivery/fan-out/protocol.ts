@@ -19,7 +19,7 @@ export type FanOutNotice =
   | { readonly kind: 'post'; readonly post: Post; readonly isRestored?: true }
   /** From the held mail. The post has one admitted target, and still skips whom the message has reached. */
   | { readonly kind: 'released'; readonly post: Post; readonly isRestored?: true }
-  /** From the held mail, after a rejection or an expiry. */
+  /** From the held mail, after a rejection or an expiry. `groupId` is the result of `targetIdOf`. */
   | { readonly kind: 'dropped'; readonly mailId: string; readonly groupId: string };
 
 /** One group to expand, or one `@domain` member of it. */

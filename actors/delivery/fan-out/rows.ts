@@ -9,9 +9,12 @@
  *     r MAIL t GROUP          a group that was a target
  *     r MAIL g RUN DIGEST     a step that the run has taken or queued, with the number of its target
  *     r MAIL h GROUP          `HoldRow`
+ *
+ * GROUP is the result of `targetIdOf`.
  */
 import type { KeyPart } from '../../../runtime/store/keys.ts';
 import { digest } from '../../mail/fingerprint.ts';
+import { targetIdOf } from '../../mail/post.ts';
 import type { Run, Step } from './protocol.ts';
 
 export interface RunRow extends Omit<Run, 'post' | 'position'> {
@@ -65,8 +68,8 @@ export const reachedKey = (mailId: string, { salt }: MailRow, destination: strin
 ];
 
 /** A plain group in two lists is expanded for each, because a person may have left only one of them. */
-export function seenKey(mailId: string, runId: string, { groupId, domain = '', listId = '' }: Step): Key {
-  return ['r', mailId, 'g', runId, shortDigest(groupId, domain, listId)];
+export function seenKey(mailId: string, runId: string, step: Step): Key {
+  return ['r', mailId, 'g', runId, shortDigest(targetIdOf(step), step.domain ?? '', step.listId ?? '')];
 }
 
 /** Addresses have an `@`, so they cannot collide with mailbox ids. */

@@ -12,7 +12,7 @@ import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
 import { parseSender } from '../../mail/address.ts';
 import { type PostEvent, recordPostEvent } from '../../mail/post-events.ts';
-import type { Post } from '../../mail/post.ts';
+import { type Post, targetIdOf } from '../../mail/post.ts';
 import { deliveryDomains } from '../delivery-domain/protocol.ts';
 import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
 import { rejectedByRule, tellPostOutcome } from '../not-released.ts';
@@ -224,8 +224,8 @@ function askToBeTended(turn: Turn): void {
 
 function hold(turn: Turn, { parcel, address, reason, isRestored }: HoldNotice): void {
   const { mailId, envelope, header, body } = parcel.post.message;
-  const id = heldIdOf(mailId, address);
-  const { groupId } = parcel.post.targets[0]!;
+  const { groupId, onlyMailboxIds = [] } = parcel.post.targets[0]!;
+  const id = heldIdOf([mailId, ...onlyMailboxIds].join(' '), address);
   if (turn.get(heldKey(id)) !== undefined) return;
   const decided = turn.get<DecidedRow>(decidedKey(id));
   if (decided !== undefined) {
@@ -287,7 +287,7 @@ function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, by: string, note
 
 function drop(turn: Turn, post: Post): void {
   const [{ mailId }, target] = [post.message, post.targets[0]!];
-  turn.tell(fanOutOf(mailId), { kind: 'dropped', mailId, groupId: target.groupId });
+  turn.tell(fanOutOf(mailId), { kind: 'dropped', mailId, groupId: targetIdOf(target) });
   const detail = rejectedByRule('No moderator of the group released the message');
   tellPostOutcome(turn, post, target, { ...detail, reason: 'notReleased', enhanced: '5.7.2' });
 }

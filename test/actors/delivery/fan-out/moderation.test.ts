@@ -79,3 +79,19 @@ void test('a release passes the nested groups to which the moderators may post, 
   await release('all@');
   assert.deepEqual(await counts(clerk, chief), [2, 2]);
 });
+
+void test('a copy to the mailbox of a group does not replace the post to its members', async () => {
+  const member = await world.account();
+  await run(`group create team@ ${member} --posting members --others moderate --shared-mailbox`);
+  await run('group create open@ team@ --posting anyone');
+  await send('open@', 'team-mailbox@');
+  await send('team-mailbox@', 'open@');
+  assert.equal((await run('held list --address team@')).length, 2);
+  await release('team@');
+  assert.deepEqual(await counts('team-mailbox@', member), [2, 2]);
+
+  // The redirect is a second post of the same message.
+  await send('team-mailbox@', await world.account('redirect "team@example.org";'));
+  await release('team@');
+  assert.deepEqual(await counts('team-mailbox@', member), [3, 3]);
+});
