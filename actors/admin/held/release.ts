@@ -10,6 +10,7 @@ import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
 import { branchesOf, checkFitsSpool, type SpoolCommand } from '../../delivery/spool/protocol.ts';
 import { groupedByMailbox, type Recipient, recipientsOf } from '../../mail/message.ts';
 import { readAll } from '../../mail/mime/open-message.ts';
+import { postedGroupIds } from '../../mail/post.ts';
 import { withoutFields } from '../../mail/sealed-fields.ts';
 import { junkField } from '../../mail/verdict-fields.ts';
 import type { AdminContext } from '../admin-context.ts';
@@ -41,7 +42,7 @@ export async function releaseQuarantined(context: AdminContext, command: Release
         bytes: copies.length === 0 ? new Uint8Array(0) : await readAll(core, message.body),
         sendLimiter,
         ...(signature !== undefined && { signature: () => Promise.resolve(signature) }),
-        ...(post && { groupIds: post.targets.map(({ groupId }) => groupId) }),
+        ...(post && { groupIds: postedGroupIds(post.targets) }),
       };
       const planned = await withPlans(run, copies, { mail, through: [], depth: 0 });
       recipients.push(groupedByMailbox(planned));
@@ -76,9 +77,16 @@ async function forPresentMembers(
   const rerouted = await reroute(context, { accept, addressing, routes, prepare: forInbox });
   checkFitsSpool(rerouted.accept);
   if (!rerouted.reachesNobody) return rerouted;
+  // The stored copies would reach the members who have left.
+  if (routes.some((route) => route !== null)) {
+    throw refused('heldRecipientRemoved', {
+      problem: `The recipients of the message ${id} have changed, and a rule, a block list or the ban on forwarding spam keeps it from them.`,
+      fix: `change that rule, list or forward and repeat this command, or run "ringpost quarantine reject ${id}".`,
+    });
+  }
   if (force) return null;
   throw refused('heldRecipientRemoved', {
-    problem: `The message ${id} would reach nobody: its recipients have been removed, or no longer accept it.`,
+    problem: `The message ${id} would reach nobody: its recipients have been removed.`,
     fix: `run "ringpost quarantine reject ${id}", or release it with --force to the mailboxes that it was for when it arrived.`,
   });
 }

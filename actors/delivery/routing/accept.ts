@@ -182,7 +182,12 @@ export async function screenMailboxes(
   if (arrival.origin === undefined || arrival.isBounce) return routed;
   const { withPostingRules } = await import('./group-mailboxes.ts');
   const { poster } = await arrival.admit([]);
-  return withPostingRules(context, routed, poster);
+  return withPostingRules(
+    context,
+    routed,
+    poster,
+    arrival.origin === null && arrival.message.envelope.reversePath === '',
+  );
 }
 
 async function currentRules(core: CoreApi): Promise<ReadonlyMap<string, number>> {

@@ -16,7 +16,7 @@ import { authorsOf } from '../../mail/authors.ts';
 import { archiveDepthOf, type RuleEdit } from '../../mail/rule-edits.ts';
 import type { QuarantineCause, QuarantinePlace } from '../held-mail/protocol.ts';
 import { liveRules, loadRuleEvaluator, matchRules } from '../rules/live-rules.ts';
-import { type Action, ruleEventKind, type RuleMatch } from '../rules/protocol.ts';
+import { type Action, type Rule, ruleEventKind, type RuleMatch } from '../rules/protocol.ts';
 import type { Extras } from '../spool/protocol.ts';
 import type { RoutedRecipient } from './copies.ts';
 import { branchesOfPaths, heldAt, isForward, type Path, type Stage } from './rule-paths.ts';
@@ -114,7 +114,7 @@ class RuleRun {
 
   /** Takes paths with the same `passOf` through their next stage. */
   async #pass(paths: readonly Path[]): Promise<Path[]> {
-    const { bytes, checks, message } = this.#mail;
+    const { bytes, checks, message, account, released = [] } = this.#mail;
     const { origin, kind, rules } = paths[0]!.stages[0]!;
     const acted = [...paths[0]!.redirectedBy, ...(paths[0]!.matched ?? [])];
     const byAddress = [...Map.groupBy(paths, ({ stages }) => stages[0]!.address)];
@@ -126,12 +126,15 @@ class RuleRun {
         rules === undefined && (group.length > 1 || group[0]!.to.groups !== undefined || isForward(group[0]!.to)),
     }));
     const { reversePath } = message.envelope;
-    const skips = (rule: RuleName): boolean =>
-      (rule.domain === null && kind === 'hosted') || acted.some((each) => isSameRule(each, rule));
+    const skips = (rule: Rule): boolean =>
+      (rule.domain === null && kind === 'hosted') ||
+      acted.some((each) => isSameRule(each, rule)) ||
+      (released.some((each) => isSameRule(each, rule)) && rule.actions.some((action) => action.kind === 'reject'));
     const mail = {
       bytes,
       reversePath,
       origin,
+      account,
       sentAs: kind === 'named' ? this.#sentAs : undefined,
       recipients,
       checks,

@@ -156,8 +156,8 @@ async function rulingOn(
   const { origin, body, assessment } = arrival;
   if (origin === undefined) return null;
   const mail = { ...arrival, isSenderKnown: mayNotify(arrival), bytes: body.bytes, checks: assessment };
-  const ruling = await applyRules(context, mail, origin, named);
   const released = passed.flatMap((cause) => (cause.reason === 'rule' ? cause.rule : []));
+  const ruling = await applyRules(context, { ...mail, released }, origin, named);
   const stillHeld = <Held extends Pick<Treatment, 'held'>>(each: Held): Held => ({
     ...each,
     held: each.held.filter(

@@ -19,6 +19,10 @@ export interface RulableMail extends CopiedMail {
   readonly isSenderKnown: boolean;
   /** A DSN quotes a message that the rules may have kept in. It passes them only where an alias or a forward sends it on. */
   readonly isBounce?: true | undefined;
+  /** The account that submits it. */
+  readonly account?: { readonly address: string; readonly mailboxId: string } | undefined;
+  /** The rules from whose quarantine it was released. Those that reject do not run again. */
+  readonly released?: readonly RuleName[];
   /** Holds the message for all recipients, before any rule does. */
   readonly virus?: QuarantineCause | null | undefined;
 }

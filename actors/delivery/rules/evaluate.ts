@@ -142,6 +142,7 @@ class Evaluator {
     this.#facts = new MessageFacts(mail);
     this.#origin = origin;
     this.#sentAs = sentAs;
+    if (mail.account !== undefined) this.#mailboxes.set(mail.account.address, mail.account.mailboxId);
   }
 
   async matchesOf(recipient: Party, index: number): Promise<RuleMatch[]> {

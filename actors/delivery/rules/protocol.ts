@@ -87,13 +87,15 @@ export interface RuledMail {
    * For a program without an account, it is the reverse-path, even if that is ''. Null for an unauthenticated client.
    */
   readonly origin: string | null;
+  /** The account that is logged in. Its primary address needs no lookup. */
+  readonly account?: { readonly address: string; readonly mailboxId: string } | undefined;
   /** The From address of a message that originates here. If its domain is hosted, the sender has the right to it. */
   readonly sentAs?: string | undefined;
   readonly recipients: readonly RuledRecipient[];
   /** Absent if the message was not inspected. An `Assessment` fits. */
   readonly checks?: RuledChecks | undefined;
   /** Selects the rules that have already acted on the message, at an earlier address. They must not stop the others. */
-  readonly skips?: (rule: Pick<Rule, 'name' | 'domain'>) => boolean;
+  readonly skips?: (rule: Rule) => boolean;
 }
 
 export interface RuledRecipient {

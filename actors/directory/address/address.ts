@@ -10,7 +10,7 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { hasRoute, parseSender } from '../../mail/address.ts';
 import { addressTerms } from '../../mail/address-terms.ts';
 import { addressRoute } from '../../mail/refusals.ts';
-import { addFormerOwner, formerOwners, pruneFormerOwners } from './former-owners.ts';
+import { addFormerOwner, beginOwnership, formerOwners, pruneFormerOwners } from './former-owners.ts';
 import {
   type AccountForward,
   type AddressAnswers,
@@ -57,7 +57,7 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
       turn.put(rowKey, {
         target,
         full: false,
-        sinceMs: turn.nowMs,
+        sinceMs: beginOwnership(turn, target),
         claimedMs: turn.nowMs,
         ...mark,
       } satisfies TargetRow);

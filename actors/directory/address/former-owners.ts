@@ -6,7 +6,8 @@
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { nextCheckMs } from '../../../runtime/base/time-range.ts';
-import type { AddressTarget, FormerOwner } from './protocol.ts';
+import { digest } from '../../mail/fingerprint.ts';
+import { type AddressTarget, type FormerOwner, mailboxBehind } from './protocol.ts';
 
 const rowKey = ['o'];
 const forgetTimer = 'forget';
@@ -18,7 +19,23 @@ export const formerOwners = (view: View): readonly FormerOwner[] => view.get<For
 
 export function addFormerOwner(turn: Turn, target: AddressTarget, sinceMs: number): void {
   const accountId = target.type === 'mailbox' ? target.accountId : null;
-  store(turn, [...formerOwners(turn), { accountId, sinceMs, untilMs: turn.nowMs }].slice(-ownersMax));
+  const targetsDigest = digestOf(target);
+  const owner = { accountId, ...(targetsDigest !== null && { targetsDigest }), sinceMs, untilMs: turn.nowMs };
+  store(turn, [...formerOwners(turn), owner].slice(-ownersMax));
+}
+
+/** Returns since when a new target counts as the owner. An alias that is added again with the same targets continues the removed one. */
+export function beginOwnership(turn: Turn, target: AddressTarget): number {
+  const owners = formerOwners(turn);
+  const last = owners.at(-1);
+  if (last === undefined || last.targetsDigest !== digestOf(target)) return turn.nowMs;
+  store(turn, owners.slice(0, -1));
+  return last.sinceMs;
+}
+
+function digestOf(target: AddressTarget): string | null {
+  if (target.type !== 'alias' && target.type !== 'forward') return null;
+  return digest([mailboxBehind(target) ?? '', ...target.targets.map((text) => text.toLowerCase()).sort()]);
 }
 
 /** Forgets the expired owners. An end in the future comes from a wrong clock, and would cover the mail of the next owner. */

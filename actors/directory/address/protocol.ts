@@ -43,6 +43,8 @@ export const isParked = (local: string): boolean => /^former-[0-9a-f]{8}(?:$|[-+
 export interface FormerOwner {
   /** Null if the address was an alias, a forward or a group. */
   readonly accountId: string | null;
+  /** Set for an alias or a forward. */
+  readonly targetsDigest?: string;
   readonly sinceMs: number;
   readonly untilMs: number;
 }

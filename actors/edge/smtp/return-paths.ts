@@ -115,19 +115,23 @@ export async function takeReport(
     if (isLate) to = await lateReportRecipient(edge, given, sent, options);
     else if (path !== undefined && reversePath !== null)
       to = await reportRecipient(edge, { reversePath, ...(await intake.originOf(path)) }, options);
+    const isSignedReport = path !== undefined && (isOfMailSystem(transaction) || handled.has(given));
+    const keep = (each: TakenRecipient): void => void kept.push(isSignedReport ? withoutPostingRules(each) : each);
     if (to === reversePath) {
-      if (destinationCount(recipient) > 0 || recipient.isDiscarded) kept.push(addressedTo(to, recipient));
+      if (destinationCount(recipient) > 0 || recipient.isDiscarded) keep(addressedTo(to, recipient));
     } else if (to !== null) {
       const address = parseSender(to);
       const route = await edge.router.route(address);
       if (route.kind === 'refused' && route.why === 'full') return replies.overQuota;
-      if (route.kind === 'taken')
-        kept.push({ ...route, given: to, normalised: address.normalised, order, notify, orcpt });
+      if (route.kind === 'taken') keep({ ...route, given: to, normalised: address.normalised, order, notify, orcpt });
     }
   }
   if (kept.length > 0) return kept;
   return handled.size > 0 ? replies.reportRecorded : replies.unknownUser;
 }
+
+/** The report about a message that was sent as the mailbox of a group is no post. */
+const withoutPostingRules = ({ groupMailboxes: _exempt, ...recipient }: TakenRecipient): TakenRecipient => recipient;
 
 /** Sieve scripts and the Received field see the original sender, whose +detail an application may use to tell its bounces apart. */
 function addressedTo(sender: string | null, recipient: TakenRecipient): TakenRecipient {

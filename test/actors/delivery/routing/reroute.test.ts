@@ -1,18 +1,23 @@
 /** Waiting mail and late bounces while addresses change hands, on the real actors. */
 // Tier: heavy
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, before, test, type TestContext } from 'node:test';
 import { query } from '../../../../actors/admin/directory.ts';
 import { listHoldings, resolveAccount } from '../../../../actors/admin/life-cycle/walk.ts';
+import { clusterSettings } from '../../../../actors/base/settings/protocol.ts';
+import { reportRecipient } from '../../../../actors/delivery/routing/report-recipient.ts';
 import { submit } from '../../../../actors/delivery/routing/submit.ts';
 import { Tracker } from '../../../../actors/delivery/routing/tracker.ts';
+import { RuleDirectory } from '../../../../actors/delivery/rules/directory.ts';
 import { accounts } from '../../../../actors/directory/account/protocol.ts';
 import { startSmtpEdge } from '../../../../actors/edge/smtp/server.ts';
 import { partitionOf, partitionRef } from '../../../../actors/tracking/event-log/protocol.ts';
+import { signReturnPath } from '../../../../actors/tracking/return-path/address.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { schedulePartitions } from '../../../../actors/delivery/scheduled-mail/protocol.ts';
+import { runPosts } from '../fan-out/run-posts.ts';
 import { FilterWorld, options, soon } from '../filter/filter-world.ts';
 
 let world: FilterWorld;
@@ -204,7 +209,50 @@ void test('quarantined mail follows a rename, and stays if it would reach nobody
   await soon(() => counts(first, second, team), [1, 1, 0]);
 });
 
-void test("another server's bounce goes to the account that had the address when the message was sent", async (t) => {
+void test('a release overrules the rejection that held the message, and no other', async () => {
+  const [left, stays, joins] = await people();
+  const board = await alias(left, stays);
+  const message = await schedule([board]);
+  await run(`rule add first --to ${board} --reject No`);
+  await message.leave();
+  const id = await heldFor(message.from);
+  await run(`address set ${board} --remove ${left} --add ${joins}`);
+  await run(`rule add second --to ${board} --reject No`);
+  await assert.rejects(run(`quarantine release ${id} --force`), /heldRecipientRemoved/);
+
+  await run('rule remove second');
+  await run(`quarantine release ${id}`);
+  await soon(() => counts(left, stays, joins), [0, 1, 1]);
+  await run('rule remove first');
+});
+
+void test('a rule does not look up the account that is logged in', async (t) => {
+  const member = await world.account();
+  await run(`group create senders@example.org ${member}`);
+  await run('rule add group --from-group senders@example.org --junk');
+  await run(`rule add account --from-account ${member} --junk`);
+  const lookups = t.mock.method(RuleDirectory.prototype, 'mailboxOf');
+  await (await schedule(['x@lookup.test'])).leave();
+  for (const name of ['group', 'account']) await run(`rule remove ${name}`);
+  assert.equal(lookups.mock.callCount(), 0);
+});
+
+void test('an alias that is added again gets earlier bounces only if it has the same targets', async () => {
+  const { context } = world.admin;
+  const reversePath = await alias('a@far.test', 'b@far.test');
+  const message = { reversePath, submitter: null, acceptedMs: context.clock.nowMs() };
+  for (const [targets, expected] of [
+    ['b@far.test a@far.test', reversePath],
+    ['a@far.test c@far.test', null],
+  ]) {
+    await run(`address remove ${reversePath}`);
+    await run(`address add ${reversePath} --to ${targets}`);
+    assert.equal(await reportRecipient(context, message, options), expected);
+  }
+});
+
+/** Returns a function that sends a bounce over SMTP, and returns the code of the last reply. */
+async function bouncer(t: TestContext) {
   const { core, clock, random } = world.admin.context;
   const ignore = (): void => undefined;
   const edge = await startSmtpEdge({
@@ -217,21 +265,43 @@ void test("another server's bounce goes to the account that had the address when
     log: { debug: ignore, info: ignore, warn: ignore, error: ignore },
   });
   t.after(() => edge.stop(0));
-  const [ann, other] = await people();
-  const sentNow = (): string => `Received: by mx.example with HTTPS id ${timeOrderedId(clock.nowMs(), random)};`;
-  async function bounce(quoted: string, from = ''): Promise<number> {
+  return async (to: string, quoted: string, from = ''): Promise<number> => {
     const client = new SmtpClient({ port: edge.addresses[0]!.port });
     await client.hello();
     await client.ask(`MAIL FROM:<${from}>`);
-    let reply = await client.ask(`RCPT TO:<${ann}>`);
+    let reply = await client.ask(`RCPT TO:<${to}>`);
     if (reply.code === 250) {
       await client.ask('DATA');
       reply = await client.ask(`From: <x@far.test>\r\n\r\n-- Original message --\r\n${quoted}\r\n\r\nText\r\n.`);
     }
     await client.quit();
     return reply.code;
-  }
+  };
+}
 
+void test('the mailbox of a restricted group gets a bounce at a signed path, and other bounces are held', async (t) => {
+  const { context } = world.admin;
+  const bounce = await bouncer(t);
+  const mailbox = 'hr-mailbox@example.org';
+  await run('group create hr@example.org --posting members --shared-mailbox');
+  const secret = 's'.repeat(32);
+  await context.core.ask(clusterSettings, { kind: 'set', key: 'bounces.secret', value: secret }, options);
+  const nowMs = context.clock.nowMs();
+  const path = (key: string): string =>
+    signReturnPath(mailbox, { mailId: timeOrderedId(nowMs, context.random), index: 0 }, key, nowMs)!;
+
+  for (const to of [path(secret), path('wrong'), mailbox]) assert.equal(await bounce(to, `Subject: ${to}`), 250);
+  assert.equal(await bounce(path(secret), 'Subject: x', 'x@far.test'), 550);
+  await runPosts(context);
+  assert.deepEqual(await counts(mailbox), [1]);
+  assert.equal((await run('held list --address hr@example.org')).length, 2);
+});
+
+void test("another server's bounce goes to the account that had the address when the message was sent", async (t) => {
+  const { clock, random } = world.admin.context;
+  const [ann, other] = await people();
+  const bounce = (await bouncer(t)).bind(null, ann);
+  const sentNow = (): string => `Received: by mx.example with HTTPS id ${timeOrderedId(clock.nowMs(), random)};`;
   const old = sentNow();
   const renamed = fresh();
   await run(`account rename ${ann} ${renamed}`);
