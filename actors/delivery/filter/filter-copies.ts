@@ -2,6 +2,7 @@
 import type { AskOptions, BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { postedGroupIds } from '../../mail/post.ts';
 import type { FilterFacts, Parcel } from '../routing/dispatch.ts';
 import { RecipientRouter, routeLimits } from '../routing/recipient-router.ts';
 import type { FilteredMail, FilterRun } from './filtered-mail.ts';
@@ -49,7 +50,7 @@ export async function filterCopies(
   { local: copies, remote, post }: Pick<Parcel, 'local' | 'remote' | 'post'>,
   mayRefuse = true,
 ): Promise<Pick<Parcel, 'message' | 'local'> & { readonly bodies: readonly BodyAttachment[] }> {
-  const posted = post && { ...mail, groupIds: post.targets.map(({ groupId }) => groupId) };
+  const posted = post && { ...mail, groupIds: postedGroupIds(post.targets) };
   const local = await withPlans(run, copies, { mail: posted ?? mail, through: [], depth: 0 });
   // The sender's own copy has no address.
   const rejections = local.filter(({ address }) => address !== '').map(({ filter }) => filter?.rejection ?? null);
