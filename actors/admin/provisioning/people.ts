@@ -91,7 +91,14 @@ function problemOf(error: unknown): ErrorData {
 }
 
 export async function applyPerson(context: AdminContext, person: Person, options: Options = {}): Promise<Outcome> {
-  return (await new Batch(context, [person], options).apply(person, true)).outcome;
+  const { outcome } = await new Batch(context, [person], options).apply(person, true);
+  return await withInherited(context, outcome, options);
+}
+
+async function withInherited(context: AdminContext, outcome: Outcome, { isDryRun }: Options): Promise<Outcome> {
+  const created = outcome.steps.find(({ kind }) => kind === 'create');
+  if (created === undefined || isDryRun === true) return outcome;
+  return { ...outcome, notes: [...outcome.notes, ...(await listInherited(context, created.address))] };
 }
 
 /** Returns the outcomes in the order of `people`. */
@@ -103,12 +110,20 @@ export async function applyPeople(
   const batch = new Batch(context, people, options);
   const first = await mapBounded(people, peopleAtOnceMax, (person) => batch.apply(person, options.isDryRun === true));
   // Taking an address changes a second account, so it happens one at a time, once every link has its new addresses.
-  return await mapBounded(people, 1, async (person, index) => {
+  const applied = await mapBounded(people, 1, async (person, index) => {
     const { outcome, isContested } = first[index]!;
     if (!isContested || options.isDryRun === true) return outcome;
     const second = (await batch.apply(person, true)).outcome;
     return { ...second, steps: [...outcome.steps, ...second.steps], notes: [...outcome.notes, ...second.notes] };
   });
+
+  // Calls that start together share their searches.
+  const outcomes: Outcome[] = [];
+  while (applied.length > 0) {
+    const some = applied.splice(0, peopleAtOnceMax);
+    outcomes.push(...(await Promise.all(some.map((outcome) => withInherited(context, outcome, options)))));
+  }
+  return outcomes;
 }
 
 /** Suspends a person who is deleted in the directory. The link stays, so the same id gets the same mailbox back. */
@@ -254,8 +269,7 @@ class Batch {
           if (step.kind === 'enable') state = 'enabled';
           else if (step.kind === 'disable' || state === 'gone') state = 'disabled';
           const mark = markOf(person, state);
-          if (step.kind === 'create')
-            notes.push(...(await this.#create(person, step.address, mark, (made) => store(made, false))));
+          if (step.kind === 'create') await this.#create(person, step.address, mark, (made) => store(made, false));
           else if (step.kind === 'takeAddress') notes.push(...(await takeAddress(context, step.address, accountId)));
           else notes.push(...(await this.#change(person, step, mark, accountId!)));
           done.push(step);
@@ -375,7 +389,7 @@ class Batch {
     text: string,
     mark: ManagedAccount,
     link: (accountId: string) => Promise<void>,
-  ): Promise<string[]> {
+  ): Promise<void> {
     const context = this.#context;
     const [address, displayName] = [parseAddress(text), nameOf(person) ?? ''];
     const quotaBytes = person.quotaBytes ?? (await (this.#defaultQuota ??= defaultQuotaBytes(context)));
@@ -385,7 +399,6 @@ class Batch {
       await link(accountId);
     };
     const account = { address, displayName, quotaBytes, passwordHash: null, isManaged: true, beforeClaim } as const;
-    const notes = await listInherited(context, text);
     try {
       await addAccount(context, account);
     } catch (error) {
@@ -395,7 +408,6 @@ class Batch {
       if (leftId == null || !isOf(await readFacts(context, leftId), person)) throw error;
       await addAccount(context, { ...account, keepsOldMail: true });
     }
-    return notes;
   }
 
   async #change(person: Person, { kind, address }: Step, mark: ManagedAccount, accountId: string): Promise<string[]> {

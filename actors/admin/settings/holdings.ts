@@ -3,7 +3,7 @@
  *
  * `references.ts` changes those that follow a person. The others are only reported.
  */
-import { clusterSettings } from '../../base/settings/protocol.ts';
+import { clusterSettings, type SettingsAnswers } from '../../base/settings/protocol.ts';
 import { holds } from '../access/roles.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
@@ -12,6 +12,9 @@ import { followInSettings } from './references.ts';
 
 const seesSettings = ({ caller }: AdminContext): boolean => caller.domains === null && holds(caller, 'settings.read');
 
+/** A directory sync asks for many new accounts at once, and the answer is large. */
+const runningReads = new WeakMap<AdminContext, Promise<SettingsAnswers['all']>>();
+
 /** @param names addresses or domains; a domain also stands for its addresses */
 async function settingsNaming(
   context: AdminContext,
@@ -19,7 +22,12 @@ async function settingsNaming(
 ): Promise<{ key: string; name: string }[]> {
   const { settingCatalogue } = context;
   if (!seesSettings(context)) return [];
-  const all = Object.entries(await query(context, clusterSettings, { kind: 'all' }));
+
+  const read =
+    runningReads.get(context) ??
+    query(context, clusterSettings, { kind: 'all' }).finally(() => runningReads.delete(context));
+  runningReads.set(context, read);
+  const all = Object.entries(await read);
   return all.flatMap(([key, { value, isDefault }]) => {
     if (isDefault) return [];
     const words = value.toLowerCase().split(/[\s,;=:<>]+/);
