@@ -17,7 +17,7 @@ import {
   type ListedAccount,
 } from './account-admin.ts';
 import type { RemovedAccount } from './account-lifecycle.ts';
-import { accountRenameCli } from './account-rename.ts';
+import { accountRename } from './account-rename.ts';
 import { accountSendAsCli } from './account-send-as.ts';
 import { withNotes } from '../life-cycle/walk.ts';
 
@@ -240,6 +240,40 @@ export function removalText(gone: RemovedAccount): string {
   return [withNotes(removed, gone), ...fixes].join('\n');
 }
 
+const rename: CliRow = {
+  name: 'account rename',
+  permission: accountRename.permission,
+  summary: accountRename.summary,
+  details:
+    'The account keeps its mail, password and tokens. The new address may be in another hosted domain. The old one remains an\n' +
+    'additional address of the account, for mail and logins, until you remove it. Aliases, forwards, groups, rules and filters\n' +
+    'that name the old address follow the account.\n' +
+    'If the command is interrupted, repeat it to finish.',
+  args: [
+    { name: '<account>', summary: 'the current primary address' },
+    { name: '<address>', summary: 'the new primary address' },
+  ],
+  options: [{ flags: '--dry-run', summary: 'list what names the account, and change nothing' }],
+  examples: ['ringpost account rename ann@example.org ann.smith@example.org'],
+  needs: 'node',
+  async run(cli, input) {
+    const args = { address: input.argument('account'), newAddress: input.argument('address') };
+    if (input.flag('dry-run')) return await printReferences(cli, args.address, 'These would follow the account');
+
+    await cli.print(await cli.node.call(accountRename, args), (done) => {
+      const { address, oldAddress, updatedAddresses, updatedDomains } = done;
+      if (!done.renamed) return `The primary address of the account is already ${address}.`;
+      const lines = [
+        `Renamed ${oldAddress} to ${address}.`,
+        ...updatedAddresses.map((one) => `${one} now points to ${address}.`),
+        ...updatedDomains.map((domain) => `The catch-all or postmaster of ${domain} now points to ${address}.`),
+        `${oldAddress} still works for mail and logins. To end that: ringpost address remove ${oldAddress}`,
+      ];
+      return withNotes(lines.join('\n'), done);
+    });
+  },
+};
+
 export const accountCli: readonly CliRow[] = [
   add,
   list,
@@ -251,6 +285,6 @@ export const accountCli: readonly CliRow[] = [
   ),
   switching('enable', 'Let a disabled account log in again', 'can log in again.'),
   remove,
-  accountRenameCli,
+  rename,
   accountSendAsCli,
 ];

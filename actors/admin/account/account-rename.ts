@@ -11,7 +11,6 @@
  */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
-import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { type AccountFacts, accounts, refuseIfManaged, renameUnfinished } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
@@ -24,8 +23,7 @@ import { ask, findEntry, query, requireDomain, targetOf } from '../directory.ts'
 import { refuseIfRelayed } from '../domain/relayed-accounts.ts';
 import { requireFeature } from '../require-feature.ts';
 import { followAddress } from '../life-cycle/references.ts';
-import { runStep, withAddresses, withNotes } from '../life-cycle/walk.ts';
-import { printReferences } from '../life-cycle/report.ts';
+import { runStep, withAddresses } from '../life-cycle/walk.ts';
 import { addressesNaming, rolesNaming, withAliasDomains } from './address-scan.ts';
 
 export const accountRename = adminRow({
@@ -134,37 +132,3 @@ async function setPrimary(
     ...mark,
   });
 }
-
-export const accountRenameCli: CliRow = {
-  name: 'account rename',
-  permission: accountRename.permission,
-  summary: accountRename.summary,
-  details:
-    'The account keeps its mail, password and tokens. The new address may be in another hosted domain. The old one remains an\n' +
-    'additional address of the account, for mail and logins, until you remove it. Aliases, forwards, groups, rules and filters\n' +
-    'that name the old address follow the account.\n' +
-    'If the command is interrupted, repeat it to finish.',
-  args: [
-    { name: '<account>', summary: 'the current primary address' },
-    { name: '<address>', summary: 'the new primary address' },
-  ],
-  options: [{ flags: '--dry-run', summary: 'list what names the account, and change nothing' }],
-  examples: ['ringpost account rename ann@example.org ann.smith@example.org'],
-  needs: 'node',
-  async run(cli, input) {
-    const args = { address: input.argument('account'), newAddress: input.argument('address') };
-    if (input.flag('dry-run')) return await printReferences(cli, args.address, 'These would follow the account');
-
-    await cli.print(await cli.node.call(accountRename, args), (done) => {
-      const { address, oldAddress, updatedAddresses, updatedDomains } = done;
-      if (!done.renamed) return `The primary address of the account is already ${address}.`;
-      const lines = [
-        `Renamed ${oldAddress} to ${address}.`,
-        ...updatedAddresses.map((one) => `${one} now points to ${address}.`),
-        ...updatedDomains.map((domain) => `The catch-all or postmaster of ${domain} now points to ${address}.`),
-        `${oldAddress} still works for mail and logins. To end that: ringpost address remove ${oldAddress}`,
-      ];
-      return withNotes(lines.join('\n'), done);
-    });
-  },
-};

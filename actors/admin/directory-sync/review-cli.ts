@@ -51,7 +51,7 @@ export const reviewCli = (directoryConfirm: ConfirmEndpoint): readonly CliRow[] 
     examples: ['ringpost directory confirm', 'ringpost directory confirm 3f9c2a71be'],
     needs: 'node',
     async run(cli, input) {
-      const { waiting = [] } = await cli.node.call(directoryStatus, {});
+      const waiting = (await cli.node.call(directoryStatus, {})).waiting ?? [];
       const ids = await agreedIds(cli, 'confirm', input.argumentOr('code', undefined), waiting, waitingLines(waiting));
       const answer = ids.length === 0 ? nothing : await cli.node.call(directoryConfirm, { ids });
       const report = answer.runId === null ? null : await follow(cli, answer.runId, false);
@@ -76,7 +76,7 @@ export const reviewCli = (directoryConfirm: ConfirmEndpoint): readonly CliRow[] 
     examples: ['ringpost directory dismiss'],
     needs: 'node',
     async run(cli, input) {
-      const { notes = [] } = await cli.node.call(directoryStatus, {});
+      const notes = (await cli.node.call(directoryStatus, {})).notes ?? [];
       const ids = await agreedIds(cli, 'dismiss', input.argumentOr('code', undefined), notes, warningLines(notes));
       const answer = ids.length === 0 ? { dismissed: 0 } : await cli.node.call(directoryDismiss, { ids });
       await cli.print(answer, ({ dismissed }) => `Dismissed ${formatPlural(dismissed, 'warning')}.`);

@@ -41,7 +41,7 @@ export interface RuleExplanation {
     readonly rules: readonly ExplainedRule[];
     /** What would be done, in words. */
     readonly actions: readonly string[];
-    readonly notes: readonly string[];
+    readonly notes?: readonly string[];
   }[];
 }
 

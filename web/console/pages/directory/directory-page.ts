@@ -142,8 +142,8 @@ export function DirectoryPage(): VNode<any> {
   const load = useLoad(
     async () => {
       // A node of an earlier version sends neither list.
-      const { waiting = [], notes = [], ...rest } = await call('directory-status', {});
-      const status = { ...rest, waiting, notes };
+      const answer = await call('directory-status', {});
+      const status = { ...answer, waiting: answer.waiting ?? [], notes: answer.notes ?? [] };
       // Another operator's dry run replaces its report.
       const dry = dryRunId === null ? null : await call('directory-run', { id: dryRunId }).catch(() => null);
       return { status, dryRun: dry?.report ?? null };
