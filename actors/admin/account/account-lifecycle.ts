@@ -276,7 +276,7 @@ async function unclaimedAliases(context: AdminContext): Promise<string[]> {
  * Takes an entry out of its domain's list that leads nowhere. An addition that is under way looks the same until its claim: so
  * nothing is released here, and what was claimed meanwhile is in the list afterwards. One that claims later enters itself again.
  */
-async function forgetStray(context: AdminContext, text: string): Promise<void> {
+export async function forgetStray(context: AdminContext, text: string): Promise<void> {
   const address = parseAddress(text);
   const type = (await findEntry(context, address))?.type;
   if (type === undefined || type === 'account' || (await targetOf(context, address)) !== null) return;

@@ -18,7 +18,7 @@ import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { isShared } from '../access/rules/accounts.ts';
 import { seesAddress } from '../access/scope.ts';
 import { defaultQuotaBytes } from '../account/account-admin.ts';
-import { addAccount, type MadeAccount } from '../account/account-lifecycle.ts';
+import { addAccount, forgetStray, type MadeAccount } from '../account/account-lifecycle.ts';
 import { impliedAddress } from '../address/deliverable.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, domainPolicy, findEntry, query, targetOf } from '../directory.ts';
@@ -274,6 +274,9 @@ class Batch {
           else notes.push(...(await this.#change(person, step, mark, accountId!)));
           done.push(step);
         }
+        // The plan has no step for an alias whose removal was interrupted.
+        for (const dropped of situation.droppedAliases)
+          if (situation.claims.get(dropped) === 'free') await forgetStray(context, dropped);
         // A contested address is looked at again by the second pass.
         await store(
           accountId!,
@@ -399,6 +402,8 @@ class Batch {
       await link(accountId);
     };
     const account = { address, displayName, quotaBytes, passwordHash: null, isManaged: true, beforeClaim } as const;
+    // An interrupted run may have taken the address from its last owner, and left it in the domain's list.
+    await forgetStray(context, text);
     try {
       await addAccount(context, account);
     } catch (error) {

@@ -2,6 +2,8 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { ask } from '../../../../actors/admin/directory.ts';
+import { addresses } from '../../../../actors/directory/address/protocol.ts';
 import { doctorCluster } from '../../../../actors/admin/doctor/doctor-admin.ts';
 import { countLinks, readLinkByAddress } from '../../../../actors/admin/provisioning/links.ts';
 import {
@@ -232,4 +234,13 @@ void test('a hire and a swap of addresses are finished after an interruption', a
       assert.notEqual(shown.state, 'unfinished');
     }
   }
+});
+
+void test('an interrupted removal of an alias leaves nothing that blocks its next owner', async (t) => {
+  const { context, run, apply } = await setUp(t);
+  await apply(person('ann', { aliases: [at('a1'), at('a2')] }));
+  for (const local of ['a1', 'a2']) await ask(context, addresses.ref(at(local)), { kind: 'release' });
+  assert.equal(await apply(person('a1')), 'create');
+  await apply(person('ann', { aliases: [] }));
+  await run('account add a2@');
 });
