@@ -84,6 +84,8 @@ export interface CoreOptions {
   readonly mayCreate: boolean;
   /** Settings of a cluster that is created now, as `key=value`. They are saved until a start has applied them. */
   readonly newClusterSettings?: readonly string[] | undefined;
+  /** Replaces `shardCountOfNewCluster` in tests. */
+  readonly shardCount?: number | undefined;
   readonly kinds: ReadonlyMap<string, ActorKind>;
   /** Opens the replicated log, which the runtime knows only through `NodeLog`. */
   readonly openLog: (parts: CoreParts) => Promise<CoreCluster>;
@@ -244,7 +246,7 @@ function openDirectory(options: CoreOptions): DataDirectory {
   const create = () => {
     // Saved before the node exists, so that they survive a first start that fails.
     if (newClusterSettings !== undefined) keepFirstSettings(dataPath, newClusterSettings);
-    return { clusterId: randomText(random, 26), nodeId, shardCount: shardCountOfNewCluster };
+    return { clusterId: randomText(random, 26), nodeId, shardCount: options.shardCount ?? shardCountOfNewCluster };
   };
   return openDataDirectory({
     path: dataPath,

@@ -87,14 +87,16 @@ export interface AdminWorldOptions {
   readonly isOpenToMail?: boolean;
   /** Receives the events of each committed turn, as the log thread does. */
   readonly onEvents?: EventListener;
+  readonly clock?: Clock;
+  readonly shards?: number;
 }
 
 export async function adminWorld(
   inspections: Readonly<Record<string, Inspection>> = {},
-  { dnsServers = [], isOpenToMail = true, onEvents }: AdminWorldOptions = {},
+  { dnsServers = [], isOpenToMail = true, onEvents, clock = systemClock, shards }: AdminWorldOptions = {},
 ): Promise<AdminWorld> {
   const directory = await mkdtemp(join(tmpdir(), 'ringpost-admin-'));
-  const { api: core, close } = await realCore(directory, inspections, onEvents);
+  const { api: core, close } = await realCore(directory, inspections, clock, onEvents, shards);
   let asksLeft = Number.POSITIVE_INFINITY;
   const failing = new Proxy(core, {
     get(target, name) {
@@ -114,8 +116,8 @@ export async function adminWorld(
     principal: { kind: 'operator', id: 'test' },
     // `account secure` need not wait for open sessions here, nor `legal-hold add` for edges.
     clock: {
-      ...systemClock,
-      after: (delayMs, wake) => systemClock.after([settleMs, edgesLearnMs].includes(delayMs) ? 0 : delayMs, wake),
+      ...clock,
+      after: (delayMs, wake) => clock.after([settleMs, edgesLearnMs].includes(delayMs) ? 0 : delayMs, wake),
     },
     random: systemRandom,
     hostname: 'mail.test',
@@ -187,13 +189,13 @@ export async function say(
 }
 
 /** Its timers do not keep the process: a call's deadline of 30 s would keep each test file for as long. */
-const restlessClock: Clock = {
-  ...systemClock,
+const restless = (clock: Clock): Clock => ({
+  ...clock,
   after(delayMs, wake) {
     const timer = setTimeout(wake, delayMs).unref();
     return () => clearTimeout(timer);
   },
-};
+});
 
 interface OpenedCore {
   readonly api: LocalCore;
@@ -203,8 +205,11 @@ interface OpenedCore {
 async function realCore(
   directory: string,
   inspections: Readonly<Record<string, Inspection>>,
+  clock: Clock,
   onEvents?: EventListener,
+  shards?: number,
 ): Promise<OpenedCore> {
+  const restlessClock = restless(clock);
   const fatal = (error: unknown): never => {
     throw error;
   };
@@ -212,9 +217,10 @@ async function realCore(
     dataPath: join(directory, 'node'),
     nodeId: nodeId('n1'),
     mayCreate: true,
+    shardCount: shards,
     kinds,
     openLog: openLoneCore,
-    clock: systemClock,
+    clock,
     random: systemRandom,
     limits,
     reports: {
@@ -239,10 +245,10 @@ async function realCore(
     events: (argument) => eventsOf(store, shardCount, (argument as { subject: string }).subject),
     findEvents: (argument) => {
       const { messageId, limit } = argument as { messageId: string; limit: number };
-      const search = { field: 'messageId', value: messageId, limit, nowMs: systemClock.nowMs() };
+      const search = { field: 'messageId', value: messageId, limit, nowMs: clock.nowMs() };
       return findSubjects(store, shardCount, search, () => Promise.resolve(true));
     },
-    undeliveredNotices: () => undeliveredNotices(store, [...Array(shardCount).keys()], systemClock, 10_000),
+    undeliveredNotices: () => undeliveredNotices(store, [...Array(shardCount).keys()], clock, 10_000),
     noticesUnderWay: () => engine.stats.noticesUnderWay,
     // No node of this world has a log store.
     [logsApi.searchCluster.name]: () => [],

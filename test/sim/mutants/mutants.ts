@@ -6,6 +6,7 @@ import type { Given } from '../plan.ts';
 import { backupMutants } from './backup-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
 import { outboundMutants } from './outbound-mutants.ts';
+import { peopleMutants } from './people-mutants.ts';
 import { promotionMutants } from './promotion-mutants.ts';
 import { regionMutants } from './region-mutants.ts';
 import { sieveMutants } from './sieve-mutants.ts';
@@ -461,4 +462,5 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
   ...sieveMutants,
   ...snapshotMutants,
   ...tieringMutants,
+  ...peopleMutants,
 ];
