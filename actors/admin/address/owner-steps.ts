@@ -1,6 +1,6 @@
 /** The steps of send-as permissions and memberships when an address or a domain changes its owner. */
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
-import { addresses, onwardTargets } from '../../directory/address/protocol.ts';
+import { addresses, isParked, onwardTargets } from '../../directory/address/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
 import { seesAddress } from '../access/scope.ts';
 import { changeGrantsOf, revokeDomainGrants, revokeGrantsOf } from '../account/account-send-as.ts';
@@ -39,7 +39,7 @@ export const membershipSteps: OwnerSteps = {
     effect: 'Lists the aliases and forwards that point into the domain.',
     run: async (context, domain) =>
       (await searchAddresses(context, [`@${domain}`], [domain]))
-        .filter(({ target }) => onwardTargets(target).some((one) => domainOfAddress(one) === domain))
+        .filter(({ target }) => onwardTargets(target).some((one) => domainOfAddress(one) === domain && !isParked(one)))
         .filter(({ address }) => seesAddress(context.caller, address))
         .map(
           ({ address }) =>

@@ -1,5 +1,6 @@
 /** The domains whose postmaster or catch-all an account is. */
 import { z } from 'zod';
+import { isParked } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
 import { seesDomain } from '../access/scope.ts';
@@ -36,7 +37,7 @@ export const domainRoleHolding: Holding = {
     effect: 'Lists those of other domains that point into the domain.',
     run: async (context, removed) =>
       visible(context, await domainRoles(context, (address) => domainOfAddress(address) === removed, [removed]))
-        .filter(({ domain }) => domain !== removed)
+        .filter(({ domain, address }) => domain !== removed && !isParked(address))
         .map((one) => `The ${nameOf(one)} still points to ${one.address}, which is now an outside address.`),
   },
   restore: {

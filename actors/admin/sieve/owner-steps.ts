@@ -1,6 +1,7 @@
 /** Restores scripts and vacation replies, and reports the redirects that cannot follow an owner. */
 import { z } from 'zod';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { isParked } from '../../directory/address/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
 import type { SendTarget } from '../../mail/sieve/actions.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
@@ -54,7 +55,7 @@ export async function reportRedirects(context: AdminContext, name: string): Prom
     for (const { kind, text } of (await activeTargets(context, mailboxId))?.targets ?? []) {
       const target = spellingsOf(text).find((one) => one === name || one.endsWith(`@${name}`));
       const verb = kind === 'redirect' ? 'redirects mail to' : targetWords[kind].verb;
-      if (target !== undefined)
+      if (target !== undefined && !isParked(target))
         return [`The Sieve filter of ${address} still ${verb} ${kind === 'fileinto' ? 'Shared/' : ''}${target}.`];
     }
     return [];

@@ -120,7 +120,8 @@ export class AddressLookup {
     const exact = await this.#resolveLocalPart(address.local, address);
     if (exact.known) return this.#targetOf(exact, address.normalised);
     const { exists, policy } = await this.#policyOf(address.domain);
-    if (!exists) return { kind: 'notLocal' };
+    // A parked reference outlasts its domain, and no other server has that address.
+    if (!exists) return { kind: isParked(address.local) ? 'unknown' : 'notLocal' };
     const { base, detail } = splitDetail(address.local, policy.detailSeparator);
     const plain = detail === null ? null : await this.#resolveLocalPart(base, address);
     return this.#fallBack(address, plain, base, policy, isMain);

@@ -38,7 +38,7 @@ export const onwardTargets = (target: AddressTarget | null): readonly string[] =
   (target?.type === 'mailbox' ? target.forward?.targets : target?.targets) ?? [];
 
 /** True for the local part at which the references to a former account or group wait (`admin/life-cycle/references.ts`). */
-export const isParked = (local: string): boolean => /^former-[0-9a-f]{8}(?:$|[-+=_#.])/.test(local);
+export const isParked = (localOrAddress: string): boolean => /^former-[0-9a-f]{8}(?:$|[-+=_#.@])/.test(localOrAddress);
 
 export interface FormerOwner {
   /** Null if the address was an alias, a forward or a group. */

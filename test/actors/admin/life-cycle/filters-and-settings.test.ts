@@ -117,6 +117,14 @@ void test('mail for a removed person stays with the script, of which the admin o
   ]);
 });
 
+void test('the script also keeps that mail after the removal of the domain', async () => {
+  const user = await world.account('redirect "ann@gone.example";');
+  for (const line of ['domain add ', 'account add ann@', 'account remove ann@']) await run(`${line}gone.example`);
+  assert.doesNotMatch(JSON.stringify(await run('domain remove gone.example')), /still redirects/);
+  await world.send([user]);
+  assert.deepEqual(await world.places(user), ['INBOX']);
+});
+
 void test('settings follow a person, but a domain admin neither leaves a pool nor moves a role', async () => {
   const old = await world.account();
   const next = `new.${old}`;
