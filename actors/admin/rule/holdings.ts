@@ -58,6 +58,11 @@ function withValues(rule: Rule, replace: (value: string, condition: Condition) =
 const lossNote = (rule: Rule, lost: string): string =>
   `The rule ${labelOf(rule)} named ${lost}, and ${rule.mode === 'off' ? 'is now off' : 'continues without it'}.`;
 
+const needsOneOf = (condition: Condition, values: readonly string[]): boolean =>
+  condition.isNegated !== true &&
+  (hasPatterns(condition) || namesAccounts(condition)) &&
+  condition.values.every((value) => values.includes(value));
+
 /** A rule that would have no action left keeps its target, and cannot be switched on while that does not exist. */
 async function forget(
   context: AdminContext,
@@ -136,9 +141,12 @@ async function follow(context: AdminContext, move: AddressMove): Promise<string[
     ),
   }));
 
+  const moved = [to, ...Array.from(spellings.values(), patternOf)];
   return changes.flatMap(([before, rule]) => {
     if (cause === 'rename' || before.mode === 'off') return [];
     if (cause === 'restore') return `The rule ${labelOf(rule)} applies to ${to} again.`;
+    if (cause === 'remove' && rule.mode !== 'off' && rule.conditions.some((each) => needsOneOf(each, moved)))
+      return `The rule ${labelOf(rule)} applied only to ${from}, and matches no mail unless the account is restored.`;
     const hasFollowed = cause === 'release' && rule.mode !== 'off' && namedBy(rule).includes(to);
     return hasFollowed ? `The rule ${labelOf(rule)} names ${to} instead of ${from}.` : lossNote(rule, from);
   });

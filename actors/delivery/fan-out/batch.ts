@@ -282,7 +282,9 @@ export class Batches {
       given !== unedited && unplanned.some(({ isFiltered }) => isFiltered)
         ? { hash: unedited.local.body.hash, bytes: Uint8Array.from(unedited.bytes) }
         : undefined;
-    const arrival = { mail: { ...mail, unrenamed }, through: [], depth: 0 };
+    const { address: last, memberRules: open }: RuledStep = run.step;
+    const ruleHistory = { bytes: unedited.bytes, origin: last, last, open };
+    const arrival = { mail: { ...mail, unrenamed, ruleHistory }, through: [], depth: 0 };
     const local = held.length > 0 ? unplanned : await withPlans(filtering, unplanned, arrival);
     const outside = await outsideCopies(
       sending,

@@ -6,11 +6,24 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Recipient } from '../../mail/message.ts';
 import type { CopiedMail, RoutedRecipient } from '../routing/copies.ts';
 import type { RecipientRouter } from '../routing/recipient-router.ts';
+import type { RuleName } from '../routing/ruling.ts';
 import type { SendLimiter } from '../routing/send-limiter.ts';
+import type { MemberRules, RuledMail } from '../rules/protocol.ts';
 import type { Pacer } from './pacer.ts';
+
+/** How a copy has passed the mail rules so far (`redirect-rules.ts`). It is never stored. */
+export interface RuleHistory extends Pick<RuledMail, 'bytes' | 'checks'> {
+  /** As in `RuledMail`. Undefined for a message that passes no rules. */
+  readonly origin: string | null | undefined;
+  /** The last address that `open` and `acted` cover. */
+  readonly last?: string | undefined;
+  readonly open?: readonly MemberRules[] | undefined;
+  readonly acted?: readonly RuleName[];
+}
 
 export interface FilteredMail extends CopiedMail {
   readonly bytes: Uint8Array;
+  readonly ruleHistory?: RuleHistory | undefined;
   /** The message to redirect to other servers, if `bytes` has fields that were renamed for local readers. */
   readonly unrenamed?: BodyAttachment | undefined;
   /** The fields that a redirect to other servers must not add. */

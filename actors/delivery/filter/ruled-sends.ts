@@ -24,8 +24,9 @@ import { checkQuarantineRoom } from '../routing/quarantine.ts';
 import { hasNoRules } from '../rules/live-rules.ts';
 import { bodiesOfAccept, type Branch, heldIn, type SpoolCommand } from '../spool/protocol.ts';
 import { attach } from './edited-mail.ts';
-import { type Arrival, type FilteredMail, type FilterRun, hasRoomForBody } from './filtered-mail.ts';
+import { type Arrival, type FilteredMail, type FilterRun, hasRoomForBody, type RuleHistory } from './filtered-mail.ts';
 import { actionFailed } from './onward-route.ts';
+import { forwarderOf, historyAt } from './redirect-rules.ts';
 
 export type OnwardCopies = Pick<Onward, 'local' | 'remote' | 'post' | 'outgoing' | 'spooled'>;
 
@@ -52,16 +53,21 @@ export async function ruledCopies(
   run: FilterRun,
   arrival: Arrival,
   send: Send<unknown>,
-  plan: Planner,
+  planner: Planner,
 ): Promise<OnwardCopies> {
   const { mail, routed } = send;
   const from = hasNoRules(run.core) ? '' : await senderOf(run, arrival);
   const context = { ...run, hostname: from.slice(from.lastIndexOf('@') + 1) };
   let ruling: Ruling | null = null;
-  if (from !== '') {
-    const isOwn = send.sign !== undefined;
-    ruling = await (isOwn ? applyRules(context, mail, from, [routed]) : ruleOnward(context, mail, { from }, [routed]));
+  let ruleHistory: RuleHistory | undefined;
+  if (from !== '' && send.sign !== undefined) {
+    ruleHistory = { bytes: mail.bytes, origin: from };
+    ruling = await applyRules(context, mail, from, [routed]);
+  } else if (from !== '') {
+    ruleHistory = await historyAt(run, arrival, from);
+    ruling = await ruleOnward(context, mail, await forwarderOf(run, from, ruleHistory, routed), [routed]);
   }
+  const plan: Planner = (form, local, levels) => planner({ ...form, ruleHistory }, local, levels);
   if (ruling?.rejected[0] !== undefined) throw actionFailed(`a mail rule rejects it: ${ruling.rejected[0].text}`);
   const plain = ruling?.branches.find(({ recipients: _all, ...treatment }) => isDeepStrictEqual(treatment, untreated));
   const copies = await send.copiesOf(mail, ruling === null ? routed : partOf(routed, plain));

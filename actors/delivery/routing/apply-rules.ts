@@ -95,7 +95,9 @@ class RuleRun {
       const first = forwarder === undefined ? named : await this.#routes.onwardStages(forwarder, recipient);
       for (const path of await this.#routes.pathsTo(recipient, start, stage.address, first))
         paths.push(
-          forwarder?.memberRules === undefined ? path : await this.#routes.withOpen(path, forwarder.memberRules),
+          forwarder?.memberRules === undefined
+            ? path
+            : await this.#routes.withOpen(path, forwarder.memberRules, forwarder.account),
         );
     }
     const ended: Path[] = [];

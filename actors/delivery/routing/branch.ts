@@ -25,6 +25,8 @@ type Body = BodyAttachment & { readonly bytes: Uint8Array<ArrayBuffer> };
 /** A complete message, before any rule has seen it. */
 export interface Intake extends CopiedMail, Pick<FilteredMail, 'smtpUtf8' | 'isSmtp' | 'isSenderKnown' | 'unrenamed'> {
   readonly body: Body;
+  /** As in `RuleHistory`. */
+  readonly origin?: string | null | undefined;
   /** Returns this server's Received line. It names no recipient in a copy that goes to several (RFC 5321 §7.6). */
   received(recipient: string | null): string;
   /** Of mail from another server. */
@@ -101,6 +103,7 @@ export class BranchBuilder {
       unrenamed,
       sealedFields,
       signature,
+      ruleHistory: { bytes: this.#intake.body.bytes, origin: this.#intake.origin, checks: this.#intake.assessment },
     };
     // RFC 8601 §4.1: results go above the Received field of the server that produced them.
     const added = assessment.headerLines.map((line) => `${line}\r\n`).join('');

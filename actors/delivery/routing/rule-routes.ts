@@ -27,8 +27,10 @@ export interface Forwarder {
   readonly earlierEntries?: readonly NonNullable<Forwarder['entry']>[] | undefined;
   /** True if it signs the message again, so that its edits may leave. */
   readonly signs?: boolean;
-  /** What the rules have left open for the members of the group. */
+  /** What the rules have left open for the members of the group, or for the target of a Sieve redirect. */
   readonly memberRules?: readonly MemberRules[] | undefined;
+  /** The account that a Sieve redirect names. Its `memberRules` also cover the targets of its forward. */
+  readonly account?: string | undefined;
 }
 
 export class RuleRoutes {
@@ -108,7 +110,7 @@ export class RuleRoutes {
   }
 
   /** Lets the person at the end of the path meet the open rules next. A group leaves that to its fan-out. */
-  async withOpen(path: Path, open: readonly MemberRules[]): Promise<Path> {
+  async withOpen(path: Path, open: readonly MemberRules[], account?: string): Promise<Path> {
     const {
       mailboxIds: [mailboxId],
       remote: [target],
@@ -119,7 +121,10 @@ export class RuleRoutes {
     const outside = target?.forwarder === undefined ? target?.normalised : (target.via ?? target.normalised);
     const address = id === undefined ? outside : (await directoryOf(this.#context).owners.get(id)).address;
     if (address === undefined) return path;
-    return { ...path, stages: [...open.map((each): Stage => ({ ...each, address, kind: 'member' })), ...path.stages] };
+    const stages = [...new Set([account ?? address, address])].flatMap((person) =>
+      open.map((each): Stage => ({ ...each, address: person, kind: 'member' })),
+    );
+    return { ...path, stages: [...stages, ...path.stages] };
   }
 
   /** @param origin the address for which the rule has acted */

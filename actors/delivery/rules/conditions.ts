@@ -168,8 +168,11 @@ async function hasMailbox(
     if (isShared !== true && new Set(mailboxIds).size === 1) return true;
   }
   if (!domain.isHosted) return false;
-  if (!mailboxes.has(address)) mailboxes.set(address, await directory.mailboxOf(address));
-  return ids.has(mailboxes.get(address) ?? '');
+  // Only a recipient is shared. A sender gets no exception through an alias.
+  const key = isShared === true ? `to ${address}` : address;
+  if (!mailboxes.has(key))
+    mailboxes.set(key, await (isShared === true ? directory.mailboxBehind(address) : directory.mailboxOf(address)));
+  return ids.has(mailboxes.get(key) ?? '');
 }
 
 async function isMember(subject: Subject, party: Party | null, groups: readonly string[]): Promise<Truth> {

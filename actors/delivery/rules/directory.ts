@@ -37,6 +37,7 @@ const freshMsMax = 300_000;
 /** Of one domain. The names of further accounts are not compared. */
 const namedAddressesMax = 100_000;
 const queriesAtOnce = 25;
+const aliasDepthMax = 10;
 
 /** Reads each key once at a time. A large value stays longer, and is then read again in the background. */
 class Cache<T extends object, Key extends string | object = string> {
@@ -145,6 +146,14 @@ export class RuleDirectory {
   /** Returns the mailbox of the account that has the address now, in any spelling. It is not cached. */
   async mailboxOf(address: string): Promise<string | null> {
     const target = await this.#targetOf(address);
+    return target?.type === 'mailbox' ? target.mailboxId : null;
+  }
+
+  /** As `mailboxOf`, but it follows aliases that have one target. */
+  async mailboxBehind(address: string): Promise<string | null> {
+    let target = await this.#targetOf(address);
+    for (let depth = 0; depth < aliasDepthMax && target?.type === 'alias' && target.targets.length === 1; depth++)
+      target = await this.#targetOf(target.targets[0]!);
     return target?.type === 'mailbox' ? target.mailboxId : null;
   }
 

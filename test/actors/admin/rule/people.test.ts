@@ -183,3 +183,47 @@ void test('a pattern is read as an address only if it has no wildcard', () => {
   });
   fc.assert(property, { seed: 1 });
 });
+
+void test('an alias with one target counts as an account that only forwards', async () => {
+  const dan = await world.account();
+  const eve = await world.account();
+  const vault = await world.account();
+  await run(`account set ${dan} --forward ${eve}`);
+  await run(`address add second@example.org --to ${dan}`);
+  const target = { type: 'alias', targets: [dan] } as const;
+  await world.admin.context.core.ask(addresses.ref('solo@example.org'), { kind: 'claim', target }, options);
+  await run(`group create with-dan@example.org ${dan} --posting anyone`);
+  await run(`rule add dan --to-account ${dan} --junk --archive ${vault}`);
+  const all = [dan, 'second@example.org', 'solo@example.org', 'with-dan@example.org'];
+  all.push(await world.account(`redirect "${dan}";`));
+  const folders: string[] = [];
+  for (const to of all) folders.push(`${await folderOf(to, eve)} ${(await world.places(vault)).length}`);
+  assert.deepEqual(folders, ['Junk 1', 'Junk 2', 'Junk 3', 'INBOX 4', 'Junk 5']);
+  assert.match((await run(`account remove ${dan} --yes`)).notes.join(), /"dan" .* matches no mail/);
+});
+
+void test('a rule for an account acts once on the copy that a script redirects to it', async () => {
+  const anna = await world.account();
+  const vault = await world.account();
+  const bob = await world.account(`redirect "${anna}";`);
+  const first = await world.account(`redirect "${bob}";`);
+  await run(`group create with-bob@example.org ${bob} --posting anyone`);
+  await run(`group create with-anna@example.org ${anna} --posting anyone`);
+  await run(`address add bob@brand.example --to ${bob}`);
+  const poster = await world.account('redirect "with-anna@example.org";');
+  await run(`rule add outsiders --direction inbound --to-account ${anna} --reject No`);
+  let count = 0;
+  for (const flags of [anna, `${anna},${bob}`, `${anna} --domain example.org --direction inbound`]) {
+    await run(`rule add own --to-account ${flags} --footer Ruled --archive ${vault}`);
+    for (const to of [bob, first, poster, 'with-bob@example.org', 'bob@brand.example']) {
+      assert.equal(await folderOf(to, anna), 'INBOX', to);
+      const footers = (await world.sources(anna)).join().match(/Ruled/g)?.length;
+      count++;
+      assert.deepEqual([footers, (await world.places(vault)).length], [count, count], `${flags}: ${to}`);
+    }
+    if (!flags.includes('--domain')) await run('rule remove own');
+  }
+  await run('rule set outsiders --direction internal');
+  assert.equal(await folderOf(bob, anna), '');
+  assert.deepEqual(await world.places(bob), ['INBOX']);
+});
