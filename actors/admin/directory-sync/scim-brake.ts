@@ -50,12 +50,16 @@ export function scimBrake(context: AdminContext, type: ResourceType): Brake {
       losses,
       countMax,
     });
-    const what = 'SCIM removed, reassigned or emptied it just before more such changes had to wait.';
     const fix = 'if that was a mistake, correct it at the identity provider.';
     await warn(
       context,
       'scim',
-      passed.map((subject) => ({ subject, code: 'directoryChangePassed', what, fix })),
+      passed.map(({ address, what }) => ({
+        subject: address,
+        code: 'directoryChangePassed',
+        what: `This change took effect before more of its kind had to wait: ${what}.`,
+        fix,
+      })),
     );
     return losses.filter(({ id }) => heldIds.includes(id));
   };

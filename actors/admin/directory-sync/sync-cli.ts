@@ -119,7 +119,9 @@ function statusText({
 }: DirectoryStatus): string {
   const [orphans] = isConfigured ? [] : rest.warnings;
   if (orphans !== undefined) return `${orphans.what}\nFix: ${orphans.cure}`;
-  if (!isConfigured) return 'No LDAP directory is configured, or you are limited to domains. To use one, set ldap.url.';
+  if (!isConfigured && reviewLines(rest).length > 0) return '';
+  if (!isConfigured)
+    return 'No change waits, and there are no warnings.\nNo LDAP directory is configured (ldap.url), or you are limited to domains.';
   const lines = [
     nextRunMs === null
       ? 'Schedule: none. To start one, set ldap.syncInterval.'
@@ -194,7 +196,7 @@ export const syncCli: readonly CliRow[] = [
     needs: 'node',
     run: async (cli) =>
       await cli.print(await cli.node.call(directoryStatus, {}), (status) =>
-        [statusText(status), ...reviewLines(status)].join('\n'),
+        [statusText(status), ...reviewLines(status)].join('\n').trimStart(),
       ),
   },
 ];

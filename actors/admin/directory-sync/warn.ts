@@ -7,6 +7,7 @@ import { directoryReview, type NewWarning, shownMax } from '../../operations/dir
 import type { Problem } from '../../operations/directory-sync/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask } from '../directory.ts';
+import { adviceIn } from '../life-cycle/stale-advice.ts';
 import { requireFeature } from '../require-feature.ts';
 import { shortened } from './report.ts';
 
@@ -15,8 +16,10 @@ export const notesAbout = (subject: string, notes: readonly string[]): Problem[]
 
 /** The same problem has the same id, so a repeated request adds nothing. */
 export function warningOf(source: NewWarning['source'], domains: Domains, problem: Problem): NewWarning {
+  const advice = adviceIn(problem.fix || problem.what);
   return {
     ...shortened(problem),
+    ...(advice !== undefined && { advice }),
     source,
     id: hashOfId(JSON.stringify([source, domains, problem.subject, problem.what])),
   };

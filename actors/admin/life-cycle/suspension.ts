@@ -13,6 +13,7 @@ import { ask, query } from '../directory.ts';
 import { isFeatureOn } from '../require-feature.ts';
 import { endItem, isEndable, settleMs } from './ending.ts';
 import type { Account, Holding } from './holding.ts';
+import { endAdvice, offboardAdvice } from './stale-advice.ts';
 import { listHoldings, withAddresses } from './walk.ts';
 
 const labelsMax = 5;
@@ -43,7 +44,7 @@ export async function suspendAccount(context: AdminContext, accountId: string): 
   await forEachHolding(context, account, pause);
   const remains = await describeItems(context, account, ({ suspend }) => suspend !== undefined);
   if (remains.length === 0) return notes;
-  const offboard = commandLine('account offboard', [account.address]);
+  const offboard = offboardAdvice(account.address);
   return [...notes, `The suspended account keeps these. ${remains.join(' ')} If the person has left: ${offboard}`];
 }
 
@@ -52,6 +53,7 @@ export async function resumeAccount(context: AdminContext, accountId: string): P
   if (!(await isFeatureOn(context, '0.3.0'))) return;
   const account = await withAddresses(context, await query(context, accounts.ref(accountId), { kind: 'facts' }));
   await forEachHolding(context, account, async ({ suspend }) => await suspend?.setPaused?.(context, account, false));
+  await endAdvice(context, account.addresses.map(offboardAdvice));
 }
 
 /**
@@ -71,6 +73,7 @@ export async function endSuspended(context: AdminContext, accountId: string): Pr
     for (const item of (await holding.list(context, account)).filter(isEndable))
       if (endsAll ? !item.onlyRestricts : item.isPaused) await endItem(context, account, holding, item);
   });
+  if (await isFeatureOn(context, '0.3.0')) await endAdvice(context, account.addresses.map(offboardAdvice));
 
   const remains = await describeItems(context, account, ({ group }) => group === 'out');
   if (remains.length === 0) return [];

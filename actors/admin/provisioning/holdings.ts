@@ -1,6 +1,7 @@
 /** The link between an account and a person in a directory. */
 import { sourceNames } from '../../directory/account/protocol.ts';
 import { type Holding, keptById } from '../life-cycle/holding.ts';
+import { isFeatureOn } from '../require-feature.ts';
 import { leaverId, putLink, readFacts, readLink, removeLink } from './links.ts';
 
 export const directoryLinkHolding: Holding = {
@@ -33,4 +34,10 @@ export const directoryLinkHolding: Holding = {
     },
   },
   restore: { unchanged: 'The account comes back as a local one.' },
+  async follow(context, { from, cause }) {
+    if (cause === 'rename' || !(await isFeatureOn(context, '0.3.0'))) return [];
+    const { endAdvice, offboardAdvice, retireAdvice } = await import('../life-cycle/stale-advice.ts');
+    await endAdvice(context, [offboardAdvice(from), retireAdvice(from)]);
+    return [];
+  },
 };

@@ -1,12 +1,14 @@
 /** Finds the steps of a plan that would reject mail or cannot be undone, and leaves out those that a brake holds. A lock-out is never one. */
 import { fallback, tryLater } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { type ExternalId, hashOfId, type Person } from '../../directory/provisioned/protocol.ts';
 import type { Loss } from '../../operations/directory-review/protocol.ts';
 import { isNearlyFull, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
-import type { Plan, Situation, Step } from './person-plan.ts';
+import { readLink } from './links.ts';
+import { nameOf, type Plan, type Situation, type Step } from './person-plan.ts';
 
 /** Gets all losses of one person or group, even if there are none, and returns those that must wait. */
 export type Brake = (ownerId: string, losses: readonly Loss[]) => Promise<readonly Loss[]> | readonly Loss[];
@@ -29,6 +31,26 @@ async function fillsMailbox(
   return isNearlyFull({ usedBytes, quotaBytes });
 }
 
+/** An operator who has retired the holder has decided already. */
+async function addressLosses(
+  context: AdminContext,
+  person: Person,
+  address: string,
+  holder: AccountFacts,
+): Promise<Loss[]> {
+  const link = holder.managed?.state === 'gone' ? await readLink(context, 'person', holder.managed) : null;
+  if (link?.data?.isRetired === true) return [];
+
+  const from = holder.displayName === '' ? holder.address : `${holder.displayName} (${holder.address})`;
+  const isMain = address === person.address;
+  const use = isMain
+    ? `for ${nameOf(person) || 'another person'}, with another mailbox`
+    : `as an alias of ${person.address}`;
+  // The id has no names, because a sync can change them after its preview.
+  const loss: Loss = { ...lossOf(person, 'addresses', address, person.address), what: `take it from ${from}, ${use}` };
+  return [isMain && person.source === 'scim' ? { ...loss, needsRetry: true } : loss];
+}
+
 async function personLosses(
   context: AdminContext,
   person: Person,
@@ -40,17 +62,9 @@ async function personLosses(
   for (const { kind, address } of steps) {
     if (kind === 'removeAlias')
       losses.push(lossOf(person, 'aliases', address, `remove this alias of ${person.address}`));
-    else if (kind === 'takeAddress' && address !== person.address)
-      losses.push(lossOf(person, 'addresses', address, `take it from its owner, as an alias of ${person.address}`));
-    else if (kind === 'takeAddress') {
-      const loss = lossOf(
-        person,
-        'addresses',
-        address,
-        'take it from its owner, for another person with another mailbox',
-      );
-      losses.push(person.source === 'scim' ? { ...loss, needsRetry: true } : loss);
-    } else if (kind === 'quota' && (await fillsMailbox(context, quotaBytes, situation)))
+    else if (kind === 'takeAddress')
+      losses.push(...(await addressLosses(context, person, address, situation.holders.get(address)!)));
+    else if (kind === 'quota' && (await fillsMailbox(context, quotaBytes, situation)))
       losses.push(
         lossOf(
           person,

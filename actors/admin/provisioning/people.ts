@@ -302,6 +302,7 @@ class Batch {
     let account = isLinked ? linked : null;
     const droppedAliases = isLinked ? droppedAliasesOf(person, link) : [];
     const claims = new Map<string, Claim>();
+    const holders = new Map<string, AccountFacts>();
     for (const address of new Set([
       person.address,
       account?.address ?? person.address,
@@ -339,6 +340,7 @@ class Batch {
         account = holder;
         claims.set(address, 'own');
       } else if (holder?.managed?.source === person.source) {
+        holders.set(address, holder);
         claims.set(
           address,
           mayTake && (await this.#yields(holder, holder.managed, address, person)) ? 'yielding' : 'person',
@@ -352,7 +354,7 @@ class Batch {
     }
     const box = account === null || person.quotaBytes === undefined ? null : mailboxes.ref(account.mailboxId);
     const quotaBytes = box && (await query(context, box, { kind: 'summary' })).quotaBytes;
-    return { account, quotaBytes, droppedAliases, claims };
+    return { account, quotaBytes, droppedAliases, claims, holders };
   }
 
   async #policyIfHosted(address: string): Promise<DomainPolicy | null> {

@@ -68,6 +68,11 @@ export async function takeAddress(context: AdminContext, text: string, takerId: 
   const holder = await requireFacts(context, held.accountId);
   const kept = holder.address === text ? parkedAddress(holder.accountId, text) : holder.address;
   const notes = await renameTo(context, holder.accountId, kept);
+  // An active holder gets a new address in the same sync.
+  if (!holder.enabled && kept !== holder.address)
+    notes.push(`The mailbox of ${holder.displayName || 'the previous owner'} has moved from ${text} to ${kept}.`);
+  if (held.forward !== undefined && held.forward.isPaused !== true)
+    notes.push(`Mail to ${text} now goes to its new owner, and no longer to ${held.forward.targets.join(', ')}.`);
   if (takerId === null) return [...notes, ...(await removeAlias(context, holder.accountId, text))];
   notes.push(...(await revokeAddress(context, address)));
   const taker = await requireFacts(context, takerId);

@@ -35,6 +35,8 @@ export interface Situation {
   readonly droppedAliases: readonly string[];
   /** Covers the addresses of the person and of the account, and the dropped aliases. */
   readonly claims: ReadonlyMap<string, Claim>;
+  /** The accounts that have the `yielding` addresses. */
+  readonly holders: ReadonlyMap<string, AccountFacts>;
 }
 
 export interface Plan {

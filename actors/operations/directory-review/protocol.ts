@@ -2,14 +2,14 @@
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
 import type { Source } from '../../directory/provisioned/protocol.ts';
 import type { Domains } from '../../directory/scim/protocol.ts';
-import type { Losses, Problem } from '../directory-sync/protocol.ts';
+import type { Change, Losses, Problem } from '../directory-sync/protocol.ts';
 
 /** The most changes or warnings in one list, and so in one confirmation. */
 export const shownMax = 500;
 
 /** A change that would reject mail, or that a later change in the directory cannot undo. */
 export interface Loss {
-  /** A hash of the other fields, so a confirmation covers no other change. */
+  /** A hash of the change, so a confirmation covers no other one. */
   readonly id: string;
   readonly source: Source;
   readonly kind: keyof Losses;
@@ -40,6 +40,8 @@ export interface WaitingSync {
 export interface NewWarning extends Problem {
   readonly id: string;
   readonly source: Source | 'oidc';
+  /** The command that it advises for a leaver. The warning ends when that would hit an active person. */
+  readonly advice?: string;
 }
 
 export interface Warning extends NewWarning {
@@ -81,13 +83,14 @@ export interface ReviewProtocol {
     | { readonly kind: 'flags' }
     | { readonly kind: 'sync' }
     | { readonly kind: 'isWaiting'; readonly ownerId: string }
+    | { readonly kind: 'advising'; readonly advice: readonly string[] }
     | { readonly kind: 'hasWarning'; readonly id: string }
     | { readonly kind: 'waiting'; readonly domains: Domains; readonly after: string | null }
     | { readonly kind: 'warnings'; readonly domains: Domains; readonly after: string | null };
   notice: never;
   answers: {
     /** `passed`: if this request is the first to wait, the changes of its kinds that have passed within the hour. */
-    admit: { readonly heldIds: readonly string[]; readonly passed: readonly string[] };
+    admit: { readonly heldIds: readonly string[]; readonly passed: readonly Change[] };
     /** The number within the hour. */
     countLockOut: number;
     permit: null;
@@ -99,6 +102,8 @@ export interface ReviewProtocol {
     flags: ReviewFlags;
     sync: WaitingSync & { readonly recurringIds: readonly string[] };
     isWaiting: boolean;
+    /** The ids of the warnings. */
+    advising: readonly string[];
     hasWarning: boolean;
     waiting: ReviewPage<WaitingResource>;
     warnings: ReviewPage<Warning>;

@@ -30,6 +30,7 @@ const warningsMax = 2_000;
 interface Passed {
   readonly id: string;
   readonly address: string;
+  readonly what: string;
   readonly atMs: number;
 }
 
@@ -43,6 +44,7 @@ const recurringKey = ['recurring'];
 const waitingKey = (id: string): Key => ['waiting', hashOfId(id)];
 const permitKey = (hash: string): Key => ['permit', hash];
 const warningKey = (hash: string): Key => ['warning', hash];
+const adviceKey = (advice: string): Key => ['advice', hashOfId(advice)];
 const passedKey = (domains: Domains, kind: Loss['kind']): Key => ['passed', scopeOf(domains), kind];
 const countKey = (domains: Domains, kind: Loss['kind'] | 'warnings'): Key => ['count', scopeOf(domains), kind];
 
@@ -60,10 +62,10 @@ const passedOf = (view: View, domains: Domains, kind: Loss['kind']): Passed[] =>
   );
 
 /** Returns the number of its kind within the hour. A repeated request counts once. */
-function addPassed(turn: Turn, domains: Domains, { id, kind, address }: Loss): number {
+function addPassed(turn: Turn, domains: Domains, { id, kind, address, what }: Loss): number {
   const passed = [
     ...passedOf(turn, domains, kind).filter((one) => one.id !== id),
-    { id, address, atMs: turn.latestMs },
+    { id, address, what, atMs: turn.latestMs },
   ];
   turn.put(passedKey(domains, kind), passed.slice(-passedMax));
   return passed.length;
@@ -83,7 +85,10 @@ const isPermitted = (view: View, { id }: Loss): boolean =>
   Math.abs(view.nowMs - (view.get<number>(permitKey(id)) ?? -Infinity)) < permitMs;
 
 function putWarning(turn: Turn, domains: Domains, warning: NewWarning): void {
-  if (turn.get(warningKey(warning.id)) === undefined) addToCount(turn, countKey(domains, 'warnings'), 1);
+  const before = turn.get<Warning>(warningKey(warning.id));
+  if (before === undefined) addToCount(turn, countKey(domains, 'warnings'), 1);
+  if (before?.advice !== undefined) turn.delete([...adviceKey(before.advice), warning.id]);
+  if (warning.advice !== undefined) turn.put([...adviceKey(warning.advice), warning.id], warning.id);
   turn.put(warningKey(warning.id), { ...warning, domains, atMs: turn.nowMs } satisfies Warning);
 }
 
@@ -100,13 +105,13 @@ const overflowOf = (domains: Domains, { source }: NewWarning): NewWarning => ({
 const commands: CommandTable<Turn, Protocol['command'], Protocol['answers']> = {
   admit(turn, { ownerId, domains, losses, countMax }) {
     const waitingIds = new Set(waitingOf(turn, ownerId)?.losses.map(({ id }) => id));
-    const passed: string[] = [];
+    const passed: Passed[] = [];
     const fresh = losses.filter((loss) => !waitingIds.has(loss.id) && !isPermitted(turn, loss));
     for (const [kind, some] of Map.groupBy(fresh, (loss) => loss.kind)) {
       const earlier = passedOf(turn, domains, kind);
       const isBraking = countAt(turn, countKey(domains, kind)) > 0;
       const isTooMany = new Set([...earlier, ...some].map(({ id }) => id)).size > countMax;
-      if (isTooMany && !isBraking) passed.push(...earlier.map(({ address }) => address));
+      if (isTooMany && !isBraking) passed.push(...earlier);
       for (const loss of some) {
         if (isBraking || isTooMany) waitingIds.add(loss.id);
         else addPassed(turn, domains, loss);
@@ -172,6 +177,7 @@ const commands: CommandTable<Turn, Protocol['command'], Protocol['answers']> = {
       const warning = turn.get<Warning>(warningKey(id));
       if (warning === undefined) continue;
       if (warning.isRecurring !== true) addToCount(turn, countKey(warning.domains, 'warnings'), -1);
+      if (warning.advice !== undefined) turn.delete([...adviceKey(warning.advice), id]);
       turn.delete(warningKey(id));
     }
     return null;
@@ -201,6 +207,8 @@ const queries: CommandTable<View, Protocol['query'], Protocol['answers']> = {
     recurringIds: view.get<string[]>(recurringKey) ?? [],
   }),
   isWaiting: (view, { ownerId }) => waitingOf(view, ownerId) !== undefined,
+  advising: (view, { advice }) =>
+    advice.flatMap((one) => view.range<string>({ prefix: adviceKey(one), limit: shownMax }).map(({ value }) => value)),
   hasWarning: (view, { id }) => view.get(warningKey(id)) !== undefined,
   waiting: (view, { domains, after }) => pageOf(view, 'waiting', domains, after),
   warnings: (view, { domains, after }) => pageOf(view, 'warning', domains, after),

@@ -31,7 +31,7 @@ export const notUnique = (problem: string, fix: string): OperationError => refus
 export const personInDoubt = (address: string, reason: string): OperationError =>
   refused('scimPersonInDoubt', {
     problem: `This user may not be the person who had the mailbox ${address}: the provider has sent ${reason}.`,
-    fix: `for the same person, run "ringpost account adopt ${address}". For a new one, run "ringpost directory retire ${address}". Then provision the user again.`,
+    fix: `for the same person, run "ringpost account adopt ${address}", and repeat the request. For a new one, run "ringpost directory retire ${address}". The provider must then create a new user (in Okta: unassign the person, and assign them again).`,
   });
 
 export const noSuchResource = (): OperationError =>

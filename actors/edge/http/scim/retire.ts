@@ -53,11 +53,16 @@ export const directoryRetireCli: CliRow = {
   examples: ['ringpost directory retire ann@example.org'],
   needs: 'node',
   async run(cli, input) {
-    await cli.print(await cli.node.call(directoryRetire, { address: input.argument('address') }), ({ address }) =>
-      [
-        `Retired ${address}. A new person with this address gets an empty mailbox, and the old one then moves to former-…@.`,
-        `To delete the old mail now: ${commandLine('account remove', [address])}`,
-      ].join('\n'),
+    await cli.print(
+      await cli.node.call(directoryRetire, { address: input.argument('address') }),
+      ({ address, source }) =>
+        [
+          `Retired ${address}. A new person with this address gets an empty mailbox, and the old one then moves to former-…@.`,
+          ...(source === 'scim'
+            ? ['The provider must create a new user for that person (in Okta: unassign them, and assign them again).']
+            : []),
+          `To delete the old mail now: ${commandLine('account remove', [address])}`,
+        ].join('\n'),
     );
   },
 };

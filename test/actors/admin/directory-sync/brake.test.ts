@@ -163,8 +163,13 @@ void test('LDAP', async (t) => {
 
     await run('address add orders@l.example --to p5@l.example boss@l.example');
     const { notes = [] } = await sync((n) => (n === 5 ? { isEnabled: false } : {}));
-    await sync();
-    assert.ok((await review()).notes.some(({ what }) => what === notes[0]?.what));
+    for (const isBack of [false, true]) {
+      await sync((n) => (n === 5 ? { isEnabled: isBack } : {}));
+      assert.equal(
+        (await review()).notes.some(({ what }) => what === notes[0]?.what),
+        !isBack,
+      );
+    }
   });
 
   await t.test('brakes during an upgrade, and stores nothing', async () => {
@@ -256,6 +261,7 @@ void test('SCIM', async (t) => {
       ['alias2@a.example', 'alias3@a.example'],
     );
     assert.equal(notes.filter(({ code }) => code === 'directoryChangePassed').length, 2);
+    assert.match(JSON.stringify(notes), /took effect[^"]*remove this alias of u0@/);
   });
 
   await t.test('neither brakes nor informs another domain', async () => {
@@ -307,12 +313,13 @@ void test('SCIM', async (t) => {
 
   await t.test('refuses the third new owner of an address until that is confirmed', async () => {
     const hire = async (n: number): Promise<number> =>
-      (await send('POST', '/Users', { ...user(n, false), externalId: `new${n}` })).status;
+      (await send('POST', '/Users', { ...user(n, false), externalId: `new${n}`, displayName: 'Nia' })).status;
     const owner = await ownerOf('u2@a.example');
     for (const n of [0, 1, 2]) await send('DELETE', `/Users/${ids[n]}`);
     assert.ok((await review()).notes.some(({ code }) => code === 'directoryMassChange'));
     assert.deepEqual([await hire(0), await hire(1), await hire(2), await hire(2)], [201, 201, 503, 503]);
     assert.equal(await ownerOf('u2@a.example'), owner);
+    assert.match((await review()).waiting[0]!.what, /from u2@a.example, for Nia/);
     assert.deepEqual([(await confirmAll()).awaitingRetry, await hire(2)], [1, 201]);
   });
 
@@ -331,6 +338,23 @@ void test('SCIM', async (t) => {
       (await review()).notes.map(({ code }) => code),
       ['addressUnavailable'],
     );
+  });
+
+  await t.test('gives a retired address away at once, and ends the advice about its last owner', async () => {
+    const status = async (): Promise<string> => (await world.cli(['directory', 'status'])).text;
+    const successor = { ...user(6, false), externalId: 'new6' };
+    await run('address add desk@a.example --to u6@a.example u7@a.example');
+    await put(6, { ...user(6, true), active: false });
+    await put(5, { ...user(5, false), emails: [{ value: 'u5@a.example' }, { value: 'u6@a.example' }] });
+    assert.equal((await send('PUT', `/Users/${ids[6]}`, { ...successor, active: true })).status, 409);
+    assert.equal((await status()).match(/(offboard|retire) u6@/g)?.length, 3);
+
+    await run('account offboard u6@a.example --hand-to u7@a.example --yes');
+    assert.match((await world.cli(['directory', 'retire', 'u6@a.example'])).text, /must create a new user/);
+    assert.equal((await send('POST', '/Users', successor)).status, 201);
+    assert.doesNotMatch(await status(), /(offboard|retire) u6@/);
+    assert.match(await status(), /moved from u6@a.example to former-/);
+    assert.match(await status(), /no longer to u7@/);
   });
 
   await t.test('bounds the warnings of one provider, and says so', async () => {

@@ -299,6 +299,7 @@ void test("another person does not get an inactive user's mailbox, in any order 
 
   await done('PATCH', path, replacing({ active: false, userName: `${'ab'.repeat(16)}${sent.userName}` }));
   match((await send('POST', '/Users', sent)).body.detail, /directory retire/);
+  match((await world.cli(['directory', 'status'])).text, /^Warnings:/);
   await world.json(['directory', 'retire', sent.userName]);
   equal((await send('GET', path)).status, 404);
   await done('POST', '/Users', julia);
