@@ -239,5 +239,6 @@ export function describeAccount(account: BackedUpAccount, outcome: AccountOutcom
   if (addressesNotRestored.length > 0) {
     lines.push(`Addresses not restored: ${addressesNotRestored.join(', ')}. Check them with "ringpost address list".`);
   }
+  lines.push(`Memberships of groups are not restored. To add one: ringpost group add-member GROUP ${address}`);
   return [...lines, ...describeHoldings(holdings, isDryRun)];
 }
