@@ -67,7 +67,7 @@ const withoutLdap: Omit<DirectoryStatus, keyof Review> = {
 export const directoryStatus = adminRow({
   name: 'directory-status',
   permission: 'directory.read',
-  summary: 'Show the state of the LDAP sync, and the waiting changes and warnings of LDAP and SCIM',
+  summary: 'Show the LDAP sync, and the waiting changes and warnings of directories',
   args: z.strictObject({}),
   access: { scope: 'filtered' },
   async run(context): Promise<DirectoryStatus> {

@@ -5,7 +5,7 @@ import { targetsAmong, withDetailOf } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import type { AddressMove } from './holding.ts';
 
-function parsedOrNull(text: string): Address | null {
+export function parsedOrNull(text: string): Address | null {
   try {
     return parseAddress(text);
   } catch (error) {

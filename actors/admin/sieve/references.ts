@@ -43,7 +43,7 @@ function retargetSource(source: string, retarget: Retarget): string {
   return withActions(source, retargetAction) ?? retargetScript(source, retarget);
 }
 
-async function* scriptsOf(context: AdminContext, { mailboxId }: Owner): AsyncGenerator<Script> {
+export async function* scriptsOf(context: AdminContext, { mailboxId }: Owner): AsyncGenerator<Script> {
   const { core, principal } = context;
   const mailbox = mailboxes.ref(mailboxId);
   const folders = await FolderFinder.load({ core, options: { principal } }, mailboxId);

@@ -120,6 +120,8 @@ async function renamedSince(
 
 export interface AccountOutcome {
   readonly state: AccountState;
+  /** Its targets follow the people whom the backup named. */
+  readonly forward?: BackedUpAccount['forward'];
   readonly aliasesRestored: readonly string[];
   /** Aliases that are taken or whose domain is gone, and forwards that kept a copy in the mailbox. */
   readonly addressesNotRestored: readonly string[];
@@ -187,7 +189,7 @@ export async function recreateAccount(
   for (const sender of granted.filter(isInKeptDomain)) {
     if (sender.startsWith('@') || (await hasSameOwner(cli, reader, sender))) sendAs.push(sender);
   }
-  const { aliases: aliasesRestored } = await cli.node.call(mailboxRestoreAccount, {
+  const { aliases: aliasesRestored, forward: restored } = await cli.node.call(mailboxRestoreAccount, {
     ...account,
     enabled: backedUp.enabled && !lacksProtection(holdings),
     savesSent: backedUp.savesSent,
@@ -196,9 +198,11 @@ export async function recreateAccount(
     forward,
     ...(sendAs.length > 0 && { sendAs }),
     withoutDefaultFolders,
+    ...(plan.followsTargets && { backedUpMs: reader.summary.startedMs }),
   });
   return {
     state: 'recreated',
+    ...(restored && { forward: restored }),
     aliasesRestored,
     addressesNotRestored: others.filter((one) => !aliasesRestored.includes(one)),
     tokensNotRestored: backedUp.tokens,
@@ -229,7 +233,7 @@ export function describeAccount(account: BackedUpAccount, outcome: AccountOutcom
     const reason = enabled ? 'because the backup is damaged' : 'as in the backup';
     lines.push(`It is disabled, ${reason}. To allow logins, run "ringpost account enable ${address}".`);
   }
-  if (forward !== undefined) lines.push(describeForward(address, forward));
+  if (forward !== undefined) lines.push(describeForward(address, outcome.forward ?? forward));
   const sendAs = account.sendAs?.filter((one) => !sendAsNotRestored.includes(one)) ?? [];
   if (sendAs.length > 0) lines.push(`It may also send as ${sendAs.join(', ')}.`);
   if (sendAsNotRestored.length > 0) {

@@ -32,7 +32,7 @@ import {
 import type { RelayMark } from '../../domain/relayed-accounts.ts';
 import { parseBatch, type RowRange } from '../../life-cycle/backed-up-rows.ts';
 import { followAddress, parkedAddress } from '../../life-cycle/references.ts';
-import { requireFeature } from '../../require-feature.ts';
+import { isFeatureOn, requireFeature } from '../../require-feature.ts';
 import { decodeFrames, type Frame } from '../message-frames.ts';
 import { outcomeOf } from './retention-admin.ts';
 
@@ -93,6 +93,7 @@ const restoredAccount = z.strictObject({
   quotaBytes: z.int().min(0),
   aliases: z.array(z.string()).max(500),
   /** The caller restores all folders, so the default ones would only be in the way. */
+  backedUpMs: z.number().optional(),
   withoutDefaultFolders: z.boolean(),
   isDryRun: z.boolean(),
 });
@@ -153,6 +154,8 @@ export const mailboxRestoreBegin = adminRow({
     const [hosted, removals] = await Promise.all([allDomains(context), domainRemovals(context, domains)]);
     if (!args.isDryRun) await addAccount(context, { ...account, beforeClaim, stopsBeforeClaim: true });
     return {
+      /** Tells the command that `mailbox-restore-account` takes `backedUpMs`. */
+      followsTargets: true,
       /** Those of `domains` that were removed after the backup, and so may have another owner. */
       lostDomains: domains.filter(
         (domain) => !hosted.includes(domain) || (removals.get(domain) ?? 0) > args.backedUpMs,
@@ -215,18 +218,25 @@ export const mailboxRestoreAccount = adminRow({
           : target.type === 'mailbox' && target.mailboxId === mailboxId;
       if (isFree && (await domainPolicy(context, alias.domain)) !== null) aliases.push(alias.normalised);
     }
-    if (args.isDryRun) return { aliases };
-    const beforeClaim = (made: MadeAccount): Promise<void> => configure(context, made, { ...args, aliases }, relayMark);
+    const { backedUpMs = Number.POSITIVE_INFINITY } = args;
+    const { followInRestoredScripts, restoredForward } = await import('./restored-targets.ts');
+    const forward = args.forward && (await restoredForward(context, args.forward, backedUpMs));
+    if (args.isDryRun) return { aliases, forward };
+
+    const beforeClaim = async (made: MadeAccount): Promise<void> => {
+      if (await isFeatureOn(context, '0.3.0')) await followInRestoredScripts(context, made, backedUpMs);
+      await configure(context, made, { ...args, aliases, forward }, relayMark);
+    };
     if (args.forward !== undefined || args.sendAs !== undefined) await requireFeature(context, 'accountChanges');
     const account = await newAccount(context, args);
     await addAccount(context, {
       keepsOldMail: !args.enabled,
       ...account,
-      forward: args.forward,
+      forward,
       relayMark,
       beforeClaim,
     });
-    return { aliases };
+    return { aliases, forward };
   },
 });
 

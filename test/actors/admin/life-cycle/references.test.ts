@@ -186,3 +186,20 @@ void test('a forward ends on both addresses of an interrupted rename', async (t)
   await run('account set anna@ --forward none');
   assert.doesNotMatch(JSON.stringify(await run('address list')), /outside/);
 });
+
+void test('the forward and the script of a restored account do not reach the next owner of their target', async (t) => {
+  const { world, run, targetsOf } = await office(t);
+  const address = 'ann@x.example';
+  await run('account set ann@ --forward bob@ --keep');
+  await call(world.context, 'sieve-put', { address, name: 's', source: 'redirect "Bob@x.example";', activates: true });
+  const backup = await backUp(world);
+  for (const line of ['account remove ann@', 'account rename bob@ robert@', 'address remove bob@', 'account add bob@'])
+    await run(line);
+
+  assert.match(await restoreFrom(world, backup, { address }), /robert@/);
+  assert.deepEqual(await targetsOf('ann'), ['robert@x.example']);
+  assert.equal(
+    (await call(world.context, 'sieve-get', { address, name: null })).source,
+    'redirect "robert@x.example";',
+  );
+});

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
-import { Lockdown } from '../../../../actors/admin/life-cycle/ending.ts';
+import { suspendAccount } from '../../../../actors/admin/life-cycle/suspension.ts';
 import { signInHoldings } from '../../../../actors/admin/sign-in/holdings.ts';
 import { authenticate, type Login } from '../../../../actors/directory/account/authenticate.ts';
 import { LoginThrottle } from '../../../../actors/directory/account/login-throttle.ts';
@@ -186,9 +186,7 @@ void test('a person who is disabled and enabled again still needs the authentica
     principal: { kind: 'node', id: 'sync' },
     holdings: async () => signInHoldings.filter(({ kind }) => kind === 'secondFactors'),
   };
-  const lockdown = new Lockdown(context, facts, false);
-  await lockdown.endAll('offboard', async () => {});
-  assert.deepEqual(lockdown.answer.failures, []);
+  await suspendAccount(context, facts.accountId);
   manage('1');
   assert.equal(await logIn(right), 'refused');
   assert.equal((await world.browser('account').ok('password', { name: ann, password: right })).stage, 'secondFactor');
