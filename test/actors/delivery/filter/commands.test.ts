@@ -76,15 +76,15 @@ void test('the warning about a missing included script names --inactive', async 
   assert.match(said.text, /"a" does not exist.*\n.*--inactive/);
 });
 
-void test('account rename, show and secure list a script that files into another mailbox', async () => {
+void test('a script that files into another mailbox follows its rename, and show and secure list it', async () => {
   const [ann, bob] = [await world.account(), await world.account()];
   await world.admin.json(['sieve', 'put', ann, '-'], `require "fileinto"; fileinto "Shared/${bob}/Orders";`);
+  await world.admin.json(['account', 'rename', bob, `new-${bob}`]);
   for (const words of [
-    ['rename', bob, `new-${bob}`],
     ['show', ann],
     ['secure', ann],
   ]) {
     const { text, err } = await world.admin.cli(['account', ...words]);
-    assert.match(text + err, new RegExp(`files into Shared/${bob}`));
+    assert.match(text + err, new RegExp(`files into Shared/new-${bob}`));
   }
 });
