@@ -181,6 +181,10 @@ async function readEveryFeature(t: TestContext, release: Release, appFolder: str
     if (!rolesIn(expected).some(({ name }) => name === 'provisioner')) rolesIn(actual).splice(added, 1);
     const known = new Set(rolesIn(expected).flatMap(({ permissions }) => permissions));
     for (const role of rolesIn(actual)) role.permissions = role.permissions.filter((name) => known.has(name));
+    // Since 0.3.0, a domain admin sees the waiting changes and warnings of its own provisioners.
+    const domainAdmin = rolesIn(actual).find(({ name }) => name === 'domain-admin')!;
+    if (!isAtLeast(release, '0.3.0'))
+      domainAdmin.permissions = domainAdmin.permissions.filter((name) => name !== 'directory.read');
     assertIncludes(actual, expected, 'output');
     await samples.check(part, origin);
     assertIncludes((await callOffline(node, join(repositoryRoot, 'app'), 'read')).answers, answers, 'answer');
