@@ -9,6 +9,7 @@ import { refused } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { accounts, featuresOfHashes, isArgon2id } from '../../../directory/account/protocol.ts';
+import type { AccountForward } from '../../../directory/address/protocol.ts';
 import { parseAddress, parseDomain } from '../../../mail/address.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
@@ -203,7 +204,10 @@ export const mailboxRestoreAccount = adminRow({
   summary: 'Create a removed account again',
   args: restoredAccount,
   auditFields: ['displayName', 'sendAs', 'aliases'],
-  async run(context, args): Promise<{ readonly aliases: readonly string[] }> {
+  async run(
+    context,
+    args,
+  ): Promise<{ readonly aliases: readonly string[]; readonly forward?: AccountForward | undefined }> {
     const address = parseAddress(args.address);
     const { relay } = await requireDomain(context, address.domain);
     const relayMark = args.isRelayed === true && relay != null ? { relayAs: address.normalised } : {};
