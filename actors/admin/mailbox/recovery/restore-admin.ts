@@ -225,7 +225,7 @@ export const mailboxRestoreAccount = adminRow({
     const { backedUpMs = Number.POSITIVE_INFINITY } = args;
     const { followInRestoredScripts, restoredForward } = await import('./restored-targets.ts');
     const forward = args.forward && (await restoredForward(context, args.forward, backedUpMs));
-    if (args.isDryRun) return { aliases, forward };
+    if (args.isDryRun) return { aliases, ...(forward && { forward }) };
 
     const beforeClaim = async (made: MadeAccount): Promise<void> => {
       if (await isFeatureOn(context, '0.3.0')) await followInRestoredScripts(context, made, backedUpMs);
@@ -240,7 +240,7 @@ export const mailboxRestoreAccount = adminRow({
       relayMark,
       beforeClaim,
     });
-    return { aliases, forward };
+    return { aliases, ...(forward && { forward }) };
   },
 });
 
