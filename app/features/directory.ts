@@ -21,7 +21,7 @@ export default {
     'directory-sync': {},
     'directory-review': {
       hashes: 'the domains, SCIM ids and texts of waiting changes and warnings',
-      parameters: 'hash id',
+      parameters: 'advice hash id',
     },
   },
   restore: {
