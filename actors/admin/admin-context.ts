@@ -9,6 +9,7 @@ import {
 import type { Access } from './access/access.ts';
 import type { Caller } from './access/caller.ts';
 import type { AlertService } from '../operations/alerts/service.ts';
+import type { Impact, NoImpact } from '../operations/impacts/protocol.ts';
 import type { KeyPair, KeyPairKind } from '../directory/dkim/key-pair.ts';
 import type { ClientService } from '../base/config/client-services.ts';
 import type { SettingCatalogue } from '../base/settings/protocol.ts';
@@ -52,11 +53,15 @@ export interface AdminContext extends EndpointContext, Catalogues {
   readonly endpoints?: () => Promise<readonly AdminRow[]>;
 }
 
+/** Works out what a request would destroy or refuse. It changes nothing, and reads a bounded part of the store. */
+export type ImpactsOf<Args = unknown> = (context: AdminContext, args: Args) => Promise<readonly (Impact | NoImpact)[]>;
+
 /** Declares an admin endpoint that runs with an `AdminContext`. Without `access`, here or in `access/rules/`, only the socket reaches it. */
 export function adminRow<Schema extends ZodType, Answer>(
   definition: EndpointDefinition<Schema, Answer, AdminContext> & {
     readonly access?: Access<NoInfer<OutputOf<Schema>>, NoInfer<Answer>>;
+    readonly impacts?: ImpactsOf<NoInfer<OutputOf<Schema>>>;
   },
 ): AdminRow<InputOf<Schema>, Answer, AdminContext> {
-  return Object.assign(endpoint(definition), { access: definition.access });
+  return Object.assign(endpoint(definition), { access: definition.access, impacts: definition.impacts });
 }
