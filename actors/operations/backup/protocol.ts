@@ -5,8 +5,9 @@
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
 import type { StoredLease } from '../../../runtime/actor/lease.ts';
 import type { ErrorData } from '../../../runtime/base/errors.ts';
+import { discardWarning } from './keep-policy.ts';
 
-export { parseKeepPolicy } from './keep-policy.ts';
+export { defaultKeepPolicy, formatKeepPolicy, hasShortTiers, keepsFewer, parseKeepPolicy } from './keep-policy.ts';
 
 /** A job that is not renewed for this long is given to another node. */
 export const leaseMs = 30_000;
@@ -26,6 +27,15 @@ export const inheritedSettings: readonly string[] = ['every', 'at', 'verifyEvery
 export function targetSetting(valueOf: (key: string) => string | undefined, which: TargetName, name: string): string {
   const own = valueOf(settingPrefixes[which] + name);
   return (own === 'same' && inheritedSettings.includes(name) ? valueOf(settingPrefixes.first + name) : own) ?? '';
+}
+
+/** Returns a warning for each target whose policy removes its frequent backups. @param valueOf gives the settings after a change */
+export function keepWarnings(valueOf: (key: string) => string | undefined): string[] {
+  const hasOwn = ['every', 'keep'].some((name) => (valueOf(settingPrefixes.second + name) ?? 'same') !== 'same');
+  return (hasOwn ? (['first', 'second'] as const) : (['first'] as const)).flatMap((which) => {
+    const everyMs = Number(targetSetting(valueOf, which, 'every'));
+    return discardWarning(settingPrefixes[which], everyMs, targetSetting(valueOf, which, 'keep')) ?? [];
+  });
 }
 
 /** The schedule, as a node reads it from the settings and the cluster map. */

@@ -15,7 +15,7 @@ import {
   word,
   type Setting,
 } from '../../base/setting-kinds.ts';
-import { formatKeepPolicy, parseKeepPolicy } from './keep-policy.ts';
+import { defaultKeepPolicy, formatKeepPolicy, parseKeepPolicy } from './keep-policy.ts';
 import { inheritedSettings, settingPrefixes } from './protocol.ts';
 import { parseTimeOfDay } from './time-of-day.ts';
 
@@ -39,7 +39,7 @@ const interval: SettingKind = {
 };
 
 const keep: SettingKind = {
-  what: 'the numbers of daily, weekly and monthly backups, such as daily=7,weekly=4,monthly=12, or all',
+  what: 'the numbers of last, minutely, quarterhourly, hourly, daily, weekly and monthly backups, such as last=12,hourly=24,daily=7,weekly=4,monthly=12, or all',
   canonical(text) {
     if (text.toLowerCase() === 'all') return 'all';
     const policy = parseKeepPolicy(text);
@@ -81,10 +81,10 @@ const firstTarget: SettingTable = {
   },
   'backup.keep': {
     is: keep,
-    byDefault: 'daily=7,weekly=4,monthly=12',
+    byDefault: formatKeepPolicy(defaultKeepPolicy),
     does:
-      'How many of the latest days, weeks and months keep their newest backup. The schedule prunes the others after ' +
-      'a backup. With all, it never prunes.',
+      'How many of the latest minutes, quarter hours, hours, days, weeks and months keep their newest backup; last counts ' +
+      'every backup. The schedule prunes the others after a backup. With all, it never prunes.',
     permission,
   },
   'backup.keyFile': {

@@ -1,9 +1,15 @@
 /** Decides which backups a prune keeps. Days, weeks (from Monday) and months are those of UTC. */
+import { hourMs, minuteMs } from '../../base/durations.ts';
 import type { KeepPolicy } from './protocol.ts';
 
 const dayOf = (ms: number): number => Math.floor(ms / 86_400_000);
 
-const periods: Readonly<Record<keyof KeepPolicy, (ms: number) => number | string>> = {
+type Period = Exclude<keyof KeepPolicy, 'last'>;
+
+const periods: Readonly<Record<Period, (ms: number) => number | string>> = {
+  minutely: (ms) => Math.floor(ms / minuteMs),
+  quarterhourly: (ms) => Math.floor(ms / (15 * minuteMs)),
+  hourly: (ms) => Math.floor(ms / hourMs),
   daily: dayOf,
   // Day 0 was a Thursday.
   weekly: (ms) => Math.floor((dayOf(ms) + 3) / 7),
@@ -24,21 +30,24 @@ export function selectKept(
   nowMs: number,
 ): Set<string> {
   const oldestFirst = backups.toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  const kept = new Set(oldestFirst.slice(-1).map(({ id }) => id));
+  const kept = new Set(oldestFirst.slice(-Math.max(1, keep.last ?? 0)).map(({ id }) => id));
   const known = oldestFirst.filter(({ generation }) => generation !== undefined);
   const generationEnds = new Set(
     known.filter(({ generation }, at) => generation !== (known[at + 1]?.generation ?? generation)).map(({ id }) => id),
   );
-  for (const rule of ['daily', 'weekly', 'monthly'] as const) {
+  for (const rule of Object.keys(periods) as Period[]) {
+    const count = keep[rule] ?? 0;
     const lasts = oldestFirst
       .map((backup) => ({ ...backup, period: periods[rule](backup.startedMs) }))
       .filter(({ id, period }, at, all) => period !== all[at + 1]?.period || generationEnds.has(id));
     for (const [at, { id, startedMs, period }] of lasts.entries()) {
       const fromMs = startedMs > nowMs ? -Infinity : startedMs;
-      const later = lasts
-        .slice(at + 1)
-        .filter((other) => other.period !== period && fromMs <= other.startedMs && other.startedMs <= nowMs);
-      if (new Set(later.map((other) => other.period)).size < keep[rule]) kept.add(id);
+      const later = new Set<number | string>();
+      for (let next = at + 1; next < lasts.length && later.size < count; next++) {
+        const other = lasts[next]!;
+        if (other.period !== period && fromMs <= other.startedMs && other.startedMs <= nowMs) later.add(other.period);
+      }
+      if (later.size < count) kept.add(id);
     }
   }
   return kept;

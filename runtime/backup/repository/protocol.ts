@@ -120,8 +120,13 @@ export interface BackupReader {
   close(): Promise<void>;
 }
 
-/** How many of the latest days, weeks and months keep their newest backup. The newest backup is always kept. */
+/** How many of the latest periods of each length keep their newest backup. The newest backup is always kept. */
 export interface KeepPolicy {
+  /** Counts every backup. */
+  readonly last?: number;
+  readonly minutely?: number;
+  readonly quarterhourly?: number;
+  readonly hourly?: number;
   readonly daily: number;
   readonly weekly: number;
   readonly monthly: number;

@@ -74,3 +74,17 @@ void test('backups with wrong dates displace no other backup, and expire too', (
     { numRuns: 10 },
   );
 });
+
+void test('short tiers thin out frequent backups, also when each is followed by a prune', () => {
+  const keep = { last: 2, minutely: 3, quarterhourly: 3, hourly: 3 };
+  const times = Array.from({ length: 48 }, (_, at) =>
+    new Date(Date.UTC(2026, 0, 1, 0, 5 * at)).toISOString().slice(0, 16),
+  );
+  const expected = ['01:55', '02:55', '03:25', '03:40', '03:45', '03:50', '03:55'].map((time) => `2026-01-01T${time}`);
+  assert.deepEqual(kept(times, keep), expected);
+  assert.deepEqual(
+    times.reduce<string[]>((remaining, time) => kept([...remaining, time], keep), []),
+    expected,
+  );
+  assert.deepEqual(kept(times, { last: 5 }), times.slice(-5));
+});
