@@ -138,7 +138,7 @@ void test('held mail is exported byte for byte, and its space returns when the h
   await run(dataDir, 'backup', 'create', '--to', backup);
 
   await t.test('the end of the hold', async () => {
-    await run(dataDir, 'legal-hold', 'remove', bob, '--yes');
+    await run(dataDir, 'legal-hold', 'remove', bob, '--yes', '--purge');
     await until('no body is left', async () => (await objects()) === 0, 90_000, 100);
   });
   await node.kill();

@@ -5,24 +5,28 @@ import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { parseAddress } from '../../mail/address.ts';
+import { domainOfAddress, parseAddress } from '../../mail/address.ts';
+import { undoMs } from '../../operations/impacts/protocol.ts';
 import {
+  givenName,
+  hasGivenName,
   holdsAgeMsMax,
   holdsMax,
+  holdsOf,
   isPreserving,
   legalHolds,
   type ListedMailbox,
   listedMailboxes,
   noneIfUnknown,
 } from '../../user-data/legal-holds/protocol.ts';
-import { type MailboxAnswers, mailboxes, nullIfUnsupported } from '../../user-data/mailbox/protocol.ts';
+import { type MailboxAnswers, mailboxes, type NamedHold, nullIfUnsupported } from '../../user-data/mailbox/protocol.ts';
 import { holds } from '../access/roles.ts';
 import { seesAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchAccount } from '../codes.ts';
 import { accountOf, ask, query } from '../directory.ts';
 import { type Account, type Holding, runIfOn } from '../life-cycle/holding.ts';
-import { requireFeature } from '../require-feature.ts';
+import { isFeatureOn, requireFeature } from '../require-feature.ts';
 import { currentState, describeOwner, formerOwners, isVisible } from './address-owners.ts';
 import { preserveWaiting } from '../../delivery/preserve-waiting.ts';
 
@@ -30,11 +34,27 @@ const access = { scope: 'filtered' } as const;
 const noteCharactersMax = 500;
 const reportCheckMs = 20;
 const reportChecksMax = 500;
+const previewPagesMax = 20;
 /** The time in which the edges hear of a hold, also on a node that is cut off. */
 export const edgesLearnMs: number = holdsAgeMsMax + 400;
 
 /** `mailboxId` chooses among accounts that had the same address. */
-const named = { address: z.string(), mailboxId: z.string().max(64).nullable().default(null) };
+const named = z.strictObject({
+  address: z.string(),
+  mailboxId: z.string().max(64).nullable().default(null),
+  name: z
+    .string()
+    .trim()
+    .regex(/^\P{C}{1,64}$/u, 'must have 1 to 64 printable characters')
+    .nullable()
+    .default(null),
+});
+type Named = z.output<typeof named>;
+
+const impactIdOf = (mailboxId: string): string => `legal-hold ${mailboxId}`;
+
+export const describeHolds = (list: readonly NamedHold[]): string =>
+  list.map(({ name, note }) => (note === '' ? name : `${name} (${note})`)).join(', ');
 
 const mayKnow = ({ caller }: AdminContext): boolean => caller.kind !== 'account' && holds(caller, 'legalHold.read');
 
@@ -68,6 +88,9 @@ function theOnly(address: string, found: readonly ListedMailbox[]): ListedMailbo
   });
 }
 
+const hasHold = (entry: ListedMailbox | null, name: string): boolean =>
+  entry !== null && holdsOf(entry).some((hold) => hold.name === name);
+
 /** The paths that accept mail learn of a hold from the list, which the mailbox updates by a notice. */
 async function awaitReport(
   context: AdminContext,
@@ -84,26 +107,43 @@ async function awaitReport(
   });
 }
 
+async function mailboxToHold(context: AdminContext, args: Named): Promise<ListedMailbox> {
+  const { address, found, ownerId } = await mailboxesOf(context, args);
+  return found.find((each) => each.mailboxId === ownerId) ?? theOnly(address, found);
+}
+
+/** An older node knows one hold for each account. A second case then joins the note of the first. */
+async function nameAndNote(context: AdminContext, { hold }: ListedMailbox, name: string | null, note: string | null) {
+  if (name !== null && name !== givenName(1)) await requireFeature(context, '0.3.0');
+  if (await isFeatureOn(context, '0.3.0')) return { name, note };
+
+  const before = hold?.note ?? '';
+  if (name !== null || before === '') return { note: note ?? before };
+  return { note: !note || `; ${before}; `.includes(`; ${note}; `) ? before : `${before}; ${note}` };
+}
+
 export const legalHoldAdd = adminRow({
   name: 'legal-hold-add',
   permission: 'legalHold.write',
   summary: 'Preserve all mail that an account has, receives or sends',
-  args: z.strictObject({ ...named, note: z.string().max(noteCharactersMax).nullable().default(null) }),
+  args: named.extend({ note: z.string().max(noteCharactersMax).nullable().default(null) }),
   access,
+  impacts: async (context, args) => [
+    { id: impactIdOf((await mailboxToHold(context, args)).mailboxId), effect: 'none' },
+  ],
   async run(context, args) {
-    const { address: asked, found, ownerId } = await mailboxesOf(context, args);
-    const { mailboxId, accountId, address, hold } =
-      found.find((each) => each.mailboxId === ownerId) ?? theOnly(asked, found);
+    const before = await mailboxToHold(context, args);
+    const { mailboxId, accountId, address, hold } = before;
     if (hold === null && (await query(context, legalHolds, { kind: 'held' })).length >= holdsMax) {
       throw refused('tooManyHolds', {
         problem: `At most ${formatCount(holdsMax)} accounts can be under a legal hold.`,
         fix: 'end a hold, or keep the mail of many accounts with "ringpost retention set".',
       });
     }
-    const note = args.note?.toWellFormed() ?? hold?.note ?? '';
-    const place = { kind: 'placeHold', address, note, by: context.caller.name } as const;
-    const { isNew } = await ask(context, mailboxes.ref(mailboxId), place);
-    await awaitReport(context, mailboxId, (entry) => entry?.hold != null);
+    const details = await nameAndNote(context, before, args.name, args.note?.toWellFormed() ?? null);
+    const place = { kind: 'placeHold', address, ...details, by: context.caller.name } as const;
+    const { isNew, name = givenName(1) } = await ask(context, mailboxes.ref(mailboxId), place);
+    await awaitReport(context, mailboxId, (entry) => hasHold(entry, name));
     // The scan finds what an edge commits before it hears of the hold. For a later commit, the edge calls `preserveLate`.
     await sleep(context.clock, edgesLearnMs);
     await preserveWaiting(context, [{ address, accountId, mailboxId }]).catch((error: unknown) => {
@@ -113,9 +153,19 @@ export const legalHoldAdd = adminRow({
         fix: 'repeat the command when "ringpost status" reports no problem.',
       });
     });
-    return { address, mailboxId, isNew };
+
+    const otherHolds = holdsOf(before).filter((each) => each.name !== name);
+    const isFurther = args.name === null && !isNew && !hasHold(before, name);
+    const warnings = isFurther ? ['This is a further hold. To change the note of a hold instead, give its name.'] : [];
+    return { address, mailboxId, isNew, name, otherHolds, warnings };
   },
 });
+
+function shown(state: ListedMailbox) {
+  const { endedHold, ...facts } = state;
+  const keptUntilMs = endedHold === undefined ? null : endedHold.atMs + endedHold.keepMs;
+  return { ...facts, hold: keptUntilMs === null ? state.hold : null, holds: holdsOf(state), keptUntilMs };
+}
 
 export const legalHoldList = adminRow({
   name: 'legal-hold-list',
@@ -130,52 +180,115 @@ export const legalHoldList = adminRow({
         if (!errorData(error).transient) throw error;
         return entry;
       });
-      return state !== null && (await isVisible(context, state)) ? [state] : [];
+      return state !== null && (await isVisible(context, state)) ? [shown(state)] : [];
     });
     return { mailboxes: states.flat().sort((a, b) => a.address.localeCompare(b.address, 'en')) };
   },
 });
 
+const removal = named.extend({ dryRun: z.boolean().default(false), purge: z.boolean().default(false) });
+type Removal = z.output<typeof removal>;
+
+async function heldMailbox(context: AdminContext, args: Removal): Promise<ListedMailbox> {
+  const { address: asked, found, former, ownerId } = await mailboxesOf(context, args);
+  const isHeld = (state: ListedMailbox): boolean => (args.purge ? state.hold !== null : holdsOf(state).length > 0);
+  // Ending a hold deletes mail, so a former address alone does not select a mailbox.
+  const held = found.filter(
+    (each) => isHeld(each) && (args.mailboxId !== null || each.mailboxId === ownerId || each.address === asked),
+  );
+  const others = former.filter(({ state }) => isHeld(state));
+  if (held.length === 0 && others.length > 0) {
+    throw refused('noSuchHold', {
+      problem: `${asked} is not under a legal hold, but an earlier owner of the address is: ${others.map(describeOwner).join('; ')}.`,
+      fix: 'to end that hold, repeat the command with its --mailbox.',
+    });
+  }
+  if (held.length === 0) {
+    throw refused('noSuchHold', {
+      problem: `${asked} is not under a legal hold.`,
+      fix: 'run "ringpost legal-hold list" to see the holds.',
+    });
+  }
+  return theOnly(asked, held);
+}
+
+/** Without a name, it returns the only hold, or else the latest one that was placed without a name. */
+function chosenHold({ endedHold: _ended, ...state }: ListedMailbox, name: string | null): NamedHold {
+  const all = holdsOf(state);
+  const chosen = all.findLast((hold) => (name === null ? all.length === 1 || hasGivenName(hold) : hold.name === name));
+  if (chosen !== undefined) return chosen;
+
+  if (name === null) {
+    throw refused('ambiguousHold', {
+      problem: `${state.address} is under several legal holds: ${describeHolds(all)}.`,
+      fix: 'choose one with --name.',
+    });
+  }
+  throw refused('noSuchHold', {
+    problem: `${state.address} has no legal hold named ${name}. It has ${describeHolds(all)}.`,
+    fix: 'choose one with --name.',
+  });
+}
+
+/** @param pagesMax bounds the count of the mail that goes */
+async function planEnd(context: AdminContext, args: Removal, pagesMax = Infinity) {
+  const state = await heldMailbox(context, args);
+  const hold = chosenHold(state, args.name);
+  const otherHolds = holdsOf(state).filter(({ name }) => name !== hold.name);
+  const isUpgraded = await isFeatureOn(context, '0.3.0');
+
+  const mailbox = mailboxes.ref(state.mailboxId);
+  const deleted = { messages: 0, sizeBytes: 0 };
+  let after = otherHolds.length === 0 ? '' : null;
+  for (let pages = 0; after !== null && pages < pagesMax; pages++) {
+    const page: MailboxAnswers['releasable'] = await query(context, mailbox, { kind: 'releasable', after });
+    deleted.messages += page.messages;
+    deleted.sizeBytes += page.sizeBytes;
+    after = page.next;
+  }
+
+  const keepMs = isUpgraded && !args.purge ? undoMs : 0;
+  return { state, hold, otherHolds, isUpgraded, keepMs, deleted, isLowerBound: after !== null };
+}
+
 export const legalHoldRemove = adminRow({
   name: 'legal-hold-remove',
   permission: 'legalHold.write',
-  summary: 'End a legal hold, and delete the mail that only the hold has preserved',
-  args: z.strictObject({ ...named, dryRun: z.boolean().default(false) }),
+  summary: 'End a legal hold; a day after the last, delete the preserved mail',
+  args: removal,
   access,
+  async impacts(context, args) {
+    if (args.dryRun) return [];
+    const { state, keepMs, deleted, isLowerBound } = await planEnd(context, args, previewPagesMax);
+    const { address, mailboxId, removedMs } = state;
+    if (deleted.messages === 0 && !isLowerBound) return [];
+
+    const impact = {
+      id: impactIdOf(mailboxId),
+      effect: 'destroy',
+      what: `The end of the last legal hold on ${address} deletes its preserved mail.`,
+      counts: { now: keepMs === 0 ? deleted.messages : 0, soon: deleted.messages, isLowerBound },
+      isSweeping: removedMs !== null,
+      permission: 'legalHold.write',
+      domains: [domainOfAddress(address)],
+      undo: keepMs === 0 ? null : `run "ringpost legal-hold add ${address} --mailbox ${mailboxId}"`,
+    } as const;
+    return [impact];
+  },
   async run(context, args) {
-    const { address: asked, found, former, ownerId } = await mailboxesOf(context, args);
-    // Ending a hold deletes mail, so a former address alone does not select a mailbox.
-    const held = found.filter(
-      (each) => each.hold !== null && (args.mailboxId !== null || each.mailboxId === ownerId || each.address === asked),
-    );
-    const others = former.filter(({ state }) => state.hold !== null);
-    if (held.length === 0 && others.length > 0) {
-      throw refused('noSuchHold', {
-        problem: `${asked} is not under a legal hold, but an earlier owner of the address is: ${others.map(describeOwner).join('; ')}.`,
-        fix: 'to end that hold, repeat the command with its --mailbox.',
-      });
-    }
-    if (held.length === 0) {
-      throw refused('noSuchHold', {
-        problem: `${asked} is not under a legal hold.`,
-        fix: 'run "ringpost legal-hold list" to see the holds.',
-      });
-    }
-    const { mailboxId, address, removedMs, messages } = theOnly(asked, held);
-    const mailbox = mailboxes.ref(mailboxId);
-    const deleted = { messages: 0, sizeBytes: 0 };
-    for (let after: string | null = ''; after !== null; ) {
-      const page: MailboxAnswers['releasable'] = await query(context, mailbox, { kind: 'releasable', after });
-      deleted.messages += page.messages;
-      deleted.sizeBytes += page.sizeBytes;
-      after = page.next;
-    }
+    const { state, hold, otherHolds, isUpgraded, keepMs, deleted } = await planEnd(context, args);
+    const { mailboxId, address, removedMs, messages } = state;
     if (!args.dryRun) {
-      await ask(context, mailbox, { kind: 'endHold' });
-      await awaitReport(context, mailboxId, (entry) => entry?.hold == null);
+      await ask(context, mailboxes.ref(mailboxId), { kind: 'endHold', ...(isUpgraded && { name: hold.name, keepMs }) });
+      await awaitReport(context, mailboxId, (entry) => !hasHold(entry, hold.name));
     }
-    const retainedMessages = Math.max(0, messages - deleted.messages);
-    return { address, mailboxId, removedMs, dryRun: args.dryRun, deleted, retainedMessages };
+
+    const isLast = otherHolds.length === 0;
+    const retainedMessages = isLast ? Math.max(0, messages - deleted.messages) : 0;
+    const keptUntilMs = isLast && keepMs > 0 ? context.clock.nowMs() + keepMs : null;
+    const warnings = isLast || args.name !== null ? [] : [`${address} has several holds, and only ${hold.name} ends.`];
+    const effect = { deleted, retainedMessages, keptUntilMs, warnings };
+    return { address, mailboxId, removedMs, dryRun: args.dryRun, hold, otherHolds, ...effect };
   },
 });
 
@@ -187,12 +300,13 @@ export async function notePreserved(context: AdminContext, mailboxId: string): P
   if (state?.removedMs == null) return [];
   await awaitReport(context, mailboxId, (entry) => entry?.removedMs !== null);
   if (!mayKnow(context)) return [];
+  if (state.endedHold !== undefined) return ['Its legal hold has ended, and preserves its mail for less than a day.'];
   const cause = state.hold === null ? 'a minimum retention' : 'a legal hold';
   return [`Its mail stays preserved under ${cause}. "ringpost legal-hold list" shows it.`];
 }
 
-const holdOfRemoved = async (context: AdminContext, accountId: string) =>
-  (await allListed(context)).find((each) => each.accountId === accountId && each.hold !== null)?.hold ?? null;
+const holdsOfRemoved = async (context: AdminContext, accountId: string): Promise<NamedHold[]> =>
+  (await allListed(context)).filter((each) => each.accountId === accountId).flatMap(holdsOf);
 
 export const legalHoldHolding: Holding = {
   kind: 'legalHold',
@@ -202,8 +316,12 @@ export const legalHoldHolding: Holding = {
   async list(context, { mailboxId }) {
     if (!mayKnow(context)) return [];
     const entry = await query(context, legalHolds, { kind: 'entry', mailboxId }).catch(noneIfUnknown);
-    if (entry === null || !('hold' in entry) || entry.hold === null) return [];
-    return [{ id: 'hold', label: `placed by ${entry.hold.by}`, createdMs: entry.hold.sinceMs }];
+    if (entry === null || !('hold' in entry)) return [];
+    return holdsOf(entry).map(({ name, by, sinceMs }, at) => ({
+      id: at === 0 ? 'hold' : `hold ${name}`,
+      label: `${name}, placed by ${by}`,
+      createdMs: sinceMs,
+    }));
   },
   secure: { unchanged: 'The hold stays.' },
   offboard: { unchanged: 'The hold stays.' },
@@ -224,11 +342,12 @@ export const legalHoldHolding: Holding = {
     // Any row makes the step run, also for a backup from before the hold.
     rows: ({ accountId }) => [{ kind: accounts.kind, key: accountId, prefix: ['f'] }],
     list: async (_rows, { accountId }, context) =>
-      mayKnow(context) && (await holdOfRemoved(context, accountId)) !== null ? ['hold'] : [],
+      mayKnow(context) && (await holdsOfRemoved(context, accountId)).length > 0 ? ['hold'] : [],
     async run(context, { accountId, mailboxId, address }) {
-      const hold = await holdOfRemoved(context, accountId);
-      if (hold === null) return;
-      await ask(context, mailboxes.ref(mailboxId), { kind: 'placeHold', address, note: hold.note, by: hold.by });
+      for (const { name, note, by } of await holdsOfRemoved(context, accountId)) {
+        const place = { kind: 'placeHold', address, note, by, ...(name !== givenName(1) && { name }) } as const;
+        await ask(context, mailboxes.ref(mailboxId), place);
+      }
     },
   },
 };

@@ -6,7 +6,8 @@ import { commandFor } from '../../../runtime/cli/endpoint-calls.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { confirm } from '../../../runtime/cli/io.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import { legalHoldAdd, legalHoldList, legalHoldRemove } from './legal-hold-admin.ts';
+import type { NamedHold } from '../../user-data/mailbox/protocol.ts';
+import { describeHolds, legalHoldAdd, legalHoldList, legalHoldRemove } from './legal-hold-admin.ts';
 
 const address = {
   name: '<address>',
@@ -14,20 +15,39 @@ const address = {
 };
 const mailbox = { flags: '--mailbox <id>', summary: 'choose among accounts that had the same address' };
 
-const namedBy = (input: Input) => ({ address: input.argument('address'), mailboxId: input.option('mailbox') });
+const namedBy = (input: Input) => ({
+  address: input.argument('address'),
+  mailboxId: input.option('mailbox'),
+  name: input.option('name'),
+});
 const dayOf = (ms: number | null | undefined): string => (ms == null ? '-' : formatTime(ms).slice(0, 10));
 
 const add: CliRow = commandFor(legalHoldAdd, {
   name: 'legal-hold add',
   details:
     'The mail survives every deletion, and the removal of the account or its domain. The user sees no difference.\n' +
-    '"ringpost ediscovery" finds and exports it. Repeat the command to change the note.',
+    '"ringpost ediscovery" finds and exports it. An account can be under several holds: another name, or another note\n' +
+    'without a name, places a further one. To change a note, repeat the command with the name of the hold.',
   args: [address],
-  options: [{ flags: '--note <text>', summary: 'the reason, such as a case number' }, mailbox],
-  examples: ['ringpost legal-hold add ann@example.org --note "Case 2026-17"'],
+  options: [
+    { flags: '--name <name>', summary: 'the name of the hold (default: hold-1, hold-2 and so on)' },
+    { flags: '--note <text>', summary: 'the reason, such as a case number' },
+    mailbox,
+  ],
+  examples: ['ringpost legal-hold add ann@example.org --name falcon --note "Case 2026-17"'],
   request: (input) => ({ ...namedBy(input), note: input.option('note') }),
-  text: (done) => `${done.address} is ${done.isNew ? 'now' : 'already'} under a legal hold.`,
+  text: ({ address: held, isNew, name, otherHolds }) =>
+    safeText(
+      otherHolds.length === 0
+        ? `${held} is ${isNew ? 'now' : 'already'} under a legal hold. Its name is ${name}.`
+        : `${held} is under the legal hold ${name}, and also under ${describeHolds(otherHolds)}.`,
+    ),
 });
+
+function notesOf(holds: readonly NamedHold[], keptUntilMs: number | null): string {
+  if (holds.length > 0) return holds.map(({ name, note }) => (note === '' ? name : `${name}: ${note}`)).join('; ');
+  return keptUntilMs === null ? '(minimum retention)' : `(ended; kept until ${formatTime(keptUntilMs)})`;
+}
 
 const list: CliRow = {
   name: 'legal-hold list',
@@ -50,7 +70,7 @@ const list: CliRow = {
         { title: 'PRESERVED', align: 'right', cell: ({ messages }) => formatCount(messages) },
         { title: 'SIZE', align: 'right', cell: ({ sizeBytes }) => formatSize(sizeBytes) },
         { title: 'MAILBOX', cell: ({ mailboxId }) => mailboxId },
-        { title: 'NOTE', cell: ({ hold }) => safeText(hold?.note ?? '(minimum retention)') },
+        { title: 'NOTE', cell: ({ holds, keptUntilMs }) => safeText(notesOf(holds, keptUntilMs)) },
       ],
       empty: 'No account is under a legal hold.',
     }),
@@ -59,12 +79,17 @@ const list: CliRow = {
 interface Effect {
   readonly deleted: { readonly messages: number; readonly sizeBytes: number };
   readonly retainedMessages: number;
+  readonly otherHolds: readonly NamedHold[];
+  readonly keptUntilMs: number | null;
 }
 
-function effectOf({ deleted, retainedMessages }: Effect): string {
+function effectOf({ deleted, retainedMessages, otherHolds, keptUntilMs }: Effect): string {
+  if (otherHolds.length > 0) return `deletes nothing. The account stays under ${describeHolds(otherHolds)}.`;
+
   const what = `${formatPlural(deleted.messages, 'preserved message')} (${formatSize(deleted.sizeBytes)})`;
   const rest = retainedMessages === 0 ? '' : ` A minimum retention keeps ${formatCount(retainedMessages)} more.`;
-  return `permanently deletes ${what}.${rest}`;
+  const when = keptUntilMs === null ? '' : ` at ${formatTime(keptUntilMs)}, unless a hold is placed before then`;
+  return `permanently deletes ${what}${when}.${rest}`;
 }
 
 const remove: CliRow = {
@@ -72,21 +97,23 @@ const remove: CliRow = {
   permission: legalHoldRemove.permission,
   summary: legalHoldRemove.summary,
   details:
-    'Mail in the folders stays, and so does mail under a minimum retention. This cannot be undone. To keep a copy, run\n' +
-    '"ringpost ediscovery export" first.',
+    'Mail in the folders stays, and so does mail under a minimum retention. For a day after the last hold has ended,\n' +
+    '"ringpost legal-hold add" undoes it. To keep a copy, run "ringpost ediscovery export".',
   args: [address],
   options: [
+    { flags: '--name <name>', summary: 'the hold (default: the only one, or the latest placed without a name)' },
     mailbox,
+    { flags: '--purge', summary: 'delete the preserved mail at once, also after the hold has ended' },
     { flags: '--dry-run', summary: 'only show what would be deleted' },
     { flags: '--yes', summary: 'do not ask for confirmation; required without a terminal' },
   ],
   examples: ['ringpost legal-hold remove ann@example.org'],
   needs: 'node',
   async run(cli, input) {
-    let named = namedBy(input);
+    let named = { ...namedBy(input), purge: input.flag('purge') };
     if (input.flag('dry-run') || !input.flag('yes')) {
       const plan = await cli.node.call(legalHoldRemove, { ...named, dryRun: true });
-      const effect = `Ending the hold on ${plan.address} ${effectOf(plan)}`;
+      const effect = safeText(`Ending the hold ${describeHolds([plan.hold])} on ${plan.address} ${effectOf(plan)}`);
       if (input.flag('dry-run')) return await cli.print(plan, () => effect);
       const question = `${effect} Type the address to confirm:`;
       if (!(await confirm(cli.io, { question, word: named.address, withoutTerminal: 'refuse' }))) {
@@ -95,10 +122,12 @@ const remove: CliRow = {
           fix: 'type the address at the prompt, or use --yes.',
         });
       }
-      named = { ...named, mailboxId: plan.mailboxId };
+      named = { ...named, mailboxId: plan.mailboxId, name: plan.hold.name };
     }
     const answer = await cli.node.call(legalHoldRemove, named);
-    await cli.print(answer, (done) => `The hold on ${done.address} has ended, which ${effectOf(done)}`);
+    await cli.print(answer, (done) =>
+      safeText(`The hold ${describeHolds([done.hold])} on ${done.address} has ended, which ${effectOf(done)}`),
+    );
   },
 };
 

@@ -5,11 +5,21 @@
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
 import { fallback } from '../../../runtime/base/errors.ts';
-import type { Preservation } from '../mailbox/protocol.ts';
+import type { NamedHold, Preservation } from '../mailbox/protocol.ts';
 
 /** The counts are those of the last report, and lag by up to an eighth. */
 export interface ListedMailbox extends Omit<Preservation, 'minimumsMs'> {
   readonly mailboxId: string;
+}
+
+/** The name of a hold that was placed without one. */
+export const givenName = (number: number): string => `hold-${number}`;
+export const hasGivenName = ({ name }: NamedHold): boolean => /^hold-\d+$/.test(name);
+
+/** Returns the holds that are in force, the oldest first. */
+export function holdsOf(state: Pick<Preservation, 'hold' | 'holds' | 'endedHold'>): readonly NamedHold[] {
+  if (state.hold === null || state.endedHold !== undefined) return [];
+  return state.holds ?? [{ ...state.hold, name: givenName(1) }];
 }
 
 /** A mailbox without a hold is listed from this size on, so that the alert covers it. */

@@ -54,15 +54,14 @@ import { receiveFiled } from './filter/shared-copy.ts';
 import { fingerprintTimer, forgetFingerprints } from './fingerprints.ts';
 import { setFlags } from './flags.ts';
 import { createFolder, deleteFolder, renameFolder, sweep, sweepTimer } from './folders.ts';
+import { endHold, placeHold } from './holds.ts';
 import { commitIndex, dropIndex, pruneIndex, stageSegment } from './index-commands.ts';
 import { awaitsIndex, firstRemovalMs, indexBlocks, indexState, keptTexts, segmentBytes } from './index-queries.ts';
 import { adoptUidNext, adoptUids } from './kept-uids.ts';
 import { leaps } from './messages.ts';
 import { metadata, metadataVersions, setMetadata } from './metadata.ts';
 import {
-  endHold,
   noteRename,
-  placeHold,
   preservation,
   preserve,
   preservedMessages,

@@ -13,6 +13,10 @@ export interface LegalHold {
   readonly sinceMs: number;
 }
 
+export interface NamedHold extends LegalHold {
+  readonly name: string;
+}
+
 /**
  * The least time for which mail is kept, by the use of its folder: `INBOX`, a special use such as `\Sent`, or `*` for every folder
  * without an entry. It counts from the delivery, or for mail that a client stored, from its entry into the folder.
@@ -73,7 +77,11 @@ export interface Preservation {
   readonly formerAddresses?: readonly FormerAddress[];
   /** Of the account. Set by a rename or the removal. */
   readonly createdMs?: number;
+  /** The oldest hold, or the one that has just ended. `holdsOf` returns those that are in force. */
   readonly hold: LegalHold | null;
+  readonly holds?: readonly NamedHold[];
+  /** The last hold has ended. The mailbox acts as if it were held for `keepMs` longer, so that a new hold loses nothing. */
+  readonly endedHold?: { readonly atMs: number; readonly keepMs: number };
   readonly minimumsMs: MinimumsMs;
   /** When the account was removed. All its mail that must stay is then preserved, and it has no folders. */
   readonly removedMs: number | null;
@@ -84,12 +92,20 @@ export interface Preservation {
 
 export type PreservedCommand =
   | Preserve
-  /** A second hold replaces the note, and keeps the date. Refused with `noSuchMailbox`. */
-  | { readonly kind: 'placeHold'; readonly address: string; readonly note: string; readonly by: string }
+  /** Adds a hold, or replaces the note of the named one. Refused with `noSuchMailbox` or `tooManyHolds`. */
+  | {
+      readonly kind: 'placeHold';
+      readonly address: string;
+      /** Needs the level 0.3.0. Null selects the hold with this note, or else a new name. Default: the first given name. */
+      readonly name?: string | null;
+      /** Null keeps the note, and needs `name`. */
+      readonly note: string | null;
+      readonly by: string;
+    }
   /** Lists the mailbox, so that its old address still finds it. */
   | { readonly kind: 'noteRename'; readonly from: string; readonly to: string; readonly createdMs: number }
-  /** What no minimum covers is deleted afterwards, in bounded turns. */
-  | { readonly kind: 'endHold' }
+  /** Ends one hold or all. `keepMs` after the last, what no minimum covers is deleted. Both fields need the level 0.3.0. */
+  | { readonly kind: 'endHold'; readonly name?: string; readonly keepMs?: number }
   /** Replaces all minimums, also for the mail that is already preserved. Writes nothing if they are the same. */
   | { readonly kind: 'setMinimums'; readonly minimumsMs: MinimumsMs };
 
@@ -102,7 +118,7 @@ export type PreservedQuery =
 
 export interface PreservedAnswers {
   preserve: Record<string, never>;
-  placeHold: { readonly isNew: boolean };
+  placeHold: { readonly isNew: boolean; readonly name?: string };
   noteRename: Record<string, never>;
   endHold: { readonly wasHeld: boolean };
   setMinimums: Record<string, never>;

@@ -8,7 +8,7 @@
 import { hash } from 'node:crypto';
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
-import { nextCheckMs } from '../../../runtime/base/time-range.ts';
+import { isFuture, nextCheckMs } from '../../../runtime/base/time-range.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import type { IncomingMessage } from '../../mail/message.ts';
 import { isPreserving, legalHolds } from '../legal-holds/protocol.ts';
@@ -26,7 +26,7 @@ import type {
   Preservation,
   PreservedMessage,
 } from './protocol.ts';
-import { badId, badRetention, noSuchMailbox } from './refusals.ts';
+import { badId, badRetention } from './refusals.ts';
 import {
   contentKeyOf,
   folderKey,
@@ -192,7 +192,7 @@ export function stateOf(view: Pick<View, 'get'>, { accountId, minimumsMs = {} }:
 }
 
 /** @param isNews true if more than the counts has changed */
-function save(
+export function save(
   turn: Turn,
   { reportedBytes, mustReport, ...state }: PreservationRow,
   isNews = mustReport === true,
@@ -214,7 +214,7 @@ function save(
 }
 
 /** Also finds the mailbox of a removed account, as long as it preserves mail. */
-function findBox(turn: Turn): Box | null {
+export function findBox(turn: Turn): Box | null {
   const head = turn.get<HeadRow>(headKey);
   return head === undefined || (head.isPurging && !preservesMail(head)) ? null : { turn, head: { ...head } };
 }
@@ -223,15 +223,6 @@ export function preserve(turn: Turn, { message, copy }: Omit<Command<'preserve'>
   const box = findBox(turn);
   if (box !== null) preserveHidden(box, message, copy);
   return {};
-}
-
-export function placeHold(turn: Turn, { address, note, by }: Command<'placeHold'>): MailboxAnswers['placeHold'] {
-  const box = findBox(turn);
-  if (box === null) throw noSuchMailbox();
-  const state = stateOf(turn, box.head);
-  turn.put(headKey, { ...box.head, isHeld: true } satisfies HeadRow);
-  save(turn, { ...state, address, hold: { by, sinceMs: turn.nowMs, ...state.hold, note } }, true);
-  return { isNew: state.hold === null };
 }
 
 /** Returns the former addresses after these have ended now. The first ones stay if there are too many. */
@@ -256,18 +247,24 @@ export function noteAddressRemoved(turn: Turn, head: HeadRow, removed: string): 
     save(turn, { ...state, formerAddresses: withEnded(turn, state, [removed]) }, true);
 }
 
-/** It reports even without a hold, which corrects a list that a restore has left ahead of the mailbox. */
-export function endHold(turn: Turn): MailboxAnswers['endHold'] {
-  const stored = turn.get<HeadRow>(headKey);
-  if (stored === undefined) {
-    turn.tell(legalHolds, { kind: 'report', mailboxId: turn.key, entry: null });
-    return { wasHeld: false };
-  }
-  const { isHeld, ...head } = stored;
+export function stopHolding(turn: Turn, { isHeld: _isHeld, ...head }: HeadRow, state: PreservationRow): void {
+  const { holds: _holds, endedHold: _ended, ...others } = state;
   turn.put(headKey, head);
-  save(turn, { ...stateOf(turn, head), hold: null, releasesFromMs: 0 }, true);
+  save(turn, { ...others, hold: null }, true);
   turn.setTimer(releaseTimer, turn.nowMs);
-  return { wasHeld: isHeld === true };
+}
+
+/** Stops holding once the end of the last hold can no longer be undone. */
+function finishEndedHold(turn: Turn, head: HeadRow): void {
+  const state = stateOf(turn, head);
+  if (state.endedHold === undefined) return;
+
+  const { keepMs } = state.endedHold;
+  const atMs = isFuture(turn, state.endedHold.atMs) ? turn.latestMs : state.endedHold.atMs;
+  if (atMs + keepMs <= turn.earliestMs) return stopHolding(turn, head, state);
+
+  if (atMs !== state.endedHold.atMs) save(turn, { ...state, endedHold: { atMs, keepMs } }, true);
+  turn.setTimer(releaseTimer, nextCheckMs(turn, atMs + keepMs));
 }
 
 export function adoptMinimums({ turn, head }: Box, given: MinimumsMs): void {
@@ -295,7 +292,7 @@ export function releaseDue(turn: Turn): void {
   if (head === undefined) return;
   const before = stateOf(turn, head);
   if (before.mustReport === true) save(turn, before);
-  if (head.isHeld === true) return;
+  if (head.isHeld === true) return finishEndedHold(turn, head);
   const { releasesFromMs = 0 } = before;
   if (releasesFromMs > turn.earliestMs) return turn.setTimer(releaseTimer, nextCheckMs(turn, releasesFromMs));
   let { messages, sizeBytes } = before;

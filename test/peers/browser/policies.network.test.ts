@@ -274,7 +274,7 @@ async function useHoldAndSearch({ page, tab, node }: World): Promise<void> {
   await shows(page, 'This permanently deletes 1 message');
   await checkPage(tab, 'legal-hold-end');
   await submit(page, 'End hold');
-  await shows(page, `Ended the legal hold of ${ann}`);
+  await shows(page, `Ended the legal hold hold-1 of ${ann}`);
 }
 
 async function useAsDomainAdmin(world: World): Promise<void> {

@@ -41,6 +41,29 @@ void test('legal holds', async (t) => {
     assert.match((await admin.cli(['legal-hold', 'add', 'nobody@a.example'])).err, /nobody@a\.example/);
   });
 
+  await t.test('each of several holds ends alone', async () => {
+    const notes = async () => (await listed())[0].holds.map(({ name, note }: any) => `${name} ${note.slice(-2)}`);
+    for (const note of ['Case 42', 'Case 42']) await call('legal-hold-add', { address: ann, note });
+    for (const note of ['Case 50', 'Case 51', null]) await call('legal-hold-add', { address: ann, name: 'tax', note });
+    await admin.json(['legal-hold', 'add', ann, '--name', 'falcon']);
+    assert.deepEqual(await notes(), ['hold-1 17', 'hold-2 42', 'tax 51', 'falcon ']);
+
+    assert.equal((await call('legal-hold-remove', { address: ann, purge: true })).warnings.length, 1);
+    await admin.json(['legal-hold', 'remove', ann, '--name', 'hold-1', '--yes']);
+    for (const [name, code] of [
+      [null, 'ambiguousHold'],
+      ['hold-1', 'noSuchHold'],
+    ])
+      assert.equal((await world.outcome(localCaller, 'legal-hold-remove', { address: ann, name })).error?.code, code);
+    await call('legal-hold-remove', { address: ann, name: 'falcon' });
+    assert.deepEqual(await notes(), ['tax 51']);
+
+    const [before] = await listed();
+    await call('legal-hold-remove', { address: ann });
+    await call('legal-hold-add', { address: ann });
+    assert.deepEqual((await listed())[0], before);
+  });
+
   await t.test('a domain admin learns nothing, and a limited operator reaches only their domain', async () => {
     const domainAdmin = operator('domain-admin', ['a.example']);
     assert.equal((await world.outcome(domainAdmin, 'legal-hold-list', {})).error?.code, 'notAllowed');
@@ -69,11 +92,12 @@ void test('legal holds', async (t) => {
     await restoreFrom(admin, backup, { address: ann });
     await until('both are listed', async () => (await listed()).length === 4);
     const restored = (await listed()).find((each) => each.address === ann && each.removedMs === null);
+    assert.equal(restored.holds[0].name, 'tax');
     assert.equal(
       (await world.outcome(localCaller, 'legal-hold-remove', { address: ann })).error?.code,
       'ambiguousMailbox',
     );
-    await admin.json(['legal-hold', 'remove', ann, '--mailbox', restored.mailboxId, '--yes']);
+    await admin.json(['legal-hold', 'remove', ann, '--mailbox', restored.mailboxId, '--yes', '--purge']);
   });
 
   await t.test('it outlives the domain, whose next owner gets none of it', async () => {
@@ -107,6 +131,9 @@ void test('legal holds', async (t) => {
     assert.match((await admin.cli(['legal-hold', 'remove', ann])).err, /deletes 1 preserved message.*hold stays/s);
     assert.equal((await admin.json(['legal-hold', 'remove', ann, '--dry-run'])).deleted.messages, 1);
     for (const address of [ann, info, bob]) await admin.json(['legal-hold', 'remove', address, '--yes']);
+    assert.ok((await listed()).every(({ hold, keptUntilMs }) => hold === null && keptUntilMs > 0));
+    assert.equal((await exportedMail(core, mailboxId)).length, 1);
+    for (const address of [ann, info, bob]) await admin.json(['legal-hold', 'remove', address, '--yes', '--purge']);
     await until('the mailboxes are gone', async () => (await listed()).length === 0);
     assert.deepEqual(await exportedMail(core, mailboxId), []);
     assert.match((await admin.cli(['legal-hold', 'remove', bob, '--yes'])).err, /not under a legal hold/);

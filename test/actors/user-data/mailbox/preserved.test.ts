@@ -73,6 +73,26 @@ void test('a hidden copy keeps its envelope, is stored once, and does not wake t
   );
 });
 
+void test('mail is preserved for a day after the last hold, whatever an unconfirmed clock says', () => {
+  for (const [sequel, left] of [
+    ['wait', 0],
+    ['hold', 1],
+    ['jump', 1],
+  ] as const) {
+    const box = held();
+    box.ask({ kind: 'endHold', name: 'hold-1', keepMs: dayMs });
+    box.deliver();
+    expunge(box);
+    box.advance(dayMs / 2);
+    assert.equal(preserved(box).length, 1);
+
+    if (sequel === 'hold') box.ask(placeHold);
+    if (sequel === 'jump') box.jump(400 * dayMs);
+    box.advance(sequel === 'jump' ? dayMs / 4 : dayMs);
+    assert.equal(preserved(box).length, left, sequel);
+  }
+});
+
 void test('a minimum follows a message out of its folder, outlasts a hold, and ignores an unconfirmed clock', () => {
   const box = held();
   box.ask({ kind: 'setMinimums', minimumsMs: { INBOX: 30 * dayMs } });
