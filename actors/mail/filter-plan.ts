@@ -29,6 +29,8 @@ export interface FilterPlan {
   readonly noReply: string | null;
   /** `sieve.sendsPerDayMax`; 0 if the plan sends nothing. */
   readonly sendsPerDayMax: number;
+  /** `mailbox.keepDeleted`, if the plan neither stores nor redirects the message. Needs the level 0.3.0. */
+  readonly keepMs?: number;
 }
 
 /** The plans of one delivery. They lie side by side, because plans nest and the depth of a command is limited. */

@@ -31,6 +31,7 @@ import type {
 } from '../../mail/sieve/actions.ts';
 import { parseSharedName } from '../../user-data/mailbox/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
+import { discardKeepMs } from '../discard-time.ts';
 import { contentOf, withAuthorEditsMarked, withEdits, withHonestEdits } from './edited-mail.ts';
 import { type Arrival, type FilterRun, isSpam, takePlanBytes } from './filtered-mail.ts';
 import { FolderFinder, hasUse } from './folder-finder.ts';
@@ -182,7 +183,11 @@ async function planOfActions(
   const needsCopy =
     copies.stores.length === 0 && redirects.some(({ post, spooled }) => post !== undefined || spooled?.isStopped);
   const kept = needsCopy ? { ...copies, stores: keeping.stores } : copies;
-  return { ...keeping, ...kept, ...notified, redirects, rejection, marks, problems };
+  const plan = { ...keeping, ...kept, ...notified, redirects, rejection, marks, problems };
+  if (stores.length + redirects.length > 0) return plan;
+
+  const keepMs = (await discardKeepMs(run.core, run.options)) ?? 0;
+  return keepMs === 0 ? plan : { ...plan, keepMs };
 }
 
 const mayLeave = ({ remote, post, spooled }: Onward): boolean =>

@@ -7,6 +7,7 @@
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { skipIfCold } from '../../../runtime/store/cold-reads.ts';
+import { messageIdKey } from '../../mail/message-ids.ts';
 import { rowsAsked } from './bulk.ts';
 import { setSpecialUse } from './emails/folder-changes.ts';
 import { emailKey, type EmailRow, isVisible } from './emails/rows.ts';
@@ -14,6 +15,7 @@ import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
 import { folderNamed, parseSpecialUse } from './folders.ts';
+import { type KeptFolder, keptPathOf, protectionOf } from './kept-folders.ts';
 import { addMessage, checkRoomFor } from './messages.ts';
 import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import {
@@ -21,9 +23,16 @@ import {
   type MailboxCommand,
   type MailboxQuery,
   type FolderId,
+  type KeptId,
+  type KeptMessage,
+  type RecoveryNote,
   defaultFolders,
+  noFolder,
 } from './protocol.ts';
+import { preserveKept } from './preserved.ts';
+import { openProtected, withoutNewReaders } from './protection.ts';
 import { removeKept } from './retention.ts';
+import { grants } from './rights.ts';
 import {
   contentKeyOf,
   type FeedRow,
@@ -34,6 +43,7 @@ import {
   messageKey,
   type MessageRow,
   sizeOf,
+  threadKey,
 } from './rows.ts';
 import { chosenSubscription, isSubscribedByDefault, subscribe } from './subscriptions.ts';
 import { findThread } from './threads.ts';
@@ -47,12 +57,45 @@ export function undelete(turn: Turn, { id, into }: Command<'undelete'>): Mailbox
   const kept = turn.get<KeptRow>(keptKey(id));
   if (kept === undefined) return { isAdded: false };
   const box = openMailbox(turn);
-  const folder = into === null ? formerFolder(box, id[1], kept) : subscribedFolder(box, into);
+  const { notes } = bringBack(box, id, kept, into === null ? null : () => subscribedFolder(box, into));
+  return { isAdded: true, ...noted(notes) };
+}
+
+const noted = (notes: readonly RecoveryNote[]): { readonly notes?: readonly RecoveryNote[] } =>
+  notes.length === 0 ? {} : { notes };
+
+/** @param openOther opens the target, unless that is the former folder */
+function bringBack(
+  box: OpenMailbox,
+  id: KeptId,
+  kept: KeptRow,
+  openOther: (() => OpenFolder) | null,
+): { readonly folder: OpenFolder; readonly notes: readonly RecoveryNote[] } {
+  const { turn, head } = box;
+  const notes: RecoveryNote[] = [];
+  // The id finds a folder that was renamed.
+  const remains = id[1] === noFolder ? intendedFolder(box, kept) : box.folderOrRemains(id[1]);
+  const home = remains?.row.isGone === false ? remains : null;
+
+  let folder = openOther === null ? home : null;
+  if (folder === null) {
+    const path = keptPathOf(turn, id[1]);
+    const recorded = [...path.values()].at(-1) ?? { rights: null, uses: [] };
+    const former = home === null ? recorded : protectionOf(turn, home.id, home.row, grants(turn));
+    const open = openOther ?? ((): OpenFolder => formerFolder(box, id[1], kept, path));
+    folder = withoutNewReaders(box, openProtected(box, open, former, notes, path), former, notes);
+    // The other folder may have a shorter minimum.
+    if (head.minimumsMs !== undefined) preserveKept(box, id[1], kept);
+  }
+
   addAgain(box, folder, kept.message, 'undelete');
   removeKept(box, id, kept, true);
   box.save();
-  return { isAdded: true };
+  return { folder, notes };
 }
+
+const intendedFolder = (box: OpenMailbox, { folderName, specialUse }: KeptRow): OpenFolder =>
+  specialUse === null ? subscribedFolder(box, folderName) : specialFolder(box, specialUse, folderName);
 
 const isPresent = (view: View, { emailId }: MessageRow): boolean =>
   view.get<EmailRow>(emailKey(emailId))?.[4].some(isVisible) === true;
@@ -62,25 +105,32 @@ const isDraft = ({ specialUse, message }: KeptRow): boolean =>
 
 export function recoverEmail(turn: Turn, { id }: Command<'recoverEmail'>): MailboxAnswers['recoverEmail'] {
   const kept = turn.get<KeptRow>(keptKey(id));
-  if (kept === undefined || isPresent(turn, kept.message)) return { wasKept: kept !== undefined, folderName: null };
+  if (kept === undefined || kept.isWithheld) return { wasKept: false, folderName: null };
+  if (isPresent(turn, kept.message)) return { wasKept: true, folderName: null };
   const box = openMailbox(turn);
   // In the trash it would be deleted again.
   const outOfTrash = (): OpenFolder =>
     isDraft(kept) ? specialFolder(box, '\\Drafts', 'Drafts') : subscribedFolder(box, 'INBOX');
-  const folder = kept.specialUse === '\\Trash' ? outOfTrash() : formerFolder(box, id[1], kept);
-  addAgain(box, folder, kept.message, 'undelete');
-  removeKept(box, id, kept, true);
-  box.save();
-  return { wasKept: true, folderName: pathOf(box, folder) };
+  const { folder, notes } = bringBack(box, id, kept, kept.specialUse === '\\Trash' ? outOfTrash : null);
+  return { wasKept: true, folderName: pathOf(box, folder), ...noted(notes) };
 }
 
-function formerFolder(box: OpenMailbox, folderId: FolderId, { folderName, specialUse }: KeptRow): OpenFolder {
-  // The id finds a folder that was renamed.
-  if (box.folderOrRemains(folderId)?.row.isGone === false) return box.folder(folderId);
+function formerFolder(
+  box: OpenMailbox,
+  folderId: FolderId,
+  { folderName, specialUse }: KeptRow,
+  path: ReadonlyMap<string, KeptFolder>,
+): OpenFolder {
   // A newer folder with the same use has replaced it. An older one existed beside it.
   const special = specialUse === null ? null : findSpecialFolder(box, specialUse);
   if (special !== null && special.id > folderId) return special;
+
+  const firstNewId = box.head.nextFolderId;
   const folder = subscribedFolder(box, folderName);
+  for (let id = firstNewId; id < folder.id; id++) {
+    const parent = box.folder(id);
+    restoreUse(box, parent, path.get(pathOf(box, parent))?.specialUse ?? null);
+  }
   restoreUse(box, folder, specialUse);
   return folder;
 }
@@ -94,11 +144,13 @@ function restoreUse(box: OpenMailbox, folder: OpenFolder, use: string | null): v
 
 export function restoreFolder(
   turn: Turn,
-  { name, specialUse, isSubscribed }: Command<'restoreFolder'>,
+  { name, specialUse, isSubscribed, protection }: Command<'restoreFolder'>,
 ): MailboxAnswers['restoreFolder'] {
   const box = openMailbox(turn);
   const isAdded = findFolder(turn, name) === null;
-  const folder = isSubscribed ? subscribedFolder(box, name) : folderNamed(box, name);
+  const notes: RecoveryNote[] = [];
+  const open = (): OpenFolder => (isSubscribed ? subscribedFolder(box, name) : folderNamed(box, name));
+  const folder = protection === undefined ? open() : openProtected(box, open, protection, notes);
   restoreUse(box, folder, parseSpecialUse(specialUse));
   box.save();
   const byDefault = isSubscribedByDefault(folder.id, folder.row);
@@ -112,13 +164,13 @@ export function restoreFolder(
         throw error;
     }
   }
-  return { isAdded };
+  return { isAdded, ...noted(notes) };
 }
 
 /** The fingerprint stops a retry or a concurrent restore from adding the message twice. */
 export function restore(
   turn: Turn,
-  { folder: name, message, fingerprint }: Command<'restore'>,
+  { folder: name, message, fingerprint, protection }: Command<'restore'>,
 ): MailboxAnswers['restore'] {
   const box = openMailbox(turn);
   const known = knownDelivery(box, fingerprint);
@@ -126,13 +178,18 @@ export function restore(
     if (turn.get(messageKey(known[0], known[1])) !== undefined) return { isAdded: false };
   }
   const folderId = findFolder(turn, name);
-  const folder = folderId === null ? subscribedFolder(box, name) : box.folder(folderId);
+  const notes: RecoveryNote[] = [];
+  const open = (): OpenFolder => (folderId === null ? subscribedFolder(box, name) : box.folder(folderId));
+  const folder =
+    protection === undefined
+      ? open()
+      : withoutNewReaders(box, openProtected(box, open, protection, notes), protection, notes);
   // Lets a mailbox of an earlier release build its thread index before this message enters it.
   findThread(box, message.header);
   const uid = addAgain(box, folder, { ...message, flags: normaliseFlags(message.flags), modSeq: 0 }, 'restore');
   rememberDelivery(box, fingerprint, [folder.id, uid, message.mailId]);
   box.save();
-  return { isAdded: true };
+  return { isAdded: true, ...noted(notes) };
 }
 
 /**
@@ -158,15 +215,22 @@ function addAgain(box: OpenMailbox, folder: OpenFolder, message: MessageRow, by:
 export function keptMessages(view: View, { after, limit }: Query<'keptMessages'>): MailboxAnswers['keptMessages'] {
   const rows = view.range<KeptRow>({ prefix: ['k'], from: keptKey(after), limit: rowsAsked(limit) });
   return {
-    messages: rows.map(({ key, value: { folderName, withFolder, message } }) => ({
-      id: keptIdOf(key),
-      folderName,
-      withFolder,
-      emailId: message.emailId,
-      sizeBytes: sizeOf(message),
-    })),
+    messages: rows.map(({ key, value }) => listed(view, keptIdOf(key), value)),
     isDeletingFolder: view.range({ prefix: ['z'], limit: 1 }).length > 0,
   };
+}
+
+function listed(view: View, id: KeptId, row: KeptRow): KeptMessage {
+  const { folderName, withFolder, message, reason, isWithheld } = row;
+  const facts = { id, folderName, withFolder, emailId: message.emailId, sizeBytes: sizeOf(message) };
+  if (reason !== undefined) return { ...facts, reason, ...(isWithheld && { isWithheld }) };
+  // Delivered mail has an address, and is no draft wherever it was moved.
+  if (withFolder || !isDraft(row) || message.address !== '') return facts;
+
+  const { messageId } = message.header;
+  const isSuperseded =
+    row.isReplaced ?? (messageId !== null && view.get(threadKey(messageIdKey(messageId))) !== undefined);
+  return { ...facts, draftKey: messageId ?? message.emailId, ...(isSuperseded && { isSuperseded }) };
 }
 
 const deletedPerPageMax = 250;
@@ -178,11 +242,12 @@ export function deletedEmails(
   const from = after === null ? null : { from: keptKey(after) };
   const rows = view.range<KeptRow>({ prefix: ['k'], ...from, reverse: true, limit: deletedPerPageMax });
   const emails = rows
-    .filter(({ value }) => isDraft(value) === areDrafts && !isPresent(view, value.message))
-    .map(({ key, value: { folderName, message } }) => ({
+    .filter(({ value }) => !value.isWithheld && isDraft(value) === areDrafts && !isPresent(view, value.message))
+    .map(({ key, value: { folderName, message, reason } }) => ({
       id: keptIdOf(key),
       key: (areDrafts && message.header.messageId) || message.emailId,
       folderName,
+      ...(reason !== undefined && { reason }),
       from: message.header.from,
       subject: message.header.subject,
       receivedMs: message.internalDateMs,

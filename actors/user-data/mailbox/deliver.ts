@@ -13,15 +13,17 @@ import { recordInspection } from '../../mail/inspection-record.ts';
 import { type IncomingMessage, type Recipient, recipientsOf, addressDetail } from '../../mail/message.ts';
 import { duplicate, tellAccepted, tellOutcomes } from '../../tracking/client/tell-events.ts';
 import { applyPlan, noteIfUnfiltered, choosePlan, type FilterProgress, repeatRedirects } from './filter/apply.ts';
+import { keepDiscarded } from './discarded.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
 import { folderNamed } from './folders.ts';
 import { canKeepUid } from './kept-uids.ts';
-import { addMessage, changeFlags } from './messages.ts';
+import { addMessage, changeFlags, contentOf } from './messages.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import { preserve, preserveHidden } from './preserved.ts';
 import {
+  type Discard,
   type FolderId,
   type HiddenCopy,
   type MailboxAnswers,
@@ -34,7 +36,6 @@ import { announceIfNearlyFull, checkRoom, hasRoom } from './quota.ts';
 import { noSuchFolder } from './refusals.ts';
 import { inboxId, messageKey, type MessageRow, type FingerprintRow, type Place } from './rows.ts';
 import { isOwnCopy, tellSender } from './tell-sender.ts';
-import { findThread } from './threads.ts';
 import { senderLine } from '../../mail/sender-line.ts';
 import { type Edited, editedForm, type FilterPlan } from '../../mail/filter-plan.ts';
 import { tlsRequestOf } from '../../mail/tls-request.ts';
@@ -60,6 +61,8 @@ interface Delivery {
   /** The copy in each folder. `isNew` is false if an earlier attempt of the client stored it. */
   readonly copies: Map<FolderId, { readonly uid: Uid; readonly isNew: boolean }>;
   readonly filtering: FilterProgress;
+  /** It applies unless another recipient gets a copy. */
+  discard?: readonly [Recipient, Discard];
 }
 
 /** Accepts a message for a single mailbox, directly from an edge. @throws `noSuchMailbox` */
@@ -127,6 +130,7 @@ export function receive(
   // All plans are chosen first, so that one recipient does not make the message a duplicate for the next.
   const plans = fresh.map((recipient) => choosePlan(turn, recipient));
   const [place] = fresh.map((recipient, at) => receiveFor(delivery, recipient, plans[at], at < reportsMax));
+  if (delivery.discard !== undefined && delivery.copies.size === 0) keepDiscarded(box, message, ...delivery.discard);
   const unfiltered = fresh.find((recipient) => recipient.filter === undefined && !isOwnCopy(recipient));
   if (unfiltered !== undefined) noteIfUnfiltered(turn, message, unfiltered);
   box.save();
@@ -214,6 +218,10 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
     ));
   if (!isStoredAsSent)
     preserveHidden(box, message, hiddenCopyOf(turn, recipient), defaultFolders.get(recipient.folder));
+  if (plan?.keepMs !== undefined && places.length === 0) {
+    const reason = isRejected ? 'rejected by a Sieve script' : 'discarded by a Sieve script';
+    delivery.discard ??= [recipient, { reason, folder: recipient.folder, keepMs: plan.keepMs }];
+  }
   const [first = notStored, ...more] = places;
   // After a bounce, the sender may send the same message again. The retry of an API call is not such a resend.
   const isFinal = !isRejected || message.envelope.tracking?.isSingleCall === true;
@@ -270,27 +278,6 @@ export function append(
   turn.record({ subject: message.mailId, kind: 'appended', detail });
   box.save();
   return { folderId: folder.id, uid, uidValidity: folder.row.uidValidity, resend: false, isGone: false };
-}
-
-export function contentOf(box: OpenMailbox, message: IncomingMessage, prefix: Uint8Array, address: string): MessageRow {
-  // RFC 8474 §5: different content needs different ids, and each delivery has its own prefix.
-  const emailId = box.turn.newId();
-  return {
-    emailId,
-    // RFC 8474 §5.2: a thread id must differ from every email id.
-    threadId: findThread(box, message.header) ?? `T${emailId}`,
-    mailId: message.mailId,
-    flags: [],
-    internalDateMs: message.receivedAtMs,
-    prefix,
-    body: message.body,
-    header: message.header,
-    address,
-    reversePath: message.envelope.reversePath,
-    structure: message.structure ?? null,
-    // `addMessage` sets it, which is faster if the field exists.
-    modSeq: 0,
-  };
 }
 
 /** Returns the requested folder, or INBOX if it is missing and cannot be created: accepted mail must be stored. */

@@ -9,6 +9,7 @@ import type { Turn } from '../../../runtime/actor/actor.ts';
 import { messagesPerTurnMax, rowBytes, rowsKept, runBulk } from './bulk.ts';
 import { rememberGone, touchAll, touchWithPeers } from './emails/folder-changes.ts';
 import { childOf, depthMax, foldName, fullNameOf, parseFolderName } from './folder-names.ts';
+import { keepFolder, noteEmptied } from './kept-folders.ts';
 import { freshUidValidity, renewIfShared } from './kept-uids.ts';
 import { removeMessage } from './messages.ts';
 import { forgetFolderMetadata } from './metadata.ts';
@@ -148,6 +149,8 @@ export function deleteFolder(
   if (turn.range({ prefix: ['fn', folderId], limit: 1 }).length > 0) throw folderHasChildren();
   turn.delete(folderNameKey(folder.row.parentId, foldName(folder.row.name)));
   const granted = grants(turn);
+  const mayHaveKept = box.head.hasKept === true ? folder.row.uidNext > 1 : keepMs !== 0 && folder.row.messages > 0;
+  if (mayHaveKept) keepFolder(turn, folderId, granted);
   rememberGone(box, folder, granted);
   forgetFolderMetadata(box, folderId, granted);
   forgetRights(turn, folderId);
@@ -184,6 +187,7 @@ export function sweep(turn: Turn): void {
   });
   if (folder === null || folder.row.messages === 0) {
     turn.delete(sweepKey(folderId));
+    noteEmptied(turn, folderId);
     if (folder !== null) box.dropFolder(folder);
   }
   turn.setTimer(sweepTimer, turn.nowMs);

@@ -22,6 +22,7 @@ import {
 import { protectProgress } from './bulk.ts';
 import { copyIn, movedOut } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
+import { receiveHidden } from './discarded.ts';
 import { addressTerms, addressWords } from '../../mail/address-terms.ts';
 import { addEmail, changeEmails, prepareEmails, prepareOn, prepareTimer, putSummaries } from './emails/commands.ts';
 import { emailFolderCommands, emailFolderQueries } from './emails/folders.ts';
@@ -63,7 +64,6 @@ import { metadata, metadataVersions, setMetadata } from './metadata.ts';
 import {
   noteRename,
   preservation,
-  preserve,
   preservedMessages,
   purgeTimer,
   releasable,
@@ -95,7 +95,7 @@ import {
   setRecords,
 } from './records.ts';
 import { replace } from './replace.ts';
-import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
+import { expireKept, keptTotals, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import {
   changeGroupReaders,
   folderAccess,
@@ -133,7 +133,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   setRetention,
   applyRetention,
   purgeKept,
-  preserve,
+  preserve: receiveHidden,
   noteRename,
   placeHold,
   endHold,
@@ -202,6 +202,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   subscriptions,
   recentMail,
   keptMessages,
+  keptTotals,
   preservation,
   preservedMessages,
   releasable,
@@ -311,7 +312,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
   },
   notice(turn, notice) {
     if (notice.kind === 'movedOut') movedOut(turn, notice);
-    else if (notice.kind === 'preserve') preserve(turn, notice);
+    else if (notice.kind === 'preserve') receiveHidden(turn, notice);
     else if (notice.kind === 'filed') receiveFiled(turn, notice);
     else if (notice.kind === 'reportSubmissions') reportSubmissions(turn, notice);
     else if (notice.kind === 'folderTouched') folderTouched(turn, notice);

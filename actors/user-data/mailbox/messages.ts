@@ -6,6 +6,7 @@
  * its message exists. UIDs strictly increase and are never reused (RFC 9051 §2.3.1.1).
  */
 import type { OpenRow } from '../../../runtime/actor/actor.ts';
+import type { IncomingMessage } from '../../mail/message.ts';
 import { rememberTombstone } from './feed.ts';
 import { nextOwnUid } from './kept-uids.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
@@ -29,7 +30,7 @@ import {
   sizeOf,
   headKey,
 } from './rows.ts';
-import { indexThread, unindexThread } from './threads.ts';
+import { findThread, indexThread, unindexThread } from './threads.ts';
 
 /** RFC 9051 §9: a UID is a non-zero 32-bit number. The highest value stays unused, so that UIDNEXT always fits. */
 const uidMax = 4_294_967_294;
@@ -55,6 +56,27 @@ export const leaps = {
     return { ...head, modSeq, forgottenModSeq: modSeq, recoveredModSeq: modSeq, skippedUids, folderChanges };
   },
 };
+
+export function contentOf(box: OpenMailbox, message: IncomingMessage, prefix: Uint8Array, address: string): MessageRow {
+  // RFC 8474 §5: different content needs different ids, and each delivery has its own prefix.
+  const emailId = box.turn.newId();
+  return {
+    emailId,
+    // RFC 8474 §5.2: a thread id must differ from every email id.
+    threadId: findThread(box, message.header) ?? `T${emailId}`,
+    mailId: message.mailId,
+    flags: [],
+    internalDateMs: message.receivedAtMs,
+    prefix,
+    body: message.body,
+    header: message.header,
+    address,
+    reversePath: message.envelope.reversePath,
+    structure: message.structure ?? null,
+    // `addMessage` sets it, which is faster if the field exists.
+    modSeq: 0,
+  };
+}
 
 /**
  * Adds a message with the mailbox's next MODSEQ.

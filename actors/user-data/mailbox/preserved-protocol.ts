@@ -5,6 +5,7 @@
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import type { HeaderFacts, IncomingMessage } from '../../mail/message.ts';
 import type { PackedStructure } from '../../mail/mime/packed.ts';
+import type { Discard } from './recovery-protocol.ts';
 
 export interface LegalHold {
   readonly note: string;
@@ -32,9 +33,11 @@ export interface HiddenCopy {
   readonly recipients: readonly string[];
   /** The header lines that go before the body. */
   readonly prefix?: Uint8Array;
+  /** Also keeps it as deleted mail, in any mailbox. Older nodes ignore it. */
+  readonly discard?: Discard;
 }
 
-/** A notice or a command, with the body attached. A mailbox without a hold or a minimum ignores it, and a repetition adds nothing. */
+/** A notice or a command, with the body attached. Only a hold, a minimum or `discard` keeps it, and a repetition adds nothing. */
 export interface Preserve {
   readonly kind: 'preserve';
   readonly message: IncomingMessage;

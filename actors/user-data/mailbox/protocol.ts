@@ -49,6 +49,7 @@ export {
   permittedFlags,
   type Rights,
   type RightsChange,
+  rightsEntriesOf,
   rightsIn,
   rightsOn,
   type SharedName,
@@ -59,7 +60,7 @@ export type * from './folder-protocol.ts';
 export type * from './message-protocol.ts';
 export type * from './policy-protocol.ts';
 export type * from './preserved-protocol.ts';
-export type * from './recovery-protocol.ts';
+export * from './recovery-protocol.ts';
 export * from './sending-protocol.ts';
 export { isSharedEntry, type MetadataEntry, metadataLimits, type MetadataVersions } from './metadata-protocol.ts';
 export {

@@ -1,22 +1,73 @@
 /** The part of a mailbox's protocol for deleted mail that is kept, and for mail that returns from a backup. */
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import type { Message } from './message-protocol.ts';
-import type { FolderId, ModSeq, Uid } from './protocol.ts';
+import type { FolderId, ModSeq, Rights, Uid } from './protocol.ts';
 
 /** Identifies a deleted message that is kept. */
 export type KeptId = readonly [deletedMs: number, folderId: FolderId, uid: Uid];
 
-export interface KeptMessage {
+/** The folder in the id of a discarded message. */
+export const noFolder: FolderId = 0;
+
+/** The terms of mail that the server has removed. */
+export interface KeptTerms {
+  /** Shown in listings, as in "discarded by the rule spam" or "expired in the quarantine". */
+  readonly reason: string;
+  /** Keeps it this long even if `mailbox.keepDeleted` is shorter or none. Mail that is deleted later does not expire before it. */
+  readonly minimumMs?: number;
+  /** Hides it from the owner, so that only an operator can recover it. */
+  readonly isWithheld?: true;
+}
+
+/**
+ * Hands a discarded message to a mailbox, which keeps it as deleted mail: once for each `mailId`, without a filter, a forward, a
+ * report or any use of the quota. `mailbox undelete --discarded` delivers it.
+ *
+ * Set it as `HiddenCopy.discard`, in `hidden` of a spool command or in a `preserve` notice or command, together with the `prefix`.
+ */
+export interface Discard extends KeptTerms {
+  /** The folder to which it returns, such as INBOX or Junk. */
+  readonly folder: string;
+  /** From `discardKeepMs` (`actors/delivery/discard-time.ts`), which also checks the level 0.3.0. */
+  readonly keepMs: number;
+}
+
+/** What protected the folder from which mail is recovered. Older nodes ignore it. */
+export interface Protection {
+  /** From `rightsEntriesOf`. Other accounts have their present rights on the mailbox. Null if unknown, which denies all. */
+  readonly rights: readonly (readonly [accountId: string, rights: Rights])[] | null;
+  /** The uses whose minimum retention applied (`usesOf`). */
+  readonly uses: readonly string[];
+}
+
+/** Something that did not return as it was. `recoveryWarnings` (`sharing.ts`) puts it in words. */
+export type RecoveryNote = { readonly folder: string } & (
+  | { readonly kind: 'notShared'; readonly accountId: string; readonly rights: Rights }
+  /** The former rights are unknown. */
+  | { readonly kind: 'hidden' }
+  /** The message is in `folder`, because `wanted` has readers from whom it was hidden. */
+  | { readonly kind: 'diverted'; readonly wanted: string }
+);
+
+interface Noted {
+  readonly notes?: readonly RecoveryNote[];
+}
+
+export interface KeptMessage extends Partial<Pick<KeptTerms, 'reason' | 'isWithheld'>> {
   readonly id: KeptId;
   readonly folderName: string;
   /** True if it was removed by the deletion of its folder. */
   readonly withFolder: boolean;
   readonly emailId: string;
   readonly sizeBytes: number;
+  /** For a draft that was deleted singly: the same for all its versions. */
+  readonly draftKey?: string;
+  /** True for such a draft if a later version or the sent message has replaced it. */
+  readonly isSuperseded?: true;
 }
 
 /** A kept message as its owner sees it. */
-export interface DeletedEmail extends Pick<KeptMessage, 'id' | 'folderName' | 'sizeBytes'> {
+export interface DeletedEmail extends Pick<KeptMessage, 'id' | 'folderName' | 'sizeBytes' | 'reason'> {
   /** The same for the copies of an email, and for the versions of a draft that keep its Message-ID. */
   readonly key: string;
   readonly from: string;
@@ -52,6 +103,8 @@ export type RecoveryCommand =
       readonly name: string;
       readonly specialUse: string | null;
       readonly isSubscribed: boolean;
+      /** Applies to the folders that this creates, so restore parents first. */
+      readonly protection?: Protection;
     }
   /** Stores the attached body on the replicas, in place of its object. It changes no message. Needs the level 0.2.0. */
   | { readonly kind: 'repairBody'; readonly body: BodyRef }
@@ -61,9 +114,13 @@ export type RecoveryCommand =
       readonly folder: string;
       readonly message: Omit<Message, 'uid' | 'folderId' | 'modSeq' | 'sizeBytes'>;
       readonly fingerprint: string;
+      /** Omit it only if the message returns to the very folder that it left. */
+      readonly protection?: Protection;
     };
 
 export type RecoveryQuery =
+  /** Needs the level 0.3.0. */
+  | { readonly kind: 'keptTotals' }
   /** In the order of deletion. An empty page is the last. */
   | { readonly kind: 'keptMessages'; readonly after: KeptId; readonly limit: number }
   /** The kept drafts or other messages that a prepared mailbox lacks, last deletion first. A page can be empty and have a `next`. */
@@ -76,14 +133,16 @@ export type RecoveryQuery =
 export interface RecoveryAnswers {
   setRetention: Record<string, never>;
   purgeKept: { readonly messages: number; readonly sizeBytes: number };
-  undelete: { readonly isAdded: boolean };
+  undelete: Noted & { readonly isAdded: boolean };
   /** `folderName` is null if nothing was added. */
-  recoverEmail: { readonly wasKept: boolean; readonly folderName: string | null };
-  restoreFolder: { readonly isAdded: boolean };
-  restore: { readonly isAdded: boolean };
+  recoverEmail: Noted & { readonly wasKept: boolean; readonly folderName: string | null };
+  restoreFolder: Noted & { readonly isAdded: boolean };
+  restore: Noted & { readonly isAdded: boolean };
   repairBody: Record<string, never>;
   /** `isDeletingFolder`: more messages are about to be kept. */
   keptMessages: { readonly messages: readonly KeptMessage[]; readonly isDeletingFolder: boolean };
+  /** Many messages are not counted in full. `sizeBytes` is then their share of the bounds. */
+  keptTotals: { readonly messages: number; readonly sizeBytes: number; readonly isLowerBound: boolean };
   deletedEmails: { readonly emails: readonly DeletedEmail[]; readonly next: KeptId | null };
   identities: readonly MessageIdentity[];
   storedMessages: {

@@ -21,7 +21,7 @@ import {
   purgeTimer,
   stateOf,
 } from './preserved.ts';
-import type { FolderId, Uid } from './protocol.ts';
+import { type FolderId, type KeptId, noFolder, type Uid } from './protocol.ts';
 import { retentionTimer } from './retention.ts';
 import {
   bodyTag,
@@ -89,7 +89,7 @@ export async function rebuildMailbox(actor: RestoredActor, owner: MailboxOwner |
   for await (const { key, value } of actor.rows<KeptRow>(['k'])) {
     // These messages were deleted, so their loss is not reported.
     if (!actor.keepBody(value.message.body, keptTag(keptIdOf(key)))) actor.delete(key);
-    else actor.setTimer(retentionTimer, actor.nowMs);
+    else box.addKept(keptIdOf(key), value);
   }
   for await (const { key, value } of actor.rows<UploadRow>(['u'])) {
     if (!actor.keepBody(value.body, uploadTag(key))) actor.delete(key);
@@ -113,6 +113,7 @@ class Rebuild {
   /** Where the name index has each folder. It knows names only in lower case. */
   readonly #names = new Map<FolderId, Pick<FolderRow, 'parentId' | 'name'>>();
   readonly #recreated: FolderId[] = [];
+  #discardedBytes = 0;
   /** By body tag. */
   readonly #lost = new Map<string, LostMessage>();
 
@@ -160,6 +161,14 @@ class Rebuild {
     head.messages++;
     head.usedBytes += sizeOf(message);
     return true;
+  }
+
+  addKept([, folderId, uid]: KeptId, { countedBytes = 0 }: KeptRow): void {
+    this.#actor.setTimer(retentionTimer, this.#actor.nowMs);
+    if (folderId !== noFolder) return;
+
+    this.#head.discards = Math.max(this.#head.discards ?? 0, uid);
+    this.#discardedBytes += countedBytes;
   }
 
   loseMessage(lost: LostMessage): void {
@@ -233,6 +242,7 @@ class Rebuild {
       head.lastUidValidity = Math.max(head.lastUidValidity, folder.uidValidity);
     }
     head.folders = this.#folders.size;
+    if (head.discards !== undefined) head.discardedBytes = this.#discardedBytes;
     const names = fullNames(this.#folders);
     for (const id of this.#recreated) subscribeIfPossible({ turn: actor, head }, names.get(id)!);
     if (head.isPurging) actor.setTimer(purgeTimer, actor.nowMs);

@@ -8,14 +8,34 @@
  * At the bound of `mailbox.keepDeletedQuotas`, deletions are refused. Dropping older kept mail, or not keeping newer mail, would let
  * an intruder destroy the owner's mail by adding and deleting other messages.
  */
-import { Continue, type Turn } from '../../../runtime/actor/actor.ts';
+import { Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { rowsRemovedPerTurnMax } from './bulk.ts';
+import { forgetFolders } from './kept-folders.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox } from './open-mailbox.ts';
 import { preserveKept } from './preserved.ts';
-import type { KeptId, MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
+import {
+  type KeptId,
+  type KeptTerms,
+  type MailboxAnswers,
+  type MailboxCommand,
+  noFolder,
+  type Uid,
+} from './protocol.ts';
 import { messageBytesMin } from './quota.ts';
 import { badRetention } from './refusals.ts';
-import { type HeadRow, type Key, keptIdOf, keptKey, type KeptRow, keptTag, type MessageRow, sizeOf } from './rows.ts';
+import {
+  type HeadRow,
+  headKey,
+  type Key,
+  keptIdOf,
+  keptKey,
+  type KeptRow,
+  keptTag,
+  messageKey,
+  type MessageRow,
+  type Mutable,
+  sizeOf,
+} from './rows.ts';
 import { isFuture, nextCheckMs, skewMsMax } from '../../../runtime/base/time-range.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 
@@ -23,18 +43,22 @@ type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
 export const retentionTimer = 'retention';
 const boundPeriodMs = 30 * dayMs;
+const openDraftsMax = 3;
+
+/** Takes the place of the quota in the bounds of a mailbox that has none. */
+export const assumedQuotaBytes = 10 * 2 ** 30;
+
+export const boundPeriods = ({ keepDeletedMs = 0 }: HeadRow): number => Math.ceil(keepDeletedMs / boundPeriodMs);
 
 /** A deletion that starts below the bound completes, so the kept mail can exceed it by the content of the mailbox. */
-export function isKeptFull({
-  hasKept,
-  keptBytes = 0,
-  keptQuotasMax = 0,
-  keepDeletedMs = 0,
-  quotaBytes,
-}: HeadRow): boolean {
-  const bytesMax = quotaBytes * keptQuotasMax * Math.ceil(keepDeletedMs / boundPeriodMs);
+export function isKeptFull(head: HeadRow): boolean {
+  const { hasKept, keptBytes = 0, keptQuotasMax = 0, quotaBytes, peakBytes = assumedQuotaBytes } = head;
+  const bytesMax = (quotaBytes || peakBytes) * keptQuotasMax * boundPeriods(head);
   return hasKept === true && bytesMax > 0 && keptBytes >= bytesMax;
 }
+
+const counterOf = ([, folderId]: KeptId): 'discardedBytes' | 'keptBytes' =>
+  folderId === noFolder ? 'discardedBytes' : 'keptBytes';
 
 /** Records the retention time that a command brought. Leaves `save` to the caller. */
 export function adoptRetention(box: OpenMailbox, keepMs: number, keptQuotasMax?: number): void {
@@ -45,27 +69,50 @@ export function adoptRetention(box: OpenMailbox, keepMs: number, keptQuotasMax?:
   if (box.head.hasKept === true) box.turn.setTimer(retentionTimer, box.turn.nowMs);
 }
 
-/** Keeps a message that is removed from its folder in this turn. @param folderName the full name */
+/**
+ * Keeps a message that is removed from its folder in this turn.
+ * @param folderName the full name
+ * @param terms for a deletion by the server
+ */
 export function keepMessage(
-  { turn, head, emails }: OpenMailbox,
+  box: OpenMailbox,
   folder: OpenFolder,
   folderName: string,
   uid: Uid,
   message: MessageRow,
+  terms?: KeptTerms,
 ): void {
-  const { keepDeletedMs = 0 } = head;
-  if (keepDeletedMs === 0) return;
-  const id: KeptId = [turn.latestMs, folder.id, uid];
+  const { turn, head, emails } = box;
+  if ((head.keepDeletedMs ?? 0) + (terms?.minimumMs ?? 0) === 0) return;
+
   const { specialUse, isGone: withFolder } = folder.row;
   // As in the quota, the copies of an email count once.
   const countedBytes = Math.max(messageBytesMin, emails?.isCounted(message) === true ? 0 : sizeOf(message));
-  // Earlier releases remove kept mail without counting, so the count restarts whenever none is left.
-  head.keptBytes = (head.hasKept === true ? (head.keptBytes ?? 0) : 0) + countedBytes;
-  turn.put(keptKey(id), { folderName, specialUse, withFolder, countedBytes, message } satisfies KeptRow);
-  turn.holdBody(message.body, keptTag(id));
-  if (head.hasKept === true) return;
-  head.hasKept = true;
-  turn.setTimer(retentionTimer, turn.nowMs + keepDeletedMs);
+  if (head.usedBytes > (head.peakBytes ?? assumedQuotaBytes)) head.peakBytes = head.usedBytes;
+
+  const row: Mutable<KeptRow> = { folderName, specialUse, withFolder, countedBytes, message, ...terms };
+  if (specialUse === '\\Drafts' && hasNewerVersion(turn, folder, uid, message)) row.isReplaced = true;
+  putKept(box, [turn.latestMs, folder.id, uid], row);
+}
+
+function hasNewerVersion(view: View, { id }: OpenFolder, uid: Uid, { header }: MessageRow): boolean {
+  const newer = view.range<MessageRow>({ prefix: ['m', id], from: messageKey(id, uid), limit: openDraftsMax });
+  return newer.some(({ value }) => value.header.subject === header.subject);
+}
+
+/** Leaves `save` to the caller. */
+export function putKept({ turn, head }: OpenMailbox, id: KeptId, row: KeptRow): void {
+  if (head.hasKept !== true) {
+    head.hasKept = true;
+    head.keepDeletedMs ??= 0;
+    // Earlier releases remove kept mail without counting, so the count restarts whenever none is left.
+    head.keptBytes = 0;
+    turn.setTimer(retentionTimer, turn.nowMs + head.keepDeletedMs);
+  }
+
+  head[counterOf(id)] = (head[counterOf(id)] ?? 0) + (row.countedBytes ?? 0);
+  turn.put(keptKey(id), row);
+  turn.holdBody(row.message.body, keptTag(id));
 }
 
 /** Drops a kept message. Leaves `save` to the caller. @param isRecovered true if it has returned to a folder */
@@ -74,7 +121,7 @@ export function removeKept(box: OpenMailbox, id: KeptId, row: KeptRow, isRecover
   if (!isRecovered) preserveKept(box, id[1], row);
   turn.delete(keptKey(id));
   turn.releaseBody(row.message.body.hash, keptTag(id));
-  head.keptBytes = Math.max(0, (head.keptBytes ?? 0) - (row.countedBytes ?? 0));
+  head[counterOf(id)] = Math.max(0, (head[counterOf(id)] ?? 0) - (row.countedBytes ?? 0));
 }
 
 /** Writes nothing to a mailbox that has never kept a message. */
@@ -95,13 +142,14 @@ export function expireKept(turn: Turn): void {
   let nextMs = oldest.length === rowsRemovedPerTurnMax ? turn.nowMs : null;
   for (const [removed, { key, value }] of oldest.entries()) {
     const id = keptIdOf(key);
-    const dueMs = id[0] + keepDeletedMs;
+    const dueMs = id[0] + Math.max(keepDeletedMs, value.minimumMs ?? 0);
     if (dueMs > turn.earliestMs) {
       nextMs = Math.min(nextCheckMs(turn, dueMs), expireAhead(box, rowsRemovedPerTurnMax - removed));
       break;
     }
     removeKept(box, id, value);
   }
+  if (forgetFolders(turn)) nextMs = turn.nowMs;
   box.head.hasKept = nextMs !== null;
   if (nextMs === null) delete box.head.keptAhead;
   if (nextMs !== null) turn.setTimer(retentionTimer, nextMs);
@@ -114,7 +162,7 @@ export function expireKept(turn: Turn): void {
  */
 function expireAhead(box: OpenMailbox, limit: number): number {
   const { turn, head } = box;
-  const [newest] = turn.range({ prefix: ['k'], reverse: true, limit: 1 });
+  const [newest] = turn.range<KeptRow>({ prefix: ['k'], reverse: true, limit: 1 });
   const [untilMs] = keptIdOf(newest!.key);
   const { keptAhead: before, keepDeletedMs = 0 } = head;
   delete head.keptAhead;
@@ -122,7 +170,7 @@ function expireAhead(box: OpenMailbox, limit: number): number {
   if (!isFuture(turn, untilMs)) return turn.latestMs > turn.nowMs ? turn.nowMs + dayMs : Number.POSITIVE_INFINITY;
   const isKnown = before !== undefined && untilMs === before.untilMs && !isFuture(turn, before.seenMs);
   head.keptAhead = isKnown ? before : { seenMs: turn.latestMs, untilMs };
-  const dueMs = head.keptAhead.seenMs + keepDeletedMs;
+  const dueMs = head.keptAhead.seenMs + Math.max(keepDeletedMs, newest!.value.minimumMs ?? 0);
   if (dueMs > turn.earliestMs) return nextCheckMs(turn, dueMs);
   const rows = turn.range<KeptRow>({ prefix: ['k'], from: ['k', turn.latestMs + skewMsMax], limit });
   for (const { key, value } of rows) removeKept(box, keptIdOf(key), value);
@@ -146,8 +194,18 @@ export function purgeKept(
   }
   const isDone = rows.length < rowsRemovedPerTurnMax;
   if (isDone && box.head.keptBytes !== undefined) box.head.keptBytes = 0;
+  // The timer removes what is remembered of deleted folders.
+  if (isDone && box.head.hasKept === true) turn.setTimer(retentionTimer, turn.nowMs);
   box.save();
   if (isDone) return { messages, sizeBytes };
   const after = keptIdOf(rows.at(-1)!.key);
   return new Continue<MailboxCommand>({ kind: 'purgeKept', progress: { after, messages, sizeBytes } });
+}
+
+export function keptTotals(view: View): MailboxAnswers['keptTotals'] {
+  const rows = view.range<KeptRow>({ prefix: ['k'], limit: rowsRemovedPerTurnMax });
+  const readBytes = rows.reduce((sum, { value }) => sum + sizeOf(value.message), 0);
+  const isLowerBound = rows.length === rowsRemovedPerTurnMax;
+  const { keptBytes = 0, discardedBytes = 0 } = (isLowerBound ? view.get<HeadRow>(headKey) : undefined) ?? {};
+  return { messages: rows.length, sizeBytes: Math.max(readBytes, keptBytes + discardedBytes), isLowerBound };
 }

@@ -46,6 +46,12 @@ export interface PassedOnRights {
 export const rightsOn = (grant: Omit<Grant, 'accountId'>, folderId: FolderId): Rights =>
   grant.folders.find(([id]) => id === folderId)?.[1] ?? grant.rights;
 
+/** Returns the accounts that have an entry for the folder. */
+export const rightsEntriesOf = (grants: readonly Grant[], folderId: FolderId): (readonly [string, Rights])[] =>
+  grants.flatMap(({ accountId, folders }) =>
+    folders.filter(([id]) => id === folderId).map(([, rights]) => [accountId, rights] as const),
+  );
+
 /** Tells LIST where to look. It gives no access: only the grant in the other mailbox does. */
 export interface ShareLink {
   readonly mailboxId: string;

@@ -207,6 +207,32 @@ export function inheritRights(turn: Turn, parentId: FolderId, folderId: FolderId
   }
 }
 
+/**
+ * Removes all but `allowed` from the rights of an account on a folder, and returns the rest. Leaves `save` to the caller.
+ * @param pins true to store `allowed` even if it changes nothing now, so that a later grant on the mailbox does not reach the folder
+ */
+export function restrictRights(
+  { turn, head }: OpenMailbox,
+  accountId: string,
+  folderId: FolderId,
+  allowed: Rights,
+  pins: boolean,
+): Rights {
+  if (!isKeyText(accountId)) throw badId();
+
+  const stored = turn.get<GrantRow>(grantKey(accountId));
+  const grant = stored ?? { rights: '', folders: [] };
+  const current = rightsOn(grant, folderId);
+  const rights = without(current, without(current, allowed));
+  const needsPin = pins && (stored !== undefined || allowed === '') && !hasEntry(grant, folderId);
+  if (rights === current && !needsPin) return rights;
+  if (stored === undefined && grants(turn).length >= granteesMax) return rights;
+
+  store(turn, accountId, withEntry(grant, folderId, rights), grant.passedOn ?? []);
+  head.rightsChanges = (head.rightsChanges ?? 0) + 1;
+  return rights;
+}
+
 export function forgetRights(turn: Turn, folderId: FolderId): void {
   for (const grant of grants(turn)) {
     const { accountId, passedOn = [] } = grant;

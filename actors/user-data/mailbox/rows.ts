@@ -16,6 +16,7 @@ import type {
   IndexManifest,
   IndexState,
   KeptId,
+  KeptTerms,
   MailboxPolicy,
   Message,
   MinimumsMs,
@@ -59,6 +60,8 @@ export const sweepKey = (folderId: FolderId): Key => ['z', folderId];
 /** Deleted messages that are kept, by the time of their deletion. */
 export const keptKey = (id: KeptId): Key => ['k', ...id];
 export const keptIdOf = (key: Key): KeptId => [Number(key[1]), Number(key[2]), Number(key[3])];
+/** What protected a deleted folder. */
+export const keptFolderKey = (folderId: FolderId): Key => ['kf', folderId];
 /** A UIDVALIDITY that a folder name has taken over from another server -> the id of that folder. */
 export const adoptedKey = (uidValidity: number, nameDigest: string): Key => ['v', uidValidity, nameDigest];
 /** A folder name of other servers -> the folder that receives its mail. */
@@ -129,8 +132,14 @@ export interface HeadRow {
   readonly keepDeletedMs?: number;
   /** The latest value of `mailbox.keepDeletedQuotas` that this mailbox received. */
   readonly keptQuotasMax?: number;
-  /** The sum of `KeptRow.countedBytes`. It is valid only with `hasKept`. */
+  /** The sum of `KeptRow.countedBytes` of deleted mail. It is valid only with `hasKept`. */
   readonly keptBytes?: number;
+  /** The same for discarded mail. */
+  readonly discardedBytes?: number;
+  /** Counts the discarded messages, which have no UID. */
+  readonly discards?: number;
+  /** The largest size of a very large mailbox at a deletion. Without a quota, the bound follows it. */
+  readonly peakBytes?: number;
   /** True while the timer that removes kept messages is set. */
   readonly hasKept?: boolean;
   /** Kept messages up to `untilMs` are dated in the future. They count as deleted at `seenMs`. */
@@ -225,12 +234,14 @@ export interface IndexRow extends Pick<IndexState, 'version' | 'epoch' | 'mustDr
 /** Null for a corrupt row. */
 export type IndexBytes = Uint8Array | null;
 
-export interface KeptRow {
+export interface KeptRow extends Partial<KeptTerms> {
   /** The full name of its folder at the time of the deletion. */
   readonly folderName: string;
   readonly specialUse: string | null;
   /** True if it was removed by the deletion of its folder. */
   readonly withFolder: boolean;
+  /** Set for a draft if a newer one had its subject. Some clients give each version a new Message-ID. */
+  readonly isReplaced?: true;
   /** Its share of the bound. Absent in the rows of earlier releases, which do not count. */
   readonly countedBytes?: number;
   readonly message: MessageRow;

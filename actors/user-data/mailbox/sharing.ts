@@ -9,7 +9,14 @@ import { errorData } from '../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
-import { type Grant, mailboxes, nullIfUnsupported, type Rights, type RightsChange } from './protocol.ts';
+import {
+  type Grant,
+  mailboxes,
+  nullIfUnsupported,
+  type RecoveryNote,
+  type Rights,
+  type RightsChange,
+} from './protocol.ts';
 
 export interface Requester {
   readonly core: CoreApi;
@@ -64,4 +71,27 @@ async function allGrants({ core, options }: Requester, mailboxId: string): Promi
       account: await core.query(accounts.ref(grant.accountId), { kind: 'facts' }, options),
     })),
   );
+}
+
+/** Returns one sentence for each different note. The rights of a removed account need none. */
+export async function recoveryWarnings(
+  { core, options }: Requester,
+  notes: readonly RecoveryNote[],
+): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const note of new Map(notes.map((each) => [JSON.stringify(each), each])).values()) {
+    const { folder } = note;
+    if (note.kind === 'hidden') {
+      warnings.push(`"${folder}" is hidden from all other accounts, because its former rights are not known.`);
+    } else if (note.kind === 'diverted') {
+      warnings.push(`Some mail is in "${folder}", because "${note.wanted}" could show it to further accounts.`);
+    } else {
+      const { exists, address } = await core.query(accounts.ref(note.accountId), { kind: 'facts' }, options);
+      if (exists)
+        warnings.push(
+          `${address} did not get back the rights ${note.rights} on "${folder}". Share it again if needed.`,
+        );
+    }
+  }
+  return warnings;
 }

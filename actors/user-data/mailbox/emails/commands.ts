@@ -5,11 +5,10 @@ import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { isKeyNumber } from '../../../../runtime/store/keys.ts';
 import { summaryBytesMax } from '../../../mail/message.ts';
 import { messagesPerTurnMax, rowBytes } from '../bulk.ts';
-import { contentOf } from '../deliver.ts';
 import { combineFlags, normaliseFlags } from '../flag-names.ts';
 import { fullNameOf } from '../folder-names.ts';
 import { type MayTeach, meaningOfAnswer, meaningOfTransfer, teach } from '../lessons.ts';
-import { addMessage, changeFlags, removeMessage } from '../messages.ts';
+import { addMessage, changeFlags, contentOf, removeMessage } from '../messages.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox, openMailbox } from '../open-mailbox.ts';
 import {
   copiesPerEmailMax,
