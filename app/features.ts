@@ -19,6 +19,7 @@ const modules = await Promise.all([
   import('./features/shared-mailboxes.ts'),
   import('./features/legal-hold.ts'),
   import('./features/retention.ts'),
+  import('./features/impacts.ts'),
   import('./features/sieve.ts'),
   import('./features/jmap-push.ts'),
   import('./features/receiving.ts'),

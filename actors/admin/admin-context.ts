@@ -49,8 +49,8 @@ export interface AdminContext extends EndpointContext, Catalogues {
   readonly isConsoleRestricted?: boolean;
   /** Absent when a command opens the data directory without a running node. */
   readonly alerts?: AlertService;
-  /** Loads all endpoints of this node. Absent without a running node. */
-  readonly endpoints?: () => Promise<readonly AdminRow[]>;
+  /** Loads all endpoints of this node, or at least the named one. Absent without a running node. */
+  readonly endpoints?: (name?: string) => Promise<readonly AdminRow[]>;
 }
 
 /** Works out what a request would destroy or refuse. It changes nothing, and reads a bounded part of the store. */
@@ -63,5 +63,6 @@ export function adminRow<Schema extends ZodType, Answer>(
     readonly impacts?: ImpactsOf<NoInfer<OutputOf<Schema>>>;
   },
 ): AdminRow<InputOf<Schema>, Answer, AdminContext> {
-  return Object.assign(endpoint(definition), { access: definition.access, impacts: definition.impacts });
+  const { access, impacts } = definition;
+  return Object.assign(endpoint(definition), { access, impacts, isGuarded: impacts !== undefined });
 }

@@ -35,6 +35,8 @@ export interface AdminRow<Input = unknown, Answer = unknown, Context extends End
   /** The schema of the arguments. */
   readonly schema: ZodType;
   readonly auditFields: readonly string[];
+  /** True if it can destroy or refuse data. Its answer may then have `warnings`, which every client shows. */
+  readonly isGuarded?: boolean;
   /** Validates the arguments. @throws {OperationError} `badArguments` */
   parse(args: unknown): unknown;
   /** Runs the endpoint with the result of `parse`. */

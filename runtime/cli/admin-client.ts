@@ -15,6 +15,8 @@ const jsonType = 'application/json';
 const bytesType = 'application/octet-stream';
 
 export class AdminClient {
+  /** The warnings that guarded endpoints have returned. */
+  readonly warnings = new Set<string>();
   readonly #transport: AdminTransport;
 
   /** @param node a data directory, or a remote node */
@@ -25,13 +27,13 @@ export class AdminClient {
   /** @throws {OperationError} the node's error, `notRunning`, `notPermitted`, `nodeUnreachable` or `nodeWentAway` */
   async call<Input, Answer>(row: AdminRow<Input, Answer>, args: Input): Promise<Answer> {
     const response = await this.#exchange(row.name, jsonType, Buffer.from(JSON.stringify(args)));
-    return (await this.#resultOf(row.name, response)) as Answer;
+    return (await this.#resultOf(row, response)) as Answer;
   }
 
   /** Sends raw bytes beside the arguments. Throws as `call` does. */
   async upload<Input, Answer>(row: AdminRow<Input, Answer>, args: Input, bytes: Uint8Array): Promise<Answer> {
     const path = `${row.name}?arguments=${encodeURIComponent(JSON.stringify(args))}`;
-    return (await this.#resultOf(row.name, await this.#exchange(path, bytesType, bytes))) as Answer;
+    return (await this.#resultOf(row, await this.#exchange(path, bytesType, bytes))) as Answer;
   }
 
   /** Yields the raw bytes of the response. Throws as `call` does, before the first byte or between two. */
@@ -53,10 +55,13 @@ export class AdminClient {
     this.#transport.agent.destroy();
   }
 
-  async #resultOf(name: string, response: IncomingMessage): Promise<unknown> {
+  async #resultOf({ name, isGuarded }: AdminRow, response: IncomingMessage): Promise<unknown> {
     const body = await readJson(response);
-    if (response.statusCode === 200 && body !== undefined) return body;
-    throw this.#errorOf(name, response, body);
+    if (response.statusCode !== 200 || body === undefined) throw this.#errorOf(name, response, body);
+
+    const { warnings = [] } = isGuarded === true ? (body as { readonly warnings?: readonly string[] }) : {};
+    for (const warning of warnings) this.warnings.add(warning);
+    return body;
   }
 
   #errorOf(name: string, { statusCode = 0 }: IncomingMessage, body: unknown): OperationError {

@@ -8,6 +8,7 @@
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, errorData, OperationError, problemOf } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
+import { safeText } from '../base/safe-text.ts';
 import { nearest } from '../base/suggest.ts';
 import { applicationOf } from '../store/data-header-file.ts';
 import { AdminClient } from './admin-client.ts';
@@ -62,6 +63,10 @@ export async function runCli(words: readonly string[], given: CliSpec): Promise<
     if (userNote !== null) notes.push(userNote);
     await row.run(cliOf(spec, advise, input, opened, null), input);
   };
+  const printWarnings = (): void => {
+    for (const warning of opened.flatMap(({ warnings }) => [...warnings]))
+      spec.io.err(`warning: ${advise(safeText(warning))}\n`);
+  };
   const own = spec.rows.find(({ name, ownSyntax }) => ownSyntax !== undefined && name === words[0]);
   try {
     refuseUrlOfLocalCommand(words, spec.rows);
@@ -70,12 +75,15 @@ export async function runCli(words: readonly string[], given: CliSpec): Promise<
       const input = new Input(new Map(), { words: words.slice(1) });
       await own.run(cliOf(spec, advise, input, opened, null), input);
     }
+    printWarnings();
     return exitStatus.done;
   } catch (error) {
     if (error instanceof CommandLineError) return endOfParse(error, words, { ...spec, io: helpIo });
     const refusal = error instanceof OperationError ? error : explainFileError(error);
     if (refusal === null) throw error;
     const data = errorData(refusal);
+    // Scripts parse the whole of standard error after a failure.
+    if (!words.includes('--json')) printWarnings();
     spec.io.err(
       words.includes('--json')
         ? `${JSON.stringify({ error: data })}\n`

@@ -6,6 +6,7 @@ import { loaded, Notice } from '../common/states.ts';
 import { useLoad } from '../common/use-load.ts';
 import { startApp } from '../sign-in/gate.ts';
 import type { Session } from '../sign-in/session.ts';
+import { Impacts } from './impacts.ts';
 import { consolePages } from './page-table.ts';
 import { type Whoami, WhoamiContext } from './whoami.ts';
 
@@ -23,7 +24,7 @@ function Console({ signOut }: Session): VNode<any> {
     );
   const pages = consolePages.filter(({ needs }) => needs === null || whoami.endpoints.includes(needs));
   const user = { name: whoami.name, detail: whoami.roles.join(', ') };
-  const banner =
+  const rehearsal =
     whoami.isRehearsal &&
     h(
       Notice,
@@ -31,6 +32,7 @@ function Console({ signOut }: Session): VNode<any> {
       h('strong', null, 'Rehearsal of a restore. '),
       'This node sends no mail and changes nothing outside its own cluster.',
     );
+  const banner = [rehearsal, h(Impacts, null)];
   return h(WhoamiContext.Provider, { value: whoami }, h(Shell, { base: '/console', pages, user, signOut, banner }));
 }
 

@@ -9,6 +9,7 @@ export interface Whoami {
   readonly domains: readonly string[] | null;
   readonly permissions: 'all' | readonly string[];
   readonly endpoints: readonly string[];
+  readonly guardedEndpoints?: readonly string[];
   readonly isRehearsal?: true;
 }
 

@@ -40,6 +40,15 @@ export async function authorise(row: AdminRow, context: AdminContext, args: unkn
   return { access, parsed, domains };
 }
 
+/** @param result a sentence about what the request would do @throws {OperationError} `notAllowed` */
+export function requireForResult(context: Requester, permission: Permission, result: string): void {
+  if (context.caller.kind === 'local' || isGranted(context, permission)) return;
+  throw refused('notAllowed', {
+    problem: `Nothing was changed, because this result requires the permission ${permission}: ${result}`,
+    fix: 'ask an operator who has that permission.',
+  });
+}
+
 /** Returns true when the caller may use the endpoint with at least some arguments. */
 export function mayCall(row: AdminRow, context: Requester): boolean {
   const access = accessOf(row);

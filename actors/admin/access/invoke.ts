@@ -1,7 +1,7 @@
 /**
  * The one check of the admin API. The socket, the remote API and the console run every endpoint through `invoke`.
  *
- *     authorise > record in the audit log > notify the users concerned > run > limit the answer
+ *     authorise > record in the audit log > guard the result > notify the users concerned > run > limit the answer
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -29,7 +29,7 @@ export async function invoke(
   if (caller.kind === 'local') {
     // The socket makes no lookup here, because it must work without a quorum.
     const parsed = row.parse(args);
-    const run = (): Promise<unknown> => row.run(context, parsed, upload);
+    const run = withGuard(row, context, parsed, () => row.run(context, parsed, upload));
     return await (permissionsFor(row, parsed).some(node.permissionCatalogue.isAudited)
       ? audited(context, act, run)
       : run());
@@ -52,14 +52,14 @@ async function invokeRemotely(row: AdminRow, context: AdminContext, act: Audited
   const { access, parsed, domains } = await authorise(row, context, act.args).catch(recordIfDenied);
   // Read first, so that nothing can fail between a change and its answer, which may hold a new password.
   const view = await DomainView.of(context);
-  const run = async (): Promise<unknown> => {
+  const run = withGuard(row, context, parsed, async () => {
     const notices = (await access.notices?.(parsed, context)) ?? [];
     if (notices.length > 0) {
       const { notifyUsers } = await import('./user-notice.ts');
       await notifyUsers(context, notices);
     }
     return await row.run(context, parsed, upload);
-  };
+  });
   const { isAudited, readsContent } = context.permissionCatalogue;
   const permissions = permissionsFor(row, parsed);
   const answer = permissions.some(isAudited)
@@ -67,6 +67,11 @@ async function invokeRemotely(row: AdminRow, context: AdminContext, act: Audited
     : await run().catch(recordIfDenied);
   const limited = access.limit === undefined ? answer : await access.limit(answer, context, parsed);
   return access.isUnmasked === true || permissions.some(readsContent) ? limited : view.masked(limited);
+}
+
+function withGuard(row: AdminRow, context: AdminContext, parsed: unknown, run: () => Promise<unknown>): typeof run {
+  if (row.isGuarded !== true) return run;
+  return async () => await (await import('./guard.ts')).guarded(row, context, parsed, run);
 }
 
 function principalOf({ kind, name }: Caller): Principal {

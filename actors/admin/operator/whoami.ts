@@ -10,6 +10,8 @@ export interface Identity extends Caller {
   readonly hostname: string;
   /** The endpoints that the caller may use with at least some arguments. */
   readonly endpoints: readonly string[];
+  /** The endpoints that can destroy or refuse mail. They have a preview, and their answers may have `warnings`. */
+  readonly guardedEndpoints: readonly string[];
   /** Present only on a node of a rehearsal. */
   readonly isRehearsal?: true;
 }
@@ -25,7 +27,8 @@ export const whoami = adminRow({
     const { mayCall } = await import('../access/authorise.ts');
     const rows = (await loadEndpoints?.()) ?? [];
     const endpoints = rows.filter((row) => mayCall(row, { caller, permissionCatalogue })).map(({ name }) => name);
-    return { ...caller, hostname, endpoints, ...(isRehearsal() ? { isRehearsal: true } : {}) };
+    const guardedEndpoints = rows.filter(({ isGuarded }) => isGuarded).map(({ name }) => name);
+    return { ...caller, hostname, endpoints, guardedEndpoints, ...(isRehearsal() ? { isRehearsal: true } : {}) };
   },
 });
 

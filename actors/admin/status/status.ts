@@ -24,6 +24,7 @@ import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { firingAlerts } from '../alerts/alerts-admin.ts';
 import { alertsLine } from '../alerts/alerts-cli.ts';
 import { ifUnknown } from '../directory.ts';
+import { impactWarnings } from '../impact/impact-admin.ts';
 import { objectsLine, type ObjectsSummary, objectsSummary } from '../objects/objects-admin.ts';
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
@@ -78,8 +79,9 @@ export const nodeStatus = adminRow({
       .call(context.core)
       .catch(ifUnknown)
       .then((report) => report ?? []);
+    const warnings = Promise.all([shipping.then(shippingWarnings), impactWarnings(context)]).then((all) => all.flat());
     const [overview, queue, backup, acme, logShipping, objects, suggestions, searchIndex, jmap] = await Promise.all([
-      overviewOf<NodeStatus>(context, shipping.then(shippingWarnings)),
+      overviewOf<NodeStatus>(context, warnings),
       ifKnown(queueNumbers(context)),
       backupPort.status.call(context.core).catch(ifUnknown),
       certificatesPort.status.call(context.core).catch(ifUnknown),

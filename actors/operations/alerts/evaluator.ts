@@ -8,7 +8,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { type Alert, type Episode, isFiring, keyOf } from './ledger.ts';
-import type { Facts, RuleTable } from './rules.ts';
+import type { Facts, Finding, RuleTable } from './rules.ts';
 
 export interface Evaluation {
   /** The episodes that are new, resolved, or still firing. */
@@ -17,6 +17,7 @@ export interface Evaluation {
 }
 
 const textCharactersMax = 500;
+const repeatsMax = 20;
 
 export class Evaluator {
   readonly #clock: Clock;
@@ -53,16 +54,21 @@ export class Evaluator {
         summary: finding.summary.slice(0, textCharactersMax),
         fix: finding.fix.slice(0, textCharactersMax),
       }));
+      const waitMs = facts.setting(rule.waits ?? 'alerts.fireAfter');
+      const covers = (episode: Episode, { node, sinceMs = 0 }: Finding): boolean =>
+        episode.node === node && (sinceMs <= episode.startedMs + waitMs || sinceMs > nowMs);
+      const isNew = (finding: Finding): boolean =>
+        !fires(finding.node) || (firing.length < repeatsMax && !firing.some((episode) => covers(episode, finding)));
       for (const episode of firing) {
         const finding = findings.find(({ node }) => node === episode.node);
-        const { summary, fix } = finding ?? episode;
+        const { summary, fix } = finding !== undefined && covers(episode, finding) ? finding : episode;
         const isAbsent = finding === undefined && rule.isKnown(facts, episode.node);
         const isOver = isAbsent && lastedMs(episode.id) >= facts.setting('alerts.resolveAfter');
         const updatedMs = Math.max(nowMs, episode.updatedMs + 1);
         const resolvedMs = isOver ? Math.max(nowMs, episode.startedMs) : null;
         episodes.push({ ...episode, summary, fix, updatedMs, resolvedMs });
       }
-      for (const { node, summary, fix, causes = [] } of findings.filter((finding) => !fires(finding.node))) {
+      for (const { node, summary, fix, causes = [] } of findings.filter(isNew)) {
         const timers = (causes.length === 0 ? [''] : causes).map((cause) => `${keyOf({ alert, node })} ${cause}`);
         const forMs = Math.max(...timers.map(lastedMs));
         const found: Alert = {
@@ -73,7 +79,7 @@ export class Evaluator {
           fix,
           startedMs: nowMs - Math.round(forMs),
         };
-        if (forMs < facts.setting(rule.waits ?? 'alerts.fireAfter')) pending.push(found);
+        if (forMs < waitMs) pending.push(found);
         else
           episodes.push({
             ...found,

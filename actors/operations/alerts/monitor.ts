@@ -41,6 +41,7 @@ export interface MonitorOptions extends Channels {
   readonly pausedSenders?: () => Promise<NonNullable<Facts['pausedSenders']> | null>;
   readonly preservedBytes?: () => Promise<number | null>;
   readonly directory?: () => Promise<NonNullable<Facts['directory']> | null>;
+  readonly impacts?: () => Promise<NonNullable<Facts['impacts']> | null>;
   readonly unreachableArchives?: () => readonly string[] | null;
   readonly unreadRedirects?: () => readonly string[] | null;
   /** Returns null if the node cannot measure now. */
@@ -230,16 +231,18 @@ export class Monitor {
       this.#pending = [];
       return this.#evaluator.reset();
     }
-    const [pausedSenders = null, preservedBytes = null, directory = null] = await Promise.all([
+    const [pausedSenders = null, preservedBytes = null, directory = null, impacts = null] = await Promise.all([
       this.#o.pausedSenders?.(),
       this.#o.preservedBytes?.(),
       this.#o.directory?.(),
+      this.#o.impacts?.(),
     ]);
     const facts: Facts = {
       ...measured,
       pausedSenders,
       preservedBytes,
       directory,
+      impacts,
       unreachableArchives: this.#o.unreachableArchives?.() ?? null,
       unreadRedirects: this.#o.unreadRedirects?.() ?? null,
       setting: settings.number,

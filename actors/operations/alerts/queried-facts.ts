@@ -9,6 +9,7 @@ import { senders, type SenderState } from '../../tracking/senders/protocol.ts';
 import { legalHolds } from '../../user-data/legal-holds/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { directoryReview, type ReviewFlags } from '../directory-review/protocol.ts';
+import { impactList, type ListedImpact } from '../impacts/protocol.ts';
 
 /** The other alerts wait for these queries. */
 const options = { principal: { kind: 'node', id: 'alerts' }, timeoutMs: 1_500 } as const;
@@ -30,6 +31,12 @@ export async function preservedBytes(core: CoreApi): Promise<number | null> {
 export async function directoryFlags(core: CoreApi, feature: FeatureCheck): Promise<ReviewFlags | null> {
   if (!(await feature.isOn())) return null;
   return await core.query(directoryReview, { kind: 'flags' }, options).catch(fallback(null));
+}
+
+/** Returns null if they cannot be read now. */
+export async function newestImpacts(core: CoreApi, feature: FeatureCheck): Promise<readonly ListedImpact[] | null> {
+  if (!(await feature.isOn())) return null;
+  return await core.query(impactList, { kind: 'list', limit: 2 }, options).catch(fallback(null));
 }
 
 /** Returns the archive addresses of enforced rules that lead nowhere, or null if that cannot be read now. */

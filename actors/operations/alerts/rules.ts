@@ -9,6 +9,7 @@ import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
 import type { StallCause } from '../../../runtime/observe/core-stalls.ts';
 import type { SenderState } from '../../tracking/senders/protocol.ts';
 import type { ReviewFlags } from '../directory-review/protocol.ts';
+import type { ListedImpact } from '../impacts/protocol.ts';
 import type { Bulletin, Reading } from './bulletin.ts';
 import type { WindowTotals } from './window.ts';
 
@@ -32,6 +33,8 @@ export interface Facts {
   readonly preservedBytes?: number | null;
   /** Absent or null if that is unknown. */
   readonly directory?: ReviewFlags | null;
+  /** The two newest changes that destroy or refuse much mail. Absent or null if that is unknown. */
+  readonly impacts?: readonly ListedImpact[] | null;
   /** The archive addresses of mail rules that lead nowhere. Absent or null if that is unknown. */
   readonly unreachableArchives?: readonly string[] | null;
   /** The same for redirects that reach only disabled accounts. */
@@ -44,6 +47,8 @@ export interface Finding {
   readonly fix: string;
   /** The waiting time runs for each cause separately. */
   readonly causes?: readonly string[];
+  /** When its newest cause arose. An alert that fired before then fires once more, so that it hides no later cause. */
+  readonly sinceMs?: number;
 }
 
 export interface Rule {

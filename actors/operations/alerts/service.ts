@@ -20,6 +20,7 @@ import { Monitor } from './monitor.ts';
 import { type Notification, testAlert } from './notification.ts';
 import {
   directoryFlags,
+  newestImpacts,
   pausedSenders,
   preservedBytes,
   unreachableArchives,
@@ -92,6 +93,7 @@ export class AlertService {
       unreachableArchives: watchTargets(core, clock, unreachableArchives),
       unreadRedirects: watchTargets(core, clock, unreadRedirects),
       directory: () => directoryFlags(core, review),
+      impacts: () => newestImpacts(core, review),
       reading: () => readingOf(core),
       canary: (node) => canary.check(node, this.#isDrained),
       request: requestUrl,

@@ -8,6 +8,8 @@ export const undoMs = dayMs;
 /** An impact counts the mail that would go within this time. */
 export const horizonMs = 30 * dayMs;
 export const massMessagesMin = 100;
+/** A list has the newest entries. */
+export const listedMax = 500;
 
 export interface Impact {
   /** Names the cause, as in `setting queue.expire` or `rule ID`. A later impact with this id replaces it. */
@@ -37,6 +39,7 @@ export interface NoImpact {
 }
 
 export interface ListedImpact extends Impact {
+  readonly number: number;
   readonly atMs: number;
   readonly untilMs: number;
   readonly by: string;
@@ -44,6 +47,9 @@ export interface ListedImpact extends Impact {
 
 export const isMass = ({ counts, isSweeping }: Impact): boolean =>
   isSweeping === true || (counts?.soon ?? 0) >= massMessagesMin;
+
+/** Only operators who may see legal holds learn what it is about. */
+export const isSecret = ({ permission }: Impact): boolean => permission === 'legalHold.write';
 
 /** Lists the large impacts among these, and ends the entries of the others. It needs the level 0.3.0. */
 export interface ReportImpacts {
@@ -53,7 +59,7 @@ export interface ReportImpacts {
 
 export interface ImpactsProtocol {
   command: ReportImpacts;
-  query: { readonly kind: 'list' };
+  query: { readonly kind: 'list'; readonly limit?: number };
   notice: ReportImpacts;
   answers: { report: Record<string, never>; list: readonly ListedImpact[] };
 }

@@ -130,13 +130,14 @@ export async function adminWorld(
     dnsServers,
     clientServices: [{ protocol: 'submission', host: 'mail.test', port: 587, tls: 'starttls' }],
     isOpenToMail,
+    endpoints: () => Promise.resolve(allEndpoints),
   };
   const bugs: unknown[] = [];
   const api = await startAdminApi({
     clock: context.clock,
     random: context.random,
     socketPath: adminSocketPath(directory),
-    commands: () => Promise.resolve({ ...context, rows: allEndpoints, endpoints: () => Promise.resolve(allEndpoints) }),
+    commands: () => Promise.resolve({ ...context, rows: allEndpoints }),
     bug: (what, error) => void bugs.push({ what, error }),
   });
   const cli = (words: readonly string[], input: string | Uint8Array = ''): Promise<CliSaid> =>

@@ -70,6 +70,8 @@ export async function officeNames(scratch: string): Promise<string[]> {
       `legal-hold add ${gus} --note case`,
       'legal-hold list',
       `legal-hold remove ${gus} --yes`,
+      'impact list',
+      'impact dismiss --all',
       'directory status',
       'directory confirm',
       'directory dismiss',

@@ -17,6 +17,7 @@ import type { ediscoverySearch } from '../../../actors/admin/ediscovery/ediscove
 import type * as group from '../../../actors/admin/group/group-admin.ts';
 import type * as members from '../../../actors/admin/group/members-admin.ts';
 import type * as held from '../../../actors/admin/held/held-admin.ts';
+import type * as impact from '../../../actors/admin/impact/impact-admin.ts';
 import type * as legalHold from '../../../actors/admin/legal-hold/legal-hold-admin.ts';
 import type * as lifeCycle from '../../../actors/admin/life-cycle/life-cycle-admin.ts';
 import type { logsAdmin } from '../../../actors/admin/logs/logs.ts';
@@ -112,6 +113,9 @@ interface Endpoints {
   'held-reject': typeof held.heldReject;
   'held-release': typeof held.heldRelease;
   'held-show': typeof held.heldShow;
+  'impact-dismiss': typeof impact.impactDismiss;
+  'impact-list': typeof impact.impactsList;
+  'impact-preview': typeof impact.impactPreview;
   'legal-hold-add': typeof legalHold.legalHoldAdd;
   'legal-hold-list': typeof legalHold.legalHoldList;
   'legal-hold-remove': typeof legalHold.legalHoldRemove;
@@ -202,8 +206,20 @@ interface Endpoints {
 export type Args<Name extends keyof Endpoints> = NonNullable<Endpoints[Name]['input']>;
 export type Answer<Name extends keyof Endpoints> = Awaited<ReturnType<Endpoints[Name]['handle']>>;
 
-export function call<Name extends keyof Endpoints>(name: Name, args: Args<Name>): Promise<Answer<Name>> {
-  return admin(name, args);
+let answered: ((name: string, answer: unknown) => void) | undefined;
+
+/** Passes on the warnings of each answer of these endpoints, until the returned function is called. */
+export function watchGuarded(names: readonly string[], show: (warnings: readonly string[]) => void): () => void {
+  answered = (name, answer) => {
+    if (names.includes(name)) show((answer as { readonly warnings?: readonly string[] }).warnings ?? []);
+  };
+  return () => (answered = undefined);
+}
+
+export async function call<Name extends keyof Endpoints>(name: Name, args: Args<Name>): Promise<Answer<Name>> {
+  const answer = await admin<Answer<Name>>(name, args);
+  answered?.(name, answer);
+  return answer;
 }
 
 /** Calls an endpoint whose body is a file. */

@@ -360,6 +360,13 @@ void describe('a domain admin', () => {
     assert.equal((await clean('directory-retire', { address: own.user })).error?.code, 'notRetirable');
   });
 
+  // guard.test.ts has impacts in two domains.
+  void test('it previews only requests that it may make', async () => {
+    await clean('impact-list', {});
+    const { error } = await clean('impact-preview', { endpoint: 'account-remove', args: { address: other.user } });
+    assert.match(error!.code, /notAllowed|noPreview/);
+  });
+
   // brake.test.ts has waiting changes and warnings in two domains.
   void test('it sees nothing of LDAP', async () => {
     assert.equal((await clean('directory-status', {})).answer.intervalMs, 0);

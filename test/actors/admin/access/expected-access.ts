@@ -76,6 +76,8 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ],
   ['admin support observer domain-admin', 'held-list'],
   ['admin support domain-admin', 'held-release held-reject'],
+  ['admin support observer domain-admin', 'impact-list impact-preview'],
+  ['admin', 'impact-dismiss'],
   ['admin', 'held-show'],
   ['admin support observer domain-admin', 'retention-list retention-preview'],
   ['admin domain-admin', 'retention-set retention-remove retention-apply'],

@@ -1,0 +1,27 @@
+/** The sentences about an impact. Commands, `status`, the console and the alert all use them. */
+import { durationInWords } from '../../../runtime/base/durations.ts';
+import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
+import { horizonMs, type Impact, type ListedImpact, undoMs } from './protocol.ts';
+
+export function impactText({ what, counts }: Impact): string {
+  if (counts === undefined || counts.soon === 0) return what;
+
+  const all = `${counts.isLowerBound === true ? 'at least ' : ''}${formatPlural(counts.soon, 'message')}`;
+  if (counts.now === counts.soon) return `${what} This concerns ${all}.`;
+  return `${what} This concerns ${all} within ${durationInWords(horizonMs)}, ${formatCount(counts.now)} of them now.`;
+}
+
+/** Without counts, it concerns new mail, and can be undone at any time. */
+function undoText({ undo, counts }: Impact, deadline: string): string {
+  if (undo === null) return 'It cannot be undone, except from a backup.';
+  return `To undo it${counts === undefined ? '' : ` ${deadline}`}, ${undo.replace(/\.?$/, '.')}`;
+}
+
+export const warningOf = (impact: Impact): string =>
+  `${impactText(impact)} ${undoText(impact, `within ${durationInWords(impact.undoForMs ?? undoMs)}`)}`;
+
+export const wayBackOf = (entry: ListedImpact): string =>
+  undoText(entry, `before ${new Date(entry.untilMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`);
+
+export const fixOf = (entry: ListedImpact): string =>
+  `check that it is intended, then run "ringpost impact dismiss ${entry.number}". ${wayBackOf(entry)}`;
