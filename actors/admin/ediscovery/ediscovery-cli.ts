@@ -14,12 +14,23 @@ import { decodeFrames } from '../mailbox/message-frames.ts';
 import { parseTimeOption } from '../time-option.ts';
 import { ediscoveryExport, ediscoverySearch, type ExportHead } from './ediscovery-admin.ts';
 import { ExportDirectory } from './export-directory.ts';
-import { countHit, exportFiles, type Hit, noTotals, Repeats, type Totals, unreadableMail } from './hits.ts';
+import {
+  countHit,
+  countUnsearched,
+  exportFiles,
+  gapsText,
+  type Hit,
+  noTotals,
+  Repeats,
+  type Totals,
+  unreadableMail,
+} from './hits.ts';
 import type { PageEnd } from './pages.ts';
 import type { Request } from './sources.ts';
 
 /** About half a minute of waiting, which outlasts a failover. */
 const attemptsMax = 8;
+const namedUnsearchedMax = 20;
 
 const scopeOptions: readonly OptionSpec[] = [
   { flags: '--domain <domain>', summary: 'the mailboxes of this domain; can be repeated', isRepeatable: true },
@@ -32,6 +43,7 @@ const scopeOptions: readonly OptionSpec[] = [
   { flags: '--since <time>', summary: 'mail that arrived from this time on, such as 2026-01-01 or 30d' },
   { flags: '--until <time>', summary: 'mail that arrived before this time' },
   { flags: '--time-zone <zone>', summary: 'time zone of before: and after:, such as Europe/Berlin (default: UTC)' },
+  { flags: '--include-unsearched', summary: 'add the messages that could not be searched in full to the result' },
   { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
 ];
 
@@ -56,6 +68,7 @@ function requestOf({ clock }: Cli, input: Input, words: readonly string[], other
     sinceMs,
     untilMs,
     timeZone: input.option('time-zone') ?? 'UTC',
+    ...(input.flag('include-unsearched') && { includeUnsearched: true }),
   };
 }
 
@@ -83,6 +96,23 @@ function noteUnreadable(cli: Cli, { custodian, folder, state, mailId, error }: H
   cli.note(line, line);
 }
 
+/** @param advice says where they are listed */
+function noteUnsearched(cli: Cli, { unsearched, unreadable, searchedInFull }: Totals, advice: string): void {
+  if (searchedInFull || (unsearched === 0 && unreadable > 0)) return;
+  const line =
+    unsearched === 0
+      ? 'warning: An earlier version ran a part of the search, and did not report what it could not search in full.'
+      : `warning: ${formatPlural(unsearched, 'message')} could not be searched in full, and may match. ${advice}`;
+  cli.note(line, line);
+}
+
+function noteGaps(cli: Cli, hit: Hit): void {
+  const line = safeText(
+    `Not searched in full: ${hit.mailId} of ${hit.custodian}, "${cut(hit.subject, 50)}". ${gapsText(hit)}`,
+  );
+  cli.note(line, line);
+}
+
 function noteOwners(cli: Cli, owners: PageEnd['owners']): void {
   for (const [address, own] of Map.groupBy(owners, (owner) => owner.address)) {
     const first =
@@ -106,6 +136,7 @@ async function* hitsOf(
   owners: AddressOwner[],
 ): AsyncIterable<Hit> {
   const repeats = new Repeats();
+  const listed = new Repeats();
   for (let cursor: string | null = null; ; ) {
     const args = { ...request, cursor };
     const page: PageEnd & { readonly messages: readonly Hit[] } = await persistently(cli, () =>
@@ -117,6 +148,8 @@ async function* hitsOf(
       noteUnreadable(cli, hit);
       yield hit;
     }
+    const namesLeft = Math.max(0, namedUnsearchedMax - totals.unsearched);
+    for (const hit of countUnsearched(totals, listed, page.unsearched).slice(0, namesLeft)) noteGaps(cli, hit);
     totals.mailboxes = page.searched;
     report(progress, totals, page);
     if (page.next === null) return progress.end();
@@ -130,8 +163,8 @@ const search: CliRow = {
   summary: ediscoverySearch.summary,
   details:
     'The query is that of "ringpost mailbox search". Without --domain and --account, it searches every mailbox that you\n' +
-    'may see. Without a query, it lists all mail in the scope. It fails if a message could not be searched. The audit log\n' +
-    'records the query and the scope.',
+    'may see. Without a query, it lists all mail in the scope. It fails if a message could not be read. The audit log\n' +
+    'records the query and the scope. It warns of messages that it could not search in full, such as encrypted ones.',
   args: [{ name: '[query...]', summary: 'the query, as one or several words', takesDashes: true }],
   options: scopeOptions,
   examples: [
@@ -152,7 +185,10 @@ const search: CliRow = {
       rows: hitsOf(cli, request, totals, progress, owners),
       columns: [
         { title: 'CUSTODIAN', cell: custodianOf },
-        { title: 'STATE', cell: (hit) => (hit.error === null ? hit.state : 'unreadable') },
+        {
+          title: 'STATE',
+          cell: (hit) => (hit.error === null ? `${hit.state}${hit.gaps ? ', unsearched' : ''}` : 'unreadable'),
+        },
         { title: 'FOLDER', cell: (hit) => cut(hit.folder, 24) },
         { title: 'RECEIVED', cell: (hit) => formatTime(hit.receivedAtMs) },
         { title: 'FROM', cell: (hit) => cut(hit.from, 30) },
@@ -161,6 +197,11 @@ const search: CliRow = {
       empty: 'No messages match.',
     });
     cli.note(`Found ${totalsText(totals)}.`);
+    noteUnsearched(
+      cli,
+      totals,
+      request.includeUnsearched ? 'The result has them.' : 'To list all of them, add --include-unsearched.',
+    );
     noteOwners(cli, owners);
     if (totals.unreadable > 0) throw unreadableMail(totals.unreadable, 'the output above');
   },
@@ -170,7 +211,11 @@ async function openDirectory(cli: Cli, input: Input, path: string): Promise<Expo
   const words = input.arguments('query');
   if (input.flag('resume')) {
     const hasScope = words.length + input.options('domain').length + input.options('account').length > 0;
-    if (hasScope || ['mailbox', 'since', 'until', 'time-zone', 'format'].some((name) => input.option(name) !== null))
+    if (
+      hasScope ||
+      input.flag('include-unsearched') ||
+      ['mailbox', 'since', 'until', 'time-zone', 'format'].some((name) => input.option(name) !== null)
+    )
       throw wrongUsage({
         problem: '--resume continues with the query and options of the first attempt.',
         fix: 'give only the path.',
@@ -216,6 +261,10 @@ async function runExport(cli: Cli, input: Input, path: string): Promise<void> {
   const written = await directory.finish(cli.clock.nowMs());
   const result = { path: written, complete: totals.unreadable === 0, ...totals, owners };
   await cli.print(result, () => `Wrote ${totalsText(totals)} to ${written}.`);
+  const review = directory.plan.request.includeUnsearched
+    ? 'The export has them.'
+    : 'To export them for review, add --include-unsearched.';
+  noteUnsearched(cli, totals, `See ${written}/${exportFiles.unsearched}. ${review}`);
   noteOwners(cli, owners);
   if (!result.complete) throw unreadableMail(totals.unreadable, `${written}/${exportFiles.manifest}`);
 }
@@ -226,7 +275,8 @@ const exportRow: CliRow = {
   summary: 'Export the result of a search across mailboxes, with a manifest of hashes',
   details:
     'Without a query, it exports all mail in the scope. The directory is named PATH.incomplete until it has every message.\n' +
-    'To check an export, run "sha256sum -c SHA256SUMS" in it. The audit log records the query and the scope.',
+    'To check an export, run "sha256sum -c SHA256SUMS" in it. The audit log records the query and the scope.\n' +
+    'unsearched.csv lists the messages that could not be searched in full, such as encrypted ones.',
   args: [
     { name: '<path>', summary: 'directory that does not exist yet' },
     { name: '[query...]', summary: 'the query, as one or several words', takesDashes: true },

@@ -11,6 +11,7 @@ import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { exactMboxEntry } from '../mailbox/mail-files/mbox.ts';
 import {
   countHit,
+  countUnsearched,
   emlNameOf,
   exportFiles,
   groupOf,
@@ -25,6 +26,8 @@ import {
   summaryOf,
   sumLine,
   type Totals,
+  unsearchedHeader,
+  unsearchedLine,
 } from './hits.ts';
 import type { PageEnd } from './pages.ts';
 import type { Request } from './sources.ts';
@@ -38,6 +41,7 @@ export interface ExportPlan {
 interface Checkpoint extends Pick<PageEnd, 'next' | 'owners'> {
   readonly totals: Totals;
   readonly hits: readonly HitIds[];
+  readonly unsearched?: readonly HitIds[];
   /** The lengths of the files that have grown. */
   readonly lengths: Readonly<Record<string, number>>;
 }
@@ -62,7 +66,8 @@ export class ExportDirectory {
   cursor: string | null | undefined = null;
   readonly #path: string;
   readonly #repeats = new Repeats();
-  /** The lengths of the two lists and of the mbox files. */
+  readonly #unsearched = new Repeats();
+  /** The lengths of the lists and of the mbox files. */
   readonly #lengths = new Map<string, number>();
   readonly #grown = new Set<string>();
   readonly #unwritten = new Map<string, string>();
@@ -116,14 +121,20 @@ export class ExportDirectory {
     return true;
   }
 
-  async endPage({ next, searched, owners }: PageEnd): Promise<void> {
+  async endPage({ next, searched, owners, unsearched: reported }: PageEnd): Promise<void> {
+    const added = countUnsearched(this.totals, this.#unsearched, reported);
+    if (added.length > 0 && !this.#lengths.has(exportFiles.unsearched))
+      this.#note(exportFiles.unsearched, unsearchedHeader);
+    for (const hit of added) this.#note(exportFiles.unsearched, unsearchedLine(hit));
+    const unsearched = added.map(({ id, contentId, mailboxId }) => ({ id, contentId, mailboxId }));
+
     for (const [file, text] of this.#unwritten) await this.#append(file, Buffer.from(text));
     this.#unwritten.clear();
     for (const file of this.#grown) await files.appendFile(this.#at(file), '', { flush: true });
     this.totals.mailboxes = searched;
     this.owners = owners;
     const lengths = Object.fromEntries([...this.#grown].map((file) => [file, this.#lengths.get(file)!]));
-    const checkpoint: Checkpoint = { next, owners, totals: this.totals, hits: this.#hits, lengths };
+    const checkpoint: Checkpoint = { next, owners, totals: this.totals, hits: this.#hits, unsearched, lengths };
     await files.appendFile(this.#at(journalFile), `${JSON.stringify(checkpoint)}\n`);
     this.#grown.clear();
     this.#hits = [];
@@ -185,19 +196,20 @@ export class ExportDirectory {
     return offset;
   }
 
-  #replay({ next, owners, totals, hits, lengths }: Checkpoint): void {
+  #replay({ next, owners, totals, hits, unsearched, lengths }: Checkpoint): void {
     this.cursor = next ?? undefined;
-    this.totals = totals;
+    this.totals = unsearched === undefined ? { ...totals, unsearched: 0, searchedInFull: false } : totals;
     this.owners = owners;
     for (const hit of hits) this.#repeats.add(hit);
+    for (const hit of unsearched ?? []) this.#unsearched.add(hit);
     for (const [file, length] of Object.entries(lengths)) this.#lengths.set(file, length);
   }
 
   async #discardRest(): Promise<void> {
-    const { mail, manifest, sums, summary } = exportFiles;
+    const { mail, manifest, sums, summary, unsearched } = exportFiles;
     const groups = (await files.readdir(this.#at(mail))).map((name) => `${mail}/${name}`);
     const isMbox = this.plan.format === 'mbox';
-    for (const file of [manifest, sums, summary, ...(isMbox ? groups : [])]) {
+    for (const file of [manifest, sums, summary, unsearched, ...(isMbox ? groups : [])]) {
       const length = this.#lengths.get(file);
       await (length === undefined ? files.rm(this.#at(file), { force: true }) : files.truncate(this.#at(file), length));
     }

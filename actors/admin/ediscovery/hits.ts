@@ -34,6 +34,8 @@ export interface Hit {
   readonly recipients: readonly string[];
   /** Set if its body cannot be read. It then may or may not match. */
   readonly error: ErrorData | null;
+  /** Set if it can match only in a part that was not searched, with the reasons. */
+  readonly gaps?: readonly { readonly code: string; readonly text: string }[];
 }
 
 export type HitIds = Pick<Hit, 'id' | 'contentId' | 'mailboxId'>;
@@ -58,14 +60,16 @@ export const exportFiles = {
   manifest: 'manifest.csv',
   sums: 'SHA256SUMS',
   summary: 'export.json',
+  unsearched: 'unsearched.csv',
 } as const;
 
 /** Returns a name for the files of a mailbox that every file system takes. Two mailboxes can have had one address. */
-export function groupOf({ custodian, mailboxId }: Hit): string {
-  if (mailboxId === null) return 'quarantine';
+export function groupOf({ custodian, mailboxId, gaps }: Hit): string {
+  const ending = gaps === undefined ? '' : '-unsearched';
+  if (mailboxId === null) return `quarantine${ending}`;
   // Windows takes con.anything for a device.
   const name = custodian.replace(/^[^a-z0-9]|[^a-z0-9@.-]|(?<=^(?:con|prn|aux|nul|com\d|lpt\d))\./g, '_');
-  return `${name.slice(0, 80)}-${sha256Of(mailboxId).slice(0, 12)}`;
+  return `${name.slice(0, 80)}-${sha256Of(mailboxId).slice(0, 12)}${ending}`;
 }
 
 export const emlNameOf = (number: number): string => `${String(number).padStart(8, '0')}.eml`;
@@ -115,18 +119,49 @@ export const manifestLine = (hit: Hit, placed: Placed | null): string =>
     csvLine(Object.values(columns).map((cell) => cell(hit))),
   ].join(',');
 
+export const gapsText = ({ gaps = [] }: Hit): string => gaps.map(({ text }) => text).join(' ');
+
+const { error: _error, ...describingColumns } = columns;
+const unsearchedColumns: typeof columns = {
+  ...describingColumns,
+  gaps: ({ gaps = [] }) => gaps.map(({ code }) => code).join(' '),
+  explanation: gapsText,
+};
+
+export const unsearchedHeader: string = csvLine(Object.keys(unsearchedColumns));
+export const unsearchedLine = (hit: Hit): string => csvLine(Object.values(unsearchedColumns).map((cell) => cell(hit)));
+
 export interface Totals {
   messages: number;
   sizeBytes: number;
   unreadable: number;
+  unsearched: number;
+  /** False if a message is unreadable or unsearched, or if an older node has answered a page. */
+  searchedInFull: boolean;
   mailboxes: number;
 }
 
-export const noTotals = (): Totals => ({ messages: 0, sizeBytes: 0, unreadable: 0, mailboxes: 0 });
+export const noTotals = (): Totals => ({
+  messages: 0,
+  sizeBytes: 0,
+  unreadable: 0,
+  unsearched: 0,
+  searchedInFull: true,
+  mailboxes: 0,
+});
 
 export function countHit(totals: Totals, { error, sizeBytes }: Hit): void {
   totals[error === null ? 'messages' : 'unreadable']++;
   if (error === null) totals.sizeBytes += sizeBytes;
+  else totals.searchedInFull = false;
+}
+
+/** Counts the unsearched messages of a page, and returns the new ones. */
+export function countUnsearched(totals: Totals, repeats: Repeats, hits: readonly Hit[] | undefined): Hit[] {
+  const added = hits?.filter((hit) => repeats.add(hit)) ?? [];
+  totals.unsearched += added.length;
+  totals.searchedInFull &&= hits?.length === 0;
+  return added;
 }
 
 export const unreadableMail = (count: number, where: string): OperationError =>
@@ -145,12 +180,12 @@ interface Outcome extends Pick<Sources, 'owners'> {
 
 export function summaryOf(request: Request, outcome: Outcome): string {
   const { format, isComplete, totals, startedMs, endedMs } = outcome;
-  const { matching, domains, addresses, mailboxId, sinceMs, untilMs, timeZone } = request;
+  const { matching, domains, addresses, mailboxId, sinceMs, untilMs, timeZone, includeUnsearched = false } = request;
   const period = { since: timeOf(sinceMs) || null, until: timeOf(untilMs) || null, timeZone };
   const owners = outcome.owners.map(({ createdMs, untilMs: lostMs, ...owner }) => {
     return { ...owner, created: timeOf(createdMs) || null, until: timeOf(lostMs) || null };
   });
   const scope = { query: matching, domains, accounts: addresses, mailboxId, owners, ...period };
   const times = { started: timeOf(startedMs), finished: timeOf(endedMs) };
-  return `${JSON.stringify({ complete: isComplete, ...scope, format, ...totals, ...times }, null, 2)}\n`;
+  return `${JSON.stringify({ complete: isComplete, ...scope, format, includeUnsearched, ...totals, ...times }, null, 2)}\n`;
 }

@@ -21,6 +21,8 @@ export interface PageEnd extends Pick<Sources, 'owners'> {
   /** The mailboxes that are searched completely, and those in the scope. */
   readonly searched: number;
   readonly mailboxes: number;
+  /** The messages that can match only in a part that was not searched. A node of version 0.2.0 does not report them. */
+  readonly unsearched?: readonly Hit[];
 }
 
 const cursorShape = z.strictObject({
@@ -70,7 +72,8 @@ export async function findPage(
   const next: Cursor | null = index === sources.length ? null : { run, nowMs, key: sources[index]!.key, at };
   const others = sources.findLastIndex((source) => source.kind !== 'mailbox') + 1;
   return {
-    found,
+    found: found.filter(({ hit }) => hit.gaps === undefined || request.includeUnsearched === true),
+    unsearched: found.flatMap(({ hit }) => (hit.gaps === undefined ? [] : [hit])),
     next: next && Buffer.from(JSON.stringify(next)).toString('base64url'),
     searched: Math.max(0, index - others),
     mailboxes: sources.length - others,

@@ -40,6 +40,8 @@ export const requestArgs = z
     sinceMs: z.int().min(0).nullable().default(null),
     untilMs: z.int().min(0).nullable().default(null),
     timeZone: z.string().max(64).default('UTC'),
+    /** Treats the messages that could not be searched in full as results too. */
+    includeUnsearched: z.boolean().optional(),
   })
   .refine(
     ({ matching, domains, addresses }) => JSON.stringify([matching, domains, addresses]).length <= auditedCharactersMax,

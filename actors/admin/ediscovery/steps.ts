@@ -12,6 +12,7 @@ import type { ErrorData } from '../../../runtime/base/errors.ts';
 import { heldPartitions } from '../../delivery/held-mail/protocol.ts';
 import { mailboxes, type Message, type StoredMessage } from '../../user-data/mailbox/protocol.ts';
 import { allOf, range } from '../../user-data/search/conditions.ts';
+import { type Gap, gapKinds } from '../../user-data/search/gaps.ts';
 import type { Condition } from '../../user-data/search/index-types.ts';
 import { MailboxSearch } from '../../user-data/search/mailbox-search.ts';
 import { parseQuery, type QueryContext } from '../../user-data/search/query-language.ts';
@@ -112,14 +113,17 @@ async function folderStep(
   const conditions = [conditionOf(search, scope.folders, await addressesOf(search, source))];
   const request = { query: null, filter: { conditions }, ownAddress: source.address, cursor: after, limit };
   const { hits, next } = await MailboxSearch.of(context).find(scope, request);
-  const found = hits.map(({ folder: { name: folderName, specialUse }, message }) =>
-    foundOf(source, { message, folderName, specialUse, deletedMs: null }, scope.damaged.get(message)),
+  const all = hits.map(({ folder: { name: folderName, specialUse }, message }) =>
+    foundOf(source, { message, folderName, specialUse, deletedMs: null }, doubtsOf(scope, message)),
   );
+  // The next phase judges a message again if its envelope matches.
+  const terms = envelopeTerms(allOf(conditions));
+  const found = all.filter(({ hit }) => !hit.gaps || terms.every((term) => matchingAddresses(term, hit).length === 0));
   if (next !== null) return { found, next: { phase: 'folders', since, after: next } };
   // The messages of a folder that is being deleted are in no folder and not yet kept. Only the entire feed has them.
   const { isDeletingFolder } = await query(context, mailbox, { kind: 'keptMessages', after: [0, 0, 0], limit: 1 });
   if (isDeletingFolder) return { found, next: storedFrom(0) };
-  return { found, next: envelopeTerms(allOf(conditions)).length > 0 ? storedFrom(0, since) : storedFrom(since) };
+  return { found, next: terms.length > 0 ? storedFrom(0, since) : storedFrom(since) };
 }
 
 async function preservedStep(search: Search, source: MailboxSource, after: string, limit: number): Promise<Step> {
@@ -197,7 +201,7 @@ async function scan(search: Search, source: Source, all: readonly Candidate[]): 
   const asked = conditionOf(search, folders, await addressesOf(search, source));
   const condition = withEnvelopes(asked, candidates.map(envelopeOf));
   const matches = await MailboxSearch.of(search.context).scan(scope, messages, condition);
-  return matches.map((message) => foundOf(source, candidates[message.folderId]!, scope.damaged.get(message)));
+  return matches.map((message) => foundOf(source, candidates[message.folderId]!, doubtsOf(scope, message)));
 }
 
 const envelopeOf = ({ message: { reversePath, address }, recipients }: Candidate): Envelope => ({
@@ -210,7 +214,18 @@ const scopeOf = ({ context: { principal } }: Search, source: Source) => ({
   options: { principal },
   priority: 'background' as const,
   damaged: new Map<Message, ErrorData>(),
+  unsearched: new Map<Message, readonly Gap[]>(),
 });
+
+type Doubts = Pick<Hit, 'error' | 'gaps'>;
+
+function doubtsOf({ damaged, unsearched }: ReturnType<typeof scopeOf>, message: Message): Doubts {
+  const gaps = unsearched
+    .get(message)
+    ?.toSorted()
+    .map((code) => ({ code, text: gapKinds[code].text }));
+  return { error: damaged.get(message) ?? null, ...(gaps && { gaps }) };
+}
 
 /** In each mailbox, `me` stands for its own addresses. */
 async function addressesOf({ context, request }: Search, source: Source): Promise<readonly string[]> {
@@ -241,7 +256,7 @@ export function conditionOf(
 const contentIdOf = ({ body, internalDateMs, prefix }: Message): string =>
   hash('sha256', Buffer.concat([Buffer.from(`${body.hash} ${internalDateMs} `), prefix]), 'base64url').slice(0, 22);
 
-function foundOf(source: Source, candidate: Candidate, error?: ErrorData): Found {
+function foundOf(source: Source, candidate: Candidate, doubts: Doubts = { error: null }): Found {
   const { message, deletedMs } = candidate;
   const mailbox = source.kind === 'mailbox' ? source : null;
   const contentId = contentIdOf(message);
@@ -264,7 +279,7 @@ function foundOf(source: Source, candidate: Candidate, error?: ErrorData): Found
     from: message.header.from,
     subject: message.header.subject,
     ...envelopeOf(candidate),
-    error: error ?? null,
+    ...doubts,
   };
   return { hit, message };
 }

@@ -9,6 +9,7 @@ import { type ErrorData, OperationError, refused } from '../../../runtime/base/e
 import type { AdminContext } from '../admin-context.ts';
 import {
   countHit,
+  countUnsearched,
   emlNameOf,
   exportFiles,
   groupOf,
@@ -20,6 +21,8 @@ import {
   summaryOf,
   sumLine,
   unreadableMail,
+  unsearchedHeader,
+  unsearchedLine,
 } from './hits.ts';
 import { findPage, readFound } from './pages.ts';
 import type { Request } from './sources.ts';
@@ -41,6 +44,8 @@ export async function zipExport(context: AdminContext, request: Request): Promis
 async function* archiveOf(context: AdminContext, request: Request, startedMs: number, first: Page) {
   const [zip, repeats, totals] = [new ZipWriter(startedMs), new Repeats(), noTotals()];
   let [manifest, sums] = [manifestHeader, ''];
+  const listed = new Repeats();
+  let unsearched = unsearchedHeader;
   let problem: ErrorData | null = null;
   try {
     for (let page = first; ; page = await findPage(context, request, page.next, pageHits)) {
@@ -56,6 +61,8 @@ async function* archiveOf(context: AdminContext, request: Request, startedMs: nu
         sums += sumLine(placed.sha256, file);
         yield* zip.add(file, bytes);
       }
+      unsearched += countUnsearched(totals, listed, page.unsearched).map(unsearchedLine).join('');
+      if (unsearched.length > manifestCharactersMax) throw downloadTooLarge();
       totals.mailboxes = page.searched;
       if (page.next === null) break;
     }
@@ -63,6 +70,7 @@ async function* archiveOf(context: AdminContext, request: Request, startedMs: nu
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     problem = error.data;
+    totals.searchedInFull = false;
   }
   const times = { startedMs, endedMs: context.clock.nowMs() };
   const summary = summaryOf(request, {
@@ -73,6 +81,10 @@ async function* archiveOf(context: AdminContext, request: Request, startedMs: nu
     ...times,
   });
   sums += sumLine(sha256Of(manifest), exportFiles.manifest) + sumLine(sha256Of(summary), exportFiles.summary);
+  if (totals.unsearched > 0) {
+    sums += sumLine(sha256Of(unsearched), exportFiles.unsearched);
+    yield* zip.add(exportFiles.unsearched, Buffer.from(unsearched));
+  }
   if (problem !== null) yield* zip.add('INCOMPLETE.txt', Buffer.from(`${problem.text}\n`));
   yield* zip.add(exportFiles.manifest, Buffer.from(manifest));
   yield* zip.add(exportFiles.summary, Buffer.from(summary));

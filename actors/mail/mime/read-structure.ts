@@ -10,12 +10,12 @@ import { type EntityHeader, entityHeader } from './entity-header.ts';
 import { parameterized, parameterOf, type ParameterizedValue } from './parameters.ts';
 import type { EnvelopeFields, Part, Structure } from './structure.ts';
 
-const partsMax = 1_000;
-const levelsMax = 50;
+export const partsMax = 1_000;
+export const levelsMax = 50;
 /** RFC 2046 §5.1.1 has 70; some programs write longer ones. */
 const boundaryLengthMax = 250;
 /** Lines that begin with two hyphens; no part begins behind so many. */
-const hyphenLinesMax = 100_000;
+export const hyphenLinesMax = 100_000;
 
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;

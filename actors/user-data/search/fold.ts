@@ -11,7 +11,7 @@ const goesOnMax = 256;
 const beginsAnew = /[!-~\u4e00-\u9fff]/;
 
 /** Folded characters that are searched in one field of a message. */
-const fieldCharactersMax = 4 * 1024 * 1024;
+export const fieldCharactersMax = 4 * 1024 * 1024;
 
 /** Separates the texts of a field. No folded term contains it, so a match never spans two texts. */
 export const textSeparator = '\0';

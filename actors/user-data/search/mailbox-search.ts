@@ -25,7 +25,7 @@ import type { MessageText } from './message-text.ts';
 import { parseQuery, type QueryContext } from './query-language.ts';
 import { type Snippet, snippetOf } from './snippet.ts';
 
-export interface Scope extends Pick<SearchScope, 'mailboxId' | 'check' | 'priority' | 'damaged'> {
+export interface Scope extends Pick<SearchScope, 'mailboxId' | 'check' | 'priority' | 'damaged' | 'unsearched'> {
   readonly folders: readonly Folder[];
   /** The searches of its principal share the limits of one user. */
   readonly options: AskOptions;

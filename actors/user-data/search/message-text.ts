@@ -6,15 +6,17 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { headerBytesMax, headerFields } from '../../mail/header-fields.ts';
+import { contentDecoder } from '../../mail/mime/content-decoder.ts';
 import { searchableHtml } from '../../mail/mime/html-text.ts';
 import type { MessageParts } from '../../mail/mime/open-message.ts';
 import { unpackRoot } from '../../mail/mime/packed.ts';
-import { structureOf } from '../../mail/mime/read-structure.ts';
+import { hyphenLinesMax, levelsMax, partsMax, structureOf } from '../../mail/mime/read-structure.ts';
 import type { Part } from '../../mail/mime/structure.ts';
 import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
 import type { MessageFacts } from '../mailbox/protocol.ts';
 import { extractTexts } from './attachments/extract.ts';
 import { folded, joinTexts } from './fold.ts';
+import { type Gap, smallBytesMax } from './gaps.ts';
 import type { TextField } from './index-types.ts';
 
 /** Unfolded texts. Each field is a result of `joinTexts`. */
@@ -23,6 +25,8 @@ export type MessageText = Readonly<Record<TextField, string>>;
 interface ReadText extends MessageText {
   /** Attached files of a supported format. */
   readonly files: { readonly extracted: number; readonly failed: number };
+  /** Those of files are known only `withAttachments`. */
+  readonly gaps: readonly Gap[];
   readonly source: MessageParts;
 }
 
@@ -58,9 +62,14 @@ export async function readText(
   // As much encoded words take 0.1 s.
   let headersBytesLeft = headerBytesMax;
   let textBytesLeft = textBytesMax;
-  const read = async (part: Part, isAttachedMessage = false): Promise<void> => {
+  const gaps = new Set<Gap>(root.contentFrom > smallBytesMax ? ['longHeader'] : []);
+  let parts = 0;
+  const read = async (part: Part, level: number, isAttachedMessage = false): Promise<void> => {
+    if (++parts >= partsMax || level >= levelsMax) gaps.add('manyParts');
+    if (part.subtype === 'encrypted' || part.subtype.endsWith('pkcs7-mime')) gaps.add('encryptedMessage');
     const headerTo = Math.min(part.contentFrom, part.headerFrom + headersBytesLeft);
     headersBytesLeft -= headerTo - part.headerFrom;
+    if (headerTo < part.contentFrom) gaps.add('longText');
     if (headerTo > part.headerFrom) {
       const header = withHeader || isAttachedMessage ? headerText(await bytes(part.headerFrom, headerTo)) : '';
       headers.push(header);
@@ -71,23 +80,28 @@ export async function readText(
       // The header of an attached message, such as the original in a bounce, belongs to the outer message's body.
       if (isAttachedMessage) contents.push(header);
     }
-    for (const inner of part.parts) await read(inner);
-    if (part.message !== null) await read(part.message.root, true);
+    for (const inner of part.parts) await read(inner, level + 1);
+    if (part.message !== null) await read(part.message.root, level + 1, true);
     else if (hasText(part)) {
       const to = Math.min(part.contentTo, part.contentFrom + Math.min(partBytesMax, textBytesLeft));
       textBytesLeft -= to - part.contentFrom;
       const text = partText(await bytes(part.contentFrom, to), part);
+      if (to < part.contentTo) gaps.add('longText');
+      if (contentDecoder(part.encoding) === null) gaps.add('unknownEncoding');
+      if (text.includes('BEGIN PGP MESSAGE-----')) gaps.add('encryptedMessage');
+      if (level > 0 && part.lines >= hyphenLinesMax && text.includes('\n--')) gaps.add('manyParts');
       if (to === part.contentTo && to <= wholeBytesMax) decoded.set(part, text);
       contents.push(part.subtype === 'html' ? searchableHtml(text, attributes) : text);
     } else if (withAttachments && part.type !== 'multipart') files.push(part);
   };
-  await read(root);
-  const { texts, failed } = await extractTexts(files, bytes, message.body.sizeBytes);
+  await read(root, 0);
+  const { texts, failed } = await extractTexts(files, bytes, message.body.sizeBytes, gaps);
   return {
     header: withHeader ? joinTexts(headers) : '',
     content: joinTexts([...contents, ...attributes]),
     attachment: joinTexts([...texts, ...fileNames]),
     files: { extracted: texts.length, failed },
+    gaps: [...gaps],
     source: { root, prefix: message.prefix, read: bytes, decoded },
   };
 }

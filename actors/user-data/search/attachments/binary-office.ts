@@ -4,17 +4,18 @@
  * Offsets are not validated one by one: a read outside a buffer throws, and every loop is bounded by the size of the file.
  */
 import { decodeText } from '../../../mail/charsets.ts';
+import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
 
 /** Returns a stream of the root storage, or null if there is none of that name. */
 type Streams = (name: string) => Buffer | null;
 
 /** @throws if the file is damaged, encrypted, or in an older format */
-export function binaryOfficeText(file: Buffer): Iterable<string> {
-  const streams = compoundFile(file);
+export function binaryOfficeText(file: Buffer, gaps: Set<Gap>): Iterable<string> {
+  const streams = compoundFile(file, gaps);
   const document = streams('worddocument');
   if (document !== null) return wordText(document, streams);
   const workbook = streams('workbook');
-  if (workbook === null) throw new Error('the file is neither a document nor a workbook');
+  if (workbook === null) throw new UnreadFile(streams('encryptioninfo') === null ? 'unsupportedFile' : 'encryptedFile');
   return excelText(workbook);
 }
 
@@ -24,7 +25,7 @@ const entryBytes = 128;
 const miniSectorBytes = 64;
 const miniStreamBytesMax = 4_095;
 
-function compoundFile(file: Buffer): Streams {
+function compoundFile(file: Buffer, gaps: Set<Gap>): Streams {
   const sectorBytes = file.readUInt16LE(30) === 12 ? 4_096 : 512;
   const sectors = file.subarray(sectorBytes);
   const table = allocationTable(file, sectorBytes);
@@ -39,6 +40,13 @@ function compoundFile(file: Buffer): Streams {
     entries.set(entry.toString('utf16le', 0, entry.readUInt16LE(64) - 2).toLowerCase(), entry);
     children.add(entry.readUInt32LE(68)).add(entry.readUInt32LE(72));
   }
+
+  // A storage with children holds embedded objects or macros. Word keeps its pictures in the stream Data.
+  for (const [name, entry] of entries) {
+    if (entry.readUInt32LE(76) <= numberMax) gaps.add('embeddedContent');
+    if (name === 'data' && entry.readUInt32LE(120) > smallBytesMax) gaps.add('image');
+  }
+
   return (name) => {
     const entry = entries.get(name);
     if (entry === undefined) return null;
@@ -81,7 +89,7 @@ function* wordText(document: Buffer, streams: Streams): Generator<string> {
   const flags = document.readUInt16LE(fib.flags);
   const table = streams(flags & fib.usesTable1 ? '1table' : '0table');
   if (table === null || flags & fib.isEncrypted || document.readUInt16LE(fib.version) < fib.word97) {
-    throw new Error('the document is encrypted or too old');
+    throw new UnreadFile(flags & fib.isEncrypted ? 'encryptedFile' : 'unsupportedFile');
   }
   let at = document.readUInt32LE(fib.clx);
   // Blocks of formatting precede the piece table.
@@ -130,7 +138,7 @@ function* excelText(workbook: Buffer): Generator<string> {
 
 function* valuesOf(type: number, pieces: readonly Buffer[]): Generator<string | number> {
   const data = pieces[0]!;
-  if (type === record.filePass) throw new Error('the workbook is encrypted');
+  if (type === record.filePass) throw new UnreadFile('encryptedFile');
   if (type === record.sst) yield* stringsOf(pieces, 8, data.readUInt32LE(4));
   else if (type === record.label) yield* stringsOf(pieces, cellBytes, 1);
   else if (type === record.string) yield* stringsOf(pieces, 0, 1);

@@ -11,7 +11,8 @@ import { transferable } from '../../../../runtime/threads/sendable.ts';
 import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
 import type { Part } from '../../../mail/mime/structure.ts';
 import { parameterTexts } from '../../../mail/mime/text.ts';
-import type { ExtractRequest } from './worker.ts';
+import { type Gap, smallBytesMax } from '../gaps.ts';
+import type { Extracted, ExtractRequest } from './worker.ts';
 
 /** Bytes are counted before transfer decoding. Text beyond `characters` is left out, which is not a failure. */
 const perFile = { bytes: 36 * 2 ** 20, cpuMs: 10_000, characters: 1_000_000 };
@@ -21,12 +22,19 @@ const charactersPerByteMax = 8;
 const memoryBytesMin = 96 * 2 ** 20;
 const memoryBytesMax = 256 * 2 ** 20;
 
+const budgets = [
+  ['files', 'manyFiles'],
+  ['cpuMs', 'timeout'],
+  ['characters', 'longFile'],
+] as const;
+const failures = { cpu: 'timeout', memory: 'largeFile', crash: 'damagedFile' } as const;
+
 const documentType =
   /^(?:(?:x-)?pdf|msword)$|^vnd\.ms-(?:word|excel)|^vnd\.openxmlformats-officedocument\.|^vnd\.oasis\.opendocument\./;
 const documentName = /\.(?:pdf|(?:doc|dot|xls|xlt)[xm]?|pp[ts][xm]|o[dt][tspg])$/i;
 const documentStart = /^(?:%PDF-|PK\x03\x04|\xd0\xcf\x11\xe0)/;
 
-const thread = new LimitedThread<ExtractRequest, string | null>(
+const thread = new LimitedThread<ExtractRequest, Extracted>(
   'attachments',
   new URL('./worker.ts', import.meta.url),
   systemClock,
@@ -38,22 +46,30 @@ type Bytes = (from: number, to: number) => Promise<Uint8Array>;
 
 /**
  * Returns one text for each file that was read.
+ * @param gaps receives the reason for everything that was not read
  * @throws {OperationError} `workerLost`, which is transient, or what `bytes` throws
  */
 export async function extractTexts(
   parts: readonly Part[],
   bytes: Bytes,
   bodyBytes: number,
+  gaps: Set<Gap>,
 ): Promise<{ readonly texts: readonly string[]; readonly failed: number }> {
   const left = { ...perMessage, characters: Math.min(perMessage.characters, charactersPerByteMax * bodyBytes) };
   const memoryBytes = Math.max(memoryBytesMin, scaledToMemory(memoryBytesMax));
   const extract = async ({ contentFrom, contentTo, encoding }: Part): Promise<string | null> => {
     const size = contentTo - contentFrom;
-    if (size > Math.min(perFile.bytes, left.bytes) || Object.values(left).some((rest) => rest <= 0)) return null;
+    const spent = budgets.find(([name]) => left[name] <= 0)?.[1];
+    if (spent !== undefined || size > Math.min(perFile.bytes, left.bytes)) {
+      gaps.add(spent ?? 'largeFile');
+      return null;
+    }
+
     const content = transferable(await bytes(contentFrom, contentTo));
     const request = { content, encoding, charactersMax: Math.min(perFile.characters, left.characters) };
     const outcome = await thread.ask(request, { cpuMs: Math.min(perFile.cpuMs, left.cpuMs), memoryBytes });
-    const text = 'answer' in outcome ? outcome.answer : null;
+    const text = 'answer' in outcome ? outcome.answer.text : null;
+    for (const gap of 'answer' in outcome ? outcome.answer.gaps : [failures[outcome.failure]]) gaps.add(gap);
     left.files--;
     left.bytes -= size;
     // A failure also costs the start of new threads.
@@ -62,10 +78,19 @@ export async function extractTexts(
     return text;
   };
   const results: (string | null)[] = [];
-  for (const part of parts)
+  for (const part of parts) {
     if (await isDocument(part, bytes)) results.push(await filesInMemory.run(() => extract(part)));
+    else if (hasContent(part)) gaps.add(part.type === 'image' ? 'image' : 'unsupportedFile');
+  }
   const texts = results.filter((text) => text !== null);
   return { texts, failed: results.length - texts.length };
+}
+
+/** Returns false for signatures, metadata and the logos that HTML embeds. */
+function hasContent({ type, subtype, id, disposition, contentFrom, contentTo }: Part): boolean {
+  if (contentFrom === contentTo || /-signature$|^applefile$|^pgp-keys$/.test(subtype)) return false;
+  const isEmbedded = type === 'image' && id !== null && disposition?.type !== 'attachment';
+  return !isEmbedded || contentTo - contentFrom > smallBytesMax;
 }
 
 /** Decides by the media type, then by the file name. Only a file with neither a telling type nor an extension is read. */

@@ -2,6 +2,7 @@
 import { getDocument } from 'unpdf/pdfjs';
 import { memoryLimitBytes } from '../../../../runtime/base/memory.ts';
 import { pressureCollector } from '../../../../runtime/threads/memory-pressure.ts';
+import { type Gap, UnreadFile } from '../gaps.ts';
 
 const streamBytesMax = 32 * 2 ** 20;
 /** PDF.js allocates 16 bytes for each character of a line. */
@@ -28,8 +29,14 @@ const splitSaraAm = /(\u0e33[\u0e48-\u0e4b]?) ?[\0-\x08\x0e-\x1f\u0e32]/g;
 const repairThai = (text: string): string =>
   text.replace(/[\uf700-\uf71a]/g, (form) => shiftedThai[form.charCodeAt(0) - 0xf700]!).replace(splitSaraAm, '$1');
 
+async function hasEmbeddedContent(document: Awaited<ReturnType<typeof getDocument>['promise']>): Promise<boolean> {
+  const info = (await document.getMetadata()).info as Readonly<Record<string, unknown>>;
+  if (['IsAcroFormPresent', 'IsXFAPresent', 'IsCollectionPresent'].some((name) => info[name] === true)) return true;
+  return (await document.getAttachments()) !== null;
+}
+
 /** Yields page by page. @throws if the file is damaged, needs a password or expands too far */
-export async function* pdfText(file: Buffer): AsyncGenerator<string> {
+export async function* pdfText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<string> {
   isOverLimit = false;
   const data = new Uint8Array(file.buffer, file.byteOffset, file.length);
   const task = getDocument({ data, verbosity: 0, useWasm: false, useSystemFonts: false, disableFontFace: true });
@@ -40,10 +47,15 @@ export async function* pdfText(file: Buffer): AsyncGenerator<string> {
       const { items } = await page.getTextContent();
       if (isOverLimit) throw new RangeError('the file expands too far');
       const lines = items.map((item) => ('str' in item ? item.str + (item.hasEOL ? '\n' : '') : ''));
+      if (lines.every((line) => line.trim() === '')) gaps.add('image');
       yield `${repairThai(lines.join('')).replace(wrappedWord, '')}\n`;
       page.cleanup();
       collectIfTight();
     }
+    if (await hasEmbeddedContent(document).catch(() => true)) gaps.add('embeddedContent');
+  } catch (error) {
+    if (isOverLimit) throw new UnreadFile('largeFile');
+    throw (error as Error).name === 'PasswordException' ? new UnreadFile('encryptedFile') : error;
   } finally {
     await task.destroy();
   }

@@ -2,6 +2,7 @@
 import { countPassingBytes } from '../../../../runtime/base/memory.ts';
 import { serveLimited } from '../../../../runtime/threads/limited-thread.ts';
 import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
+import { type Gap, UnreadFile } from '../gaps.ts';
 import { binaryOfficeText } from './binary-office.ts';
 import { confinePdfLibrary, pdfText } from './pdf.ts';
 import { zippedOfficeText } from './zipped-office.ts';
@@ -13,29 +14,39 @@ export interface ExtractRequest {
   readonly charactersMax: number;
 }
 
+export interface Extracted {
+  /** Null for a file that cannot be read. */
+  readonly text: string | null;
+  readonly gaps: readonly Gap[];
+}
+
 const idleMs = 10_000;
 const stepBytes = 64 * 1024;
 
-/** Returns null for a file that cannot be read. The error is dropped, because it may quote the file. */
-async function extract(request: ExtractRequest): Promise<string | null> {
+/** The text of an error is dropped, because it may quote the file. */
+async function extract(request: ExtractRequest): Promise<Extracted> {
+  const gaps = new Set<Gap>();
   try {
     let text = '';
-    for await (const piece of piecesOf(decoded(request))) {
+    for await (const piece of piecesOf(decoded(request), gaps)) {
       text += piece;
       if (text.length >= request.charactersMax) break;
     }
-    return text.slice(0, request.charactersMax);
-  } catch {
-    return null;
+
+    if (text.length >= request.charactersMax) gaps.add('longFile');
+    if (!/[^\0- ]/.test(text)) gaps.add('image');
+    return { text: text.slice(0, request.charactersMax), gaps: [...gaps] };
+  } catch (error) {
+    return { text: null, gaps: [error instanceof UnreadFile ? error.gap : 'damagedFile'] };
   }
 }
 
-function piecesOf(file: Buffer): AsyncIterable<string> | Iterable<string> {
+function piecesOf(file: Buffer, gaps: Set<Gap>): AsyncIterable<string> | Iterable<string> {
   const start = file.toString('latin1', 0, 1_024);
-  if (start.startsWith('PK\x03\x04')) return zippedOfficeText(file);
-  if (start.startsWith('\xd0\xcf\x11\xe0')) return binaryOfficeText(file);
-  if (start.includes('%PDF-')) return pdfText(file);
-  throw new Error('unknown format');
+  if (start.startsWith('PK\x03\x04')) return zippedOfficeText(file, gaps);
+  if (start.startsWith('\xd0\xcf\x11\xe0')) return binaryOfficeText(file, gaps);
+  if (start.includes('%PDF-')) return pdfText(file, gaps);
+  throw new UnreadFile('unsupportedFile');
 }
 
 /** Decodes in place and in steps, so that a large file is in memory only once. No transfer encoding shortens its content. */

@@ -2,6 +2,7 @@
 import { createInflateRaw } from 'node:zlib';
 import { xmlParser } from '../../../../runtime/xml/reader.ts';
 import { zipEntries, type ZipEntry } from '../../../mail/zip.ts';
+import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
 
 /** The roles of elements, by their names without a prefix. */
 type Roles = ReadonlyMap<string, Role>;
@@ -40,6 +41,8 @@ const textEntries: readonly (readonly [RegExp, Roles])[] = [
   [/^styles\.xml$/, openDocument],
 ];
 
+const embeddedEntry = /\/(?:embeddings|charts|diagrams)\/.|^ppt\/comments\/.|^Object |afchunk/i;
+
 const entriesMax = 10_000;
 const xmlBytesMax = 64 * 2 ** 20;
 const depthMax = 256;
@@ -49,7 +52,7 @@ function fail(problem: string): never {
 }
 
 /** @throws if the file is damaged, encrypted, not a document, or expands too far */
-export async function* zippedOfficeText(file: Buffer): AsyncGenerator<string> {
+export async function* zippedOfficeText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<string> {
   // The styles of spreadsheets and presentations hold only placeholders. The media type is the first, stored entry.
   const hasHeaders = file.subarray(0, 128).includes('opendocument.text');
   const entries = [...zipEntries(file, entriesMax, fail)].filter(({ name }) => hasHeaders || name !== 'styles.xml');
@@ -60,13 +63,26 @@ export async function* zippedOfficeText(file: Buffer): AsyncGenerator<string> {
       const decoder = new TextDecoder();
       for await (const chunk of chunksOf(entry)) {
         xmlBytes += chunk.length;
-        if (xmlBytes > xmlBytesMax) fail('the file expands too far');
+        if (xmlBytes > xmlBytesMax) throw new UnreadFile('largeFile');
         yield parse(decoder.decode(chunk, { stream: true }));
       }
       yield parse(null);
     }
   }
-  if (xmlBytes === 0) fail('the archive is not a document');
+  if (xmlBytes === 0) throw new UnreadFile('unsupportedFile');
+
+  if (entries.length >= entriesMax - 1) gaps.add('largeFile');
+  if (entries.some(({ name }) => embeddedEntry.test(name))) gaps.add('embeddedContent');
+  if (entries.some(isLargeImage)) gaps.add('image');
+}
+
+function isLargeImage(entry: ZipEntry): boolean {
+  try {
+    return /\/media\/|^Pictures\//.test(entry.name) && entry.open().data.length > smallBytesMax;
+  } catch {
+    // A damaged image must not cost the text.
+    return true;
+  }
 }
 
 function chunksOf(entry: ZipEntry): AsyncIterable<Buffer> | Iterable<Buffer> {

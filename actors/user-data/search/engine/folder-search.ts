@@ -4,11 +4,14 @@
  * A message whose segment is gone or damaged is answered like one that was never indexed, so the result stays complete.
  */
 import { createdOf, identityOf, mayHoldAny, takeDocuments } from '../copies.ts';
+import type { Gap } from '../gaps.ts';
 import type { DocumentId, NumberColumn, StringColumn } from '../index-types.ts';
+import { evaluateWithGaps, indexedGaps, possibleGaps } from './doubts.ts';
 import type { MailboxIndex } from './mailbox-index.ts';
 import {
   evaluate,
   isViewTest,
+  type Judge,
   maybe,
   needsText,
   no,
@@ -37,6 +40,8 @@ export class FolderSearch {
   readonly run: SearchRun;
   readonly index: MailboxIndex;
   readonly view: FolderView;
+  /** The indexed candidates by position, if the run asks for unsearched mail. `isDecided`: the searched text is known not to match. */
+  readonly doubts = new Map<number, { readonly gaps: readonly Gap[]; readonly isDecided: boolean }>();
   #placement: Placement | null = null;
 
   constructor(index: MailboxIndex, view: FolderView) {
@@ -58,10 +63,12 @@ export class FolderSearch {
     }
     const judgeGroup = async (group: Group): Promise<void> => {
       const { positions } = group;
-      const judged = await evaluate(plan, positions.length, async (test, open) => {
+      const judge: Judge = async (test, open) => {
         await this.run.pause();
         return isViewTest(test) ? this.judgeView(test, open, (i) => positions[i]!) : await group.judge(test);
-      });
+      };
+      const judged = await evaluate(plan, positions.length, judge);
+      if (this.run.unsearched !== undefined) await this.#addDoubts(group, plan, judge, judged);
       scatter(judged, positions, verdicts);
     };
     await this.#eachGroup(positionsOf(verdicts, maybe), judgeGroup, needsText(plan));
@@ -100,6 +107,20 @@ export class FolderSearch {
     const { epoch } = await this.index.state();
     if (this.#placement?.epoch !== epoch) this.#placement = await this.index.placementOf(this.view);
     return this.#placement;
+  }
+
+  /** Changes the verdict to `maybe` where a gap can hide a match. */
+  async #addDoubts(group: Group, plan: Plan, judge: Judge, verdicts: Verdicts): Promise<void> {
+    const isIndexed = group instanceof SegmentGroup;
+    const all = await (isIndexed ? indexedGaps(group) : possibleGaps(group));
+    const possible = all.size === 0 ? verdicts : await evaluateWithGaps(plan, verdicts.length, judge, all);
+
+    for (let i = 0; i < verdicts.length; i++) {
+      if (verdicts[i] === yes || possible[i] === no) continue;
+      const gaps = all.get(i) ?? [];
+      if (isIndexed) this.doubts.set(group.positions[i]!, { gaps, isDecided: verdicts[i] === no });
+      verdicts[i] = maybe;
+    }
   }
 
   /** If a segment fails, its messages are visited again in other groups. @param positions ascending */

@@ -32,7 +32,7 @@ export type Plan =
   | { readonly kind: 'not'; readonly plan: Plan };
 
 /** Returns a new array. Its values are ignored where `open` is 0. */
-type Judge = (test: Test, open: Uint8Array) => Promise<Verdicts>;
+export type Judge = (test: Test, open: Uint8Array) => Promise<Verdicts>;
 
 /** `header` comes after `text`, because kept text cannot decide it. */
 const costs = { folder: 0, position: 1, flag: 1, range: 2, column: 3, emailId: 3, threadId: 3, text: 4, header: 5 };

@@ -8,6 +8,7 @@ import { coreMethod } from '../../../../runtime/threads/core-method.ts';
 import { type FairPermits, withPermit } from '../../../../runtime/threads/fair-permits.ts';
 import { type FolderId, mailboxes, type Message } from '../../mailbox/protocol.ts';
 import { blockOf } from '../../mirror/folder-block.ts';
+import type { Gap } from '../gaps.ts';
 import { fewMessages, type SearchedBlocks, searchedBlocksMax } from '../indexer/schedule.ts';
 import type { CacheShare, SearchCache } from './cache.ts';
 
@@ -32,6 +33,8 @@ export interface SearchScope {
   readonly priority?: 'background';
   /** If present, a message that cannot be judged because its body is damaged counts as a match, and is entered here. */
   readonly damaged?: Map<Message, ErrorData>;
+  /** If present, a message that can match only in text that is not searched counts as a match, and is entered here. */
+  readonly unsearched?: Map<Message, readonly Gap[]>;
 }
 
 export type SearchCore = Pick<CoreApi, 'query' | 'ask' | 'readBody'>;
@@ -70,6 +73,7 @@ export class SearchRun {
   readonly options: AskOptions;
   readonly cache: CacheShare;
   readonly damaged: SearchScope['damaged'];
+  readonly unsearched: SearchScope['unsearched'];
   readonly #shared: Shared;
   readonly #scope: SearchScope;
   readonly #startMs: number;
@@ -81,6 +85,7 @@ export class SearchRun {
   constructor(shared: Shared, scope: SearchScope) {
     this.core = scope.priority === undefined ? shared.core : inBackground(shared.core);
     this.damaged = scope.damaged;
+    this.unsearched = scope.unsearched;
     this.mailboxId = scope.mailboxId;
     this.mailbox = mailboxes.ref(scope.mailboxId);
     this.options = scope.options ?? { principal: { kind: 'node', id: 'search' } };

@@ -4,10 +4,13 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { unpackRoot } from '../../../mail/mime/packed.ts';
 import type { Message } from '../../mailbox/protocol.ts';
-import { termTest } from '../fold.ts';
+import { foldedField, termTest } from '../fold.ts';
+import { type Gap, smallBytesMax, withCuts } from '../gaps.ts';
 import type { TextField } from '../index-types.ts';
 import { decodeText, type MessageText, readField, readText } from '../message-text.ts';
+import { hidesFrom } from './doubts.ts';
 import { FolderSearch } from './folder-search.ts';
 import type { MailboxIndex } from './mailbox-index.ts';
 import { evaluate, isViewTest, maybe, type MessageTest, no, type Plan, positionsOf, yes } from './plan.ts';
@@ -116,7 +119,8 @@ export async function examine<Item extends Candidate, Result>(
 ): Promise<Result[]> {
   const { run, index } = batch[0]!.folder;
   const ids: number[] = [];
-  for (const { folder, at } of batch) ids.push((await folder.placement()).documentIds[at]!);
+  for (const { folder, at } of batch)
+    ids.push(folder.doubts.get(at)?.isDecided === true ? 0 : (await folder.placement()).documentIds[at]!);
   return await run.withPermit('bodies', async () => {
     const kept = await index.keptTexts(ids);
     return await allFinished(
@@ -132,25 +136,62 @@ class MessageReading {
   readonly #termTests: Partial<Record<TextField, (term: string) => boolean>> = {};
   readonly #fields = new Map<string, readonly string[]>();
   #facts: RowFacts | null = null;
-  #text: MessageText | null = null;
+  /** Kept text does not say what it lacks. */
+  #text: (MessageText & { readonly gaps?: readonly Gap[] }) | null = null;
+  #gaps: readonly Gap[] | null = null;
   /** The last read from the start of the body, which the text and the header fields share. */
   #start: { readonly length: number | undefined; readonly bytes: Uint8Array } | null = null;
 
   constructor(candidate: Candidate, plan: Plan, kept: Uint8Array | null) {
     this.#candidate = candidate;
     this.#plan = plan;
-    this.#kept = kept;
+    const { folder, at } = candidate;
+    // Without its segment, only the body says what the text lacks.
+    this.#kept = folder.run.unsearched === undefined || folder.doubts.has(at) ? kept : null;
   }
 
   async matches(): Promise<boolean> {
     const { folder, at, message } = this.#candidate;
+    const { damaged, unsearched } = folder.run;
+    const doubt = folder.doubts.get(at);
+    if (doubt?.isDecided !== true) {
+      if ((await this.#verdict(false)) === yes || damaged?.has(message) === true) return true;
+      if (unsearched === undefined) return false;
+      if ((await this.#verdict(true)) === no) return damaged?.has(message) === true;
+    }
+
+    unsearched?.set(message, this.#gaps ?? doubt!.gaps);
+    return true;
+  }
+
+  /** @param withGaps true if a term that is not found may be in a gap */
+  async #verdict(withGaps: boolean): Promise<number> {
+    const { folder, at } = this.#candidate;
     const [verdict] = await evaluate(this.#plan, 1, async (test, open) => {
       await folder.run.pause();
-      return isViewTest(test)
-        ? folder.judgeView(test, open, () => at)
-        : Uint8Array.of((await this.#passes(test)) ? yes : no);
+      if (isViewTest(test)) return folder.judgeView(test, open, () => at);
+      if (await this.#passes(test)) return Uint8Array.of(yes);
+      return Uint8Array.of(withGaps && (await this.#hasGapFor(test)) ? maybe : no);
     });
-    return verdict === yes || folder.run.damaged?.has(message) === true;
+    return verdict!;
+  }
+
+  async #hasGapFor(test: MessageTest): Promise<boolean> {
+    const { folder, at, message } = this.#candidate;
+    if (test.kind !== 'text') {
+      if (!hidesFrom(test, 'longHeader') || message.sizeBytes <= smallBytesMax) return false;
+      const root = message.structure === null ? null : unpackRoot(message.structure);
+      if (root !== null && root.contentFrom <= smallBytesMax) return false;
+    }
+
+    const { content, attachment } = await this.text();
+    // Folding cannot expand a small text beyond its limit.
+    const foldedIfLong = (text: string): string => (text.length > smallBytesMax ? foldedField(text) : '');
+    this.#gaps ??= withCuts(this.#text?.gaps ?? folder.doubts.get(at)?.gaps ?? [], {
+      content: foldedIfLong(content),
+      attachment: foldedIfLong(attachment),
+    });
+    return this.#gaps.some((gap) => hidesFrom(test, gap));
   }
 
   /** The text of a damaged or removed body is empty. @throws {OperationError} a transient error */

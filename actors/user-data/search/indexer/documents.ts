@@ -4,6 +4,7 @@ import { InvariantError } from '../../../../runtime/base/invariant.ts';
 import { indexBatchBytes, type Message, type SegmentEntry } from '../../mailbox/protocol.ts';
 import { createdOf, identityOf, mayHoldAny, takeDocuments } from '../copies.ts';
 import { documentOf, factsOf } from '../document.ts';
+import { withGapWords } from '../gaps.ts';
 import type { DocumentId, Facts } from '../index-types.ts';
 import { encodeText, readText } from '../message-text.ts';
 import { SegmentBuilder } from '../segment/builder.ts';
@@ -112,7 +113,7 @@ export class DocumentBatch {
     const { facts, text } = content;
     const { counts } = this.#rows;
     const id = this.nextId;
-    this.#builder.add(id, documentOf(facts, text));
+    this.#builder.add(id, withGapWords(documentOf(facts, text), text.gaps));
     this.#ids.set(identityOf(message), id);
     this.#created.push(createdOf(message.emailId));
     // Without kept text, each snippet would extract the files again, also those that fail.

@@ -12,11 +12,15 @@ import { groupOf, type Hit, Repeats, sha256Of } from '../../../../actors/admin/e
 import { headerFacts } from '../../../../actors/mail/header-facts.ts';
 import { packedStructureOf } from '../../../../actors/mail/mime/packed.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import type { Document } from '../../../../actors/user-data/search/index-types.ts';
 import { indexMailbox } from '../../../../actors/user-data/search/indexer/index-mailbox.ts';
+import { SegmentBuilder } from '../../../../actors/user-data/search/segment/builder.ts';
 import { type OperationError, refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { bodyHash } from '../../../../runtime/store/body-hash.ts';
+import { pdfOf, zipped } from '../../../support/attached-files.ts';
 import { sampleMail } from '../../../support/mail-samples.ts';
 import { runPosts } from '../../delivery/fan-out/run-posts.ts';
+import { filePart, multipart } from '../../user-data/search/sample-message.ts';
 import { type AccessWorld, accessWorld, newAccount, newAlias, operator } from '../access/access-world.ts';
 import { quarantineMail } from '../held/quarantine-mail.ts';
 import { exportedMail } from './exported-mail.ts';
@@ -470,4 +474,77 @@ void test('address terms also match the envelope, of preserved and of indexed ma
     const hits = await search({ addresses: [box.address], matching });
     assert.equal(hits.map(({ state }) => state).join(' '), expected, matching);
   }
+});
+
+const withPart = (subject: string, part: string): Buffer =>
+  Buffer.concat([Buffer.from(`From: eve@far.example\r\nSubject: ${subject}\r\n`), Buffer.from(multipart([part]))]);
+
+async function unsearched(address: string, matching: string): Promise<string[]> {
+  const hits = await search({ addresses: [address], matching, includeUnsearched: true });
+  return hits.flatMap(({ subject, gaps }) => gaps?.map(({ code }) => `${subject} ${code}`) ?? []).sort();
+}
+
+void test('mail that is not searched in full is listed with its reason, in every state', async (t) => {
+  const box = await newMailbox();
+  const word = (text: string): string => filePart('application/msword', zipped('word/document.xml', `<t>${text}</t>`));
+  const parts = {
+    damagedFile: filePart('application/pdf', Buffer.from('%PDF-1.4 cut off')),
+    encryptedMessage: '\r\n-----BEGIN PGP MESSAGE-----',
+    image: filePart('application/pdf', pdfOf('')),
+    longFile: word(`two one ${'a'.repeat(100_000)} osprey`),
+    unsupportedFile: filePart('application/zip', zipped('a', 'osprey')),
+  };
+  const harmless = {
+    read: filePart('application/pdf', pdfOf('(two one) Tj')),
+    hit: word(`osprey ${'a'.repeat(100_000)}`),
+  };
+  const places = [];
+  for (const [subject, part] of Object.entries({ ...parts, ...harmless }))
+    places.push(await box.add(withPart(subject, part)));
+  places.push(await box.add(mail(`longHeader\r\nCc: ${'a@far.example,\r\n '.repeat(5_100)}last@far.example`)));
+  const all = [...Object.keys(parts), 'longHeader'].sort().map((gap) => `${gap} ${gap}`);
+
+  const check = async (): Promise<void> => {
+    assert.deepEqual(await unsearched(box.address, 'osprey'), all);
+    assert.deepEqual(await unsearched(box.address, '"one two" -subject:hit'), all);
+    assert.deepEqual(await unsearched(box.address, 'body:osprey'), ['encryptedMessage encryptedMessage']);
+    assert.deepEqual(await unsearched(box.address, 'osprey cc:last'), ['longHeader longHeader']);
+    assert.deepEqual(await unsearched(box.address, 'osprey before:2020/1/1'), []);
+    assert.equal((await search({ addresses: [box.address], matching: 'osprey OR CHECKED OR GAP' })).length, 1);
+  };
+  await check();
+  await box.index();
+  const repair = failReads(t, withPart('image', parts.image), tryLater('objectStoreUnavailable', 'down'));
+  await check();
+  repair();
+
+  for (const flags of [[], ['--include-unsearched']]) {
+    const path = newPath();
+    const done = await world.admin.json(['ediscovery', 'export', path, 'osprey', '--account', box.address, ...flags]);
+    assert.deepEqual([done.complete, done.searchedInFull, done.unsearched], [true, false, all.length]);
+    assert.equal((await checked(path)).length, 1 + flags.length * all.length);
+    assert.equal((await readFile(join(path, 'unsearched.csv'), 'utf8')).split('\r\n').length, all.length + 2);
+  }
+  const zip = await local('ediscovery-download', { addresses: [box.address], matching: 'osprey' });
+  assert.match(
+    Buffer.concat(await Array.fromAsync<Uint8Array>(zip)).toString(),
+    /unsearched\.csvcustodian,.*,longFile,/s,
+  );
+
+  await box.hold();
+  for (const place of places) await box.remove(place);
+  await check();
+});
+
+void test('mail with files that an earlier version has indexed is not taken for searched', async (t) => {
+  const box = await newMailbox();
+  await box.add(mail('plain'));
+  await box.add(withPart('file', filePart('application/zip', zipped('a', 'osprey'))));
+  const add = Reflect.get(SegmentBuilder.prototype, 'add');
+  t.mock.method(SegmentBuilder.prototype, 'add', function (this: SegmentBuilder, id: number, document: Document) {
+    add.call(this, id, { ...document, texts: { ...document.texts, attachment: '' } });
+  });
+  await box.index();
+
+  assert.deepEqual(await unsearched(box.address, 'osprey'), ['file oldIndex']);
 });

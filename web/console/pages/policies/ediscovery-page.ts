@@ -24,6 +24,9 @@ interface Search {
   readonly messages: number;
   readonly sizeBytes: number;
   readonly unreadable: number;
+  /** The first `shownMax` of `unsearched`. */
+  readonly unsearchedHits: readonly Hit[];
+  readonly unsearched: number;
   readonly searched: number;
   readonly mailboxes: number;
   readonly owners: Answer<'ediscovery-search'>['owners'];
@@ -80,6 +83,19 @@ async function pageOf(
   }
 }
 
+/** The pages can repeat a message of the mailbox that is being read. */
+function repeatFilter(): (hit: Hit) => boolean {
+  const seen = new Set<string>();
+  let mailboxId: string | null = null;
+  return (hit) => {
+    if (hit.mailboxId !== mailboxId) seen.clear();
+    ({ mailboxId } = hit);
+    if (seen.has(hit.id)) return false;
+    seen.add(hit.id).add(hit.contentId);
+    return true;
+  };
+}
+
 /** Reports the search after each page, until `signal` aborts. */
 async function runSearch(request: Request, signal: AbortSignal, report: (search: Search) => void): Promise<void> {
   const found = {
@@ -88,25 +104,24 @@ async function runSearch(request: Request, signal: AbortSignal, report: (search:
     messages: 0,
     sizeBytes: 0,
     unreadable: 0,
+    unsearchedHits: [] as Hit[],
+    unsearched: 0,
     searched: 0,
     mailboxes: 0,
     owners: [] as Search['owners'],
     error: null,
   };
-  // The pages can repeat a message of the mailbox that is being read.
-  const seen = new Set<string>();
-  let mailboxId: string | null = null;
+  const isNewHit = repeatFilter();
+  const isNewUnsearched = repeatFilter();
   let cursor: string | null = null;
   report({ ...found, state: 'running' });
   try {
     do {
       const page: Answer<'ediscovery-search'> = await pageOf(request, cursor, signal);
       if (signal.aborted) return;
-      for (const hit of page.messages) {
-        if (hit.mailboxId !== mailboxId) seen.clear();
-        ({ mailboxId } = hit);
-        if (seen.has(hit.id)) continue;
-        seen.add(hit.id).add(hit.contentId);
+      for (const hit of page.unsearched?.filter(isNewUnsearched) ?? [])
+        if (found.unsearched++ < shownMax) found.unsearchedHits.push(hit);
+      for (const hit of page.messages.filter(isNewHit)) {
         if (found.messages++ < shownMax) found.hits.push(hit);
         found.sizeBytes += hit.sizeBytes;
         if (hit.error !== null) found.unreadable++;
@@ -120,7 +135,7 @@ async function runSearch(request: Request, signal: AbortSignal, report: (search:
 }
 
 /** Saves the ZIP file, and returns the notice about it. The file's comment says whether it is complete. */
-async function download(request: Request, onBytes: (count: number) => void): Promise<VNode<any>> {
+async function download({ request, unsearched }: Search, onBytes: (count: number) => void): Promise<VNode<any>> {
   const response = await send('POST', '/admin/v1/ediscovery-download', request);
   let bytes = 0;
   const counting = new TransformStream<Uint8Array, Uint8Array>({
@@ -140,6 +155,10 @@ async function download(request: Request, onBytes: (count: number) => void): Pro
   const cause = outcome[1];
   const name = `ediscovery-${new Date().toISOString().slice(0, 10)}${cause === undefined ? '' : '-INCOMPLETE'}.zip`;
   saveFile(name, zip);
+  if (cause === undefined && unsearched > 0) {
+    const rest = `unsearched.csv lists the mail that could not be searched in full, which is ${request.includeUnsearched ? 'also' : 'not'} in the export.`;
+    return h(Notice, { tone: 'warning' }, `Saved ${name} (${formatBytes(zip.size)}). ${rest}`);
+  }
   if (cause === undefined)
     return h(Notice, { tone: 'good' }, `Saved ${name} (${formatBytes(zip.size)}). The export is complete.`);
   return h(
@@ -153,7 +172,7 @@ async function download(request: Request, onBytes: (count: number) => void): Pro
 const ownerText = ({ address, custodian, isAccountRemoved, untilMs }: Search['owners'][number]): string =>
   `${custodian}${isAccountRemoved ? ' (removed)' : ''} ${untilMs === null ? `has ${address} now` : `had ${address} until ${formatTime(untilMs)}`}.`;
 
-function warningsOf({ state, error, unreadable, messages, searched, owners }: Search): ComponentChildren {
+function warningsOf({ state, error, unreadable, unsearched, messages, searched, owners }: Search): ComponentChildren {
   return [
     h(ErrorNotice, { error }),
     owners.length > 0 &&
@@ -171,20 +190,61 @@ function warningsOf({ state, error, unreadable, messages, searched, owners }: Se
         { tone: 'warning' },
         `The result is incomplete: ${formatCount(unreadable, 'message')} could not be read.`,
       ),
+    unsearched > 0 &&
+      h(
+        Notice,
+        { tone: 'warning' },
+        `${formatCount(unsearched, 'other message')} could not be searched in full, and may match. See the list below.`,
+      ),
     messages > shownMax &&
       h(Notice, null, `The list has the first ${formatNumber(shownMax)} messages. An export has all of them.`),
   ];
 }
 
-function Results({ search, stop }: { readonly search: Search; readonly stop: () => void }): VNode<any> {
-  const { request, state, hits, messages, sizeBytes, searched, mailboxes } = search;
-  const paging = usePaging<number>('');
+function useDownload(search: Search): { readonly exported: VNode<any> | null; readonly save: () => Promise<void> } {
   const [exported, setExported] = useState<VNode<any> | null>(null);
   const save = async (): Promise<void> => {
     const progress = (bytes: number): void => setExported(h(Notice, null, `Exporting: ${formatBytes(bytes)} so far…`));
     progress(0);
-    setExported(await download(request, progress).catch((error: unknown) => h(ErrorNotice, { error: asError(error) })));
+    setExported(await download(search, progress).catch((error: unknown) => h(ErrorNotice, { error: asError(error) })));
   };
+  return { exported, save };
+}
+
+function Unsearched({ search }: { readonly search: Search }): VNode<any> {
+  const { request, state, unsearched, unsearchedHits: hits } = search;
+  const paging = usePaging<number>('');
+  const { exported, save } = useDownload({ ...search, request: { ...request, includeUnsearched: true } });
+  const start = paging.cursor ?? 0;
+  const title = 'Not searched in full';
+  const reason: Column<Hit> = {
+    title: 'Reason',
+    cell: ({ gaps = [] }) => wrapped(gaps.map(({ text }) => text).join(' ')),
+  };
+
+  return h(
+    Card,
+    {
+      title,
+      description: `${formatCount(unsearched, 'message')} to review by hand.${unsearched > shownMax ? ' An export lists all of them.' : ''}`,
+      actions: state === 'finished' && h(Button, { onClick: save }, 'Download with these messages'),
+    },
+    exported,
+    table({
+      label: title,
+      columns: columns.toSpliced(2, 1, reason),
+      rows: hits.slice(start, start + pageHits),
+      keyOf: (hit) => `${hit.mailboxId} ${hit.id}`,
+      empty: null,
+    }),
+    pager(paging, start + pageHits < hits.length ? start + pageHits : null),
+  );
+}
+
+function Results({ search, stop }: { readonly search: Search; readonly stop: () => void }): VNode<any> {
+  const { state, hits, messages, sizeBytes, searched, mailboxes } = search;
+  const paging = usePaging<number>('');
+  const { exported, save } = useDownload(search);
   const isTooLarge = messages > downloadMax.messages || sizeBytes > downloadMax.sizeBytes;
   const start = paging.cursor ?? 0;
   const description = `${formatCount(messages, 'message')} (${formatBytes(sizeBytes)}). Searched ${formatNumber(searched)} of ${formatCount(mailboxes, 'mailbox', 'mailboxes')}.`;
@@ -285,5 +345,6 @@ export function EdiscoveryPage(): VNode<any> {
       ),
     ),
     search && h(Results, { key: search.request, search, stop }),
+    search !== null && search.unsearched > 0 && h(Unsearched, { search }),
   );
 }
