@@ -46,6 +46,10 @@ export interface SettingKind {
   format?(canonical: string): string;
   /** Returns a warning when the text was probably meant differently. */
   warning?(text: string): string | null;
+  /** For a setting that says how long something is kept: returns a value that keeps all that either keeps. Shortening it is delayed. */
+  longer?(a: string, b: string): string;
+  /** The key of the setting that the value `same` stands for. */
+  readonly sameAs?: string;
 }
 
 /** Stored as a number of bytes. */
@@ -65,6 +69,11 @@ export function count(min: number, max: number): SettingKind {
 /** Stored as a number of milliseconds. */
 export function duration(what: string, msMin: number, msMax: number): SettingKind {
   return withUnit(what, durationQuantity, msMin, msMax);
+}
+
+/** A duration after which something is deleted. */
+export function keepTime(what: string, msMin: number, msMax: number): SettingKind {
+  return { ...duration(what, msMin, msMax), longer: (a, b) => (Number(a) > Number(b) ? a : b) };
 }
 
 function withUnit(what: string, quantity: Quantity, min: number, max: number): SettingKind {

@@ -17,7 +17,7 @@ export default {
     return [settingsKind((await import('../catalogues.ts')).settingCatalogue)];
   },
   rowKeys: { settings: { text: 'names of settings, hosted domains', parameters: 'domain key' } },
-  restore: { settings: 'The settings apply as they were at the backup.' },
+  restore: { settings: async () => (await import('../../actors/base/settings/waiting.ts')).settingsRestore },
   async commands() {
     const { settingsCli } = await import('../../actors/admin/settings/settings.ts');
     return settingsCli((await import('../catalogues.ts')).settingCatalogue);

@@ -102,7 +102,7 @@ void test('a second target is scheduled with its own credentials and retention w
     'second.s3.secretKey': 'far',
     'second.target': 's3://bucket/mail',
   };
-  const set = (name: string, value: string) => node.admin('settings-set', { key: `backup.${name}`, value });
+  const set = (name: string, value: string) => node.admin('settings-set', { key: `backup.${name}`, value, now: true });
   for (const [name, value] of Object.entries(settings)) await set(name, value);
   await until(
     'both jobs have ended',

@@ -120,7 +120,7 @@ void test('held mail is exported byte for byte, and its space returns when the h
   for (const [name, value] of Object.entries(tiering))
     await node.admin('settings-set', { key: `objects.${name}`, value });
   for (const keepDeleted of ['1d', 'none']) {
-    await node.admin('settings-set', { key: 'mailbox.keepDeleted', value: keepDeleted });
+    await node.admin('settings-set', { key: 'mailbox.keepDeleted', value: keepDeleted, now: true });
     for (const [name, way] of dice.some(ways, ways.length))
       await t.test(`${name}, keepDeleted ${keepDeleted}`, async () => void (await way()));
     await node.admin('mailbox-purge-deleted', { address: bob, after: null });

@@ -10,6 +10,7 @@ import {
 } from '../../base/settings/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, ifUnknown, query } from '../directory.ts';
+import { type ShownSetting, shownSetting, waitingSettings } from './planned-change.ts';
 
 /** The change is already in effect, so the operator does not wait long for its history entry. */
 const historyMsMax = 3_000;
@@ -45,11 +46,15 @@ export async function getMapSetting(context: AdminContext, key: MapSettingKey): 
 }
 
 /** Returns all settings, with the values of the cluster map where it stores them. */
-export async function allSettings(context: AdminContext): Promise<SettingsAnswers['all']> {
-  const [stored, mapped] = await Promise.all([
+export async function allSettings(context: AdminContext): Promise<Readonly<Record<string, ShownSetting>>> {
+  const [inForce, waiting, mapped] = await Promise.all([
     query(context, clusterSettings, { kind: 'all' }),
+    waitingSettings(context),
     clusterPort.regionSettings.call(context.core).catch(ifUnknown),
   ]);
+  const stored = Object.fromEntries(
+    Object.entries(inForce).map(([key, one]) => [key, shownSetting(context.settingCatalogue, one, waiting.get(key))]),
+  );
   if (mapped === undefined) return stored;
   const keys = Object.keys(mapSettingFields) as MapSettingKey[];
   return { ...stored, ...Object.fromEntries(keys.map((key) => [key, stateOf(mapped, key)])) };

@@ -6,12 +6,14 @@ import { clusterSettings, type SettingDescription } from '../../base/settings/pr
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { allSettings } from './map-settings.ts';
+import type { InForce } from './planned-change.ts';
 
 export interface DescribedSetting extends SettingDescription {
   readonly key: string;
   /** The value with its unit, in a form that `settings-set` accepts. A secret is `set` or empty. */
   readonly text: string;
   readonly isDefault: boolean;
+  readonly inForce?: InForce;
 }
 
 const ofLaterVersion: SettingDescription = {
@@ -32,9 +34,9 @@ export const settingsDescribe = adminRow({
       allSettings(context),
       query(context, clusterSettings, { kind: 'patterns' }),
     ]);
-    const settings = Object.entries(all).map(([key, { value, isDefault }]): DescribedSetting => {
+    const settings = Object.entries(all).map(([key, { value, ...state }]): DescribedSetting => {
       const text = context.settingCatalogue.formatSetting(key, visibleSetting(context, key, value));
-      return { key, text, isDefault, ...(context.settingCatalogue.describeSetting(key) ?? ofLaterVersion) };
+      return { key, text, ...state, ...(context.settingCatalogue.describeSetting(key) ?? ofLaterVersion) };
     });
     const sections = context.settingCatalogue.describeSections();
     return { settings: settings.sort((a, b) => (a.key < b.key ? -1 : 1)), patterns, sections };

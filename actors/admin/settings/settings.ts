@@ -7,12 +7,27 @@ import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { visibleSetting } from '../access/visible-setting.ts';
 import { keepDeletedKey } from '../../user-data/mailbox/protocol.ts';
-import { clusterSettings, isMapSetting, tidySettingKey, type SettingCatalogue } from '../../base/settings/protocol.ts';
+import {
+  clusterSettings,
+  isMapSetting,
+  tidySettingKey,
+  type SettingCatalogue,
+  type SettingsAnswers,
+} from '../../base/settings/protocol.ts';
 import { ask, query } from '../directory.ts';
-import { adminRow } from '../admin-context.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { impactPreview } from '../impact/impact-admin.ts';
 import { applyRetention } from '../mailbox/recovery/retention-admin.ts';
 import { requireFeature, requireRouteSupport } from '../require-feature.ts';
 import { allSettings, getMapSetting, setMapSetting } from './map-settings.ts';
+import {
+  type InForce,
+  planChange,
+  type ShownSetting,
+  shownSetting,
+  valueInWords,
+  waitingSettings,
+} from './planned-change.ts';
 
 const historyLinesMax = 100;
 
@@ -20,10 +35,12 @@ export const settingsSet = adminRow({
   name: 'settings-set',
   permission: 'settings.write',
   summary: 'Change a cluster setting',
-  args: z.strictObject({ key: z.string(), value: z.string().nullable() }),
-  async run(context, { key, value }) {
+  args: z.strictObject({ key: z.string(), value: z.string().nullable(), now: z.boolean().optional() }),
+  impacts: async (context, { key, value, now = false }) =>
+    (await import('./setting-impacts.ts')).settingImpacts(context, key, value, now),
+  async run(context, { key, value, now = false }) {
     const name = tidySettingKey(key);
-    if (isMapSetting(name)) return await setMapSetting(context, name, value);
+    if (isMapSetting(name)) return await explain(context, await setMapSetting(context, name, value), value);
     if (key.trim() === keepDeletedKey && value !== null) await requireFeature(context, 'keepDeleted');
     // An older node would accept what the others refuse, and would hide the setting from them whenever it leads the settings.
     if (key.trim() === 'inbound.enforce' && value?.trim().toLowerCase() === 'true') {
@@ -44,22 +61,56 @@ export const settingsSet = adminRow({
     if (/^ldap\.(?:certFile|keyFile|contactFilter)$/.test(name) && value !== null)
       await requireFeature(context, '0.3.0');
     if (name.startsWith('routes.')) await requireRouteSupport(context, value);
-    const answer = await ask(context, clusterSettings, { kind: 'set', key, value });
+
+    const isDelayed =
+      !now &&
+      context.settingCatalogue.canShorten(name) &&
+      (await (await import('./shortening.ts')).isDelayed(context, await planChange(context, name, value)));
+    const answer = await ask(context, clusterSettings, { kind: 'set', key, value, ...(isDelayed && { isDelayed }) });
     // Also when the value is unchanged, so that repeating an interrupted command finishes it.
     if (answer.key === keepDeletedKey) await applyRetention(context);
-    return answer;
+    return await explain(context, answer, value);
   },
 });
+
+interface Explanation {
+  /** The new value in words. */
+  readonly text: string;
+  readonly warnings: readonly string[];
+  readonly inForce?: InForce;
+}
+
+async function explain(
+  context: AdminContext,
+  answer: SettingsAnswers['set'],
+  typed: string | null,
+): Promise<SettingsAnswers['set'] & Explanation> {
+  const catalogue = context.settingCatalogue;
+  const { key, after } = answer;
+  const text = valueInWords(catalogue, key, after ?? catalogue.defaults[key]?.value ?? '');
+  const inForce = catalogue.canShorten(key) && (await oneSetting(context, key)).inForce;
+  return { ...answer, text, warnings: typingWarnings(catalogue, key, typed), ...(inForce && { inForce }) };
+}
+
+function typingWarnings(catalogue: SettingCatalogue, key: string, typed: string | null): string[] {
+  const warning = typed === null ? null : catalogue.settingWarning(key, typed);
+  return warning === null ? [] : [warning];
+}
+
+async function oneSetting(context: AdminContext, name: string): Promise<ShownSetting & { readonly key: string }> {
+  const { key, ...current } = await query(context, clusterSettings, { kind: 'one', key: name });
+  return { key, ...shownSetting(context.settingCatalogue, current, (await waitingSettings(context)).get(key)) };
+}
 
 const settingsGet = adminRow({
   name: 'settings-get',
   permission: 'settings.read',
   summary: 'Print the value of one setting',
   args: z.strictObject({ key: z.string() }),
-  async run(context, { key }) {
+  async run(context, { key }): ReturnType<typeof oneSetting> {
     const name = tidySettingKey(key);
     if (isMapSetting(name)) return await getMapSetting(context, name);
-    const one = await query(context, clusterSettings, { kind: 'one', key });
+    const one = await oneSetting(context, key);
     return { ...one, value: visibleSetting(context, one.key, one.value) };
   },
 });
@@ -71,10 +122,10 @@ const settingsAll = adminRow({
   args: z.strictObject({}),
   async run(context) {
     const all = await allSettings(context);
-    const rows = Object.entries(all).map(([key, { value, isDefault }]) => ({
+    const rows = Object.entries(all).map(([key, { value, ...state }]) => ({
       key,
       value: visibleSetting(context, key, value),
-      isDefault,
+      ...state,
     }));
     return rows.sort((a, b) => (a.key < b.key ? -1 : 1));
   },
@@ -110,14 +161,16 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
     permission: settingsSet.permission,
     summary: settingsSet.summary,
     details:
-      'The change applies immediately on every node and survives restarts. Per-node configuration is in ringpost.toml in the data ' +
-      'directory, or in the --config file.',
+      'The change applies on every node and survives restarts. It applies at once, but one that shortens how long something is kept ' +
+      'starts after a day. Per-node configuration is in ringpost.toml in the data directory, or in the --config file.',
     args: [
       { name: '<key>', summary: 'setting name; "ringpost settings" lists them' },
       { name: '[value]', summary: 'new value' },
     ],
     options: [
       { flags: '--default', summary: 'reset to the default' },
+      { flags: '--dry-run', summary: 'only show what the change would destroy or refuse' },
+      { flags: '--now', summary: 'shorten how long something is kept at once, with no way back' },
       {
         flags: '--stdin',
         summary: 'read the value from standard input, which keeps secrets out of the command line',
@@ -134,14 +187,16 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
     async run(cli, input) {
       const given = input.argument('key');
       const value = await valueOf(cli, input, given);
-      const answer = await cli.node.call(settingsSet, { key: given, value });
+      const args = { key: given, value, ...(input.flag('now') && { now: true }) };
+      if (input.flag('dry-run')) return await preview(cli, catalogue, args);
+
+      const answer = await cli.node.call(settingsSet, args);
       await cli.print(answer, ({ key, before, after, changed }) =>
         changed
           ? `${key} = ${said(catalogue, key, after)} (before: ${said(catalogue, key, before)})`
           : `${key} is already ${said(catalogue, key, after)}.`,
       );
-      const warning = value === null ? null : catalogue.settingWarning(answer.key, value);
-      if (warning !== null) cli.note(`warning: ${warning}`);
+      if (answer.inForce && !cli.isJson) cli.note(`${inForceText(answer.inForce)}. To skip the wait, add --now.`);
     },
   },
   {
@@ -159,6 +214,7 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
       const text = catalogue.formatSetting(answer.key, answer.value);
       await cli.print(answer, ({ value }) => value);
       if (!cli.isJson && text !== answer.value) cli.note(`(${text})`, text);
+      if (answer.inForce && !cli.isJson) cli.note(`${inForceText(answer.inForce)}.`);
     },
   },
   {
@@ -188,7 +244,10 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
         columns: [
           { title: 'KEY', cell: (row) => row.key },
           { title: 'VALUE', cell: (row) => catalogue.formatSetting(row.key, row.value) },
-          { title: '', cell: (row) => (row.isDefault ? '(default)' : '') },
+          {
+            title: '',
+            cell: (row) => (row.inForce ? `(${inForceText(row.inForce)})` : row.isDefault ? '(default)' : ''),
+          },
         ],
         empty: 'There are no settings.',
       });
@@ -200,6 +259,24 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
     },
   },
 ];
+
+const inForceText = ({ text, untilMs }: InForce): string => `${text} stays in force until ${formatTime(untilMs)}`;
+
+async function preview(
+  cli: Cli,
+  catalogue: SettingCatalogue,
+  args: { readonly key: string; readonly value: string | null },
+): Promise<void> {
+  const { key, is } = catalogue.settingOf(args.key);
+  const value = args.value === null ? null : catalogue.parseSetting(key, args.value).value;
+  const text = said(catalogue, key, is.isSecret === true && value ? 'set' : value);
+  const { impacts } = await cli.node.call(impactPreview, { endpoint: settingsSet.name, args });
+  const warnings = [...typingWarnings(catalogue, key, args.value), ...impacts.map((impact) => impact.text)];
+
+  await cli.print({ isDryRun: true, key, text, warnings }, () =>
+    [`${key} would be ${text}.`, ...warnings, 'This was a dry run, so nothing has changed.'].join('\n'),
+  );
+}
 
 const said = (catalogue: SettingCatalogue, key: string, value: string | null): string =>
   value === null ? 'the default' : value === '' ? 'none' : catalogue.formatSetting(key, value);

@@ -1,4 +1,5 @@
 /** Finds a setting by its key, and parses and formats its values. The features in `app/features/` declare the settings. */
+import { dayMs, durationInWords, minuteMs } from '../../../runtime/base/durations.ts';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { nearest } from '../../../runtime/base/suggest.ts';
 import type { SettingKind, SettingPattern, SettingTable } from '../setting-kinds.ts';
@@ -40,6 +41,18 @@ export interface SettingSection {
 
 /** Removes stray blanks, and the final dot of a domain inside the key. */
 export const tidySettingKey = (typed: string): string => typed.trim().replace(/\.(?=\.|$)/, '');
+
+/** In a search, and in many other programs, `6m` is six months. */
+function warningOf(known: KnownSetting, typed: string): string | null {
+  const { is } = known;
+  const count = Number(/^\s*(\d{1,3})\s*m\s*$/i.exec(typed)?.[1] ?? 0);
+  const isLongLived = is.longer !== undefined || (known.pattern === null && Number(known.byDefault) >= dayMs);
+  const months = `${count * 30}d`;
+  // A backup every five minutes is ordinary.
+  if (count > 0 && isLongLived && known.key !== 'backup.every' && Number(is.canonical(months)) > 0)
+    return `${typed.trim()} is ${durationInWords(count * minuteMs)}; for months write ${months}.`;
+  return is.warning?.(typed) ?? null;
+}
 
 export class SettingCatalogue {
   readonly table: SettingTable;
@@ -94,7 +107,7 @@ export class SettingCatalogue {
     const value = is.canonical(is.isSecret === true ? given : given.trim());
     if (value !== null) return { key: known.key, value };
     const shown = is.isSecret === true ? '' : ` ${JSON.stringify(given.slice(0, 100))}`;
-    const warning = is.warning?.(given) ?? null;
+    const warning = warningOf(known, given);
     const byDefault =
       known.pattern === null ? ` The default is ${is.format?.(known.byDefault) ?? (known.byDefault || 'none')}.` : '';
     throw refused('badSetting', {
@@ -115,8 +128,27 @@ export class SettingCatalogue {
 
   /** Returns a warning about a value as it was typed, or null when it is plausible. */
   settingWarning(key: string, typed: string): string | null {
-    const warning = this.#knownOrNull(key)?.is.warning?.(typed) ?? null;
+    const known = this.#knownOrNull(key);
+    const warning = known && warningOf(known, typed);
     return warning === null ? null : `${key.trim()}: ${warning}`;
+  }
+
+  /** Whether the setting says how long something is kept. */
+  canShorten(key: string): boolean {
+    return this.#knownOrNull(key)?.is.longer !== undefined;
+  }
+
+  /**
+   * Returns the value that is in force while a change waits, or null if the change shortens nothing.
+   * @param to null for the default
+   */
+  valueDuringDelay(key: string, from: string, to: string | null, inForce: (key: string) => string): string | null {
+    const { is } = this.settingOf(key);
+    const resolved = (value: string): string =>
+      value === 'same' && is.sameAs !== undefined ? inForce(is.sameAs) : value;
+    const wanted = resolved(to ?? this.defaults[key]?.value ?? '');
+    const longer = is.longer?.(resolved(from), wanted) ?? wanted;
+    return longer === wanted ? null : longer;
   }
 
   /** Returns null for a setting that this version does not know. */

@@ -3,6 +3,7 @@
  * There is one, with the key `cluster`. The features in `app/features/` declare the settings.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import { dayMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { coreMethod } from '../../../runtime/threads/core-method.ts';
 
 export { type SettingCatalogue, type SettingDescription, tidySettingKey } from './lookup.ts';
@@ -25,13 +26,36 @@ export interface ProviderChange {
 
 export const noProviderChange: ProviderChange = { revision: 0, atMs: 0 };
 
+export const settingDelayMs = dayMs;
+/** The actor announces a change that has started this often, until `spread`. */
+export const announceEveryMs = 10 * minuteMs;
+
+/** A delayed change. `all` and `one` return its value only once it has started. */
+export interface WaitingSetting {
+  readonly key: string;
+  readonly from: string;
+  /** Null for the default. */
+  readonly value: string | null;
+  readonly startsMs: number;
+  readonly hasStarted: boolean;
+}
+
 export type SettingsCommand =
   /**
    * `value` null: back to the default. Refused with `unknownSetting` or `badSetting`.
    * The answer has the canonical spellings (sizes in bytes, domains in A-labels), null for the default.
    * With `ifValue`, nothing changes unless that is the stored value. Nodes before 0.3.0 ignore the condition.
+   * With `isDelayed`, a value that keeps something for less time waits for `settingDelayMs`. That needs the level 0.3.0.
    */
-  | { readonly kind: 'set'; readonly key: string; readonly value: string | null; readonly ifValue?: string }
+  | {
+      readonly kind: 'set';
+      readonly key: string;
+      readonly value: string | null;
+      readonly ifValue?: string;
+      readonly isDelayed?: boolean;
+    }
+  /** The actors that store a copy of this setting have the value that has started. */
+  | { readonly kind: 'spread'; readonly key: string }
   /** What a node was started with (`--set`): sets those that nobody ever set. All are right, or none is set. */
   | { readonly kind: 'seed'; readonly settings: readonly SeededSetting[] }
   /** `isUnfinished` records that steps remain, until `finishRemoval`. Older nodes ignore it. */
@@ -53,7 +77,7 @@ export type SettingsQuery =
   | { readonly kind: 'removals'; readonly domains: readonly string[] }
   | { readonly kind: 'isRemovalUnfinished'; readonly domain: string }
   /** Older nodes refuse it with `unknownCommand`. */
-  | { readonly kind: 'providerChange' }
+  | { readonly kind: 'providerChange' | 'waiting' }
   | { readonly kind: 'domains' };
 
 export interface SeededSetting {
@@ -73,6 +97,8 @@ export interface SettingsAnswers {
     readonly seeded: readonly string[];
     readonly kept: readonly { readonly key: string; readonly value: string | null }[];
   };
+  spread: Record<string, never>;
+  waiting: readonly WaitingSetting[];
   addDomain: Record<string, never>;
   removeDomain: Record<string, never>;
   finishRemoval: Record<string, never>;

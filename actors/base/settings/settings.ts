@@ -19,8 +19,17 @@ import {
   type SettingsQuery,
 } from './protocol.ts';
 import type { KnownSetting, SettingCatalogue } from './lookup.ts';
+import {
+  chosenValue,
+  forgetStarted,
+  settingKey,
+  startDue,
+  storeDelayed,
+  storeNow,
+  waitingOf,
+  waitingRows,
+} from './waiting.ts';
 
-const settingKey = (key: string): readonly string[] => ['s', key];
 const domainKey = (domain: string): readonly string[] => ['d', domain];
 const removalKey = (domain: string): readonly string[] => ['r', domain];
 const unfinishedKey = (domain: string): readonly string[] => ['u', domain];
@@ -40,14 +49,24 @@ const settingsMax = 5000;
 const domainsName = 'domains';
 
 const commandsOf = (catalogue: SettingCatalogue): CommandTable<Turn, SettingsCommand, SettingsAnswers> => ({
-  set(turn, { key: given, value, ifValue }) {
+  set(turn, { key: given, value, ifValue, isDelayed = false }) {
     const known = catalogue.settingOf(given);
     const { key } = known;
     const wanted = value === null ? null : catalogue.parseSetting(key, value).value;
-    const before = turn.get<string>(settingKey(key)) ?? null;
+    const before = chosenValue(turn, key);
     const after = ifValue === undefined || ifValue === before ? wanted : before;
-    if (before !== after) change(turn, known, before, after);
-    return { key, before: shown(known, before), after: shown(known, after), changed: before !== after };
+    const changed = before !== after || (!isDelayed && waitingOf(turn, key) !== null);
+    if (changed) {
+      if (isDelayed) storeDelayed(turn, catalogue, key, after);
+      else storeNow(turn, key, after);
+      noteChange(turn, known, before, after);
+    }
+    return { key, before: shown(known, before), after: shown(known, after), changed };
+  },
+
+  spread(turn, { key }) {
+    forgetStarted(turn, key);
+    return {};
   },
 
   seed(turn, { settings: asked }) {
@@ -59,10 +78,11 @@ const commandsOf = (catalogue: SettingCatalogue): CommandTable<Turn, SettingsCom
     for (const { key: given, value: text } of asked) {
       const { key, value } = catalogue.parseSetting(given, text);
       const known = catalogue.settingOf(key);
-      const before = turn.get<string>(settingKey(key)) ?? null;
+      const before = chosenValue(turn, key);
       if (before === value) continue;
       if (before === null && !touched.has(key)) {
-        change(turn, known, null, value);
+        storeNow(turn, key, value);
+        noteChange(turn, known, null, value);
         seeded.push(key);
       } else kept.push({ key, value: shown(known, before) });
     }
@@ -137,6 +157,8 @@ const queriesOf = (catalogue: SettingCatalogue): CommandTable<View, SettingsQuer
 
   providerChange: providerChangeOf,
 
+  waiting: waitingRows,
+
   patterns: () => catalogue.patterns.map(({ name, does }) => ({ name, does })),
 
   /** Newest first. */
@@ -169,11 +191,13 @@ export function settingsKind(catalogue: SettingCatalogue): ActorKind<SettingsPro
   return {
     kind: 'settings',
     rowVersion: 1,
-    runsOnFullDisk: (command) => ['seed', 'set', 'removeDomain', 'finishRemoval'].includes(command),
+    runsOnFullDisk: (command) => ['seed', 'set', 'spread', 'removeDomain', 'finishRemoval'].includes(command),
     needsOnlyMajority: isSeedOrCopies,
     command: (turn, command) => runCommand(commands, turn, command),
     query: (view, query) => runCommand(queries, view, query),
+    timer: startDue,
     repairTimes(turn) {
+      startDue(turn);
       for (const { key, value } of turn.range<number>({ prefix: ['r'], limit: domainsMax })) {
         if (isFuture(turn, value)) turn.put(key, turn.latestMs);
       }
@@ -189,10 +213,8 @@ function isSeedOrCopies(given: { readonly kind: string }): boolean {
   return command.kind === 'seed' || (command.kind === 'set' && command.key.trim().startsWith('copies.'));
 }
 
-function change(turn: Turn, known: KnownSetting, before: string | null, after: string | null): void {
+function noteChange(turn: Turn, known: KnownSetting, before: string | null, after: string | null): void {
   const { key } = known;
-  if (after === null) turn.delete(settingKey(key));
-  else turn.put(settingKey(key), after);
   // Those of the table are few.
   if (
     before === null &&

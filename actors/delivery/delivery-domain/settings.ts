@@ -5,6 +5,7 @@ import {
   count,
   domainOrNone,
   duration,
+  keepTime,
   durations,
   orNone,
   permission,
@@ -47,7 +48,7 @@ export const queueSettings: SettingTable = {
     permission,
   },
   'queue.expire': {
-    is: duration('a duration from 1s to 30d, such as 5d', 1_000, 30 * dayMs),
+    is: keepTime('a duration from 1s to 30d, such as 5d', 1_000, 30 * dayMs),
     byDefault: String(5 * dayMs),
     does: 'Age at which an undelivered message bounces to its sender. RFC 5321 §4.5.4.1 recommends 4 to 5 days.',
     permission,

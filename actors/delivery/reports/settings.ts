@@ -1,5 +1,5 @@
 /** Cluster-wide settings of DMARC and TLS reports. */
-import { choice, domainOrNone, duration, permission, type SettingTable } from '../../base/setting-kinds.ts';
+import { choice, domainOrNone, duration, keepTime, permission, type SettingTable } from '../../base/setting-kinds.ts';
 
 const dayMs = 24 * 3_600_000;
 
@@ -35,7 +35,7 @@ export const reportSettings: SettingTable = {
     permission,
   },
   'reports.keep': {
-    is: duration('a duration from 1d to 730d', dayMs, 730 * dayMs),
+    is: keepTime('a duration from 1d to 730d', dayMs, 730 * dayMs),
     byDefault: String(90 * dayMs),
     does: 'How long received reports are kept. A change applies to a domain when its next report is stored.',
     permission,

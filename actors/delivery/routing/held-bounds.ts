@@ -1,7 +1,7 @@
 /** The settings of the held mail, and the check by which an edge defers a message instead of having it held. */
 import type { Actors, AskOptions } from '../../../runtime/actor/actor.ts';
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
-import { count, duration, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
+import { count, keepTime, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { heldMailOf, heldPartitions } from '../held-mail/protocol.ts';
 
@@ -11,7 +11,7 @@ const addressShare = 0.1;
 
 export const heldMailSettings = {
   'heldMail.retention': {
-    is: duration('a duration from 1 hour to 365 days, such as 14d', hourMs, 365 * dayMs),
+    is: keepTime('a duration from 1 hour to 365 days, such as 14d', hourMs, 365 * dayMs),
     byDefault: String(14 * dayMs),
     does: 'How long a held or quarantined message waits for a decision before it is deleted. A change also applies to mail that is already held.',
     permission,

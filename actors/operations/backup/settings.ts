@@ -45,6 +45,14 @@ const keep: SettingKind = {
     const policy = parseKeepPolicy(text);
     return policy === null ? null : formatKeepPolicy(policy);
   },
+  longer(a, b) {
+    const first = parseKeepPolicy(a);
+    const second = parseKeepPolicy(b);
+    if (first === null || second === null) return 'all';
+
+    const larger = Object.entries(first).filter(([tier, count]) => count > (second[tier as keyof typeof second] ?? 0));
+    return larger.length === 0 ? b : formatKeepPolicy({ ...second, ...Object.fromEntries(larger) });
+  },
 };
 
 const firstTarget: SettingTable = {
@@ -141,8 +149,9 @@ const firstTarget: SettingTable = {
   },
 };
 
-const orSame = (kind: SettingKind): SettingKind => ({
+const orSame = (kind: SettingKind, sameAs: string): SettingKind => ({
   ...kind,
+  sameAs,
   what: `same, or ${kind.what}`,
   canonical: (text) => (text.toLowerCase() === 'same' ? 'same' : kind.canonical(text)),
   format: (value) => (value === 'same' ? value : (kind.format?.(value) ?? value)),
@@ -156,7 +165,12 @@ function ofSecondTarget(name: string, setting: Setting): Setting {
     };
   const does = `Like backup.${name}, for the second target.`;
   if (!inheritedSettings.includes(name)) return { ...setting, does };
-  return { ...setting, is: orSame(setting.is), byDefault: 'same', does: `${does} With same, it follows that setting.` };
+  return {
+    ...setting,
+    is: orSame(setting.is, `backup.${name}`),
+    byDefault: 'same',
+    does: `${does} With same, it follows that setting.`,
+  };
 }
 
 export const backupSettings: SettingTable = {

@@ -6,6 +6,7 @@ import { parseEndpoint, parseTarget } from '../../../runtime/objects/target.ts';
 import {
   choice,
   duration,
+  keepTime,
   orNone,
   permission,
   secret,
@@ -89,7 +90,7 @@ export const objectSettings: SettingTable = {
     permission,
   },
   'objects.grace': {
-    is: duration('a duration from 1 second to 10 years, such as 7d', 1_000, 3_650 * dayMs),
+    is: keepTime('a duration from 1 second to 10 years, such as 7d', 1_000, 3_650 * dayMs),
     byDefault: String(7 * dayMs),
     does: 'How long an object is kept after its last message was deleted or recalled. It must be longer than a backup takes.',
     permission,

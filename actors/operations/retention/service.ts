@@ -1,4 +1,7 @@
-/** Runs the sweep on the node that leads the retention actor, when that announces work. Without policies, it loads and runs nothing. */
+/**
+ * Runs the sweep on the node that leads the retention actor, and spreads a delayed setting from the node that leads the settings.
+ * It loads and runs nothing until one of them announces work.
+ */
 import { runAnnounced } from '../../../runtime/actor/announced-work.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -7,6 +10,7 @@ import type { Service } from '../../../runtime/node/service.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { MetricTable, ReadingsOf } from '../../../runtime/observe/metric-table.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { announceEveryMs, clusterSettings } from '../../base/settings/protocol.ts';
 import { checkEveryMs, type PauseReason, pauseTexts, retention } from './protocol.ts';
 
 export const retentionMetrics = {
@@ -30,6 +34,7 @@ export function retentionService({ log }: { readonly log: Pick<Logger, 'info' | 
   let node: Core;
   let core: CoreApi;
   let unwatch: (() => void) | undefined;
+  let unwatchSettings: (() => void) | undefined;
   let pausedBy: PauseReason | null = null;
 
   const isRunning = (): boolean =>
@@ -66,8 +71,15 @@ export function retentionService({ log }: { readonly log: Pick<Logger, 'info' | 
         run,
         failed: (err) => log.warn({ err }, 'the retention sweep failed; will retry'),
       });
+      unwatchSettings = runAnnounced(node.engine, {
+        kind: clusterSettings.kind,
+        repeatMsMax: 2 * announceEveryMs,
+        run: async () => (await import('./started-settings.ts')).spreadStartedSettings({ core, principal }),
+        failed: (err) => log.warn({ err }, 'could not apply a delayed setting; will retry'),
+      });
     },
     stop() {
+      unwatchSettings?.();
       unwatch?.();
       unwatch = undefined;
       return Promise.resolve();

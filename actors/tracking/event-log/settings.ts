@@ -1,5 +1,5 @@
 /** Cluster-wide settings of tracking, the event log and the pausing of senders. */
-import { choice, count, duration, permission, type SettingKind, type SettingTable } from '../../base/setting-kinds.ts';
+import { choice, count, keepTime, permission, type SettingKind, type SettingTable } from '../../base/setting-kinds.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -22,7 +22,7 @@ export const eventSettings: SettingTable = {
     permission,
   },
   'events.retention': {
-    is: duration('a duration from 1h to 90d', hourMs, 90 * dayMs),
+    is: keepTime('a duration from 1h to 90d', hourMs, 90 * dayMs),
     byDefault: String(7 * dayMs),
     does: 'How long events are kept. Webhooks can replay them, and late bounces and complaints are recorded, only for this long.',
     permission,

@@ -1,6 +1,6 @@
 /** Cluster-wide settings of mailboxes. */
 import { dayMs } from '../../../runtime/base/durations.ts';
-import { count, duration, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
+import { count, keepTime, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
 
 export const mailboxSettings: SettingTable = {
   'mailbox.quotaBytes': {
@@ -10,7 +10,7 @@ export const mailboxSettings: SettingTable = {
     permission,
   },
   'mailbox.keepDeleted': {
-    is: duration('a duration of up to 10 years, such as 14d, or none', 0, 3650 * dayMs),
+    is: keepTime('a duration of up to 10 years, such as 14d, or none', 0, 3650 * dayMs),
     byDefault: '0',
     does:
       'How long deleted mail is kept for "ringpost mailbox undelete". It uses disk space, but no quota. A change also applies to ' +

@@ -73,7 +73,7 @@ void test('purge-deleted and turning the setting off both free the kept mail', a
   assert.equal((await world.json(['mailbox', 'purge-deleted', '--all'])).messages, 2);
   await world.expunge(inbox, [3]);
   assert.equal(await world.kept(), 1);
-  await world.json(['set', 'mailbox.keepDeleted', '--default']);
+  await world.json(['set', 'mailbox.keepDeleted', '--default', '--now']);
   await until('the kept message is removed', async () => (await world.kept()) === 0, 30_000, 10);
 });
 

@@ -26,7 +26,8 @@ export function settingsPage(): string {
     }),
   );
   return page('Settings', [
-    'A setting applies to the whole cluster and takes effect at once. Change it with `ringpost set KEY VALUE`, and list the current\n' +
+    'A setting applies to the whole cluster and takes effect at once, or after a day if it shortens how long something is kept.\n' +
+      'Change it with `ringpost set KEY VALUE`, and list the current\n' +
       'values with `ringpost settings`. [Configuration](../setup/configuration.md) explains durations and sizes.',
     ...fixed,
     ...perDomain,

@@ -91,7 +91,7 @@ async function recovery(t: TestContext, world: World): Promise<void> {
   const { page, tab, jmap, add } = await world.newUser(t, { path: '/mail/deleted' });
   await page.getByText('This server keeps no deleted mail').waitFor();
   await world.node.admin('settings-set', { key: 'mailbox.keepDeleted', value: '14d' });
-  t.after(() => world.node.admin('settings-set', { key: 'mailbox.keepDeleted', value: 'none' }));
+  t.after(() => world.node.admin('settings-set', { key: 'mailbox.keepDeleted', value: 'none', now: true }));
   const destroy = await add([
     {
       raw: message('"Reid, Angus" <ar@example.net>', 'The signed contract for the reading room, with both appendices'),

@@ -1,5 +1,6 @@
 /** A table of settings with their help texts, and the dialog that changes one. The backup page uses it too. */
 import { type ComponentChildren, h } from 'preact';
+import { formatTime } from '../../../common/format.ts';
 import { Badge } from '../../../common/layout.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { toast } from '../../../common/toast.ts';
@@ -28,7 +29,11 @@ export async function editSetting({ key, text, does, allowed, defaultText, isSec
     // The shown size may be rounded, so saving it unchanged could change the setting.
     submit: async ({ value }) => (value === text && !isSecret ? null : call('settings-set', { key, value })),
   });
-  if (saved !== null) toast(saved.changed ? `Changed ${key} on all nodes.` : `${key} already had that value.`);
+  if (saved === null) return;
+
+  // An older node does not repeat the value.
+  const understood = isSecret || !saved.text ? '' : ` The new value is ${saved.text}.`;
+  toast(saved.changed ? `Changed ${key} on all nodes.${understood}` : `${key} already had that value.`);
 }
 
 function resetSetting({ key, defaultText }: Setting): Promise<unknown> {
@@ -44,8 +49,12 @@ function resetSetting({ key, defaultText }: Setting): Promise<unknown> {
   });
 }
 
-function valueCell({ text, isSecret, isDefault }: Setting): ComponentChildren {
+function valueCell({ text, isSecret, isDefault, inForce }: Setting): ComponentChildren {
   const value = text === '' ? muted('None') : isSecret ? muted('Hidden') : h('code', null, text);
+  if (inForce !== undefined) {
+    const badge = h(Badge, { tone: 'warning' }, 'Waiting');
+    return twoLines([value, ' ', badge], `${inForce.text} stays in force until ${formatTime(inForce.untilMs)}`);
+  }
   return [value, ' ', !isDefault && h(Badge, { tone: 'info' }, 'Changed')];
 }
 

@@ -100,7 +100,8 @@ export function SettingsPage(): VNode<any> {
     Page,
     {
       title: 'Settings',
-      description: 'A change applies at once on every node. The configuration of each node is in its ringpost.toml.',
+      description:
+        'A change applies at once on every node, or after a day if it shortens how long something is kept. The configuration of each node is in its ringpost.toml.',
       actions: mayChange && load.value && h(Button, { onClick: add }, 'Add for a destination'),
     },
     h(

@@ -1,0 +1,78 @@
+/** The settings before and after a change, and the changes that wait for their delay to end. */
+import { durationInSymbols, durationInWords } from '../../../runtime/base/durations.ts';
+import { fallback } from '../../../runtime/base/errors.ts';
+import type { SettingReader } from '../../base/live-settings.ts';
+import { clusterSettings, type SettingCatalogue, type WaitingSetting } from '../../base/settings/protocol.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { query } from '../directory.ts';
+
+export interface PlannedChange {
+  readonly key: string;
+  /** While a change of the key waits, it returns the value from before that change. */
+  readonly before: SettingReader;
+  readonly after: SettingReader;
+  /** It shortens how long something is kept. */
+  readonly isShorter: boolean;
+  readonly isWaiting: boolean;
+}
+
+/** The value that stays in force until a change starts. */
+export interface InForce {
+  readonly value: string;
+  readonly text: string;
+  readonly untilMs: number;
+}
+
+export interface ShownSetting {
+  readonly value: string;
+  readonly isDefault: boolean;
+  readonly inForce?: InForce;
+}
+
+export async function waitingSettings(context: AdminContext): Promise<ReadonlyMap<string, WaitingSetting>> {
+  const rows = await query(context, clusterSettings, { kind: 'waiting' }).catch(fallback([], 'unknownCommand'));
+  return new Map(rows.filter(({ hasStarted }) => !hasStarted).map((row) => [row.key, row]));
+}
+
+/** An operator sees the value that was set last. */
+export function shownSetting(
+  catalogue: SettingCatalogue,
+  current: ShownSetting,
+  waiting?: WaitingSetting,
+): ShownSetting {
+  if (waiting === undefined) return current;
+
+  const { key, value, startsMs } = waiting;
+  const inForce = { value: current.value, text: valueInWords(catalogue, key, current.value), untilMs: startsMs };
+  return { value: value ?? catalogue.defaults[key]?.value ?? '', isDefault: value === null, inForce };
+}
+
+/** @param typed null for the default @throws {OperationError} `unknownSetting`, `badSetting` */
+export async function planChange(context: AdminContext, name: string, typed: string | null): Promise<PlannedChange> {
+  const catalogue = context.settingCatalogue;
+  const { key } = catalogue.settingOf(name);
+  const value = typed === null ? (catalogue.defaults[key]?.value ?? '') : catalogue.parseSetting(key, typed).value;
+  const all = { ...catalogue.defaults, ...(await query(context, clusterSettings, { kind: 'all' })) };
+  const waiting = catalogue.canShorten(key) ? (await waitingSettings(context)).get(key) : undefined;
+
+  const before: SettingReader = (one) => (one === waiting?.key ? waiting.from : (all[one]?.value ?? ''));
+  const after: SettingReader = (one) => (one === key ? value : before(one));
+  const isShorter = catalogue.valueDuringDelay(key, before(key), value, before) !== null;
+  return { key, before, after, isShorter, isWaiting: waiting !== undefined };
+}
+
+export const valueInWords = (catalogue: SettingCatalogue, key: string, value: string): string =>
+  catalogue.formatSetting(key, value) || 'none';
+
+/** Completes "To undo it, …". Observers can read it, so it has no secret. */
+export function setBack(catalogue: SettingCatalogue, { key, before }: PlannedChange): string {
+  const value = before(key);
+  const { is } = catalogue.settingOf(key);
+  if (is.isSecret === true) return `set the earlier value with "ringpost set ${key} --stdin"`;
+  if (value === (catalogue.defaults[key]?.value ?? '')) return `run "ringpost set ${key} --default"`;
+  if (catalogue.redactSetting(key, value) !== value || !/^[\w.,:=/-]+$/.test(value))
+    return `set ${key} to its earlier value, which "ringpost settings --history" shows`;
+
+  const isDuration = /^\d+$/.test(value) && is.format?.(value) === durationInWords(Number(value));
+  return `run "ringpost set ${key} ${isDuration ? durationInSymbols(Number(value)) : value}"`;
+}

@@ -1,0 +1,162 @@
+/**
+ * What a change of a setting would destroy or refuse. A risk is a property of the resulting settings, so it is found whichever of its
+ * keys changes last. Ordinary values have none.
+ */
+import { hourMs } from '../../../runtime/base/durations.ts';
+import type { SettingReader } from '../../base/live-settings.ts';
+import { dnsListsOf } from '../../inbound/inspect/client/dns-list.ts';
+import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { planChange, setBack, valueInWords } from './planned-change.ts';
+import { shorteningImpact } from './shortening.ts';
+
+interface Risk {
+  /** The first names it. */
+  readonly keys: readonly [string, ...string[]];
+  applies(after: SettingReader, before: SettingReader): boolean;
+  /** Completes "With KEY at VALUE, …". */
+  readonly result: string;
+  readonly isSweeping?: true;
+  readonly effect?: 'destroy';
+}
+
+const mebibyte = 1024 ** 2;
+
+/** 0 stands for no limit. */
+const below = (key: string, min: number, result: string): Risk => ({
+  keys: [key],
+  applies: (after) => Number(after(key)) > 0 && Number(after(key)) < min,
+  result,
+});
+
+const above = (key: string, max: number, result: string): Risk => ({
+  keys: [key],
+  applies: (after) => Number(after(key)) > max,
+  result,
+});
+
+const equal = (key: string, value: string, result: string): Risk => ({
+  keys: [key],
+  applies: (after) => after(key) === value,
+  result,
+});
+
+/** The first value is a setup, which the operator tests. A later one replaces something that works. */
+const replaced = (key: string, result: string): Risk => ({
+  keys: [key],
+  applies: (after, before) => before(key) !== '' && after(key) !== before(key),
+  result,
+});
+
+/** @param value null for any value but none */
+const onlyWith = (key: string, value: string | null, risk: Risk): Risk => ({
+  ...risk,
+  keys: [...risk.keys, key],
+  applies: (after, before) =>
+    (value === null ? after(key) !== '' : after(key) === value) && risk.applies(after, before),
+});
+
+const sweeping = (risk: Risk): Risk => ({ ...risk, isSweeping: true });
+const enforced = (risk: Risk): Risk => onlyWith('inbound.enforce', 'true', risk);
+
+function scannerRisks(addressKey: string): Risk[] {
+  const [name] = addressKey.split('.');
+  return [
+    replaced(addressKey, 'all incoming mail is deferred unless a scanner answers there'),
+    sweeping(below(`${name}.timeout`, 1_000, 'many scans fail, and their mail is deferred')),
+  ].map((risk) => onlyWith(addressKey, null, onlyWith(`${name}.onFailure`, 'defer', risk)));
+}
+
+const sendingRefused = 'ordinary users are soon unable to send';
+const heldDeferred = 'mail that would be held is soon deferred';
+
+const fixedRisks: readonly Risk[] = [
+  below('mailbox.quotaBytes', 10 * mebibyte, 'a new mailbox is full after a few messages, and refuses further mail'),
+  sweeping(below('smtp.hopsMax', 10, 'ordinary mail is refused as a loop')),
+  below('smtp.recipientsMax', 100, 'mail to more recipients is deferred or refused'),
+  equal('smtp.overQuotaIsPermanent', 'true', 'mail to a full mailbox bounces at once'),
+  equal('smtp.bareLineEnds', 'refuse', 'mail from programs that end lines wrongly bounces'),
+  enforced(sweeping(below('spam.rejectScore', 5, 'much wanted mail is refused as spam'))),
+  enforced(below('spam.junkScore', 2, 'much wanted mail goes to Junk or the quarantine, where it may expire')),
+  enforced({
+    keys: ['spam.dnsbl', 'spam.rejectScore'],
+    applies: (after) =>
+      dnsListsOf(after('spam.dnsbl')).some(({ weight }) => weight >= (Number(after('spam.rejectScore')) || Infinity)),
+    result: 'one listing alone reaches spam.rejectScore, so a list that answers wrongly refuses all mail',
+  }),
+  ...['connections', 'messages', 'unknownRecipients'].map((name) =>
+    enforced(below(`inbound.${name}PerMinuteMax`, 10, 'mail from busy servers is deferred')),
+  ),
+  onlyWith(
+    'greylist.enabled',
+    'true',
+    above('greylist.delay', hourMs, 'mail from new senders is deferred for that long'),
+  ),
+  ...['clamav.address', 'rspamd.url', 'milter.addresses'].flatMap(scannerRisks),
+  onlyWith(
+    'clamav.address',
+    null,
+    onlyWith('clamav.onOversize', 'refuse', sweeping(below('clamav.sizeMax', mebibyte, 'all larger mail is refused'))),
+  ),
+  ...['heldMail', 'quarantine'].flatMap((name) => [
+    below(`${name}.addressMessagesMax`, 10, heldDeferred),
+    below(`${name}.messagesMax`, 100, heldDeferred),
+    below(`${name}.bytesMax`, 100 * mebibyte, heldDeferred),
+  ]),
+  ...['recipientsPerHour', 'recipientsPerDay', 'queuedEntries', 'scheduledMessages'].map((name) =>
+    below(`sending.${name}Max`, 10, sendingRefused),
+  ),
+  ...['queued', 'scheduled'].map((name) => below(`sending.${name}BytesMax`, 10 * mebibyte, sendingRefused)),
+  below('sending.bouncePercentMax', 1, 'senders with an ordinary share of bounces are paused'),
+  below('sending.complaintPercentMax', 0.05, 'senders with an ordinary share of complaints are paused'),
+  below('sending.pauseRecipientsMin', 10, 'one bounce can pause a sender'),
+  equal('suppression.appliesTo', 'all', 'people cannot write to suppressed addresses either'),
+  sweeping(below('queue.expire', hourMs, 'outgoing mail bounces when its destination greylists it or is briefly down')),
+  below('queue.attemptTimeout', 30_000, 'mail to slow servers is deferred until it bounces'),
+  ...['relay', 'relay.user', 'relay.password'].map((key) =>
+    onlyWith('relay', null, replaced(key, 'queued and new mail waits or bounces unless the relay accepts it')),
+  ),
+  ...['endpoint', 'region', 'accessKeyId', 'secretAccessKey'].map((name) =>
+    replaced(`objects.${name}`, 'mail in object storage is unreadable unless this reaches the same bucket'),
+  ),
+];
+
+function risksOf(key: string): readonly Risk[] {
+  if (key.startsWith('routes.'))
+    return [replaced(key, 'queued and new mail goes to another server, which may refuse it')];
+  if (key.endsWith('.inDoubt'))
+    return [{ ...equal(key, 'drop', 'mail whose final reply is lost is not sent again'), effect: 'destroy' }];
+  return fixedRisks.filter(({ keys }) => keys.includes(key));
+}
+
+export async function settingImpacts(
+  context: AdminContext,
+  name: string,
+  value: string | null,
+  isNow: boolean,
+): Promise<(Impact | NoImpact)[]> {
+  const catalogue = context.settingCatalogue;
+  // A node of a later version may know it.
+  if (!catalogue.isSettingKey(name)) return [];
+
+  const { key } = catalogue.settingOf(name);
+  const risks = risksOf(key);
+  if (risks.length === 0 && !catalogue.canShorten(key)) return [];
+
+  const change = await planChange(context, key, value);
+  const { before, after } = change;
+  // A repeated request must not replace the way back to the earlier value.
+  const found = after(key) === before(key) && !change.isWaiting ? [] : risks;
+  const impacts = found.map((risk): Impact | NoImpact => {
+    const [named] = risk.keys;
+    const id = `value of ${named}`;
+    if (!risk.applies(after, before)) return { id, effect: 'none' };
+
+    const state = catalogue.settingOf(named).is.isSecret
+      ? `another ${named}`
+      : `${named} at ${valueInWords(catalogue, named, catalogue.redactSetting(named, after(named)))}`;
+    const { effect = 'refuse', isSweeping = false, result } = risk;
+    return { id, effect, what: `With ${state}, ${result}.`, isSweeping, domains: [], undo: setBack(catalogue, change) };
+  });
+  return catalogue.canShorten(key) ? [await shorteningImpact(context, change, isNow), ...impacts] : impacts;
+}
