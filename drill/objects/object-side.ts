@@ -52,6 +52,8 @@ export class ObjectSide {
     this.#minio = minio;
     const node = open()[0]!.life;
     await addAccount(node, churnAddress);
+    // Otherwise no deletion would remove an object.
+    await node.admin('settings-set', { key: 'mailbox.keepDeleted', value: 'none', now: true });
     await useObjectStorage(node, minio, { minBytes: String(minBytes), grace: '5s' });
     const chance = new SeededRandom(options.seed + 4);
     this.#churn = new Churn({

@@ -138,7 +138,7 @@ void test(
   },
 );
 
-void test('full disk: whoever deletes his mail may do so, and makes room for more', requiresMount(), async (t) => {
+void test('full disk: mail can be deleted, and its purge makes room for more', requiresMount(), async (t) => {
   const imapPort = await steadyPort();
   const node = await nodeFor(t, {
     dataDir: join(smallDisk(t, diskBytes), 'node'),
@@ -157,6 +157,8 @@ void test('full disk: whoever deletes his mail may do so, and makes room for mor
   const gone = await imap.ask('EXPUNGE');
   equal(gone.match(/ EXPUNGE\r/g)?.length, accepted.size, gone.slice(-200));
   imap.hangUp();
+  match(String((await node.cli(['status'])).stdout), /Deleted mail keeps .*purge-deleted --all/s);
+  expectDone(await node.cli(['mailbox', 'purge-deleted', '--all']), 'purge-deleted');
   await until('mail is taken again', async () => (await tryOne(node, numbered(9001))).outcome === 'accepted', 60_000);
 });
 

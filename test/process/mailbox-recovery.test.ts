@@ -63,7 +63,6 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   await addAccount(node, bob);
   await run(`address add robert@example.org --to ${bob}`);
   await run(`token create ${bob} --scope api`);
-  await run('set mailbox.keepDeleted 1d');
   await run(`send --from ann@example.org --to ${bob} --subject delivered`);
   let client = await login();
   await client.mailboxRename('Sent', 'Gesendet');

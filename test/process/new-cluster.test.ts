@@ -21,6 +21,7 @@ void test('a new cluster enforces even if its first start failed, and status sug
   let node = ownedBy(t, await RingpostNode.start({ dataDir }));
   const run = async (line: string): Promise<string> => expectDone(await node.cli(line.split(' ')), line).toString();
   assert.match(await run('get inbound.enforce'), /^true/);
+  assert.match(await run('get mailbox.keepDeleted'), /^1209600000/);
   assert.doesNotMatch(await run('status'), /suggestion/);
 
   await run('set inbound.enforce --default');

@@ -45,6 +45,7 @@ async function mostlyExpunged(t: TestContext): Promise<{ node: RingpostNode; ima
   for (const command of [`STORE 1:${expunged} +FLAGS.SILENT (\\Deleted)`, 'EXPUNGE'])
     match(await imap.ask(command), /^t OK/m);
   imap.hangUp();
+  expectDone(await node.cli(['mailbox', 'purge-deleted', bob]), 'purge-deleted');
   return { node, imapPort };
 }
 

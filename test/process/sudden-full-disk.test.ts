@@ -164,6 +164,7 @@ for (const freeBytes of [nearlyFullBytes, 0]) {
     await cluster.waitServed();
     // Only now: while n2 was down, n3 was needed for a majority and would have received the deletions.
     for (const user of users) await imap(n1, user, expunge('4:*'));
+    expectDone(await n1.cli(['mailbox', 'purge-deleted', '--all']), 'purge-deleted');
     fill(n3, freeBytes);
     const sizeOfStore = (): number => statSync(join(n3.dir, 'store.lmdb')).size;
     const before = sizeOfStore();

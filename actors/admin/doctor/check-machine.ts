@@ -2,6 +2,7 @@
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatCount, formatTime } from '../../../runtime/cli/units.ts';
 import { spaceProblems } from '../../../runtime/node/space-watch.ts';
+import { keptSpaceHint } from '../../user-data/mailbox/protocol.ts';
 import { advice, type CheckContext, type CheckResult, type DoctorConfig, type Finding } from './check.ts';
 import { problem, skipped, statusFindings, warning } from './check.ts';
 
@@ -37,7 +38,7 @@ export async function checkDisk({ config, machine }: CheckContext): Promise<Chec
     findings.push(problem('lowSpace', `${free}, so ${spaceProblems.low.effect}`, spaceProblems.low.fix));
   } else if (freeBytes < spaceWarnFactor * freeBytesMin) {
     const what = `${free}, and new mail is rejected below ${formatSize(freeBytesMin)}`;
-    findings.push(warning('spaceRunningOut', what, 'free up space or enlarge the disk'));
+    findings.push(warning('spaceRunningOut', what, `free up space or enlarge the disk; ${keptSpaceHint}`));
   }
   const move = 'move the data directory to a local disk';
   if (kind === 'memory') {

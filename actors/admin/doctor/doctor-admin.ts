@@ -113,6 +113,10 @@ function missingSafeguards(valueOf: (key: string) => string): Advice[] {
       'run "ringpost set alerts.email ADDRESS" with an address outside this cluster; see docs/monitor/alerts.md';
     missing.push({ code: 'noAlertReceiver', what: 'alerts have no receiver', fix });
   }
+  if (valueOf('mailbox.keepDeleted') === '0') {
+    const fix = 'run "ringpost set mailbox.keepDeleted 14d"';
+    missing.push({ code: 'deletedMailNotKept', what: 'mail that is deleted by mistake cannot be undeleted', fix });
+  }
   return missing;
 }
 

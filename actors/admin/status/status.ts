@@ -28,6 +28,7 @@ import { impactWarnings } from '../impact/impact-admin.ts';
 import { objectsLine, type ObjectsSummary, objectsSummary } from '../objects/objects-admin.ts';
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { withKeptMail } from '../mailbox/recovery/kept-totals.ts';
 import { suggestionsOf } from './suggestions.ts';
 import { rehearsalNotice } from '../cluster-wording.ts';
 
@@ -93,6 +94,7 @@ export const nodeStatus = adminRow({
     ]);
     return {
       ...overview,
+      problems: await withKeptMail(context, overview.problems),
       suggestions,
       alerts: await firingAlerts(context),
       queue,

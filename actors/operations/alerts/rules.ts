@@ -4,6 +4,7 @@
  * A rule with a threshold uses a lower one while its alert fires, so that a value near the threshold does not make it flap.
  */
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import { keptSpaceHint } from '../../user-data/mailbox/protocol.ts';
 import { formatCount, formatDuration, formatPlural } from '../../../runtime/cli/units.ts';
 import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
 import type { StallCause } from '../../../runtime/observe/core-stalls.ts';
@@ -190,7 +191,7 @@ export const nodeAlerts: RuleTable = {
         const summary = `${node}: only ${formatSize(free)} of ${formatSize(size)} are free on the data disk`;
         return [{ node, summary, fix: `on ${node}, free up space or enlarge the disk before the node rejects mail` }];
       });
-      return [...rejecting, ...filling];
+      return [...rejecting, ...filling].map((finding) => ({ ...finding, fix: `${finding.fix}; ${keptSpaceHint}` }));
     },
     isKnown: isSurveyed,
   },

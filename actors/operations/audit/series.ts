@@ -17,6 +17,7 @@ const batchActions: ReadonlySet<string> = new Set([
     'mailbox-restore-holding',
     'mailbox-identities',
     'mailbox-undelete',
+    'mailbox-kept-totals',
   ],
   ...['mailbox-verify-step', 'mailbox-repair', 'objects-repair'],
   ...['mailbox-sync-state', 'mailbox-sync-link', 'mailbox-sync-origins', 'mailbox-sync-digests'],

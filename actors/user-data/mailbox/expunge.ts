@@ -32,7 +32,7 @@ export function expunge(
     progress.removed.push(uid);
     return rowBytes(message);
   };
-  const perTurnMax = keptFrom === null && !preservesMail(box.head) ? flaggedPerTurnMax : messagesPerTurnMax;
+  const perTurnMax = preservesMail(box.head) ? messagesPerTurnMax : flaggedPerTurnMax;
   const at = runBulk(turn, flagged === null ? progress.at : 0, uids.length, step, perTurnMax);
   box.save();
   if (at === uids.length && (flagged === null || flagged.length < messagesPerTurnMax)) {

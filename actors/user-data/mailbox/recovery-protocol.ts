@@ -120,7 +120,7 @@ export type RecoveryCommand =
 
 export type RecoveryQuery =
   /** Needs the level 0.3.0. */
-  | { readonly kind: 'keptTotals' }
+  | { readonly kind: 'keptTotals'; readonly limit: number }
   /** In the order of deletion. An empty page is the last. */
   | { readonly kind: 'keptMessages'; readonly after: KeptId; readonly limit: number }
   /** The kept drafts or other messages that a prepared mailbox lacks, last deletion first. A page can be empty and have a `next`. */
@@ -141,7 +141,7 @@ export interface RecoveryAnswers {
   repairBody: Record<string, never>;
   /** `isDeletingFolder`: more messages are about to be kept. */
   keptMessages: { readonly messages: readonly KeptMessage[]; readonly isDeletingFolder: boolean };
-  /** Many messages are not counted in full. `sizeBytes` is then their share of the bounds. */
+  /** From `limit` messages on, their number is a lower bound, and `sizeBytes` an estimate. */
   keptTotals: { readonly messages: number; readonly sizeBytes: number; readonly isLowerBound: boolean };
   deletedEmails: { readonly emails: readonly DeletedEmail[]; readonly next: KeptId | null };
   identities: readonly MessageIdentity[];
@@ -150,3 +150,6 @@ export interface RecoveryAnswers {
     readonly next: { readonly since: ModSeq; readonly keptAfter: KeptId } | null;
   };
 }
+
+/** Follows the fix of a warning about disk space. */
+export const keptSpaceHint = '"ringpost mailbox purge-deleted --all --dry-run" shows the space that deleted mail keeps';

@@ -9,7 +9,7 @@
  * an intruder destroy the owner's mail by adding and deleting other messages.
  */
 import { Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
-import { rowsRemovedPerTurnMax } from './bulk.ts';
+import { rowsAsked, rowsRemovedPerTurnMax } from './bulk.ts';
 import { forgetFolders } from './kept-folders.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox } from './open-mailbox.ts';
 import { preserveKept } from './preserved.ts';
@@ -202,10 +202,10 @@ export function purgeKept(
   return new Continue<MailboxCommand>({ kind: 'purgeKept', progress: { after, messages, sizeBytes } });
 }
 
-export function keptTotals(view: View): MailboxAnswers['keptTotals'] {
-  const rows = view.range<KeptRow>({ prefix: ['k'], limit: rowsRemovedPerTurnMax });
+export function keptTotals(view: View, { limit }: { readonly limit: number }): MailboxAnswers['keptTotals'] {
+  const rows = view.range<KeptRow>({ prefix: ['k'], limit: rowsAsked(limit) });
   const readBytes = rows.reduce((sum, { value }) => sum + sizeOf(value.message), 0);
-  const isLowerBound = rows.length === rowsRemovedPerTurnMax;
+  const isLowerBound = rows.length === rowsAsked(limit);
   const { keptBytes = 0, discardedBytes = 0 } = (isLowerBound ? view.get<HeadRow>(headKey) : undefined) ?? {};
   return { messages: rows.length, sizeBytes: Math.max(readBytes, keptBytes + discardedBytes), isLowerBound };
 }

@@ -13,7 +13,8 @@ export const mailboxSettings: SettingTable = {
     is: keepTime('a duration of up to 10 years, such as 14d, or none', 0, 3650 * dayMs),
     byDefault: '0',
     does:
-      'How long deleted mail is kept for "ringpost mailbox undelete". It uses disk space, but no quota. A change also applies to ' +
+      'How long deleted mail is kept for "ringpost mailbox undelete". A new cluster starts with 14d. ' +
+      'It uses disk space, but no quota. A change also applies to ' +
       'mail that is already kept, so none removes all of it.',
     permission,
   },
@@ -22,7 +23,8 @@ export const mailboxSettings: SettingTable = {
     byDefault: '10',
     does:
       'Most deleted mail that a mailbox keeps, as a multiple of its quota, for each 30 days of mailbox.keepDeleted or part of them. ' +
-      'At the limit, further deletions are refused. 0 means no limit, and a mailbox without a quota has none.',
+      'At the limit, further deletions are refused. Without a quota, the largest size of the mailbox counts, and at least 10 GiB. ' +
+      '0 means no limit.',
     permission,
   },
 };

@@ -5,7 +5,7 @@
  * show. A link without a grant gives no access, and LIST removes it later.
  */
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
-import { errorData } from '../../../runtime/base/errors.ts';
+import { errorData, fallback } from '../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
@@ -86,7 +86,10 @@ export async function recoveryWarnings(
     } else if (note.kind === 'diverted') {
       warnings.push(`Some mail is in "${folder}", because "${note.wanted}" could show it to further accounts.`);
     } else {
-      const { exists, address } = await core.query(accounts.ref(note.accountId), { kind: 'facts' }, options);
+      // The mail is back, so a failure here must not lose the note.
+      const { exists, address } = await core
+        .query(accounts.ref(note.accountId), { kind: 'facts' }, options)
+        .catch(fallback({ exists: true, address: 'An account' }));
       if (exists)
         warnings.push(
           `${address} did not get back the rights ${note.rights} on "${folder}". Share it again if needed.`,

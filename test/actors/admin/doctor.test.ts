@@ -317,7 +317,8 @@ void test('doctor logs in to the relay, and advises a backup and an alert receiv
   script.CONNECT = '554 no service';
   assert.equal(await check('outbound'), 'problem relayUnreachable');
 
-  assert.equal(await check('node'), 'ok noBackupSchedule noAlertReceiver');
+  assert.equal(await check('node'), 'ok noBackupSchedule noAlertReceiver deletedMailNotKept');
+  await world.json(['set', 'mailbox.keepDeleted', '14d']);
   await world.json(['set', 'alerts.email', 'ops@example.net']);
   await world.json(['set', 'backup.second.target', `${world.directory}/backup`]);
   assert.equal(await check('node'), 'ok');

@@ -1,5 +1,6 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { test, type TestContext } from 'node:test';
 import { accounts } from '../../../actors/directory/account/protocol.ts';
 import { ask, mailboxOf, query } from '../../../actors/admin/directory.ts';
@@ -8,7 +9,9 @@ import { mailboxRestoreAccount } from '../../../actors/admin/mailbox/recovery/re
 import { parseSince } from '../../../actors/admin/mailbox/recovery/undelete.ts';
 import { type MailboxCommand, mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../drill/harness/wait.ts';
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
+import { sampleMail } from '../../support/mail-samples.ts';
 import { adminWorld } from './admin-world.ts';
 
 const ann = 'ann@example.org';
@@ -22,7 +25,8 @@ async function annsWorld(t: TestContext) {
   await world.json(['account', 'add', ann]);
   for (const n of [1, 2, 3]) await world.json(['send', '--from', ann, '--to', ann, '--subject', `m${n}`], 'hello\n');
   const mailbox = mailboxes.ref((await mailboxOf(world.context, ann)).mailboxId);
-  const command = (one: MailboxCommand) => ask(world.context, mailbox, one);
+  const command = (one: MailboxCommand, bodies: AskOptions['bodies'] = []) =>
+    world.context.core.ask(mailbox, one, { principal: world.context.principal, bodies });
   return {
     ...world,
     command,
@@ -65,11 +69,73 @@ void test('undelete reports a full quota, and finishes when it is raised', async
   assert.deepEqual(await world.listed(), ['Back 1 m1', 'Back 2 m2', 'Back 3 m3']);
 });
 
+void test('undelete skips replaced drafts, whether or not they keep their Message-ID', async (t) => {
+  const world = await annsWorld(t);
+  await world.json(['set', 'mailbox.keepDeleted', '1d']);
+  const bytes = Buffer.from('Subject: draft\r\n\r\n');
+  const body = { hash: hash('sha256', bytes), sizeBytes: bytes.length };
+  const drafts = 3;
+  const versions = [
+    ['a', 'Pl'],
+    ['a', 'Plan'],
+    ['b1', 'Offer'],
+    ['b2', 'Offer'],
+  ] as const;
+  for (const [messageId, subject] of versions) {
+    const draft = { ...sampleMail(), body, header: { from: ann, subject, messageId } };
+    const facts = { folder: 'Drafts', flags: [], internalDateMs: 0, fingerprint: null, createFolder: false };
+    await world.command({ kind: 'append', message: draft, ...facts }, [
+      { hash: body.hash, bytes: Uint8Array.from(bytes) },
+    ]);
+  }
+  await world.expunge(drafts, [1, 2, 3, 4]);
+
+  for (const expected of [2, 0]) {
+    const { restored, skippedDrafts } = await world.json(['mailbox', 'undelete', ann]);
+    assert.deepEqual([restored, skippedDrafts], [expected, 2]);
+  }
+  assert.equal((await world.json(['mailbox', 'undelete', ann, '--old-drafts'])).restored, 2);
+});
+
+void test('undelete --all brings back discarded mail on request, and continues after a full mailbox', async (t) => {
+  const world = await annsWorld(t);
+  const bob = 'bob@example.org';
+  await world.json(['set', 'mailbox.keepDeleted', '1d']);
+  await world.json(['account', 'add', bob]);
+  for (const to of [ann, bob]) {
+    await world.json(['sieve', 'put', to, '-'], 'discard;');
+    await world.json(['send', '--from', ann, '--to', to, '--subject', 'order'], 'hello\n');
+  }
+  await world.command({ kind: 'setQuota', quotaBytes: 1 });
+
+  const all = ['mailbox', 'undelete', '--all', '--since', '1h'];
+  assert.equal((await world.cli(all.slice(0, 3))).status, 2);
+  assert.match((await world.cli(all)).text, /Restored 0 messages.*Skipped 2 discarded/s);
+  assert.equal((await world.json([...all, '--reason', 'rule'])).restored, 0);
+  const { status, text } = await world.cli([...all, '--discarded']);
+  assert.equal(status, 1);
+  assert.match(text, /to bob.*1 discarded by a Sieve script.*Not complete: ann/s);
+
+  await world.command({ kind: 'setQuota', quotaBytes: 0 });
+  const domain = ['mailbox', 'undelete', '--domain', 'example.org', '--since', '1h', '--reason', 'sieve'];
+  assert.equal((await world.json(domain)).restored, 1);
+});
+
+void test('undelete names the folder that keeps mail from a further reader', async (t) => {
+  const world = await annsWorld(t);
+  await world.json(['account', 'add', 'bob@example.org']);
+  await world.json(['shared', 'grant', ann, 'bob@example.org', 'read', '--folder', 'Archive']);
+  await world.expunge(inbox, [1, 2]);
+  const { folders, warnings } = await world.json(['mailbox', 'undelete', ann, '--into', 'Archive']);
+  assert.deepEqual([folders, warnings.length], [[{ name: 'Archive (private)', restored: 2 }], 1]);
+});
+
 void test('purge-deleted and turning the setting off both free the kept mail', async (t) => {
   const world = await annsWorld(t);
   await world.json(['set', 'mailbox.keepDeleted', '1d']);
   await world.expunge(inbox, [1, 2]);
   assert.equal((await world.cli(['mailbox', 'purge-deleted'])).status, 2);
+  assert.equal((await world.json(['mailbox', 'purge-deleted', '--all', '--dry-run']))[0].messages, 2);
   assert.equal((await world.json(['mailbox', 'purge-deleted', '--all'])).messages, 2);
   await world.expunge(inbox, [3]);
   assert.equal(await world.kept(), 1);

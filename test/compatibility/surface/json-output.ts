@@ -291,6 +291,7 @@ export async function recordBackups(cli: JsonRecorder, scratch: string): Promise
   await cli.run(`mailbox restore ${ann}`, ['--from', target, '--key-file', key]);
   await cli.run('set mailbox.keepDeleted 1d');
   for (const verb of ['undelete', 'purge-deleted']) await cli.run(`mailbox ${verb} ${ann}`);
+  await cli.run('mailbox undelete --all --since 1h');
   for (const verb of ['list', 'prune']) await cli.run(`backup ${verb}`, ['--from', target, '--key-file', key]);
   await cli.run('backup verify', ['--from', target, '--key-file', key, '--scratch', scratch]);
   await cli.spawn('restore', ['--from', target, '--key-file', key, '--data', join(scratch, 'restored')]);

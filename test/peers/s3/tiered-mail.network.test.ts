@@ -72,6 +72,7 @@ async function tieredCluster(t: TestContext, nodes: number) {
   const [minio] = await Promise.all([startMinio(join(directory, 'minio')), cluster.form()]);
   atEnd(t, () => minio.kill());
   const node = cluster.node('n1');
+  await node.ask(['set', 'mailbox.keepDeleted', 'none', '--now']);
   await node.ask(['domain', 'add', 'example.org']);
   await addAccount(node.life, ann);
   const client = await logIn(t, node);

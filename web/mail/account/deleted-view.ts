@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Button } from '../../common/button.ts';
 import { SearchField } from '../../common/form.ts';
 import { Tabs } from '../../common/layout.ts';
-import { Empty, ErrorNotice, Loading } from '../../common/states.ts';
+import { Empty, ErrorNotice, Loading, Notice } from '../../common/states.ts';
 import { toast } from '../../common/toast.ts';
 import { asError } from '../../common/use-load.ts';
 import { IconButton } from '../controls.ts';
@@ -16,6 +16,8 @@ import { words } from '../words.ts';
 
 const text = words.account.deleted;
 const pageSize = 100;
+const kinds: Readonly<Record<string, object>> = { drafts: { areDrafts: true }, discarded: { areDiscarded: true } };
+const tabs = (['mail', 'drafts', 'discarded'] as const).map((value) => ({ value, label: text[value] }));
 
 interface Deleted {
   readonly id: string;
@@ -25,6 +27,8 @@ interface Deleted {
   readonly from: string;
   readonly subject: string;
   readonly folderName: string;
+  /** Why the server removed it. */
+  readonly reason?: string;
   readonly receivedAt: string;
   readonly deletedAt: string;
 }
@@ -50,17 +54,20 @@ async function readMore(filter: object, before: Listing | null, isWanted: () => 
 
 const folderLabel = (name: string): string => (name === 'INBOX' ? text.inbox : name);
 
-/** Reports the outcome, and calls `onGone` with the ids that can no longer be recovered. */
-async function recover(ids: readonly string[], onGone: (ids: ReadonlySet<string>) => void): Promise<void> {
+/** Reports the outcome, and calls `onGone` with the ids that can no longer be recovered and the server's warnings. */
+async function recover(
+  ids: readonly string[],
+  onGone: (ids: ReadonlySet<string>, warnings: readonly string[]) => void,
+): Promise<void> {
   const folders: (string | null)[] = [];
   const failures: { readonly type: string; readonly description: string }[] = [];
   for (let at = 0; at < ids.length; at += pageSize) {
     const args = { accountId: store.ownId, recover: ids.slice(at, at + pageSize) };
     // A repeated call would report the recovered messages as no longer kept.
-    const [{ recovered, notRecovered }] = await jmap([['DeletedEmail/set', args]], { retries: 0 });
+    const [{ recovered, notRecovered, warnings = [] }] = await jmap([['DeletedEmail/set', args]], { retries: 0 });
     folders.push(...Object.values<string | null>(recovered));
     failures.push(...Object.values<(typeof failures)[number]>(notRecovered));
-    onGone(new Set(args.recover.filter((id) => (notRecovered[id]?.type ?? 'notFound') === 'notFound')));
+    onGone(new Set(args.recover.filter((id) => (notRecovered[id]?.type ?? 'notFound') === 'notFound')), warnings);
   }
   void store.refresh();
   const [folder = null, other] = new Set(folders);
@@ -80,7 +87,8 @@ function periodOf(seconds: number): string {
 }
 
 export function DeletedView(): VNode<any> {
-  const [filter, setFilter] = useState({ text: '', areDrafts: false });
+  const [filter, setFilter] = useState({ text: '', kind: 'mail' });
+  const [warnings, setWarnings] = useState<readonly string[]>([]);
   const [listing, setListing] = useState<Listing | null>(null);
   const [error, setError] = useState<Error | null>(null);
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
@@ -89,7 +97,7 @@ export function DeletedView(): VNode<any> {
   const load = async (before: Listing | null): Promise<void> => {
     const request = (latest.current = {});
     const isWanted = (): boolean => latest.current === request;
-    const result = await readMore(filter, before, isWanted).catch(asError);
+    const result = await readMore({ text: filter.text, ...kinds[filter.kind] }, before, isWanted).catch(asError);
     if (!isWanted()) return;
     setError(result instanceof Error ? result : null);
     if (!(result instanceof Error)) setListing(result);
@@ -100,8 +108,10 @@ export function DeletedView(): VNode<any> {
   }, [filter]);
   const { list = [], next = null, keptSeconds } = listing ?? {};
   const ids = list.map(({ id }) => id).filter((id) => chosen.has(id));
-  const drop = (gone: ReadonlySet<string>): void =>
+  const drop = (gone: ReadonlySet<string>, more: readonly string[]): void => {
     setListing((last) => last && { ...last, list: last.list.filter(({ id }) => !gone.has(id)) });
+    setWarnings((last) => [...new Set([...last, ...more])]);
+  };
   const recoverChosen = async (): Promise<void> => {
     await recover(ids, drop).catch(async (thrown: unknown) => {
       await load(null);
@@ -115,12 +125,9 @@ export function DeletedView(): VNode<any> {
     { class: 'row' },
     h(Tabs, {
       label: text.kinds,
-      value: String(filter.areDrafts),
-      options: [
-        { value: 'false', label: text.mail },
-        { value: 'true', label: text.drafts },
-      ],
-      onChange: (value) => setFilter({ ...filter, areDrafts: value === 'true' }),
+      value: filter.kind,
+      options: tabs,
+      onChange: (value) => setFilter({ ...filter, kind: value }),
     }),
     h(SearchField, {
       label: text.search,
@@ -135,7 +142,8 @@ export function DeletedView(): VNode<any> {
   );
   const content = (): ComponentChildren => {
     if (listing === null) return error === null && h(Loading, null);
-    if (keptSeconds === 0) return h(Empty, { title: text.notKept, icon: 'archive' }, text.notKeptHint);
+    if (keptSeconds === 0 && list.length === 0)
+      return h(Empty, { title: text.notKept, icon: 'archive' }, text.notKeptHint);
     if (list.length > 0) return h(Rows, { list, chosen: new Set(ids), setChosen, button });
     return next === null && h(Empty, { title: filter.text ? text.noMatch : text.none, icon: 'archive' }, text.noneHint);
   };
@@ -153,7 +161,13 @@ export function DeletedView(): VNode<any> {
       ),
       h('p', { class: 'muted' }, keptSeconds ? text.kept(periodOf(keptSeconds)) : ''),
     ),
-    Boolean(keptSeconds) && tools,
+    listing !== null && tools,
+    warnings.length > 0 &&
+      h(
+        Notice,
+        { tone: 'warning' },
+        warnings.map((warning) => h('p', { key: warning, role: 'status' }, warning)),
+      ),
     h(ErrorNotice, { error, retry: () => void load(null) }),
     content(),
     next !== null && h(Button, { onClick: () => load(listing) }, text.more),
@@ -182,7 +196,7 @@ function Rows({ list, chosen, setChosen, button }: RowsProps): VNode<any> {
     anchor.current = id;
     setChosen(new Set(ids.filter((each) => (range.has(each) ? !chosen.has(id) : chosen.has(each)))));
   };
-  const row = ({ id, from, subject, folderName, receivedAt, deletedAt }: Deleted): VNode<any> =>
+  const row = ({ id, from, subject, folderName, reason, receivedAt, deletedAt }: Deleted): VNode<any> =>
     h(
       'li',
       { key: id },
@@ -196,7 +210,7 @@ function Rows({ list, chosen, setChosen, button }: RowsProps): VNode<any> {
         }),
         h('bdi', { class: 'deleted-sender', title: from }, senderOf(from) || text.noSender),
         h('bdi', { class: 'deleted-subject' }, subject || text.noSubject),
-        h('small', { class: 'deleted-when muted' }, text.when(folderLabel(folderName), dateAndTime(deletedAt))),
+        h('small', { class: 'deleted-when muted' }, text.when(folderLabel(folderName), dateAndTime(deletedAt), reason)),
         h('time', { class: 'muted', dateTime: receivedAt, title: fullDate(receivedAt) }, shortDate(receivedAt)),
       ),
     );

@@ -48,6 +48,7 @@ export const account = {
     kinds: 'Kind of mail',
     mail: 'Mail',
     drafts: 'Drafts',
+    discarded: 'Discarded',
     search: 'Sender or subject',
     none: 'Nothing to recover',
     noneHint: 'Mail that is still in Trash is not listed here.',
@@ -58,7 +59,8 @@ export const account = {
     more: 'Show older',
     noSender: 'No sender',
     noSubject: '(no subject)',
-    when: (folder: string, date: string) => `${folder} · deleted ${date}`,
+    when: (folder: string, date: string, reason?: string) =>
+      `${folder} · ${reason === undefined ? 'deleted' : `${reason} ·`} ${date}`,
     recovered: (count: number, folder: string | null) =>
       `${messages(count)} recovered${folder === null ? '' : ` to ${folder}`}.`,
     inbox: 'Inbox',

@@ -2,6 +2,7 @@
 import { queueOf } from '../../queue/queue-pages.ts';
 import { clusterWide } from '../access.ts';
 import { accountDomains, byAccount } from '../scope.ts';
+import { parseDomain } from '../../../mail/address.ts';
 import { rule, type Rules } from './rules.ts';
 import { selectedDomains } from '../../queue/selected-account.ts';
 
@@ -16,6 +17,13 @@ export const mailRules: Rules = {
   ...rule<{ address: string | null }>('mailbox-purge-deleted', {
     scope: 'named',
     domains: ({ address }, context) => (address === null ? [] : accountDomains(context, address)),
+  }),
+  ...rule<{ address: string | null; domain: string | null }>('mailbox-kept-totals', {
+    scope: 'named',
+    domains({ address, domain }, context) {
+      if (address !== null) return accountDomains(context, address);
+      return domain === null ? [] : [parseDomain(domain)];
+    },
   }),
   // It sets the password hash, aliases, forward and send-as permissions without the checks of their own endpoints.
   ...rule('mailbox-restore-account', { scope: 'cluster', also: [{ permission: 'mail.write' }] }),

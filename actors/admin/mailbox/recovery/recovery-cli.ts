@@ -1,11 +1,12 @@
 /** `ringpost mailbox undelete|purge-deleted|restore`: brings back mail that was deleted by mistake. */
 import { formatSize } from '../../../../runtime/base/sizes.ts';
-import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
+import type { Cli, CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../../runtime/cli/units.ts';
 import { fromOptions, secondOption } from '../../backup/target-options.ts';
 import type { ListPage } from '../../directory.ts';
+import { keptTotalsOf, mailboxKeptTotals } from './kept-totals.ts';
 import {
   mailboxOwner,
   mailboxRestore,
@@ -30,10 +31,16 @@ const undelete: CliRow = {
   permission: mailboxUndelete.permission,
   summary: mailboxUndelete.summary,
   details:
-    'Needs the setting mailbox.keepDeleted. Messages return to their folders with their flags and dates, under new UIDs. A deleted\n' +
-    'folder is created again. A message that is still in any folder is skipped, so the command is safe to repeat.',
-  args: [address],
+    'Messages that mailbox.keepDeleted keeps return to their folders with their flags and dates, under new UIDs. A deleted folder is\n' +
+    'created again, and stays hidden from the accounts that could not read it. A message that is still in any folder is skipped, so\n' +
+    'the command is safe to repeat.',
+  args: [{ ...address, name: '[address]' }],
   options: [
+    { flags: '--all', summary: 'all mailboxes; needs --since' },
+    { flags: '--domain <domain>', summary: 'all mailboxes of this domain; needs --since' },
+    { flags: '--discarded', summary: 'the mail that a rule, a script or an expiry discarded, instead of deleted mail' },
+    { flags: '--reason <text>', summary: 'only mail that the server removed for a reason with this text' },
+    { flags: '--old-drafts', summary: 'also drafts that a later version or the sent message has replaced' },
     {
       flags: '--since <time>',
       summary: 'only mail deleted since then: a duration such as 2h, or a date or time (UTC)',
@@ -43,10 +50,24 @@ const undelete: CliRow = {
   examples: [
     'ringpost mailbox undelete ann@example.org --since 2h --dry-run',
     'ringpost mailbox undelete ann@example.org --folder Projects --into Recovered',
+    'ringpost mailbox undelete --all --since 2h --discarded --dry-run',
   ],
   needs: 'node',
   run: async (cli, input) => (await import('./undelete.ts')).runUndelete(cli, input),
 };
+
+async function listKept(cli: Cli, only: string | null): Promise<void> {
+  const rows = await keptTotalsOf(cli, { address: only, domain: null });
+  await cli.printList({
+    rows: rows.sort((a, b) => b.sizeBytes - a.sizeBytes),
+    columns: [
+      { title: 'MAILBOX', cell: (row) => row.address },
+      { title: 'MESSAGES', cell: (row) => `${row.messages}${row.isLowerBound ? '+' : ''}` },
+      { title: 'SIZE', cell: (row) => (row.messages === 0 ? 'unknown' : formatSize(row.sizeBytes)) },
+    ],
+    empty: 'No deleted mail is kept.',
+  });
+}
 
 const purgeDeleted: CliRow = {
   name: 'mailbox purge-deleted',
@@ -54,12 +75,18 @@ const purgeDeleted: CliRow = {
   summary: mailboxPurgeDeleted.summary,
   details: 'Frees the mail that mailbox.keepDeleted keeps, without changing the setting. It also works on a full disk.',
   args: [{ ...address, name: '[address]' }],
-  options: [{ flags: '--all', summary: 'purge all mailboxes' }, progressOption],
+  options: [
+    { flags: '--all', summary: 'purge all mailboxes' },
+    { flags: '--dry-run', summary: 'list how much each mailbox keeps, and change nothing' },
+    progressOption,
+  ],
   examples: ['ringpost mailbox purge-deleted ann@example.org', 'ringpost mailbox purge-deleted --all'],
   needs: 'node',
   async run(cli, input) {
     const only = input.argumentOr('address', null);
     if ((only === null) !== input.flag('all')) throw wrongUsage('Specify either an address or --all.');
+    if (input.flag('dry-run')) return await listKept(cli, only);
+
     const progress = startProgress(cli.io, cli.clock, 'mailboxes', input.flag('progress'));
     const total = { mailboxes: 0, messages: 0, sizeBytes: 0 };
     let after: ListPage['next'] = null;
@@ -119,6 +146,7 @@ export const mailboxRecoveryAdmin = [
   mailboxRestoreFolders,
   mailboxRestore,
   mailboxKept,
+  mailboxKeptTotals,
   mailboxIdentities,
   mailboxUndelete,
   mailboxPurgeDeleted,

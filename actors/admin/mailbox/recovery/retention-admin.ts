@@ -2,9 +2,12 @@
 import { z } from 'zod';
 import { type ErrorData, errorData, OperationError, tryLater } from '../../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
-import { keepDeletedKey, mailboxes } from '../../../user-data/mailbox/protocol.ts';
+import { keepDeletedKey, type KeptId, mailboxes } from '../../../user-data/mailbox/protocol.ts';
+import { recoveryWarnings } from '../../../user-data/mailbox/sharing.ts';
+import { type Impact, massMessagesMin } from '../../../operations/impacts/protocol.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';
-import { ask, listArgs, listPage, type ListPage, mailboxOf, query, settingOf } from '../../directory.ts';
+import { ask, listArgs, type ListPage, mailboxOf, query, settingOf } from '../../directory.ts';
+import { keptPage, selectMailboxes } from './kept-totals.ts';
 
 const pageMessages = 500;
 const commandsAtOnceMax = 32;
@@ -16,6 +19,11 @@ const keptId = z.tuple([z.int().min(0), z.int().min(0), z.int().min(0)]).readonl
 
 /** `present`: an earlier or concurrent request has added it. */
 export type RecoveryOutcome = 'added' | 'present' | ErrorData;
+
+interface AddedWithWarnings {
+  readonly divertedTo: string | null;
+  readonly warnings: readonly string[];
+}
 
 export const outcomeOf = (answer: Promise<{ readonly isAdded: boolean }>): Promise<RecoveryOutcome> =>
   answer.then(({ isAdded }) => (isAdded ? 'added' : 'present'), errorData);
@@ -51,13 +59,21 @@ export const mailboxUndelete = adminRow({
     address: z.string(),
     ids: z.array(keptId).max(undeleteBatchMax),
     into: z.string().nullable(),
+    /** Answers `AddedWithWarnings` instead of `added` where something did not return as it was. */
+    withWarnings: z.boolean().optional(),
   }),
   auditFields: ['into'],
-  async run(context, { address, ids, into }) {
+  async run(context, { address, ids, into, withWarnings }) {
     const mailbox = mailboxes.ref((await mailboxOf(context, address)).mailboxId);
-    return await mapBounded(ids, commandsAtOnceMax, (id) =>
-      outcomeOf(ask(context, mailbox, { kind: 'undelete', id, into })),
-    );
+    const requester = { core: context.core, options: { principal: context.principal } };
+    const undelete = async (id: KeptId): Promise<RecoveryOutcome | AddedWithWarnings> => {
+      const { isAdded, notes } = await ask(context, mailbox, { kind: 'undelete', id, into });
+      if (notes === undefined || withWarnings !== true) return isAdded ? 'added' : 'present';
+
+      const divertedTo = notes.find(({ kind }) => kind === 'diverted')?.folder ?? null;
+      return { divertedTo, warnings: await recoveryWarnings(requester, notes) };
+    };
+    return await mapBounded(ids, commandsAtOnceMax, (id) => undelete(id).catch(errorData));
   },
 });
 
@@ -67,21 +83,37 @@ export const mailboxPurgeDeleted = adminRow({
   summary: 'Permanently remove the deleted messages that are kept',
   /** Without an address, it covers one page of all mailboxes. */
   args: z.strictObject({ address: z.string().nullable(), after: listArgs.shape.after }),
+  async impacts(context, { address, after }) {
+    // The first page stands for the whole run.
+    if (address === null && after !== null) return [];
+
+    const { rows, next } = await keptPage(context, { address, domain: null, after }, massMessagesMin);
+    const now = rows.reduce((sum, { messages }) => sum + messages, 0);
+    if (now === 0 && next === null) return [];
+
+    const only = address === null ? null : rows[0]!.address;
+    const impact: Impact = {
+      id: `purge-deleted ${only ?? 'all'}`,
+      effect: 'destroy',
+      what: `The purge erases the deleted mail of ${only ?? 'all mailboxes'}.`,
+      counts: { now, soon: now, isLowerBound: next !== null || rows.some(({ isLowerBound }) => isLowerBound) },
+      domains: only === null ? [] : [only.slice(only.lastIndexOf('@') + 1)],
+      undo: null,
+    };
+    return [impact];
+  },
   async run(context, { address, after }) {
-    const { ids, next } =
-      address === null
-        ? await mailboxPage(context, after)
-        : { ids: [(await mailboxOf(context, address)).mailboxId], next: null };
-    const purged = await mapBounded(ids, commandsAtOnceMax, (id) =>
-      ask(context, mailboxes.ref(id), { kind: 'purgeKept' }, purgeMsMax),
+    const { rows, next } = await selectMailboxes(context, { address, domain: null, after });
+    const purged = await mapBounded(rows, commandsAtOnceMax, ({ mailboxId }) =>
+      ask(context, mailboxes.ref(mailboxId), { kind: 'purgeKept' }, purgeMsMax),
     );
     return { purged, next };
   },
 });
 
 async function mailboxPage(context: AdminContext, after: ListPage['next']) {
-  const { entries, next } = await listPage(context, { domain: null, after, limit: 500 });
-  return { ids: entries.flatMap(({ type, mailboxId }) => (type === 'account' && mailboxId ? [mailboxId] : [])), next };
+  const { rows, next } = await selectMailboxes(context, { address: null, domain: null, after });
+  return { ids: rows.map(({ mailboxId }) => mailboxId), next };
 }
 
 /** Sends the current `mailbox.keepDeleted` to every mailbox. An unavailable mailbox does not stop the others. */

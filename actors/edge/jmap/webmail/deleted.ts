@@ -1,6 +1,7 @@
 /** Lists and recovers the deleted mail that the user's own mailbox keeps (`user-data/mailbox/retention.ts`). */
 import { z } from 'zod';
-import { keepDeletedKey, type KeptId } from '../../../user-data/mailbox/protocol.ts';
+import { keepDeletedKey, type KeptId, noFolder, type RecoveryNote } from '../../../user-data/mailbox/protocol.ts';
+import { recoveryWarnings } from '../../../user-data/mailbox/sharing.ts';
 import { folded } from '../../../user-data/search/fold.ts';
 import {
   type Arguments,
@@ -27,6 +28,8 @@ const queryArguments = z.strictObject({
   text: z.string().max(200).default(''),
   /** Clients delete a version of a draft each time they save it, so drafts have a list of their own. */
   areDrafts: z.boolean().default(false),
+  /** Lists the mail that entered no folder instead, most of which is spam. */
+  areDiscarded: z.boolean().default(false),
 });
 
 const setArguments = z.strictObject({ accountId: idText, recover: z.array(idText).max(emailsPerCallMax) });
@@ -40,12 +43,11 @@ function keptIdOf(id: string): KeptId | null {
 
 /** The last deletion comes first. Entries with the same `key` are copies or versions of one message, and only the first is of use. */
 export async function queryDeleted(call: Call, given: Arguments): Promise<object> {
-  const { accountId, before, limit, text, areDrafts } = parseArguments(queryArguments, given);
+  const { accountId, before, limit, text, areDrafts, areDiscarded } = parseArguments(queryArguments, given);
   const { ref } = await ownAccount(call, accountId);
   const keptSeconds = Number((await settingsOf(call))(keepDeletedKey)) / 1_000;
   let next = before == null ? null : keptIdOf(before);
   if (before != null && next === null) throw invalidArguments('"before" must be the "next" of an earlier response.');
-  if (keptSeconds === 0) return { accountId, keptSeconds, list: [], next: null };
   const words = folded(text).split(' ');
   const found = new Map<string, object>();
   for (let page = 0; page < pagesPerCallMax && found.size < limit; page++) {
@@ -53,6 +55,7 @@ export async function queryDeleted(call: Call, given: Arguments): Promise<object
     const answer = await call.services.core.query(ref, { kind: 'deletedEmails', after: next, areDrafts }, call.options);
     next = answer.next;
     for (const { id, key, receivedMs, ...shown } of answer.emails) {
+      if ((id[1] === noFolder) !== areDiscarded) continue;
       const searched = folded(`${shown.from} ${shown.subject}`);
       if (found.has(key) || !words.every((word) => searched.includes(word))) continue;
       const times = { deletedAt: formatUtcDate(id[0]), receivedAt: formatUtcDate(receivedMs) };
@@ -72,6 +75,7 @@ export async function recoverDeleted(call: Call, given: Arguments): Promise<obje
   const { ref } = await ownAccount(call, accountId);
   const results = new SetResults(call, {});
   const [recovered, notRecovered] = [new Map<string, string | null>(), new Map<string, JmapError>()];
+  const notes: RecoveryNote[] = [];
   await call.recheck();
   for (const name of new Set(recover)) {
     await results.attempt(notRecovered, name, async () => {
@@ -79,7 +83,15 @@ export async function recoverDeleted(call: Call, given: Arguments): Promise<obje
       const outcome = id && (await call.services.core.ask(ref, { kind: 'recoverEmail', id }, call.options));
       if (outcome?.wasKept !== true) throw new JmapError('notFound', 'The message is no longer kept.');
       recovered.set(name, outcome.folderName);
+      notes.push(...(outcome.notes ?? []));
     });
   }
-  return { accountId, recovered: Object.fromEntries(recovered), notRecovered: Object.fromEntries(notRecovered) };
+
+  const warnings = await recoveryWarnings({ core: call.services.core, options: call.options }, notes);
+  return {
+    accountId,
+    warnings,
+    recovered: Object.fromEntries(recovered),
+    notRecovered: Object.fromEntries(notRecovered),
+  };
 }

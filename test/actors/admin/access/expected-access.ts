@@ -59,7 +59,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      mailbox-sync-state mailbox-sync-link mailbox-sync-origins mailbox-sync-digests mailbox-sync-append mailbox-sync-update
      mailbox-sync-remove mailbox-adopt-uids mailbox-adopt-uidnext mailbox-restore mailbox-restore-account mailbox-restore-folders
      mailbox-search mailbox-restore-begin mailbox-restore-holding
-     mailbox-kept mailbox-identities mailbox-undelete mailbox-purge-deleted mailbox-verify-step mailbox-repair objects-repair
+     mailbox-kept mailbox-kept-totals mailbox-identities mailbox-undelete mailbox-purge-deleted mailbox-verify-step mailbox-repair objects-repair
      spam-train spam-train-folder spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
      store-key-add store-key-keep store-reencrypt objects-claim
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end

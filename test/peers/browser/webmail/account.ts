@@ -88,10 +88,8 @@ async function rules(t: TestContext, world: World): Promise<void> {
 }
 
 async function recovery(t: TestContext, world: World): Promise<void> {
-  const { page, tab, jmap, add } = await world.newUser(t, { path: '/mail/deleted' });
-  await page.getByText('This server keeps no deleted mail').waitFor();
-  await world.node.admin('settings-set', { key: 'mailbox.keepDeleted', value: '14d' });
-  t.after(() => world.node.admin('settings-set', { key: 'mailbox.keepDeleted', value: 'none', now: true }));
+  const { page, tab, jmap, add, address } = await world.newUser(t, { path: '/mail/deleted' });
+  await page.getByText('Nothing to recover').waitFor();
   const destroy = await add([
     {
       raw: message('"Reid, Angus" <ar@example.net>', 'The signed contract for the reading room, with both appendices'),
@@ -114,4 +112,19 @@ async function recovery(t: TestContext, world: World): Promise<void> {
   await page.locator('.deleted').getByRole('button', { name: 'Drafts' }).click();
   await page.getByText('Half a thought').waitFor();
   equal((await jmap.call('Email/query', { filter: { inMailbox: 'F1' } })).ids.length, 2);
+
+  await world.cli(['account', 'add', 'assistant@example.org']);
+  await world.cli(['shared', 'grant', address, 'assistant@example.org', 'read', '--folder', 'INBOX']);
+  await jmap.call('Email/set', {
+    destroy: await add([{ raw: message('dr@example.net', 'Results'), folder: 'trash' }]),
+  });
+  await world.cli(['sieve', 'put', address, '-'], 'discard;');
+  await world.cli(['send', '--from', 'shop@example.net', '--to', address, '--subject', 'Your order'], 'Hello');
+  await page.reload();
+  await page.getByRole('checkbox', { name: /Results/ }).check();
+  await button(page, 'Recover').click();
+  await page.getByText('Some mail is in "INBOX (private)"').waitFor();
+  await button(page, 'Discarded').click();
+  await page.getByRole('checkbox', { name: /Your order.*discarded by a Sieve script/ }).waitFor();
+  await checkView(tab, 'account-discarded');
 }
