@@ -77,6 +77,7 @@ async function copyCut(job: BackupJob, cluster: ClusterFacts, writer: BackupWrit
   const finished = new AbortController();
   try {
     const startedMs = await beginCut(job, writer, retry);
+    const cutMs = clock.nowMs();
     const throttle = new Throttle(clock, job.bytesPerSecond);
     void keepRenewed(job, cutId, throttle, finished.signal);
     const copied = await new CutCopier({
@@ -91,7 +92,7 @@ async function copyCut(job: BackupJob, cluster: ClusterFacts, writer: BackupWrit
       inventoryOf: job.inventoryOf,
       onProgress: (progress) => job.onProgress(progress),
     }).run();
-    return { startedMs, ...copied };
+    return { startedMs, cutMs, ...copied };
   } finally {
     finished.abort();
     await endCut(job, cutId);

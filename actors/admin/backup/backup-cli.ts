@@ -56,13 +56,19 @@ export const backupCli: readonly CliRow[] = [
     permission: backupPermission,
     summary: 'Remove old backups, and the data that only they need',
     details:
-      'Keeps the newest backup of each of the latest days, weeks and months (in UTC), and always the newest of all. ' +
+      'Keeps the newest backup of each of the latest periods (in UTC), and always the newest of all. The tiers are last, ' +
+      'minutely, quarterhourly, hourly, daily, weekly and monthly. A --keep that keeps fewer than usual applies in full a day after ' +
+      'its first use, and all backups from before a restore stay for a week. ' +
       'The last backup before a restore of the cluster counts as the newest of its day, week and month. ' +
       'With --from and --keep, no node is needed.',
     options: [
       ...fromOptions,
       secondOption,
-      { flags: '--keep <policy>', summary: 'what to keep, such as daily=7,weekly=4,monthly=12 (backup.keep)' },
+      {
+        flags: '--keep <policy>',
+        summary: 'what to keep, such as hourly=24,daily=7,weekly=4,monthly=12 (backup.keep)',
+      },
+      { flags: '--now', summary: 'apply the policy in full, without the delay of a day or a week' },
       { flags: '--dry-run', summary: 'show what would be removed, and change nothing' },
       progressOption,
     ],

@@ -5,8 +5,9 @@ import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
-import { formatPlural } from '../../../runtime/cli/units.ts';
-import { parseKeepPolicy } from '../../operations/backup/protocol.ts';
+import { formatPlural, formatTime } from '../../../runtime/cli/units.ts';
+import { defaultKeepPolicy, formatKeepPolicy, keepsFewer, parseKeepPolicy } from '../../operations/backup/protocol.ts';
+import { undoMs } from '../../operations/impacts/protocol.ts';
 import { openTarget } from './target-options.ts';
 
 const example = '--keep daily=7,weekly=4,monthly=12';
@@ -19,13 +20,35 @@ export async function runPrune(cli: Cli, input: Input): Promise<void> {
   const isDryRun = input.flag('dry-run');
   if (keep === 'all') {
     const kept = (await repository.list()).backups.map(({ id }) => id);
-    return await cli.print({ kept, removed: [], freedBytes: 0, isDryRun }, () => 'The policy keeps all backups.');
+    return await cli.print(
+      { kept, removed: [], spared: [], freedBytes: 0, isDryRun },
+      () => 'The policy keeps all backups.',
+    );
   }
+
+  // A policy that keeps fewer backups than the cluster's may be a slip, so it applies in full only a day after its first use.
+  const policy = formatKeepPolicy(keep);
+  const usual = settings['backup.keep'] ?? formatKeepPolicy(defaultKeepPolicy);
+  const spares = !input.flag('now');
+  const appliesMs =
+    spares && keepsFewer(policy, usual) ? (await repository.firstUseMs(policy, { isDryRun })) + undoMs : 0;
+  const alsoKept = appliesMs > cli.clock.nowMs() ? (parseKeepPolicy(usual) ?? { ...keep, last: Infinity }) : undefined;
+  const rules = { ...keep, alsoKept, sparesSuperseded: spares };
+
   const progress = startProgress(cli.io, cli.clock, 'MiB', input.flag('progress'));
   const report = (doneBytes: number, totalBytes: number): void =>
     progress.report(Math.round(doneBytes / 2 ** 20), totalBytes === 0 ? null : Math.min(1, doneBytes / totalBytes));
-  const result = await repository.prune(keep, { isDryRun, progress: report }).finally(() => progress.end());
+  const result = await repository.prune(rules, { isDryRun, progress: report }).finally(() => progress.end());
   await cli.print({ ...result, isDryRun }, describe);
+  if (result.spared.length === 0) return;
+
+  const reason =
+    alsoKept === undefined
+      ? 'Backups from before a restore or a promotion stay for a week.'
+      : `It keeps fewer than ${usual}, so it applies in full only to a prune after ${formatTime(appliesMs)}.`;
+  cli.note(
+    `warning: ${policy} would remove ${formatPlural(result.spared.length, 'more backup')}. ${reason} To remove them at once, add --now.`,
+  );
 }
 
 /** There is no built-in default, because it could remove backups that the cluster's policy keeps. */
@@ -38,10 +61,17 @@ function policyOf(text: string | undefined): KeepPolicy | 'all' {
   throw wrongUsage({ problem: `--keep cannot be ${JSON.stringify(text)}.`, fix: `use a value such as ${example}.` });
 }
 
-function describe({ kept, removed, freedBytes, isDryRun }: PruneResult & { readonly isDryRun: boolean }): string {
+function describe({
+  kept,
+  removed,
+  spared,
+  freedBytes,
+  isDryRun,
+}: PruneResult & { readonly isDryRun: boolean }): string {
   const [remove, keep, free] = isDryRun ? ['Would remove', 'keep', 'free'] : ['Removed', 'kept', 'freed'];
   return [
     ...removed.map((id) => `${remove} ${id}`),
+    ...spared.map((id) => `Stays for now: ${id}`),
     `${remove} ${formatPlural(removed.length, 'backup')}, ${keep} ${kept.length}, and ${free} ${formatSize(freedBytes)}.`,
   ].join('\n');
 }

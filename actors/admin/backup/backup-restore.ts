@@ -8,6 +8,7 @@ import { sourcesOf } from '../../../runtime/cli/node-rows.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { isInstalledData, startCommandFor } from '../../../runtime/config/installation.ts';
 import { inMemoryWarning } from '../../../runtime/store/file-system.ts';
+import { chosenBackupId, readBackup } from './chosen-backup.ts';
 import { restoreIncomplete } from './codes.ts';
 import { interruptible } from './interruption.ts';
 import { contentsOf, damageLines, withProgress } from './restore-report.ts';
@@ -35,9 +36,11 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
   });
   const isMail = repository.application !== 'library';
   if (!isMail) refuseServerOptions(input);
-  const knownGenerations = (await repository.list()).backups.map(({ cluster }) => cluster.generation);
+  const listing = await repository.list();
+  const id = await chosenBackupId(cli, input, async () => listing);
+  const knownGenerations = listing.backups.map(({ cluster }) => cluster.generation);
   const outcome = await interruptible(cli, 'restore', async (signal): Promise<Outcome> => {
-    const reader = await repository.read(input.option('backup'));
+    const reader = await readBackup(cli, repository, id, signal);
     try {
       const original = reader.summary.cluster.isStoreEncrypted;
       // Printed before any mail is written. An older backup does not describe its node, so its own encryption is the hint.

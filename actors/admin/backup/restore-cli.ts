@@ -3,7 +3,7 @@ import type { NodeRestorer } from '../../../runtime/backup/restore/node-restore.
 import type { CliRow, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { configOptions } from '../../../runtime/cli/node-rows.ts';
 import { backupPermission } from '../../../runtime/admin/backup.ts';
-import { fromOptions, secondOption } from './target-options.ts';
+import { atOption, fromOptions, secondOption } from './target-options.ts';
 
 const commonOptions: readonly OptionSpec[] = [
   ...fromOptions,
@@ -48,6 +48,7 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
         'The backup of a program that uses ringpost/runtime becomes a directory for startNode.',
       options: [
         ...commonOptions,
+        atOption,
         { flags: '--data <dir>', summary: 'empty data directory of the node; created if missing (RINGPOST_DATA)' },
         { flags: '--node <name>', summary: 'permanent name of the node (default: n1)' },
         {

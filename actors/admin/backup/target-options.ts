@@ -35,6 +35,11 @@ export const secondOption: OptionSpec = {
   summary: 'use the second target and its settings (backup.second.*)',
 };
 
+export const atOption: OptionSpec = {
+  flags: '--at <time>',
+  summary: 'use the last backup before a time (UTC unless it has a zone), or before a duration ago such as 2h',
+};
+
 export interface OpenedTarget {
   readonly repository: Repository;
   readonly location: string;

@@ -1,5 +1,5 @@
 /** The backup part of `ringpost status` and `ringpost cluster status`. Without a schedule it shows ages, but never a problem. */
-import { minuteMs } from '../../../runtime/base/durations.ts';
+import { hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { problemOf } from '../../../runtime/base/errors.ts';
 import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
 import type { BackupOverview, BackupStatus, ClusterView } from '../../../runtime/node/backup-port.ts';
@@ -109,9 +109,11 @@ function summaryOf(state: ScheduleState, plan: Plan | null, nowMs: number): Back
 
   const progress = progressUnder(state, plan, nowMs);
   const { lease, sinceMs } = progress;
+  // A test restore, or the daily backup that reads every row, can outlast a short interval.
+  const isWorking = lease !== null && lease.expiresMs > nowMs && Object.keys(progress.failures).length === 0;
   // A job needs time to run, so it is overdue only after half an interval more.
   const isOverdue = (lastMs: number, everyMs: number): boolean =>
-    everyMs > 0 && nowMs > Math.max(lastMs, sinceMs) + everyMs + Math.max(everyMs / 2, minuteMs);
+    everyMs > 0 && nowMs > Math.max(lastMs, sinceMs) + everyMs + Math.max(everyMs / 2, isWorking ? hourMs : minuteMs);
   const isPlanned = (job: Job): boolean => ({ create: true, verify: plan.verifyEveryMs > 0, prune: plan.prunes })[job];
   return {
     isScheduled: true,
@@ -221,7 +223,6 @@ function unsharedDirectory(
 ): ClusterProblem[] {
   if (target.startsWith('s3://') || runners.length < 2 || backupSetting(settings, which, 'node') !== '') return [];
   const what = `any node may run the backup, so backups are scattered over the nodes unless they share the directory ${target}`;
-  const fix =
-    'run "ringpost set ${settingPrefixes[which]}node NODE", or "ringpost set ${settingPrefixes[which]}node any" if the directory is shared';
+  const fix = `run "ringpost set ${settingPrefixes[which]}node NODE", or "ringpost set ${settingPrefixes[which]}node any" if the directory is shared`;
   return [finding('backupNodeNotSet', what, fix)];
 }

@@ -13,7 +13,7 @@ import { loadAvoided, writeNote } from './notes.ts';
 import { loadIndexFromPack } from './pack-index.ts';
 import type { ByteProgress, ObjectDamage } from './protocol.ts';
 import { unlistedBody } from './reader.ts';
-import { visitReferences } from './references.ts';
+import { type VisitedSections, visitReferences } from './references.ts';
 import { damagedAt, missing, type Target, tryWrite, wrongSize } from './target.ts';
 
 export async function checkTarget(target: Target, progress: ByteProgress | undefined): Promise<ObjectDamage[]> {
@@ -50,6 +50,7 @@ class Check {
   readonly #problems = new Map<string, string>();
   readonly #objects = new Map<string, ObjectInfo>();
   /** By body: 1 if it has an intact copy. */
+  readonly #visited: VisitedSections = new Map();
   readonly #intact = new Column();
   #doneBytes = 0;
   #totalBytes = 0;
@@ -116,7 +117,7 @@ class Check {
   async #checkBackup(catalog: BodyCatalog, manifest: Manifest): Promise<void> {
     for (const [id, sizeBytes] of Object.entries(manifest.rowPacks)) this.#expect(objectName('rows', id), sizeBytes);
     const absent = new Set(manifest.absentBodies);
-    const gaps = await visitReferences(this.#target, manifest, (hash) => {
+    const gaps = await visitReferences(this.#target, manifest, this.#visited, (hash) => {
       const body = catalog.find(hash);
       if (this.#intact.get(body) === 1 || absent.has(hash)) return;
       const [copy] = catalog.copiesOf(body);

@@ -1,5 +1,5 @@
 /** Decides which backups a prune keeps. Days, weeks (from Monday) and months are those of UTC. */
-import { hourMs, minuteMs } from '../../base/durations.ts';
+import { dayMs, hourMs, minuteMs } from '../../base/durations.ts';
 import type { KeepPolicy } from './protocol.ts';
 
 const dayOf = (ms: number): number => Math.floor(ms / 86_400_000);
@@ -51,4 +51,21 @@ export function selectKept(
     }
   }
   return kept;
+}
+
+const supersededKeptMs = 7 * dayMs;
+
+/**
+ * Returns the backups from before a restore or promotion of the last week, which may have chosen the wrong moment. The first backup
+ * after it is included, because the week counts from that one.
+ */
+export function selectSuperseded(
+  oldestFirst: readonly { readonly id: string; readonly startedMs: number; readonly generation: number }[],
+  nowMs: number,
+): string[] {
+  const first = oldestFirst.findLastIndex(
+    ({ generation, startedMs }, at) =>
+      generation > (oldestFirst[at - 1]?.generation ?? generation) && Math.abs(nowMs - startedMs) < supersededKeptMs,
+  );
+  return oldestFirst.slice(0, first + 1).map(({ id }) => id);
 }

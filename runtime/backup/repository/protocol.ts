@@ -12,6 +12,8 @@ export interface BackupFacts {
   readonly programVersion: string;
   /** Every message accepted before this time is in the backup. */
   readonly startedMs: number;
+  /** No change after this time is in the backup. Absent before version 0.3.0. */
+  readonly cutMs?: number;
   readonly inventory: Inventory;
   /** Rows and bodies that the cluster could not supply, described for the operator. */
   readonly omitted: readonly string[];
@@ -132,7 +134,16 @@ export interface KeepPolicy {
   readonly monthly: number;
 }
 
+/** A policy, and the backups that stay for now in spite of it. */
+export interface PruneRules extends KeepPolicy {
+  readonly alsoKept?: KeepPolicy | undefined;
+  /** Spares the backups from before a recent restore or promotion. */
+  readonly sparesSuperseded?: boolean;
+}
+
 export interface PruneResult {
+  /** The part of `kept` that the policy alone would remove. */
+  readonly spared: readonly string[];
   readonly kept: readonly string[];
   readonly removed: readonly string[];
   readonly freedBytes: number;
@@ -152,8 +163,10 @@ export interface Repository {
   read(id: string | null): Promise<BackupReader>;
   /** Reads every byte at the target, returns what is missing or damaged, and notes it there for the next backup. */
   check(progress?: ByteProgress): Promise<readonly ObjectDamage[]>;
+  /** Returns when a policy was first used at this target, and records a first use. Returns 0 if the target is too full for that. */
+  firstUseMs(policy: string, options: { readonly isDryRun: boolean }): Promise<number>;
   prune(
-    keep: KeepPolicy,
+    keep: PruneRules,
     options: { readonly isDryRun: boolean; readonly progress?: ByteProgress },
   ): Promise<PruneResult>;
 }

@@ -3,11 +3,11 @@ import { refused } from '../../base/errors.ts';
 import { BodyCatalog, type BodyCopy, type Pack } from './body-catalog.ts';
 import { readAnyCopy } from './body-reader.ts';
 import { Column } from './body-table.ts';
-import { selectKept } from './keep-policy.ts';
+import { selectKept, selectSuperseded } from './keep-policy.ts';
 import { backupIdMs, listFolder, objectName } from './layout.ts';
 import { listManifestIds, loadManifests, manifestNames } from './manifest.ts';
-import type { KeepPolicy } from './protocol.ts';
-import { visitReferences } from './references.ts';
+import type { PruneRules } from './protocol.ts';
+import { type VisitedSections, visitReferences } from './references.ts';
 import { referencedHash } from './row-blocks.ts';
 import type { Target } from './target.ts';
 
@@ -22,6 +22,7 @@ const cancellationKeptMs = 30 * 86_400_000;
 export interface BackupSelection {
   readonly kept: readonly string[];
   readonly removed: readonly string[];
+  readonly spared: readonly string[];
   readonly oldCancellations: readonly string[];
   /** The row packs that only removed backups use. */
   readonly removedRowPacks: readonly string[];
@@ -36,7 +37,7 @@ export interface DataPlan {
   isNeeded(copy: BodyCopy): boolean;
 }
 
-export async function selectBackups(target: Target, keep: KeepPolicy): Promise<BackupSelection> {
+export async function selectBackups(target: Target, keep: PruneRules): Promise<BackupSelection> {
   const readable: { id: string; startedMs: number; generation: number; rowPacks: string[] }[] = [];
   const damaged: { id: string; startedMs: number }[] = [];
   const oldCancellations: string[] = [];
@@ -52,12 +53,20 @@ export async function selectBackups(target: Target, keep: KeepPolicy): Promise<B
   const blocking = damaged.find(({ id }) => keptIfIntact.has(id));
   if (blocking !== undefined) refuseUnreadable(target, blocking.id);
   const kept = selectKept(readable, keep, target.clock.nowMs());
+  const spared = new Set(
+    [
+      ...(keep.alsoKept === undefined ? [] : selectKept(readable, keep.alsoKept, target.clock.nowMs())),
+      ...(keep.sparesSuperseded === true ? selectSuperseded(readable, target.clock.nowMs()) : []),
+    ].filter((id) => !kept.has(id)),
+  );
+  for (const id of spared) kept.add(id);
   const keptRowPacks = new Set(readable.flatMap(({ id, rowPacks }) => (kept.has(id) ? rowPacks : [])));
   const rowPacks = new Set(readable.flatMap((backup) => backup.rowPacks));
   const ids = all.map(({ id }) => id).sort();
   return {
     kept: ids.filter((id) => kept.has(id)),
     removed: ids.filter((id) => !kept.has(id)),
+    spared: [...spared].sort(),
     oldCancellations,
     removedRowPacks: [...rowPacks].filter((id) => !keptRowPacks.has(id)).map((id) => objectName('rows', id)),
   };
@@ -106,12 +115,13 @@ async function findNeeded(
   kept: readonly string[],
 ): Promise<{ bodies: Column; rowPacks: Set<string>; hasUnlisted: boolean }> {
   const needed = { bodies: new Column(), rowPacks: new Set<string>(), hasUnlisted: false };
+  const visited: VisitedSections = new Map();
   const lostRanges = new Map<string, readonly [string, string]>();
   for await (const { id, manifest } of loadManifests(target, kept)) {
     if (manifest === null) refuseUnreadable(target, id);
     for (const pack of Object.keys(manifest.rowPacks)) needed.rowPacks.add(pack);
     const absent = new Set(manifest.absentBodies);
-    const gaps = await visitReferences(target, manifest, (hash) => {
+    const gaps = await visitReferences(target, manifest, visited, (hash) => {
       const body = catalog.find(hash);
       if (body !== 0) needed.bodies.set(body, 1);
       else if (!absent.has(hash)) needed.hasUnlisted = true;

@@ -2,7 +2,7 @@
  * Removes backups, and the data that only they need. It can be interrupted at any point: manifests go first, and a pack goes only
  * after its needed bodies are in another one.
  */
-import { OperationError, problemOf, refused } from '../../base/errors.ts';
+import { fallback, OperationError, problemOf, refused } from '../../base/errors.ts';
 import { BodyPacker } from './body-packer.ts';
 import { readCopies } from './body-reader.ts';
 import { digestOf } from './body-table.ts';
@@ -11,26 +11,39 @@ import { objectName, parseObjectName } from './layout.ts';
 import { Lock, refuseIfInUse } from './locks.ts';
 import { deleteManifest, manifestNames, repairManifests } from './manifest.ts';
 import { loadAvoided, loadNotes, writeNote } from './notes.ts';
-import type { ByteProgress, KeepPolicy, PruneResult } from './protocol.ts';
+import type { ByteProgress, PruneRules, PruneResult } from './protocol.ts';
 import { type BackupSelection, type DataPlan, planData, selectBackups } from './prune-plan.ts';
-import type { Target } from './target.ts';
+import { getJson, putJson, type Target } from './target.ts';
 
 /** Old packs are deleted after this many are rewritten, which bounds the extra space that a prune needs. */
 const rewriteBatchPacks = 16;
 
+const policiesName = 'prune-policies';
+const policiesMax = 8;
+
+export async function firstUseMs(target: Target, policy: string, isDryRun: boolean): Promise<number> {
+  const nowMs = target.clock.nowMs();
+  const { value } = await getJson<[policy: string, sinceMs: number][]>(target, policiesName);
+  const uses = new Map(value?.filter(([, sinceMs]) => sinceMs <= nowMs));
+  if (uses.has(policy) || isDryRun) return uses.get(policy) ?? nowMs;
+
+  const recorded = putJson(target, policiesName, [...uses, [policy, nowMs]].slice(-policiesMax));
+  return await recorded.then(() => nowMs, fallback(0, 'targetFull'));
+}
+
 /** Reports what a prune would do. The freed size is an estimate. */
-export async function previewPrune(target: Target, keep: KeepPolicy): Promise<PruneResult> {
-  const { kept, removed } = await selectBackups(target, keep);
+export async function previewPrune(target: Target, keep: PruneRules): Promise<PruneResult> {
+  const { kept, removed, spared } = await selectBackups(target, keep);
   const plan = await planData(target, kept, await loadAvoided(target));
   const sizes = await listSizes(target);
   let freedBytes = sum([...removed.flatMap(manifestNames), ...plan.garbage].map((name) => sizes.get(name) ?? 0));
   for (const { pack, neededShare } of plan.rewritten) freedBytes += Math.round(pack.sizeBytes! * (1 - neededShare));
-  return { kept, removed, freedBytes };
+  return { kept, removed, spared, freedBytes };
 }
 
 export async function prune(
   target: Target,
-  keep: KeepPolicy,
+  keep: PruneRules,
   progress: ByteProgress | undefined,
 ): Promise<PruneResult> {
   const bytesBefore = sum((await listSizes(target)).values());
@@ -48,7 +61,12 @@ export async function prune(
     const sizes = await listSizes(target);
     await deleteObsoleteNotes(target, lock, sizes);
     const freedBytes = Math.max(0, bytesBefore - sum(sizes.values()));
-    return { kept: selection.kept, removed: [...removedEarly, ...selection.removed], freedBytes };
+    return {
+      kept: selection.kept,
+      removed: [...removedEarly, ...selection.removed],
+      spared: selection.spared,
+      freedBytes,
+    };
   } catch (error) {
     return explainIfFull(error);
   } finally {
@@ -61,7 +79,7 @@ function explainIfFull(error: unknown): never {
   if (!(error instanceof OperationError) || error.code !== 'targetFull') throw error;
   throw refused('targetFull', {
     problem: `${problemOf(error.data)} The prune could not free enough space to finish.`,
-    fix: 'keep fewer backups with --keep, or add space for one more prune. If the bucket keeps versions, expire the noncurrent ones.',
+    fix: 'keep fewer backups with --keep and --now, or add space for one more prune. If the bucket keeps versions, expire the noncurrent ones.',
   });
 }
 
@@ -71,7 +89,7 @@ function explainIfFull(error: unknown): never {
  */
 async function lockEvenIfFull(
   target: Target,
-  keep: KeepPolicy,
+  keep: PruneRules,
 ): Promise<{ lock: Lock; removedEarly: readonly string[] }> {
   try {
     return { lock: await Lock.acquire(target, 'prune'), removedEarly: [] };

@@ -9,7 +9,7 @@ import type { BackupKey } from './key-file.ts';
 import { type LocalProcesses, systemProcesses } from './local-processes.ts';
 import { listManifestIds, loadManifests } from './manifest.ts';
 import type { BackupSummary, ObjectDamage, Repository } from './protocol.ts';
-import { previewPrune, prune } from './prune.ts';
+import { firstUseMs, previewPrune, prune } from './prune.ts';
 import { noBackups, openBackup } from './reader.ts';
 import { defaultPackSizes, missing, type PackSizes, type Target } from './target.ts';
 import { toleratingUnreadableObjects } from './unreadable-objects.ts';
@@ -46,6 +46,7 @@ export async function openRepository(store: ObjectStore, options: RepositoryOpti
     write: (cluster) => startBackup(target, cluster),
     read: (id) => ifInitialized(() => openBackup(target, id)),
     check: (progress) => ifInitialized(() => checkTarget(target, progress)),
+    firstUseMs: (policy, { isDryRun }) => ifInitialized(() => firstUseMs(target, policy, isDryRun)),
     prune: (keep, { isDryRun, progress }) =>
       ifInitialized(() => (isDryRun ? previewPrune(target, keep) : prune(target, keep, progress))),
   };

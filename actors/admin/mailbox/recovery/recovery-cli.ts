@@ -4,7 +4,7 @@ import type { Cli, CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../../runtime/cli/units.ts';
-import { fromOptions, secondOption } from '../../backup/target-options.ts';
+import { atOption, fromOptions, secondOption } from '../../backup/target-options.ts';
 import type { ListPage } from '../../directory.ts';
 import { keptTotalsOf, mailboxKeptTotals } from './kept-totals.ts';
 import {
@@ -126,6 +126,7 @@ const restore: CliRow = {
   options: [
     ...fromOptions,
     secondOption,
+    atOption,
     { flags: '--backup <id>', summary: 'backup from "ringpost backup list" (default: the newest)' },
     { flags: '--same-owner', summary: 'confirm that an account or domain that was added again has the same owner' },
     ...recoveryOptions,

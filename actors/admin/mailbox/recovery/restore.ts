@@ -12,6 +12,7 @@ import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural, formatTime, safeText } from '../../../../runtime/cli/units.ts';
 import type { Folder, FolderId } from '../../../user-data/mailbox/protocol.ts';
 import { sizeOf } from '../../../user-data/mailbox/rows.ts';
+import { chosenBackupId, readBackup } from '../../backup/chosen-backup.ts';
 import { openTarget } from '../../backup/target-options.ts';
 import { encodeFrameHead } from '../message-frames.ts';
 import {
@@ -54,7 +55,7 @@ interface Job {
 
 export async function runRestore(cli: Cli, input: Input): Promise<void> {
   const { repository } = await openTarget(cli, input, 'from');
-  const reader = await repository.read(input.option('backup'));
+  const reader = await readBackup(cli, repository, await chosenBackupId(cli, input, () => repository.list()));
   try {
     await restoreFrom(cli, input, reader);
   } finally {

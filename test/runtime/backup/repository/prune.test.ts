@@ -16,7 +16,12 @@ void test('a prune removes what the policy does not keep, as its dry run predict
   const preview = await (await world.open()).prune(keep, { isDryRun: true });
   assert.deepEqual(world.store.objects, before);
   const result = await world.prune(keep);
-  assert.deepEqual(result, { kept: ids.slice(3), removed: ids.slice(0, 3), freedBytes: bytesBefore - world.bytes() });
+  assert.deepEqual(result, {
+    kept: ids.slice(3),
+    removed: ids.slice(0, 3),
+    spared: [],
+    freedBytes: bytesBefore - world.bytes(),
+  });
   assert.deepEqual(preview.removed, result.removed);
   assert.ok(Math.abs(preview.freedBytes - result.freedBytes) < 0.1 * result.freedBytes);
   for (const day of [3, 4]) await world.assertRestores(ids[day]!, dataOf(day));
@@ -40,6 +45,29 @@ void test('the backups of a restored cluster do not displace the last one of the
     await world.backUp(Data.of(0, 5));
   }
   assert.deepEqual((await world.prune(keep)).removed, [last.id, restored.id]);
+});
+
+void test('all backups from before a restore stay for a week, however often the new cluster prunes', async (t) => {
+  const world = new World();
+  const keep = { ...onlyNewest, sparesSuperseded: true };
+  const before = [await world.backUp(Data.of(0, 5)), await world.backUp(Data.of(0, 10))].map(({ id }) => id);
+  const facts = world.facts.bind(world);
+  t.mock.method(world, 'facts', () => ({ ...facts(), cluster: { ...cluster, generation: 2 } }));
+  for (const day of [0, 3, 6, 9]) {
+    const { id } = await world.backUp(Data.of(0, 2));
+    assert.deepEqual((await world.prune(keep)).kept.slice(0, 2), day < 7 ? before : [id]);
+    world.clock.advance(3 * dayMs);
+  }
+});
+
+void test('a prune keeps a body that one backup has dropped from a shared base, and a later one needs again', async () => {
+  const world = new World();
+  await world.backUp(Data.of(0, 200));
+  const kept = [];
+  for (const data of [Data.of(8, 200), Data.of(4, 203), Data.of(0, 200)])
+    kept.push({ data, ...(await world.backUp(data)) });
+  await world.prune({ ...onlyNewest, last: 3 });
+  for (const { id, data } of kept) await world.assertRestores(id, data);
 });
 
 void test('a prune merges many small packs', async () => {
