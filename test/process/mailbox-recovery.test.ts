@@ -5,7 +5,8 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ImapFlow } from 'imapflow';
-import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
+import { addAccount, listMailbox, testPassword, untilListed } from '../../drill/harness/process-mailboxes.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { say } from '../actors/admin/admin-world.ts';
 import { nodeFor, tempDir } from '../support/process-place.ts';
@@ -43,6 +44,43 @@ function damageLargestFile(directory: string): void {
   const bytes = readFileSync(largest!);
   bytes[bytes.length >> 1]! ^= 1;
   writeFileSync(largest!, bytes);
+}
+
+/** Makes backups while mail arrives for several recipients and through a group. */
+async function checkRestoreToTime(
+  node: RingpostNode,
+  target: string,
+  run: (line: string) => Promise<any>,
+): Promise<void> {
+  const cy = 'cy@example.org';
+  await addAccount(node, cy);
+  await run(`group create team@example.org ${cy} --posting anyone`);
+  const accepted: string[] = [];
+  async function send(): Promise<void> {
+    const subject = `load-${accepted.length}`;
+    await run(
+      `send --from ${bob} --to ann@example.org --to ${accepted.length % 2 === 0 ? 'team@example.org' : cy} --subject ${subject}`,
+    );
+    accepted.push(subject);
+  }
+
+  const cuts = [];
+  for (let round = 0; round < 2; round++) {
+    await send();
+    const before = [...accepted];
+    const [{ id }] = await Promise.all([run(`backup create --to ${target}`), send().then(send).then(send)]);
+    cuts.push({ id, before, atMost: accepted.length, at: new Date().toISOString() });
+  }
+
+  await untilListed(node, cy, accepted.length);
+  assert.equal((await run(`mailbox restore ${cy} --from ${target} --at ${cuts[0]!.at}`)).restored, 0);
+  await run(`account remove ${cy} --yes`);
+  for (const { id, before, atMost, at } of cuts) {
+    assert.equal((await run(`mailbox restore ${cy} --from ${target} --at ${at}`)).backup, id);
+    const subjects = (await listMailbox(node, cy)).map(({ subject }) => subject);
+    assert.deepEqual(subjects.filter((each) => before.includes(each)).sort(), before);
+    assert.ok(new Set(subjects).size === subjects.length && subjects.length <= atMost);
+  }
 }
 
 void test('deleted mail comes back by undelete, and a removed account from a backup', async (t) => {
@@ -137,6 +175,8 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   assert.ok(restored > 0, 'intact messages are restored');
   // The new account has Sent, which takes the place of the renamed folder of the backup.
   assert.doesNotMatch(JSON.stringify(await run(`mailbox folders ${bob}`)), /Gesendet/);
+
+  await checkRestoreToTime(node, join(tempDir(t), 'frequent'), run);
 
   const relayed = join(tempDir(t), 'relayed');
   await run(`domain set example.org --relay-to 127.0.0.1:${await steadyPort()} --relay-verify none`);

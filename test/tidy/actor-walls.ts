@@ -45,6 +45,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/delivery/fan-out/members.ts', '"rule test" resolves members as the worker does'],
   ['actors/delivery/fan-out/member-rules.ts', '"rule test" applies the rules to members as the worker does'],
   ['actors/delivery/fan-out/released-posts.ts', 'a release names the nested groups that the worker will still check'],
+  ['actors/delivery/fan-out/rows.ts', 'a backup holds the posts on their way, with no actor to query'],
   ['actors/user-data/mailbox/flag-names.ts', 'IMAP applies its own STORE to the mirror as the mailbox does'],
   ['actors/user-data/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
   ['actors/user-data/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],

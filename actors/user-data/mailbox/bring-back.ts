@@ -262,6 +262,8 @@ export function identities(view: View, { since, limit }: Query<'identities'>): M
   return feed.flatMap(({ value: [folderId, uid] }) => {
     const row = skipIfCold(() => view.get<MessageRow>(messageKey(folderId, uid)));
     if (row === undefined) return [];
-    return [{ folderId, uid, modSeq: row.modSeq, emailId: row.emailId, contentKey: contentKeyOf(row) }];
+    return [
+      { folderId, uid, modSeq: row.modSeq, emailId: row.emailId, mailId: row.mailId, contentKey: contentKeyOf(row) },
+    ];
   });
 }

@@ -87,6 +87,8 @@ export interface StoredMessage {
 export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'modSeq' | 'emailId'> {
   /** Equal for messages with the same bytes and the same date. */
   readonly contentKey: string;
+  /** Absent before version 0.3.0. */
+  readonly mailId?: string;
 }
 
 export type RecoveryCommand =

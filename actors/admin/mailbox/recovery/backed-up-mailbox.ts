@@ -40,6 +40,8 @@ export interface BackedUpFolder {
 export interface BackedUpMessage extends Omit<MessageIdentity, 'modSeq'> {
   readonly sizeBytes: number;
   readonly isDeleted: boolean;
+  /** Set, with `mailId`, if it was still on its way to the mailbox. */
+  readonly arriving?: MessageRow;
 }
 
 export interface BackedUpMailbox {
@@ -199,7 +201,10 @@ export async function* readMessages(
   wanted: readonly BackedUpMessage[],
   damaged: Damaged,
 ): AsyncGenerator<StoredMessage, void, undefined> {
-  const left = new Set(wanted.map(({ folderId, uid }) => `${folderId}:${uid}`));
+  for (const { folderId, uid, arriving } of wanted) if (arriving !== undefined) yield { folderId, uid, row: arriving };
+  const left = new Set(
+    wanted.filter(({ arriving }) => arriving === undefined).map(({ folderId, uid }) => `${folderId}:${uid}`),
+  );
   if (left.size === 0) return;
   // Damage that `readMailbox` has reported concerns no wanted message.
   let latest: ObjectDamage = { object: 'the backup', problem: 'it changed while it was being read' };

@@ -2,7 +2,7 @@
 import type { FolderId, MessageIdentity } from '../../../user-data/mailbox/protocol.ts';
 import type { BackedUpMessage } from './backed-up-mailbox.ts';
 
-type Identity = Pick<MessageIdentity, 'folderId' | 'emailId' | 'contentKey'>;
+type Identity = Pick<MessageIdentity, 'folderId' | 'emailId' | 'contentKey' | 'mailId'>;
 
 /**
  * Each current message accounts for at most one message of the backup. A moved message is therefore not missing, and of two copies
@@ -26,6 +26,8 @@ export function missingMessages(
     ({ contentKey }, folderId) => `${folderId} ${contentKey}`,
     ({ emailId }) => emailId,
     ({ contentKey }) => contentKey,
+    // The delivery of an arriving message can still change its bytes.
+    ({ mailId, emailId }) => mailId ?? emailId,
   ];
   for (const keyOf of keys) {
     if (missing.length === 0) break;

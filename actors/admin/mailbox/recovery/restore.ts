@@ -15,6 +15,7 @@ import { sizeOf } from '../../../user-data/mailbox/rows.ts';
 import { chosenBackupId, readBackup } from '../../backup/chosen-backup.ts';
 import { openTarget } from '../../backup/target-options.ts';
 import { encodeFrameHead } from '../message-frames.ts';
+import { withArrivingMail } from './arriving-mail.ts';
 import {
   type BackedUpAccount,
   type BackedUpFolder,
@@ -72,7 +73,9 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
     input.flag('same-owner'),
   );
   const { address } = account;
-  const backedUp = await readMailbox(reader, account.mailboxId);
+  const backedUp = await withArrivingMail(reader, account, await readMailbox(reader, account.mailboxId), (text) =>
+    cli.note(`warning: ${text}`),
+  );
   let live: LiveMailbox = state === 'recreated' ? { folders: [], messages: [] } : await readLiveMailbox(cli, address);
   const selected = selectFolders(backedUp, pairFolders(backedUp, live, isSameMailbox), only);
   let outcome = untouchedAccount(state);
