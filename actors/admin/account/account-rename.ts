@@ -32,6 +32,11 @@ export const accountRename = adminRow({
   summary: 'Change the primary address of an account',
   args: z.strictObject({ address: z.string(), newAddress: z.string() }),
   auditFields: ['newAddress'],
+  async impacts(context, args) {
+    const owner = await ownerOf(context, parseAddress(args.address));
+    const { renameImpacts } = await import('../retention/outlook.ts');
+    return owner === null ? [] : await renameImpacts(context, owner, parseAddress(args.newAddress).normalised);
+  },
   async run(context, args) {
     const [from, to] = [parseAddress(args.address), parseAddress(args.newAddress)];
     const owner = await ownerOf(context, from);

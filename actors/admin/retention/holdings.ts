@@ -9,7 +9,7 @@ import { type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
 
 type Owner = PolicyAccount & { readonly mailboxId: string };
 
-const renameGraceMs = 7 * dayMs;
+export const renameGraceMs = 7 * dayMs;
 const byOperator = { unchanged: 'Only an operator can set one.' };
 
 /** No policy exists while an older node can lead the actor. */

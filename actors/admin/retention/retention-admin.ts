@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import {
@@ -14,18 +15,14 @@ import {
   type Scope,
   type StoredPolicies,
 } from '../../operations/retention/protocol.ts';
-import {
-  type AgeCursor,
-  type MailboxAnswers,
-  mailboxes,
-  type MailboxPolicy,
-} from '../../user-data/mailbox/protocol.ts';
+import { type AgeCursor, type MailboxAnswers, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { clusterWide } from '../access/access.ts';
 import { accountDomains, seesDomain } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, listArgs, query, requireDomain } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
-import { applyPolicyTo } from './holdings.ts';
+import { applyPolicyTo, policyText } from './holdings.ts';
+import { assessChange, changeImpacts, currentOutlook, difference, resumeImpacts } from './outlook.ts';
 import { accountPage, applyPolicy, type MailboxOwner, mailboxesAtOnceMax } from '../../operations/retention/sweep.ts';
 
 /** A request of the preview reads about this many pages of mailboxes. */
@@ -48,6 +45,9 @@ const changeArgs = {
 };
 /** Not `folder`, which the audit log hides as the name of a user's folder. */
 const use = z.enum(policyFolders);
+/** Skips the day for which a change that takes much mail waits. */
+const now = z.boolean().optional();
+const removal = { deleteAfterMs: null, keepAtLeastMs: null };
 
 interface ScopeArgs {
   readonly domain: string | null;
@@ -95,14 +95,22 @@ function changeOf(
   };
 }
 
-function rowsOf({ scope, folders }: StoredPolicies) {
+function placeOf(scope: Scope) {
   const address = scope !== null && 'address' in scope ? scope.address : null;
   const domain = scope === null ? null : 'domain' in scope ? scope.domain : domainOf(scope);
   const level = address !== null ? ('account' as const) : domain === null ? ('server' as const) : ('domain' as const);
-  return policyFolders.flatMap((one) =>
-    folders[one] ? [{ scope: level, domain, address, use: one, ...folders[one] }] : [],
-  );
+  return { scope: level, domain, address };
 }
+
+const rowsOf = ({ scope, folders }: StoredPolicies) =>
+  policyFolders.flatMap((one) => (folders[one] ? [{ ...placeOf(scope), use: one, ...folders[one] }] : []));
+
+/** A removed policy has no row, so the changes that wait are listed apart. */
+const waitingOf = ({ scope, earlier = [] }: StoredPolicies) =>
+  earlier.map(({ use: one, field, value, untilMs }) => {
+    const text = policyText({ ...removal, [field]: value }) || 'no age of its own';
+    return { ...placeOf(scope), use: one, earlier: text, untilMs };
+  });
 
 export type PolicyRow = ReturnType<typeof rowsOf>[number];
 
@@ -121,33 +129,47 @@ export const retentionList = adminRow({
         kind: 'scopes',
         scopes: [null, { domain: domainOf(owner) }, scope],
       });
-      const { deleteAfterMs, minimumsMs } = (await query(context, retention, { kind: 'effective', accounts: [owner] }))
-        .policies[0]!;
+      const { deleteAfterMs, minimumsMs } = (
+        await query(context, retention, { kind: 'effective', accounts: [owner], isAsSet: true })
+      ).policies[0]!;
       const effective = policyFolders.map((one) => ({
         use: one,
         deleteAfterMs: deleteAfterMs[mailboxUses[one]] ?? null,
         keepAtLeastMs: minimumsMs[mailboxUses[one]] ?? null,
       }));
-      return { policies: stored.flatMap(rowsOf), effective, next: null, ...status };
+      return { policies: stored.flatMap(rowsOf), waiting: stored.flatMap(waitingOf), effective, next: null, ...status };
     }
     const wanted = args.domain === null ? null : parseDomain(args.domain);
-    const isShown = ({ domain }: PolicyRow): boolean =>
+    const isShown = ({ domain }: Pick<PolicyRow, 'domain'>): boolean =>
       domain === null || ((wanted ?? domain) === domain && seesDomain(context.caller, domain));
     const policies: PolicyRow[] = [];
+    const waiting: ReturnType<typeof waitingOf> = [];
     let next = args.after;
     // A cursor can name a domain, so a limited caller gets none.
     do {
       const page = await query(context, retention, { kind: 'list', after: next });
       policies.push(...page.policies.flatMap(rowsOf).filter(isShown));
+      waiting.push(...page.policies.flatMap(waitingOf).filter(isShown));
       next = page.next;
     } while (next !== null && context.caller.domains !== null);
-    return { policies, effective: null, next, ...status };
+    return { policies, waiting, effective: null, next, ...status };
   },
 });
 
-async function change(context: AdminContext, given: PolicyChange, owner: MailboxOwner | null) {
+type ChangeArgs = Parameters<typeof changeOf>[1] & ScopeArgs & { readonly now?: boolean | undefined };
+
+async function impactsOf(context: AdminContext, args: ChangeArgs): ReturnType<typeof changeImpacts> {
+  const { scope, owner } = await resolve(context, args);
+  return await changeImpacts(context, changeOf(scope, args), owner, args.now === true);
+}
+
+async function change(context: AdminContext, args: ChangeArgs) {
+  const { scope, owner } = await resolve(context, args);
+  const given = changeOf(scope, args);
+  const delayed = args.now === true ? [] : (await assessChange(context, given, owner)).delayed;
+
   const isLimitedCaller = context.caller.domains !== null;
-  const answer = await ask(context, retention, { kind: 'change', change: given, isLimitedCaller });
+  const answer = await ask(context, retention, { kind: 'change', change: { ...given, delayed }, isLimitedCaller });
   if (owner !== null) await applyPolicyTo(context, owner);
   return answer;
 }
@@ -158,7 +180,7 @@ export const retentionSet = adminRow({
   summary: 'Delete mail after an age, or keep it for at least a time',
   access: {
     ...byScope,
-    // Only Trash and Junk hold nothing that a user has chosen to keep.
+    // Also for an age that is not shorter yet: it would outlast the policy above it.
     also: [
       {
         permission: 'mail.write',
@@ -166,12 +188,10 @@ export const retentionSet = adminRow({
       },
     ],
   },
-  args: z.strictObject({ ...changeArgs, use }),
+  args: z.strictObject({ ...changeArgs, use, now }),
   auditFields: ['deleteAfterMs', 'use'],
-  async run(context, args) {
-    const { scope, owner } = await resolve(context, args);
-    return await change(context, changeOf(scope, args), owner);
-  },
+  impacts: impactsOf,
+  run: change,
 });
 
 export const retentionRemove = adminRow({
@@ -179,12 +199,10 @@ export const retentionRemove = adminRow({
   permission: 'retention.write',
   summary: 'Remove a retention policy',
   access: byScope,
-  args: z.strictObject({ ...scopeArgs, use }),
+  args: z.strictObject({ ...scopeArgs, use, now }),
   auditFields: ['use'],
-  async run(context, args) {
-    const { scope, owner } = await resolve(context, args);
-    return await change(context, { scope, folder: args.use, deleteAfterMs: null, keepAtLeastMs: null }, owner);
-  },
+  impacts: (context, args) => impactsOf(context, { ...args, ...removal }),
+  run: (context, args) => change(context, { ...args, ...removal }),
 });
 
 async function ownersOf(context: AdminContext, args: ScopeArgs, after: z.output<typeof listArgs>['after']) {
@@ -222,13 +240,34 @@ const previewCursor = z.strictObject({
     .nullable(),
 });
 
-/** Leaves out the ages that are not shorter than before. */
-const shortened = (before: MailboxPolicy, after: MailboxPolicy): MailboxPolicy => ({
-  ...after,
-  deleteAfterMs: Object.fromEntries(
-    Object.entries(after.deleteAfterMs).filter(([one, ms]) => ms < (before.deleteAfterMs[one] ?? Infinity)),
-  ),
-});
+/** The counts for the next 30 days, which come with the first page. */
+async function previewOutlook(context: AdminContext, args: ChangeArgs) {
+  const { scope, owner } = await resolve(context, args);
+  const { outlook, delayed } =
+    args.use === null
+      ? {
+          outlook: await currentOutlook(context, owner === null ? args.domain && parseDomain(args.domain) : [owner]),
+          delayed: [],
+        }
+      : await assessChange(context, changeOf(scope, args), owner);
+  const { deleted, released, readsLeft } = outlook;
+  const isLowerBound = readsLeft < 0;
+
+  const count = (messages: number): string => `${isLowerBound ? 'at least ' : ''}${formatPlural(messages, 'message')}`;
+  const sentences = [
+    `Within 30 days, it deletes ${count(deleted.soon)} from folders.`,
+    ...(released.soon > 0
+      ? [`Of the preserved mail, it deletes ${count(released.now)} now and ${count(released.soon)} within 30 days.`]
+      : []),
+  ];
+  return {
+    messages: deleted.soon,
+    preservedMessages: released.soon,
+    isLowerBound,
+    isDelayed: delayed.length > 0,
+    text: sentences.join(' '),
+  };
+}
 
 export const retentionPreview = adminRow({
   name: 'retention-preview',
@@ -245,23 +284,26 @@ export const retentionPreview = adminRow({
   async run(context, args) {
     const { page = null, within = null } = args.after ?? {};
     const { scope, owners, next } = await ownersOf(context, args, page);
-    const question = { kind: 'effective', accounts: owners } as const;
+    const question = { kind: 'effective', accounts: owners, isAsSet: args.use !== null } as const;
     const current = (await query(context, retention, question)).policies;
     const changed =
       args.use === null
         ? null
         : (await query(context, retention, { ...question, change: changeOf(scope, args) })).policies;
     const counts = { messages: 0, sizeBytes: 0, laterMessages: 0, mailboxes: 0, shortenedMinimums: 0 };
+    const soon = args.after === null ? await previewOutlook(context, args) : null;
     const first = Math.max(
       0,
       owners.findIndex(({ mailboxId }) => mailboxId === within?.[0]),
     );
     let queries = 0;
     for (const [at, { mailboxId }] of [...owners.entries()].slice(first)) {
-      const policy = changed === null ? current[at]! : shortened(current[at]!, changed[at]!);
+      const { policy, hasShorterMinimum } =
+        changed === null ? { policy: current[at]!, hasShorterMinimum: false } : difference(current[at]!, changed[at]!);
       let after: AgeCursor | null = mailboxId === within?.[0] ? within[1] : null;
       while (Object.keys(policy.deleteAfterMs).length > 0) {
-        if (queries++ === previewQueriesMax) return { ...counts, next: { page, within: [mailboxId, after] as const } };
+        if (queries++ === previewQueriesMax)
+          return { ...counts, soon, next: { page, within: [mailboxId, after] as const } };
         const old: MailboxAnswers['oldMail'] = await query(context, mailboxes.ref(mailboxId), {
           kind: 'oldMail',
           policy,
@@ -273,10 +315,9 @@ export const retentionPreview = adminRow({
         if (after === null) break;
       }
       counts.mailboxes++;
-      const isShorter = ([one, ms]: [string, number]): boolean => (changed?.[at]!.minimumsMs[one] ?? 0) < ms;
-      if (changed !== null && Object.entries(current[at]!.minimumsMs).some(isShorter)) counts.shortenedMinimums++;
+      if (hasShorterMinimum) counts.shortenedMinimums++;
     }
-    return { ...counts, next: next === null ? null : { page: next, within: null } };
+    return { ...counts, soon, next: next === null ? null : { page: next, within: null } };
   },
 });
 
@@ -286,6 +327,7 @@ export const retentionResume = adminRow({
   summary: 'Resume deletion by age after a restore or a step of the clock',
   access: { ...clusterWide, also: [{ permission: 'mail.write' }] },
   args: z.strictObject({}),
+  impacts: resumeImpacts,
   async run(context) {
     await requireFeature(context, '0.2.0');
     return await ask(context, retention, { kind: 'resume' });

@@ -8,7 +8,7 @@ import { pages } from '../../../runtime/cli/endpoint-calls.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { confirm } from '../../../runtime/cli/io.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
-import { formatPlural } from '../../../runtime/cli/units.ts';
+import { formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { pauseTexts, type PolicyFolder, policyFolders } from '../../operations/retention/protocol.ts';
 import { policyText } from './holdings.ts';
 import {
@@ -31,10 +31,15 @@ const scopeOptions = [
 ];
 const confirmOptions = [
   { flags: '--dry-run', summary: 'only count the mail that would be deleted' },
-  { flags: '--yes', summary: 'do not count, and do not ask for confirmation' },
+  { flags: '--yes', summary: 'do not ask for confirmation' },
   { flags: '--progress', summary: 'show progress also when standard error is not a terminal' },
 ];
+const nowOption = {
+  flags: '--now',
+  summary: 'do not wait a day with a shorter minimum, or an age that takes much mail',
+};
 
+const nowOf = (input: Input): { now?: true } => (input.flag('now') ? { now: true } : {});
 const scopeOf = (input: Input) => ({ domain: input.option('domain'), address: input.option('account') });
 const scopeText = (input: Input): string => input.option('account') ?? input.option('domain') ?? 'the server';
 
@@ -57,15 +62,17 @@ function periodOf(flag: string, text: string): number | null {
 async function count(cli: Cli, input: Input, args: PreviewArgs): Promise<Counts> {
   const total = { messages: 0, sizeBytes: 0, laterMessages: 0, mailboxes: 0, shortenedMinimums: 0 };
   const progress = startProgress(cli.io, cli.clock, 'mailboxes counted', input.flag('progress'));
+  let soon: Counts['soon'] = null;
   for await (const page of pages(cli, retentionPreview, args)) {
-    for (const name of Object.keys(total) as (keyof Counts)[]) total[name] += page[name];
+    soon ??= page.soon;
+    for (const name of Object.keys(total) as (keyof typeof total)[]) total[name] += page[name];
     progress.report(total.mailboxes, null);
   }
   progress.end();
-  return total;
+  return { ...total, soon: soon && { ...soon, isDelayed: soon.isDelayed && !input.flag('now') } };
 }
 
-function countsText({ messages, sizeBytes, laterMessages, mailboxes, shortenedMinimums }: Counts): string {
+function countsText({ messages, sizeBytes, laterMessages, mailboxes, shortenedMinimums, soon }: Counts): string {
   const checked = formatPlural(mailboxes, 'mailbox', 'mailboxes');
   const lines = [
     `This deletes ${formatPlural(messages, 'message')} (${formatSize(sizeBytes)}) now. Checked ${checked}.`,
@@ -81,6 +88,8 @@ function countsText({ messages, sizeBytes, laterMessages, mailboxes, shortenedMi
       `It shortens the minimum of ${shortened}, and so deletes the preserved mail that is older than the new one.`,
     );
   }
+  if (soon) lines.push(soon.text);
+  if (soon?.isDelayed) lines.push('The change starts after a day, so that it can still be corrected.');
   return lines.join('\n');
 }
 
@@ -122,6 +131,16 @@ async function warnIfPaused(cli: Cli, input: Input): Promise<void> {
   if (pausedBy !== null) cli.note(`warning: ${pauseTexts[pausedBy]} To go on: ringpost retention resume`);
 }
 
+async function noteWaiting(cli: Cli, input: Input): Promise<void> {
+  for await (const page of pages(cli, retentionList, scopeOf(input))) {
+    // An older node does not send the field.
+    for (const { address, domain, use, earlier, untilMs } of page.waiting ?? []) {
+      const owner = address ?? domain ?? 'the server';
+      cli.note(`The change of ${owner} for ${use} starts at ${formatTime(untilMs)}. Until then: ${earlier}.`, owner);
+    }
+  }
+}
+
 const periodText = (ms: number | 'never' | null): string =>
   typeof ms === 'number' ? durationInSymbols(ms) : (ms ?? '-');
 
@@ -147,6 +166,7 @@ export const retentionCli: readonly CliRow[] = [
       { flags: '--keep-at-least <time>', summary: 'such as 7y; none removes the minimum' },
       ...scopeOptions,
       ...confirmOptions,
+      nowOption,
     ],
     examples: [
       'ringpost retention set trash --delete-after 30d --dry-run',
@@ -164,7 +184,7 @@ export const retentionCli: readonly CliRow[] = [
         ...(minimum !== null && { keepAtLeastMs: periodOf('keep-at-least', minimum) }),
       };
       if (!(await mayProceed(cli, input, args))) return;
-      const { changed } = await cli.node.call(retentionSet, args);
+      const { changed } = await cli.node.call(retentionSet, { ...args, ...nowOf(input) });
       const mailboxes = await applyToScope(cli, input);
       const text = policyText({ deleteAfterMs: null, keepAtLeastMs: null, ...args });
       await cli.print({ changed, mailboxes }, () =>
@@ -199,6 +219,7 @@ export const retentionCli: readonly CliRow[] = [
         empty:
           'There are no retention policies. To empty Trash after 30 days: ringpost retention set trash --delete-after 30d',
       });
+      await noteWaiting(cli, input);
       await warnIfPaused(cli, input);
     },
   },
@@ -208,13 +229,13 @@ export const retentionCli: readonly CliRow[] = [
     summary: retentionRemove.summary,
     details: 'A less specific policy then applies. If that deletes mail, the command asks first.',
     args: [folderArgument],
-    options: [...scopeOptions, ...confirmOptions],
+    options: [...scopeOptions, ...confirmOptions, nowOption],
     examples: ['ringpost retention remove trash --account ann@example.org'],
     needs: 'node',
     async run(cli, input) {
       const args = { ...scopeOf(input), use: useOf(input) };
       if (!(await mayProceed(cli, input, { ...args, deleteAfterMs: null, keepAtLeastMs: null }))) return;
-      const { changed } = await cli.node.call(retentionRemove, args);
+      const { changed } = await cli.node.call(retentionRemove, { ...args, ...nowOf(input) });
       const mailboxes = await applyToScope(cli, input);
       const policy = `policy of ${scopeText(input)} for ${args.use}`;
       await cli.print({ changed, mailboxes }, () => (changed ? `Removed the ${policy}.` : `There is no ${policy}.`));

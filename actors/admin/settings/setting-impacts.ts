@@ -72,8 +72,6 @@ const heldDeferred = 'mail that would be held is soon deferred';
 
 const fixedRisks: readonly Risk[] = [
   below('mailbox.quotaBytes', 10 * mebibyte, 'a new mailbox is full after a few messages, and refuses further mail'),
-  sweeping(below('smtp.hopsMax', 10, 'ordinary mail is refused as a loop')),
-  below('smtp.recipientsMax', 100, 'mail to more recipients is deferred or refused'),
   equal('smtp.overQuotaIsPermanent', 'true', 'mail to a full mailbox bounces at once'),
   equal('smtp.bareLineEnds', 'refuse', 'mail from programs that end lines wrongly bounces'),
   enforced(sweeping(below('spam.rejectScore', 5, 'much wanted mail is refused as spam'))),
@@ -90,7 +88,7 @@ const fixedRisks: readonly Risk[] = [
   onlyWith(
     'greylist.enabled',
     'true',
-    above('greylist.delay', hourMs, 'mail from new senders is deferred for that long'),
+    above('greylist.delay', hourMs / 2, 'mail from new senders is deferred for that long'),
   ),
   ...['clamav.address', 'rspamd.url', 'milter.addresses'].flatMap(scannerRisks),
   onlyWith(

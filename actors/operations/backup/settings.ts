@@ -15,7 +15,7 @@ import {
   word,
   type Setting,
 } from '../../base/setting-kinds.ts';
-import { defaultKeepPolicy, formatKeepPolicy, parseKeepPolicy } from './keep-policy.ts';
+import { defaultKeepPolicy, formatKeepPolicy, keepsFewer, parseKeepPolicy } from './keep-policy.ts';
 import { inheritedSettings, settingPrefixes } from './protocol.ts';
 import { parseTimeOfDay } from './time-of-day.ts';
 
@@ -46,12 +46,14 @@ const keep: SettingKind = {
     return policy === null ? null : formatKeepPolicy(policy);
   },
   longer(a, b) {
+    if (!keepsFewer(b, a)) return b;
+
     const first = parseKeepPolicy(a);
     const second = parseKeepPolicy(b);
     if (first === null || second === null) return 'all';
 
     const larger = Object.entries(first).filter(([tier, count]) => count > (second[tier as keyof typeof second] ?? 0));
-    return larger.length === 0 ? b : formatKeepPolicy({ ...second, ...Object.fromEntries(larger) });
+    return formatKeepPolicy({ ...second, ...Object.fromEntries(larger) });
   },
 };
 

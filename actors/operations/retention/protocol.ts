@@ -24,9 +24,22 @@ export interface FolderPolicy {
   readonly changedMs: number;
 }
 
+export const policyFields = ['deleteAfterMs', 'keepAtLeastMs'] as const;
+export type PolicyField = (typeof policyFields)[number];
+
+/** A value that still protects mail while its change waits. It needs the level 0.3.0. */
+export interface EarlierValue {
+  readonly use: PolicyFolder;
+  readonly field: PolicyField;
+  readonly value: FolderPolicy[PolicyField];
+  readonly isLocked: boolean;
+  readonly untilMs: number;
+}
+
 export interface StoredPolicies {
   readonly scope: Scope;
   readonly folders: Partial<Record<PolicyFolder, FolderPolicy>>;
+  readonly earlier?: readonly EarlierValue[];
 }
 
 /** A field that is left out stays, and null removes it. Without a folder, the change applies to each policy that the scope has. */
@@ -35,6 +48,8 @@ export interface PolicyChange {
   readonly folder: PolicyFolder | null;
   readonly deleteAfterMs?: FolderPolicy['deleteAfterMs'];
   readonly keepAtLeastMs?: number | null;
+  /** These fields start after a day. Any other field of the change starts at once, which ends a wait that it had. */
+  readonly delayed?: readonly PolicyField[];
 }
 
 /** `clock`: the time has moved by days since the last check, through a wrong clock or a long stop. */
@@ -64,6 +79,8 @@ export type RetentionCommand =
   /** The account keeps each longer minimum of its old domain as its own. */
   | { readonly kind: 'renamed'; readonly account: PolicyAccount; readonly oldAddress: string }
   | { readonly kind: 'resume' }
+  /** Adds to the count of an unusual mass of deletions. The sweep sends 0 before it begins. It needs the level 0.3.0. */
+  | { readonly kind: 'mass'; readonly messages: number }
   | { readonly kind: 'applied'; readonly revision: number }
   /** A null cursor ends the sweep. */
   | { readonly kind: 'swept'; readonly cursor: SweepCursor | null };
@@ -72,20 +89,31 @@ export type RetentionQuery =
   | { readonly kind: 'status' }
   | { readonly kind: 'scopes'; readonly scopes: readonly Scope[] }
   | { readonly kind: 'list'; readonly after: string | null }
-  /** The policy of each account, as it would be after `change`. */
-  | { readonly kind: 'effective'; readonly accounts: readonly PolicyAccount[]; readonly change?: PolicyChange };
+  /** The policy of each account, as it would be after `change`. With `isAsSet`, as it will be when no change waits any more. */
+  | {
+      readonly kind: 'effective';
+      readonly accounts: readonly PolicyAccount[];
+      readonly change?: PolicyChange;
+      readonly isAsSet?: boolean;
+    };
 
 export interface RetentionAnswers {
   change: { readonly changed: boolean };
   renamed: Record<string, never>;
   resume: { readonly wasPaused: boolean };
+  mass: Record<string, never>;
   applied: Record<string, never>;
   swept: Record<string, never>;
   status: RetentionStatus;
   scopes: readonly StoredPolicies[];
   list: { readonly policies: readonly StoredPolicies[]; readonly next: string | null };
-  /** `nowMs` is the earliest time that it can be. */
-  effective: { readonly policies: readonly MailboxPolicy[]; readonly isPaused: boolean; readonly nowMs: number };
+  /** `nowMs` is the earliest time that it can be. `isMassRecent`: an unusual mass of deletions has begun within a day. */
+  effective: {
+    readonly policies: readonly MailboxPolicy[];
+    readonly isPaused: boolean;
+    readonly nowMs: number;
+    readonly isMassRecent?: boolean;
+  };
 }
 
 export interface RetentionProtocol {
@@ -110,6 +138,12 @@ export const mailboxUses: Readonly<Record<PolicyFolder, string>> = {
   junk: '\\Junk',
   trash: '\\Trash',
 };
+
+export const outsideTrash = (ages: MailboxPolicy['deleteAfterMs']): MailboxPolicy['deleteAfterMs'] =>
+  Object.fromEntries(Object.entries(ages).filter(([use]) => use !== mailboxUses.trash && use !== mailboxUses.junk));
+
+/** A few messages are never a mass, however small their mailbox is. */
+export const isMostOf = (messages: number, total: number): boolean => messages >= 10 && messages >= total / 2;
 
 export const domainOf = ({ address }: PolicyAccount): string => address.slice(address.lastIndexOf('@') + 1);
 

@@ -8,17 +8,21 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import type { ActorRestore } from '../../../runtime/backup/restore/protocol.ts';
-import { dayMs, durationInWords, hourMs } from '../../../runtime/base/durations.ts';
+import { dayMs, durationInWords, hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
+import { isFuture, nextCheckMs } from '../../../runtime/base/time-range.ts';
 import { legalHolds } from '../../user-data/legal-holds/protocol.ts';
 import type { MailboxPolicy } from '../../user-data/mailbox/protocol.ts';
+import { type Impact, impactList, undoMs } from '../impacts/protocol.ts';
 import {
   checkEveryMs,
   domainOf,
+  type EarlierValue,
   type FolderPolicy,
   mailboxUses,
   type PauseReason,
   type PolicyChange,
+  policyFields,
   policyFolders,
   type RetentionAnswers,
   type RetentionCommand,
@@ -28,8 +32,7 @@ import {
   type StoredPolicies,
   type SweepCursor,
 } from './protocol.ts';
-
-type Folders = StoredPolicies['folders'];
+import { type Folders, noPolicy, type Policies, rulesInForce, rulesOf, versionsOf } from './rules.ts';
 
 interface StateRow {
   readonly revision: number;
@@ -49,10 +52,14 @@ interface StateRow {
   readonly misdated?: NonNullable<MailboxPolicy['misdated']>;
   readonly cursor: SweepCursor | null;
   readonly sweptMs: number | null;
+  /** The last unusual mass of deletions. */
+  readonly mass?: { readonly sinceMs: number; readonly messages: number };
 }
 
 const stateKey = ['s'];
 const checkTimer = 'check';
+/** The name of the scope follows. */
+const waitTimer = 'wait ';
 const sweepEveryMs = hourMs;
 /** A node accepts an unconfirmed jump after a day, and the checks skip that day. */
 const clockStepMsMax = 3 * dayMs;
@@ -64,12 +71,24 @@ const scopeKey = (scope: Scope) => ['p', nameOf(scope)];
 const foldersOf = (view: View, scope: Scope): Folders => view.get<StoredPolicies>(scopeKey(scope))?.folders ?? {};
 const deletes = (folders: Folders): number =>
   Number(Object.values(folders).some(({ deleteAfterMs }) => typeof deleteAfterMs === 'number'));
-const keeps = (folders: Folders): number =>
-  Number(Object.values(folders).some(({ keepAtLeastMs }) => keepAtLeastMs !== null));
+const keeps = (policies: Policies): number =>
+  Number(
+    versionsOf(policies).some((folders) => Object.values(folders).some(({ keepAtLeastMs }) => keepAtLeastMs !== null)),
+  );
 const paused = (state: StateRow, reason: PauseReason): StateRow =>
   state.deleting === 0 ? state : { ...state, pausedBy: state.pausedBy ?? reason };
 const hasWork = (state: StateRow): boolean =>
   state.deleting + state.keeping > 0 || state.appliedRevision < state.revision;
+
+const recentMass = (view: View, { mass }: StateRow): StateRow['mass'] =>
+  mass !== undefined && Math.abs(view.earliestMs - mass.sinceMs) < undoMs ? mass : undefined;
+const policiesWith = (folders: Folders, earlier: readonly EarlierValue[]): Policies =>
+  earlier.length === 0 ? { folders } : { folders, earlier };
+
+function policiesOf(view: View, scope: Scope): Policies {
+  const { folders = {}, earlier = [] } = view.get<StoredPolicies>(scopeKey(scope)) ?? {};
+  return policiesWith(folders, earlier);
+}
 
 /** Returns the state as of now. A query must see a step of the clock before the timer has stored it. */
 function stateOf(view: View): StateRow {
@@ -109,7 +128,7 @@ function check(turn: Turn, state: StateRow = stateOf(turn)): void {
 function changedFolders(view: View, change: PolicyChange, isLimitedCaller = false): Folders {
   const folders = { ...foldersOf(view, change.scope) };
   for (const folder of change.folder === null ? policyFolders.filter((one) => one in folders) : [change.folder]) {
-    const before = folders[folder] ?? { deleteAfterMs: null, keepAtLeastMs: null, isLocked: false, changedMs: 0 };
+    const before = folders[folder] ?? noPolicy;
     const { deleteAfterMs = before.deleteAfterMs, keepAtLeastMs = before.keepAtLeastMs } = change;
     if (isLimitedCaller && before.isLocked && (keepAtLeastMs ?? 0) < before.keepAtLeastMs!) {
       throw refused('minimumLocked', {
@@ -131,27 +150,57 @@ function changedFolders(view: View, change: PolicyChange, isLimitedCaller = fals
   return folders;
 }
 
-/** The first deletion age applies, and the longest minimum. @param scopes the most specific first */
-function rulesOf(scopes: readonly Folders[]): Pick<MailboxPolicy, 'deleteAfterMs' | 'minimumsMs'> {
-  const deleteAfterMs: Record<string, number> = {};
-  const minimumsMs: Record<string, number> = {};
-  for (const folder of policyFolders) {
-    const policies = scopes.flatMap((folders) => [folders[folder], folders.all]).filter((one) => one !== undefined);
-    const ageMs = policies.find((one) => one.deleteAfterMs !== null)?.deleteAfterMs;
-    const minimumMs = Math.max(0, ...policies.map((one) => one.keepAtLeastMs ?? 0));
-    if (typeof ageMs === 'number') deleteAfterMs[mailboxUses[folder]] = ageMs;
-    if (minimumMs > 0) minimumsMs[mailboxUses[folder]] = minimumMs;
+/** A further delayed change of a field keeps the value from before the first, and gets a full day. */
+function changedPolicies(view: View, change: PolicyChange, isLimitedCaller = false): Policies {
+  const before = policiesOf(view, change.scope);
+  const folders = changedFolders(view, change, isLimitedCaller);
+  const use = change.folder;
+  if (use === null) return { folders };
+
+  let earlier = before.earlier ?? [];
+  for (const field of policyFields.filter((one) => change[one] !== undefined)) {
+    const { [field]: value, isLocked } = before.folders[use] ?? noPolicy;
+    const waiting = earlier.find((one) => one.use === use && one.field === field);
+    const isDelayed = change.delayed?.includes(field) === true;
+    if (isDelayed && change[field] === value) continue;
+    if (isLimitedCaller && waiting?.isLocked === true) continue;
+
+    const first = waiting ?? { use, field, value, isLocked: isLocked && field === 'keepAtLeastMs' };
+    earlier = earlier.filter((one) => one !== waiting);
+    if (isDelayed && first.value !== change[field])
+      earlier = [...earlier, { ...first, untilMs: view.latestMs + undoMs }];
   }
-  return { deleteAfterMs, minimumsMs };
+  return policiesWith(folders, earlier);
 }
 
-function store(turn: Turn, scope: Scope, folders: Folders): void {
-  const before = foldersOf(turn, scope);
-  if (Object.keys(folders).length === 0) turn.delete(scopeKey(scope));
-  else turn.put(scopeKey(scope), { scope, folders } satisfies StoredPolicies);
+/** Runs on the timer of a scope. */
+function endWaits(turn: Turn, name: string): void {
+  const stored = turn.get<StoredPolicies>(['p', name]);
+  if (stored?.earlier === undefined) return;
+
+  const earlier = stored.earlier
+    .filter(({ untilMs }) => untilMs > turn.earliestMs)
+    .map((one) => (isFuture(turn, one.untilMs - undoMs) ? { ...one, untilMs: turn.latestMs + undoMs } : one));
+  if (isDeepStrictEqual(earlier, stored.earlier)) setWaitTimer(turn, stored.scope, earlier);
+  else store(turn, stored.scope, policiesWith(stored.folders, earlier));
+}
+
+function setWaitTimer(turn: Turn, scope: Scope, earlier: readonly EarlierValue[]): void {
+  const dueMs = Math.min(...earlier.map(({ untilMs }) => untilMs));
+  turn.setTimer(waitTimer + nameOf(scope), nextCheckMs(turn, dueMs));
+}
+
+function store(turn: Turn, scope: Scope, policies: Policies): void {
+  const { folders, earlier } = policies;
+  const stored = policiesOf(turn, scope);
+  const before = stored.folders;
+  if (Object.keys(folders).length === 0 && earlier === undefined) turn.delete(scopeKey(scope));
+  else turn.put(scopeKey(scope), { scope, ...policies } satisfies StoredPolicies);
+  if (earlier !== undefined) setWaitTimer(turn, scope, earlier);
+
   const state = stateOf(turn);
   const deleting = state.deleting + deletes(folders) - deletes(before);
-  const keeping = state.keeping + keeps(folders) - keeps(before);
+  const keeping = state.keeping + keeps(policies) - keeps(stored);
   const pausedBy = deleting === 0 ? null : state.pausedBy;
   const revision = nextRevision(turn, state);
   const isNew = policyFolders.some((use) => folders[use]?.keepAtLeastMs != null && before[use]?.keepAtLeastMs == null);
@@ -161,23 +210,26 @@ function store(turn: Turn, scope: Scope, folders: Folders): void {
 
 const commands: CommandTable<Turn, RetentionCommand, RetentionAnswers> = {
   change(turn, { change, isLimitedCaller }) {
-    const folders = changedFolders(turn, change, isLimitedCaller);
-    const changed = !isDeepStrictEqual(foldersOf(turn, change.scope), folders);
-    if (changed) store(turn, change.scope, folders);
+    const policies = changedPolicies(turn, change, isLimitedCaller);
+    const changed = !isDeepStrictEqual(policiesOf(turn, change.scope), policies);
+    if (changed) store(turn, change.scope, policies);
     return { changed };
   },
   renamed(turn, { account, oldAddress }) {
     const folders = { ...foldersOf(turn, account) };
     const { minimumsMs } = rulesOf([folders, foldersOf(turn, { domain: domainOf(account) }), foldersOf(turn, null)]);
-    const former = foldersOf(turn, { domain: domainOf({ ...account, address: oldAddress }) });
+    const former = versionsOf(policiesOf(turn, { domain: domainOf({ ...account, address: oldAddress }) }));
     for (const folder of policyFolders) {
-      const old = former[folder];
+      const [old] = former
+        .flatMap((one) => one[folder] ?? [])
+        .sort((a, b) => (b.keepAtLeastMs ?? 0) - (a.keepAtLeastMs ?? 0));
       if (old?.keepAtLeastMs == null || old.keepAtLeastMs <= (minimumsMs[mailboxUses[folder]] ?? 0)) continue;
       const own = folders[folder];
       const isLocked = old.isLocked || own?.isLocked === true;
       folders[folder] = { ...old, deleteAfterMs: own?.deleteAfterMs ?? null, isLocked, changedMs: turn.nowMs };
     }
-    if (Object.keys(folders).length > 0) store(turn, account, folders);
+    const policies = { ...policiesOf(turn, account), folders };
+    if (Object.keys(folders).length > 0 || policies.earlier !== undefined) store(turn, account, policies);
     return {};
   },
   resume(turn) {
@@ -185,6 +237,25 @@ const commands: CommandTable<Turn, RetentionCommand, RetentionAnswers> = {
     if (state.pausedBy === null) return { wasPaused: false };
     check(turn, { ...state, revision: nextRevision(turn, state), pausedBy: null, cursor: null, sweptMs: null });
     return { wasPaused: true };
+  },
+  mass(turn, command) {
+    const state = stateOf(turn);
+    const { sinceMs, messages: before } = recentMass(turn, state) ?? { sinceMs: turn.earliestMs, messages: 0 };
+    const messages = before + command.messages;
+    turn.put(stateKey, { ...state, mass: { sinceMs, messages } } satisfies StateRow);
+
+    const since = `${new Date(sinceMs - minuteMs).toISOString().slice(0, 16)}Z`;
+    const impact: Impact = {
+      id: 'retention sweep',
+      effect: 'destroy',
+      what: 'A retention policy is deleting far more mail than on an ordinary day.',
+      counts: { now: messages, soon: messages, isLowerBound: true },
+      isSweeping: true,
+      domains: [],
+      undo: `correct the policy in "ringpost retention list", then run "ringpost mailbox undelete --all --since ${since}"`,
+    };
+    turn.tell(impactList, { kind: 'report', impacts: [impact] });
+    return {};
   },
   applied(turn, { revision }) {
     turn.put(stateKey, { ...stateOf(turn), appliedRevision: revision } satisfies StateRow);
@@ -219,18 +290,25 @@ const queries: CommandTable<View, RetentionQuery, RetentionAnswers> = {
     const policies = rows.map(({ value }) => value);
     return { policies, next: rows.length < pageScopes ? null : nameOf(policies.at(-1)!.scope) };
   },
-  effective(view, { accounts, change }) {
-    const { revision, misdated, pausedBy } = stateOf(view);
-    const read = (scope: Scope): Folders =>
-      change !== undefined && nameOf(scope) === nameOf(change.scope)
-        ? changedFolders(view, change)
-        : foldersOf(view, scope);
+  effective(view, { accounts, change, isAsSet = false }) {
+    const state = stateOf(view);
+    const { revision, misdated, pausedBy } = state;
+    const read = (scope: Scope): Policies => {
+      const isChanged = change !== undefined && nameOf(scope) === nameOf(change.scope);
+      const found = isChanged ? changedPolicies(view, change) : policiesOf(view, scope);
+      return isAsSet ? { folders: found.folders } : found;
+    };
     const policies = accounts.map((account) => ({
       revision,
-      ...rulesOf([account, { domain: domainOf(account) }, null].map(read)),
+      ...rulesInForce([account, { domain: domainOf(account) }, null].map(read)),
       ...(misdated && { misdated }),
     }));
-    return { policies, isPaused: pausedBy !== null, nowMs: view.earliestMs };
+    return {
+      policies,
+      isPaused: pausedBy !== null,
+      nowMs: view.earliestMs,
+      isMassRecent: recentMass(view, state) !== undefined,
+    };
   },
 };
 
@@ -242,16 +320,21 @@ export const retentionKind: ActorKind<RetentionProtocol> = {
   leaps: { s: (state: StateRow) => paused(state, 'recovery') },
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
-  timer: (turn) => check(turn),
+  timer: (turn, name) => (name === checkTimer ? check(turn) : endWaits(turn, name.slice(waitTimer.length))),
 };
 
 /** The backup may have a policy that was since removed, and the mail that the operator wants back may be past its age. */
 export const retentionRestore: ActorRestore = {
   async actor(actor) {
     const counts = { deleting: 0, keeping: 0 };
-    for await (const { value } of actor.rows<StoredPolicies>(['p'])) {
+    for await (const { key, value } of actor.rows<StoredPolicies>(['p'])) {
       counts.deleting += deletes(value.folders);
-      counts.keeping += keeps(value.folders);
+      counts.keeping += keeps(value);
+      if (value.earlier === undefined) continue;
+
+      const untilMs = actor.nowMs + undoMs;
+      actor.put(key, { ...value, earlier: value.earlier.map((one) => ({ ...one, untilMs })) });
+      actor.setTimer(waitTimer + nameOf(value.scope), untilMs);
     }
     const stored = actor.get<StateRow>(stateKey);
     const revision = Math.max((stored?.revision ?? 0) + 1, actor.nowMs);

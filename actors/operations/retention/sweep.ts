@@ -5,13 +5,16 @@
  * it does no harm if two nodes sweep for a moment after a failover.
  */
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
-import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
+import { fallback, OperationError, refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
-import { domainOf, type PolicyAccount, retention, type SweepCursor } from './protocol.ts';
+import { massMessagesMin, undoMs } from '../impacts/protocol.ts';
+import { domainOf, isMostOf, outsideTrash, type PolicyAccount, retention, type SweepCursor } from './protocol.ts';
 import { legalHolds, type ListedMailbox, listedMailboxes } from '../../user-data/legal-holds/protocol.ts';
 import {
   type AgeCursor,
@@ -180,14 +183,58 @@ async function sweepMailbox(sweeper: Sweeper, owner: MailboxOwner, listed: Mailb
   for (;;) {
     const question = { kind: 'oldMail', policy: listed, after } as const;
     const page: MailboxAnswers['oldMail'] = await core.query(mailbox, question, { principal });
-    if (page.hasWork || !page.isApplied) break;
+    if (page.hasWork || !page.isApplied)
+      return await deleteOld(sweeper, owner, after, page.isWaiting !== true && (await announceMass(sweeper, owner)));
     if (page.next === null) return;
     after = page.next;
   }
-  await deleteOld(sweeper, owner, after);
 }
 
-async function deleteOld(sweeper: Sweeper, owner: MailboxOwner, from: AgeCursor | null): Promise<void> {
+/**
+ * True if most of the mailbox is due, or more than the policy deletes in an ordinary day. Users put masses into Trash and Junk
+ * themselves, so those do not count.
+ */
+async function isUnusualMass(
+  { core, principal }: Sweeper,
+  owner: MailboxOwner,
+  given: MailboxPolicy,
+): Promise<boolean> {
+  const policy = { ...given, deleteAfterMs: outsideTrash(given.deleteAfterMs) };
+  const ages = Object.values(policy.deleteAfterMs);
+  if (ages.length === 0) return false;
+
+  const mailbox = mailboxes.ref(owner.mailboxId);
+  const { messages: total } = await core.query(mailbox, { kind: 'summary' }, { principal });
+  const unusualMin = Math.max(massMessagesMin, (total * dayMs) / Math.min(...ages));
+  let due = 0;
+  let after: AgeCursor | null = null;
+  do {
+    const question = { kind: 'oldMail', policy, after, isPreview: true } as const;
+    const page: MailboxAnswers['oldMail'] = await core.query(mailbox, question, { principal });
+    due += page.messages;
+    if (due >= unusualMin || isMostOf(due, total)) return true;
+    after = page.next;
+  } while (after !== null);
+  return false;
+}
+
+/** Records an unusual mass before its first deletion, so that the rest of it is also kept after a crash. */
+async function announceMass(sweeper: Sweeper, owner: MailboxOwner): Promise<boolean> {
+  const { core, principal } = sweeper;
+  const { policies, isPaused } = await policiesOf(sweeper, [owner]);
+  if (isPaused || !(await isUnusualMass(sweeper, owner, policies[0]!))) return false;
+
+  const isOn = await clusterPort.requireFeature.call(core, '0.3.0').then(() => true, fallback(false, 'featureOff'));
+  if (isOn) await core.ask(retention, { kind: 'mass', messages: 0 }, { principal });
+  return isOn;
+}
+
+async function deleteOld(
+  sweeper: Sweeper,
+  owner: MailboxOwner,
+  from: AgeCursor | null,
+  isMass: boolean,
+): Promise<void> {
   const { core, principal } = sweeper;
   const mailbox = mailboxes.ref(owner.mailboxId);
   let [after, deleted] = [from, 0];
@@ -199,8 +246,9 @@ async function deleteOld(sweeper: Sweeper, owner: MailboxOwner, from: AgeCursor 
         keepMs: Number(settings[keepDeletedKey]!.value),
         keptQuotasMax: Number(settings[keptQuotasKey]!.value),
       };
-      const { policies, isPaused, nowMs } = await policiesOf(sweeper, [owner]);
-      const deletion = !isPaused && { deletion: { after, nowMs, ...keeping } };
+      const { policies, isPaused, nowMs, isMassRecent } = await policiesOf(sweeper, [owner]);
+      const floor = (isMass || isMassRecent === true) && { minimumMs: undoMs };
+      const deletion = !isPaused && { deletion: { after, nowMs, ...keeping, ...floor } };
       const command: ApplyRetention = { kind: 'applyRetention', policy: policies[0]!, ...deletion };
       const done: MailboxAnswers['applyRetention'] = await core.ask(mailbox, command, { principal });
       if (done.isBlocked) throw keptFull(owner.address);
@@ -209,6 +257,7 @@ async function deleteOld(sweeper: Sweeper, owner: MailboxOwner, from: AgeCursor 
     } while (after !== null && sweeper.isRunning());
   } finally {
     if (deleted > 0) sweeper.deleted(owner.address, deleted);
+    if (deleted > 0 && isMass) await core.ask(retention, { kind: 'mass', messages: deleted }, { principal });
   }
 }
 

@@ -91,6 +91,11 @@ const hasSameRules = ({ retention, minimumsMs = {} }: HeadRow, policy: MailboxPo
   isDeepStrictEqual(minimumsMs, policy.minimumsMs) &&
   (retention === undefined || isDeepStrictEqual(retention.misdated, policy.misdated));
 
+function isInGrace(view: View, { retention }: HeadRow): boolean {
+  const waitsUntilMs = retention?.waitsUntilMs ?? 0;
+  return view.earliestMs < waitsUntilMs && !isFuture(view, waitsUntilMs - graceMsMax);
+}
+
 export function oldMail(view: View, { policy, after, isPreview }: OldMailQuery): PolicyAnswers['oldMail'] {
   const head = view.get<HeadRow>(headKey);
   const none = { isApplied: true, hasWork: false, messages: 0, sizeBytes: 0, laterMessages: 0, next: null };
@@ -103,6 +108,7 @@ export function oldMail(view: View, { policy, after, isPreview }: OldMailQuery):
   return {
     isApplied: revision > policy.revision || hasSameRules(head, policy),
     hasWork: found.some(({ state }) => state !== 'later'),
+    ...(isInGrace(view, head) && { isWaiting: true }),
     messages: due.length,
     sizeBytes: due.reduce((sum, { message }) => sum + sizeOf(message), 0),
     laterMessages: found.filter(({ state }) => state === 'later').length,
@@ -124,9 +130,8 @@ export function applyRetention(turn: Turn, command: ApplyRetention): PolicyAnswe
   const retention = { sinceMs: turn.latestMs, ...own, ...rules, ...grace };
   if (!isDeepStrictEqual(before, retention)) box.head.retention = retention;
   adoptMinimums(box, minimumsMs);
-  const waitsUntilMs = box.head.retention?.waitsUntilMs ?? 0;
-  const isWaiting = turn.earliestMs < waitsUntilMs && !isFuture(turn, waitsUntilMs - graceMsMax);
-  const answer = deletion === undefined || isWaiting ? none : deleteOld(box, policy, deletion, retention.sinceMs);
+  const answer =
+    deletion === undefined || isInGrace(turn, box.head) ? none : deleteOld(box, policy, deletion, retention.sinceMs);
   box.save();
   return answer;
 }
@@ -134,13 +139,15 @@ export function applyRetention(turn: Turn, command: ApplyRetention): PolicyAnswe
 function deleteOld(
   box: OpenMailbox,
   policy: MailboxPolicy,
-  { after, nowMs: senderMs, keepMs, keptQuotasMax }: NonNullable<ApplyRetention['deletion']>,
+  { after, nowMs: senderMs, keepMs, keptQuotasMax, minimumMs }: NonNullable<ApplyRetention['deletion']>,
   undatedMs: number,
 ): PolicyAnswers['applyRetention'] {
   const { turn } = box;
   const nowMs = Math.min(senderMs, turn.earliestMs);
   const { found, next } = scan(turn, { policy, after, nowMs, undatedMs, limit: messagesPerTurnMax });
-  if (keepMs !== 0 && found.length > 0) {
+  const terms = minimumMs === undefined ? undefined : { reason: 'deleted by a retention policy', minimumMs };
+  const isKept = keepMs !== 0 || terms !== undefined;
+  if (isKept && found.length > 0) {
     adoptRetention(box, keepMs, keptQuotasMax);
     if (isKeptFull(box.head)) return { deleted: 0, isBlocked: true, next: null };
   }
@@ -154,7 +161,7 @@ function deleteOld(
       return 0;
     }
     removeMessage(box, folder, uid, message);
-    if (keepMs !== 0) keepMessage(box, folder, fullNameOf(turn, folder.row), uid, message);
+    if (isKept) keepMessage(box, folder, fullNameOf(turn, folder.row), uid, message, terms);
     deleted++;
     return rowBytes(message);
   });

@@ -26,6 +26,8 @@ export interface ApplyRetention {
     readonly nowMs: number;
     readonly keepMs: number;
     readonly keptQuotasMax: number;
+    /** Keeps the mail this long even if `keepMs` is shorter. It needs the level 0.3.0. */
+    readonly minimumMs?: number;
   };
 }
 
@@ -46,6 +48,8 @@ export interface PolicyAnswers {
     readonly isApplied: boolean;
     /** True if a turn of deletion would change something in this page. */
     readonly hasWork: boolean;
+    /** Set during the `graceMs` of a rename. */
+    readonly isWaiting?: true;
     readonly messages: number;
     readonly sizeBytes: number;
     /** Mail without an entry time, and old mail behind it. It is deleted one period after the mailbox's first policy. */

@@ -116,8 +116,8 @@ export type PreservedQuery =
   | { readonly kind: 'preservation' }
   /** In the order of their ids, from `after: ''` on. An empty page is the last. Read folders first, then kept mail, then this. */
   | { readonly kind: 'preservedMessages'; readonly after: string; readonly limit: number }
-  /** Counts, in one page of the preserved mail, what the end of the hold would delete now. */
-  | { readonly kind: 'releasable'; readonly after: string };
+  /** Counts, in one page of the preserved mail, what the end of the hold would delete now, or else these minimums. */
+  | { readonly kind: 'releasable'; readonly after: string; readonly minimumsMs?: MinimumsMs };
 
 export interface PreservedAnswers {
   preserve: Record<string, never>;

@@ -385,11 +385,16 @@ export function preservedMessages(view: View, { after, limit }: Query<'preserved
   return page;
 }
 
-export function releasable(view: View, { after }: Query<'releasable'>): MailboxAnswers['releasable'] {
+export function releasable(view: View, { after, minimumsMs }: Query<'releasable'>): MailboxAnswers['releasable'] {
   const head = view.get<HeadRow>(headKey);
   const page = head === undefined ? [] : pageOf(view, after, 500);
-  const due = page.filter(
-    ([, { sinceMs }]) => !Object.entries(sinceMs).some(([use, ms]) => isRunning(view, head!, use, ms)),
+  const isCovered = (by: HeadRow, { sinceMs }: PreservedRow): boolean =>
+    Object.entries(sinceMs).some(([use, ms]) => isRunning(view, by, use, ms));
+  // With `minimumsMs`, a hold changes no count, because the caller may not be allowed to know of it.
+  const due = page.filter(([, row]) =>
+    minimumsMs === undefined
+      ? !isCovered(head!, row)
+      : isCovered(head!, row) && !isCovered({ ...head!, minimumsMs }, row),
   );
   const sizeBytes = due.reduce((total, [, { message }]) => total + sizeOf(message), 0);
   return { messages: due.length, sizeBytes, next: page.at(-1)?.[0] ?? null };

@@ -355,3 +355,65 @@ void test('a rename into another domain keeps the minimum, and deletes nothing f
   await w.pass(dayMs);
   assert.deepEqual([w.counts('INBOX', 'INBOX/Filed'), w.box().query({ kind: 'preservation' })?.messages], [[0, 1], 1]);
 });
+
+void test('an age that takes much mail waits a day from the last slip, and holds up no other change', async () => {
+  const w = await world();
+  w.store('INBOX', 20);
+  w.store('Trash');
+  await w.pass(days(10));
+  await w.call('set', { use: 'all', deleteAfterMs: days(7) });
+  await w.call('set', { use: 'trash', deleteAfterMs: days(2) });
+  await w.pass(23 * hourMs);
+  await w.call('set', { use: 'all', deleteAfterMs: days(8) });
+  await w.pass(23 * hourMs);
+  assert.deepEqual([w.counts('INBOX', 'Trash'), (await w.call('list')).waiting.length], [[20, 0], 1]);
+
+  await w.call('set', { use: 'all', deleteAfterMs: days(8) });
+  await w.pass(hourMs);
+  assert.deepEqual([w.counts('INBOX'), (await w.call('list')).waiting], [[0], []]);
+});
+
+void test('a removed minimum waits through a jump of the clock and a restore, and only the server admin skips that', async () => {
+  const w = await world(1);
+  const policy = { domain: 'a.example', use: 'all' };
+  await w.call('set', { ...policy, keepAtLeastMs: days(900) });
+  w.store('Trash');
+  await w.pass(dayMs);
+  const preservedAfter = async (ms: number) => {
+    await w.pass(ms);
+    await w.pass(0);
+    return w.box().query({ kind: 'preservation' })?.messages;
+  };
+
+  await w.call('remove', policy);
+  await w.call('remove', { ...policy, now: true }, ['a.example']);
+  w.setClock(days(2), false);
+  assert.equal(await preservedAfter(hourMs), 1);
+  await retentionRestore.actor(w.bench(retention).restoredActor());
+  for (const bench of w.benches) bench.confirmTime();
+  assert.equal(await preservedAfter(23 * hourMs), 1);
+  assert.equal((await heldAccounts(w))?.has('boxann'), true);
+
+  await w.call('remove', { ...policy, now: true });
+  assert.equal(await preservedAfter(0), 0);
+});
+
+void test('an unusual mass is kept for a day, also the rest of an interrupted one, and the daily routine is not', async () => {
+  const w = await world();
+  await w.call('set', { use: 'all', deleteAfterMs: days(60) });
+  const kept = () => w.box().query({ kind: 'keptMessages', after: [0, 0, 0], limit: 99 }).messages.length;
+  w.store('INBOX', 12);
+  await w.pass(dayMs);
+  w.store('INBOX', 30);
+  await w.pass(days(59));
+  assert.deepEqual([w.counts('INBOX'), kept()], [[30], 0]);
+
+  w.onAsk = (_ref, command) => {
+    if (command.deletion?.after) throw tryLater('noLeader', 'The shard has no leader.');
+  };
+  await w.pass(dayMs);
+  await w.pass(hourMs);
+  assert.deepEqual([w.counts('INBOX'), kept()], [[0], 30]);
+  await w.pass(dayMs);
+  assert.equal(kept(), 0);
+});

@@ -1,7 +1,7 @@
 /** The retention policies. Each change is counted first, and saved only after the operator has seen what it deletes. */
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
-import { formatBytes, formatCount } from '../../../common/format.ts';
+import { formatBytes, formatCount, formatTime } from '../../../common/format.ts';
 import { Card, Page } from '../../../common/layout.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
@@ -62,28 +62,32 @@ const columns: readonly Column<Policy>[] = [
 async function effectOf(change: Args<'retention-preview'>): Promise<{ details: ComponentChildren; isDanger: boolean }> {
   const total = { messages: 0, sizeBytes: 0, laterMessages: 0, mailboxes: 0, shortenedMinimums: 0 };
   let after: Answer<'retention-preview'>['next'] = null;
+  let soon: Answer<'retention-preview'>['soon'] = null;
   let dismiss = (): void => undefined;
   do {
     const page: Answer<'retention-preview'> = await call('retention-preview', { ...change, after });
     for (const name of Object.keys(total) as (keyof typeof total)[]) total[name] += page[name];
+    soon ??= page.soon;
     after = page.next;
     if (after !== null)
       dismiss = toast(`Counted ${formatCount(total.mailboxes, 'mailbox', 'mailboxes')}…`, { key: 'retention' });
   } while (after !== null);
   dismiss();
   const { messages, sizeBytes, laterMessages, mailboxes, shortenedMinimums } = total;
-  const isDanger = messages + laterMessages + shortenedMinimums > 0;
+  const isDanger = messages + laterMessages + shortenedMinimums + (soon?.messages ?? 0) > 0;
   const effects = [
     shortenedMinimums > 0 &&
       `It shortens the minimum of ${formatCount(shortenedMinimums, 'mailbox', 'mailboxes')}, and deletes the preserved mail that no minimum covers any more.`,
     `It deletes ${formatCount(messages, 'message')} (${formatBytes(sizeBytes)}) from folders now.`,
     laterMessages > 0 &&
       `It deletes ${formatCount(laterMessages, 'message')} of earlier releases later: their age counts from the first policy.`,
+    soon?.text,
   ];
   const details = h(
     Notice,
     { tone: isDanger ? 'warning' : 'info' },
     effects.map((text) => text && h('p', null, h('strong', null, text))),
+    soon?.isDelayed && h('p', null, 'The change starts after a day, so that it can still be corrected.'),
     h('p', null, `Checked ${formatCount(mailboxes, 'mailbox', 'mailboxes')}.`),
   );
   return { details, isDanger };
@@ -271,6 +275,13 @@ export function RetentionPage(): VNode<any> {
         `Deletion by age is paused, because ${pauses[pausedBy]}.`,
         may('retention-resume') && h(Button, { isSmall: true, onClick: () => resume().finally(load.reload) }, 'Resume'),
       ),
+    load.value?.waiting?.map((one) =>
+      h(
+        Notice,
+        { tone: 'info' },
+        `The change for ${nameOf(one)} starts on ${formatTime(one.untilMs)}. Until then: ${one.earlier}.`,
+      ),
+    ),
     h(
       Card,
       null,
