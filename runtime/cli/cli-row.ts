@@ -29,6 +29,8 @@ export interface OptionSpec {
   readonly summary: string;
   /** May be given several times; all are kept. */
   readonly isRepeatable?: boolean;
+  /** A `<duration>`, `<time>` or `<size>` is repeated in words on a terminal. With this, also elsewhere, because a slip would last. */
+  readonly isAlwaysEchoed?: boolean;
 }
 
 export interface CliRow {

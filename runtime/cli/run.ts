@@ -7,6 +7,7 @@
  */
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, errorData, OperationError, problemOf } from '../base/errors.ts';
+import { durationQuantity, sizeQuantity } from '../base/quantities.ts';
 import type { Random } from '../base/random.ts';
 import { safeText } from '../base/safe-text.ts';
 import { nearest } from '../base/suggest.ts';
@@ -53,6 +54,7 @@ export async function runCli(words: readonly string[], given: CliSpec): Promise<
     err: (text) => spec.io.err(advise(text)),
   };
   const run = async (row: CliRow, typed: Input): Promise<void> => {
+    echoQuantities(row, typed, spec.io);
     const url = takesUrl(row) ? givenUrl(typed, spec.io.environment) : null;
     if (url !== null)
       return await row.run(cliOf(spec, advise, typed, opened, await remoteNodeOf(url, typed, spec.io)), typed);
@@ -155,6 +157,22 @@ export function dataDirectoryIn(words: readonly string[], environment: CliIo['en
   if (url !== undefined) return null;
   const named = namedData(new Input(new Map(), { data, set: valuesOf('--set') }), environment);
   return named ?? (file !== undefined || environment.RINGPOST_URL ? null : defaultDataDirectory);
+}
+
+/** Shows how each duration and size was understood. A scheduled job that only reads must stay silent. */
+function echoQuantities({ options = [] }: CliRow, input: Input, io: CliIo): void {
+  if (input.flag('json')) return;
+
+  for (const { flags, isAlwaysEchoed = false } of options) {
+    const [, name, kind] = /--([\w-]+) <(duration|time|age|size)>/.exec(flags) ?? [];
+    if (name === undefined || !(isAlwaysEchoed || io.isErrTerminal)) continue;
+
+    const quantity = kind === 'size' ? sizeQuantity : durationQuantity;
+    const text = input.option(name) ?? '';
+    // The option itself refuses a bare number, or warns of it.
+    const value = /[a-z]/i.test(text) ? quantity.parse(text) : null;
+    if (value !== null && value > 0) io.err(`(--${name}: ${quantity.format(value)})\n`);
+  }
 }
 
 function cliOf(spec: CliSpec, advise: Advise, input: Input, opened: AdminClient[], remote: RemoteNode | null): Cli {

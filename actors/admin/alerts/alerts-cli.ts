@@ -76,7 +76,7 @@ export const alertsCli: readonly CliRow[] = [
       'silence still sends its resolution. The command works without a quorum.',
     args: [{ name: '<alert>', summary: 'name of the alert, such as NodeDown, or all' }],
     options: [
-      { flags: '--for <duration>', summary: 'how long, up to 30d (default: 2h)' },
+      { flags: '--for <duration>', isAlwaysEchoed: true, summary: 'how long, up to 30d (default: 2h)' },
       { flags: '--node <name>', summary: 'only the alerts about this node' },
       { flags: '--reason <text>', summary: 'a note for "ringpost alerts list"' },
       { flags: '--lift', summary: 'end the silence with this alert and --node now' },

@@ -34,7 +34,11 @@ const create: CliRow = {
       summary: "permission or role to limit it to; repeatable (default: the operator's rights)",
       isRepeatable: true,
     },
-    { flags: '--expires <duration>', summary: `lifetime, e.g. 12h, or never (default: ${tokenDaysDefault}d)` },
+    {
+      flags: '--expires <duration>',
+      isAlwaysEchoed: true,
+      summary: `lifetime, e.g. 12h, or never (default: ${tokenDaysDefault}d)`,
+    },
     { flags: '--label <text>', summary: 'description of the token' },
   ],
   examples: [

@@ -12,7 +12,11 @@ export const selectionOptions: readonly OptionSpec[] = [
   { flags: '--id <id>', summary: 'select by message id or entry id' },
   { flags: '--sender <address>', summary: 'select by envelope sender; "<>" for bounces' },
   accountOption,
-  { flags: '--older <duration>', summary: 'select entries queued for at least this long, e.g. 2h' },
+  {
+    flags: '--older <duration>',
+    isAlwaysEchoed: true,
+    summary: 'select entries queued for at least this long, e.g. 2h',
+  },
   { flags: '--state <state>', summary: 'select by state: queued, attempting, inDoubt or held' },
 ];
 

@@ -25,7 +25,11 @@ const ownerOptions: readonly OptionSpec[] = [
 ];
 const entryOptions: readonly OptionSpec[] = [
   { flags: '--note <text>', summary: 'kept with the entry, and never shown to the sender' },
-  { flags: '--expires <time>', summary: 'a duration such as 30d, or a time in UTC such as 2027-03-01; default: never' },
+  {
+    flags: '--expires <time>',
+    isAlwaysEchoed: true,
+    summary: 'a duration such as 30d, or a time in UTC such as 2027-03-01; default: never',
+  },
 ];
 const progressOption = { flags: '--progress', summary: 'show progress even when standard error is not a terminal' };
 const values = { name: '<values...>', summary: 'addresses, domains, *.domain, IP addresses or networks' };

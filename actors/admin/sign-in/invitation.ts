@@ -120,7 +120,7 @@ export const inviteCli: CliRow = {
   args: [{ name: '<address>', summary: 'address of the account' }],
   options: [
     { flags: '--send-to <address>', summary: 'also mail the link to this address' },
-    { flags: '--expires <duration>', summary: 'lifetime, at most 30d (default: 7d)' },
+    { flags: '--expires <duration>', isAlwaysEchoed: true, summary: 'lifetime, at most 30d (default: 7d)' },
   ],
   examples: ['ringpost account invite ann@example.org --send-to ann@example.com'],
   needs: 'node',

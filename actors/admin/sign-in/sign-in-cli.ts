@@ -46,7 +46,7 @@ const link: CliRow = {
   options: [
     ...userOptions,
     { flags: '--webmail', summary: 'open the webmail of the account, and not its settings' },
-    { flags: '--expires <duration>', summary: 'lifetime, at most 24h (default: 15m)' },
+    { flags: '--expires <duration>', isAlwaysEchoed: true, summary: 'lifetime, at most 24h (default: 15m)' },
     { flags: '--origin <url>', summary: 'address in the link, e.g. https://mx1.example.org' },
   ],
   examples: ['ringpost sign-in-link', 'ringpost sign-in-link --account ann@example.org --expires 2h'],

@@ -146,7 +146,7 @@ const create: CliRow = {
   options: [
     { flags: '--scope <scope>', summary: `${scopeOption} (default: api)` },
     { flags: '--label <text>', summary: 'description of the token' },
-    { flags: '--expires <duration>', summary: 'lifetime, e.g. 90d (default: never expires)' },
+    { flags: '--expires <duration>', isAlwaysEchoed: true, summary: 'lifetime, e.g. 90d (default: never expires)' },
   ],
   examples: [
     'ringpost token create ann@example.org',

@@ -223,7 +223,11 @@ export const webhookCli: readonly CliRow[] = [
     details: 'During the overlap each request has a signature for each secret, so the receiver can switch at any time.',
     args: [idArgument],
     options: [
-      { flags: '--overlap <duration>', summary: 'how long the previous secret signs too, or none (default: 1d)' },
+      {
+        flags: '--overlap <duration>',
+        isAlwaysEchoed: true,
+        summary: 'how long the previous secret signs too, or none (default: 1d)',
+      },
     ],
     examples: [`ringpost webhook rotate ${exampleId}`, `ringpost webhook rotate ${exampleId} --overlap none`],
     async run(cli, input) {
@@ -257,7 +261,11 @@ export const webhookCli: readonly CliRow[] = [
       'event log can be sent.',
     args: [idArgument],
     options: [
-      { flags: '--since <time>', summary: 'a duration such as 2h, or a time such as 2026-03-01T14:00Z (required)' },
+      {
+        flags: '--since <time>',
+        isAlwaysEchoed: true,
+        summary: 'a duration such as 2h, or a time such as 2026-03-01T14:00Z (required)',
+      },
     ],
     examples: [`ringpost webhook replay ${exampleId} --since 2h`],
     async run(cli, input) {

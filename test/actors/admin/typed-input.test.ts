@@ -30,6 +30,12 @@ void test('a bare number keeps its meaning, is echoed with its unit, and gets a 
   assert.match((await errorOf(['set', 'queue.attemptTimeout', '600'])).text, /write 600s/);
 });
 
+void test('an option repeats its duration or size in words, but not for a script that reads JSON', async () => {
+  assert.match((await world.cli(['queue', 'list', '--older', '6M'])).err, /--older: 6 minutes/);
+  assert.match((await world.cli(['shared', 'create', 'desk@x.example', '--quota', '20m'])).err, /--quota: 20\.0 MiB/);
+  assert.equal((await world.cli(['queue', 'list', '--older', '6m', '--json'])).err, '');
+});
+
 void test('a plausible value gets no warning', async () => {
   for (const [key, typed, value] of [
     ['queue.expire', '432000000', '432000000'],

@@ -43,6 +43,7 @@ const undelete: CliRow = {
     { flags: '--old-drafts', summary: 'also drafts that a later version or the sent message has replaced' },
     {
       flags: '--since <time>',
+      isAlwaysEchoed: true,
       summary: 'only mail deleted since then: a duration such as 2h, or a date or time (UTC)',
     },
     ...recoveryOptions,
