@@ -108,7 +108,7 @@ const rowsOf = ({ scope, folders }: StoredPolicies) =>
 /** A removed policy has no row, so the changes that wait are listed apart. */
 const waitingOf = ({ scope, earlier = [] }: StoredPolicies) =>
   earlier.map(({ use: one, field, value, untilMs }) => {
-    const text = policyText({ ...removal, [field]: value }) || 'no age of its own';
+    const text = policyText({ ...removal, [field]: value }) || 'no deletion age';
     return { ...placeOf(scope), use: one, earlier: text, untilMs };
   });
 

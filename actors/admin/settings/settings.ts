@@ -14,6 +14,7 @@ import {
   type SettingCatalogue,
   type SettingsAnswers,
 } from '../../base/settings/protocol.ts';
+import { hasShortTiers, keepWarnings } from '../../operations/backup/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { impactPreview } from '../impact/impact-admin.ts';
@@ -51,6 +52,8 @@ export const settingsSet = adminRow({
     // An older node refuses an underscore in the name of a bucket, and could not read the mail there.
     if (/^\s*s3:\/+[^/]*_/i.test(value ?? '')) await requireFeature(context, '0.2.0');
     if (/^backup\.(?:at$|second\.)/.test(name) && value !== null) await requireFeature(context, '0.2.0');
+    // An older node cannot read these tiers.
+    if (/^backup\.(?:second\.)?keep$/.test(name) && hasShortTiers(value ?? '')) await requireFeature(context, '0.3.0');
     if (name.startsWith('quarantine.') && value !== null) await requireFeature(context, '0.2.0');
     if (name === 'oidc.createAccounts' && value !== null) await requireFeature(context, '0.2.0');
     if (name === 'relay.dkim' && value !== null) await requireFeature(context, '0.2.0');
@@ -89,7 +92,12 @@ async function explain(
   const { key, after } = answer;
   const text = valueInWords(catalogue, key, after ?? catalogue.defaults[key]?.value ?? '');
   const inForce = catalogue.canShorten(key) && (await oneSetting(context, key)).inForce;
-  return { ...answer, text, warnings: typingWarnings(catalogue, key, typed), ...(inForce && { inForce }) };
+  const warnings = typingWarnings(catalogue, key, typed);
+  if (/^backup\.(?:second\.)?(?:every|keep)$/.test(key)) {
+    const all = await allSettings(context);
+    warnings.push(...keepWarnings((name) => all[name]?.value));
+  }
+  return { ...answer, text, warnings, ...(inForce && { inForce }) };
 }
 
 function typingWarnings(catalogue: SettingCatalogue, key: string, typed: string | null): string[] {

@@ -220,6 +220,17 @@ async function useRetention(world: World): Promise<void> {
   await checkPage(tab, 'retention-counts');
   await submit(page, 'Save and delete mail');
   await shows(rows, 'Not set');
+  await shows(page, 'Until then: keep at least 2555 days');
+  await checkPage(tab, 'retention-waiting');
+
+  await open(page, 'Settings');
+  await page.getByRole('searchbox').fill('mailbox.keepDeleted');
+  await button(page, 'Edit mailbox.keepDeleted').click();
+  await submit(page, 'Save', { Value: '6m' });
+  await shows(page, 'for months write 180d');
+  await shows(rowsOf(page, 'mailbox settings'), '14 days stays in force');
+  await checkPage(tab, 'setting-waiting');
+  await world.node.admin('settings-set', { key: 'mailbox.keepDeleted', value: '14d' });
 }
 
 async function useHoldAndSearch({ page, tab, node }: World): Promise<void> {
