@@ -1,14 +1,16 @@
 /** `ringpost account set`: the options of an account. */
 import { z } from 'zod';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import type { AccountForward } from '../../directory/address/protocol.ts';
+import { addressImpacts } from '../address/routing-impacts.ts';
 import { adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, targetOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
-import { setAccountForward } from './account-forward.ts';
+import { checkedForward, setAccountForward } from './account-forward.ts';
 
 export const displayNameText = z
   .string()
@@ -30,6 +32,17 @@ export const accountSet = adminRow({
   summary: 'Change the options of an account',
   args: changes,
   auditFields: ['displayName'],
+  async impacts(context, { address: text, forward }) {
+    if (forward === undefined) return [];
+
+    const holder = await accountOf(context, text);
+    const { address, accountId, mailboxId, isPrimary: primary } = holder;
+    const changed = forward.targets.length > 0 && {
+      forward: await checkedForward(context, holder, forward.targets, forward.keepsCopy),
+    };
+    const undo = `run "${commandLine('account set', [address.normalised], { forward: 'none' })}"`;
+    return await addressImpacts(context, address, { type: 'mailbox', accountId, mailboxId, primary, ...changed }, undo);
+  },
   async run(context, { address: text, savesSent, displayName, forward }) {
     const { accountId, address } = await accountOf(context, text);
     const ref = accounts.ref(accountId);

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { addresses, type AddressTarget, mailboxBehind } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
@@ -36,6 +37,7 @@ import { followAddress, parkedAddress, refuseIfParked } from '../life-cycle/refe
 import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
+import { addressImpacts } from './routing-impacts.ts';
 
 /** A longer list needs a group. */
 export const targetsMax = 100;
@@ -65,6 +67,19 @@ export const addressAdd = adminRow({
   summary: 'Add an alias, a forward, or an address that discards mail',
   args: newAddress,
   auditFields: ['type', 'keep'],
+  async impacts(context, args) {
+    const address = parseAddress(args.address);
+    await requireDomain(context, address.domain);
+    if ((await targetOf(context, address)) !== null) return [];
+
+    const { target } = await checkedTarget(context, address, args);
+    return await addressImpacts(
+      context,
+      address,
+      target,
+      `run "${commandLine('address remove', [address.normalised])}"`,
+    );
+  },
   async run(context, args) {
     const address = parseAddress(args.address);
     await requireDomain(context, address.domain);
@@ -163,6 +178,17 @@ export const addressSet = adminRow({
       ...add.map((target) => ({ address, act: `send the mail of ${address}, which you receive, to ${target} too` })),
       ...remove.map((target) => ({ address, act: `stop sending the mail of ${address} to ${target}` })),
     ],
+  },
+  async impacts(context, { address: text, add, remove }) {
+    const address = parseAddress(text);
+    const stored = await targetOf(context, address);
+    const listed = await listedAddress(context, address.normalised);
+    if (listed.type !== 'alias' && listed.type !== 'forward') return [];
+
+    const unwanted = remove.map((one) => parseSender(one).normalised);
+    const targets = [...listed.targets.filter((one) => !unwanted.includes(parseSender(one).normalised)), ...add];
+    const target: AddressTarget = stored?.type === 'forward' ? { ...stored, targets } : { type: 'alias', targets };
+    return await addressImpacts(context, address, target, `add ${remove.join(', ')} again with "ringpost address set"`);
   },
   async run(context, args) {
     const address = parseAddress(args.address);
@@ -285,6 +311,14 @@ export const addressRemove = adminRow({
   permission: 'address.write',
   summary: 'Remove an alias or a forward',
   args: z.strictObject({ address: z.string() }),
+  async impacts(context, args) {
+    const address = parseAddress(args.address);
+    const { type, targets, keptBy } = await listedAddress(context, address.normalised);
+    if (type === 'account' || type === 'group') return [];
+
+    const former = [...targets, ...(keptBy === null ? [] : [keptBy])].join(', ');
+    return await addressImpacts(context, address, null, `add it again for ${former} with "ringpost address add"`);
+  },
   async run(context, args) {
     const address = parseAddress(args.address);
     const [entry, target] = await Promise.all([findEntry(context, address), targetOf(context, address)]);

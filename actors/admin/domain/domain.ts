@@ -23,6 +23,7 @@ import { type AdminContext, adminRow } from '../admin-context.ts';
 import { revokeDomainGrants } from '../account/account-send-as.ts';
 import { runStep, withNotes } from '../life-cycle/walk.ts';
 import { isDeliverable } from '../address/deliverable.ts';
+import { domainImpacts } from '../address/routing-impacts.ts';
 import { accountSwitch, accountSwitchCli } from './account-switch.ts';
 import { aliasPolicyOf, copySeparator, requireNoAliasDomains } from './alias-domains.ts';
 import { domainShow, domainShowCli } from './domain-show.ts';
@@ -86,20 +87,33 @@ async function addFirstKeys(context: AdminContext, domain: string): Promise<void
   await ask(context, localDomains.ref(domain), { kind: 'addKeys', keys, state: 'active' });
 }
 
+async function policyChange(
+  context: AdminContext,
+  domain: string,
+  given: z.output<typeof policySchema>,
+): Promise<Partial<DomainPolicy>> {
+  const { relay = null, aliasOf = null } = await requireDomain(context, domain);
+  return {
+    ...checkedPolicy(given),
+    ...(await relayPolicyOf(context, domain, relay, given)),
+    ...(await aliasPolicyOf(context, domain, aliasOf, given)),
+  };
+}
+
 export const domainSet = adminRow({
   name: 'domain-set',
   permission: 'domain.write',
   summary: 'Change the catch-all, postmaster, detail separator, relay host or main domain',
   args: z.strictObject({ domain: z.string(), policy: policySchema, force: z.boolean().optional() }),
   auditFields: ['catchAll', 'postmaster', 'detailSeparator', 'aliasOf', 'relayTo', 'relayVerify', 'newAccounts'],
+  async impacts(context, args) {
+    const domain = parseDomain(args.domain);
+    return await domainImpacts(context, domain, await policyChange(context, domain, args.policy));
+  },
   async run(context, args) {
     const domain = parseDomain(args.domain);
-    const { relay = null, aliasOf = null } = await requireDomain(context, domain);
-    const policy = {
-      ...checkedPolicy(args.policy),
-      ...(await relayPolicyOf(context, domain, relay, args.policy)),
-      ...(await aliasPolicyOf(context, domain, aliasOf, args.policy)),
-    };
+    const { relay = null } = await requireDomain(context, domain);
+    const policy = await policyChange(context, domain, args.policy);
     await requireTargets(context, domain, policy);
     if (policy.relay === null && relay !== null && args.force !== true) await requireEmptyQueue(context, domain);
     const now = await ask(context, localDomains.ref(domain), { kind: 'setPolicy', policy });

@@ -33,6 +33,7 @@ import { ask, findEntry, requireDomain, targetOf } from '../directory.ts';
 import { discardHeldMail } from '../held/holdings.ts';
 import { resolveAccount } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
+import { removalImpacts, settingImpacts } from './group-impacts.ts';
 import {
   addressOfMailbox,
   finishedOnly,
@@ -197,6 +198,7 @@ export const groupSet = adminRow({
         ? ['mail.read']
         : [],
   },
+  impacts: settingImpacts,
   async run(context, args) {
     if (args.isLocal) await makeLocal(context, await requireGroup(context, args.address));
     const notes = await applySettings(context, await requireGroup(context, args.address), args);
@@ -270,6 +272,7 @@ export const groupRemove = adminRow({
     ...byAccount,
     notices: ({ address }, context) => groupNotices(context, address, (group) => [`remove the group ${group}`]),
   },
+  impacts: removalImpacts,
   async run(context, args) {
     const address = parseAddress(args.address);
     const target = await targetOf(context, address);

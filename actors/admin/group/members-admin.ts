@@ -17,6 +17,7 @@ import { addressesAtOnceMax } from '../account/address-scan.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { groupNotices, groupShow } from './group-admin.ts';
+import { memberImpacts } from './group-impacts.ts';
 import { requireGroup, requireLocal } from './lookup.ts';
 import { exportHeader, exportLine, type MemberFile, readMemberFile } from './member-file.ts';
 import { changeMembers, listMembers, MemberResolver, naming } from './members.ts';
@@ -59,6 +60,7 @@ export const groupChangeMembers = adminRow({
     ...byAccount,
     notices: ({ address: group, add, remove }, context) => memberNotices(context, group, add, remove),
   },
+  impacts: memberImpacts,
   run: async (context, args) => await changeMembers(context, await requireGroup(context, args.address), args),
 });
 
@@ -106,6 +108,8 @@ export const groupImport = adminRow({
             remove,
           ),
   },
+  impacts: async (context, args) =>
+    args.dryRun ? [] : await memberImpacts(context, { ...args, add: args.add.map((one) => one.address) }),
   async run(context, args): Promise<{ results: ImportResult[] }> {
     const group = await requireGroup(context, args.address);
     requireLocal(group, 'members');

@@ -1,5 +1,7 @@
 /** The admin API endpoints that read mailboxes and set quotas. Bulk import and export are in `mailbox-transfer.ts`. */
 import { z } from 'zod';
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { bodySlices, sliceBytes } from '../../../runtime/threads/body-slices.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../user-data/mailbox/protocol.ts';
@@ -175,11 +177,25 @@ export async function* messageBytes(
   yield* slices;
 }
 
+/** A few messages fill a smaller quota, which usually lacks its unit. */
+const usableQuotaBytesMin = 100 * 1024;
+
 export const mailboxQuota = adminRow({
   name: 'mailbox-quota',
   permission: 'account.write',
   summary: 'Set the size limit of a mailbox',
   args: z.strictObject({ address: z.string(), quotaBytes: z.int().min(0) }),
+  async impacts(context, { address: text, quotaBytes }) {
+    const { mailboxId, address } = await mailboxOf(context, text);
+    const { usedBytes, quotaBytes: before } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+    const id = `quota ${mailboxId}`;
+    if (quotaBytes === 0 || quotaBytes > Math.max(usedBytes, usableQuotaBytesMin)) return [{ id, effect: 'none' }];
+    if (quotaBytes === before) return [];
+
+    const what = `${address.normalised} uses ${formatSize(usedBytes)} of a quota of ${formatSize(quotaBytes)}, so its new mail ${usedBytes < quotaBytes ? 'will soon be' : 'is'} deferred.`;
+    const undo = `run "${commandLine('mailbox quota', [address.normalised, String(before || 'none')])}". Senders retry for some days`;
+    return [{ id, effect: 'refuse', what, isSweeping: true, domains: [address.domain], undo }];
+  },
   async run(context, { address: text, quotaBytes }) {
     const { accountId, mailboxId, address } = await mailboxOf(context, text);
     refuseIfManaged(await query(context, accounts.ref(accountId), { kind: 'facts' }), 'quotaBytes');

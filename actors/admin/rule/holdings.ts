@@ -64,16 +64,22 @@ const needsOneOf = (condition: Condition, values: readonly string[]): boolean =>
   condition.values.every((value) => values.includes(value));
 
 /** A rule that would have no action left keeps its target, and cannot be switched on while that does not exist. */
+function without(before: Rule, isGone: (address: string) => boolean, covers: (condition: Condition) => boolean): Rule {
+  const rule = withValues(before, (value, condition) => (covers(condition) && isGone(value) ? [] : [value]));
+  const actions = rule.actions.filter((action) => !hasTarget(action) || !isGone(action.address));
+  return actions.length > 0 ? { ...rule, actions } : { ...rule, mode: 'off' };
+}
+
+/** Returns a rule that acts as this one will after the removal of some addresses. */
+export const withoutAddresses = (context: AdminContext, rule: Rule, isGone: (address: string) => boolean): Rule =>
+  without(rule, isGone, (condition) => !hasPatterns(condition) || !staysWithAddress(context, rule, condition));
+
 async function forget(
   context: AdminContext,
   isGone: (address: string) => boolean,
   covers: (condition: Condition) => boolean,
 ): Promise<string[]> {
-  const changes = await editAll(context, (before) => {
-    const rule = withValues(before, (value, condition) => (covers(condition) && isGone(value) ? [] : [value]));
-    const actions = rule.actions.filter((action) => !hasTarget(action) || !isGone(action.address));
-    return actions.length > 0 ? { ...rule, actions } : { ...rule, mode: 'off' };
-  });
+  const changes = await editAll(context, (rule) => without(rule, isGone, covers));
   return changes.map(([, rule]) => lossNote(rule, 'it'));
 }
 

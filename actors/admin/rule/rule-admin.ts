@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { errorData, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { errorData, fallback, refused, tryLater } from '../../../runtime/base/errors.ts';
 import {
   type Action,
   type Condition,
@@ -15,6 +15,7 @@ import {
 } from '../../delivery/rules/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
+import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
 import { holds } from '../access/roles.ts';
 import { accountDomains, seesDomain, targetDomains } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
@@ -31,9 +32,11 @@ import {
 } from '../directory.ts';
 import { requireGroup } from '../group/lookup.ts';
 import { requireFeature } from '../require-feature.ts';
+import { ruleImpacts } from './rule-impacts.ts';
+import { type ReachFacts, reachFacts } from './rule-reach.ts';
 import { hasTarget, namesAccounts, namesGroups } from './rule-references.ts';
 import { checkPatterns, checkRule, invalidRule, ruleName, ruleParts } from './rule-shape.ts';
-import { addressWarnings, warningsOf } from './rule-warnings.ts';
+import { addressWarnings, reachWarnings, warningsOf } from './rule-warnings.ts';
 import { describeAction, describeCondition } from './rule-words.ts';
 
 export interface ShownRule extends Rule {
@@ -48,6 +51,13 @@ export interface ShownRule extends Rule {
 export interface ChangedRule extends ShownRule {
   readonly warnings: readonly string[];
 }
+
+export interface ListedRule extends ShownRule {
+  /** Present if it matches nothing or everything. */
+  readonly warnings?: readonly string[];
+}
+
+type Change = (rules: readonly Rule[], revision: number) => readonly Rule[] | Promise<readonly Rule[]>;
 
 export const rulesSince = '0.2.0';
 const accountConditionsSince = '0.3.0';
@@ -67,7 +77,7 @@ export async function changeRules(
   context: AdminContext,
   scope: string,
   kind: 'replace' | 'reduce',
-  change: (rules: readonly Rule[], revision: number) => readonly Rule[] | Promise<readonly Rule[]>,
+  change: Change,
 ): Promise<ShownRule[]> {
   for (let attempt = 1; ; attempt++) {
     const { rules: before, revision } = await query(context, mailRules, { kind: 'scope', scope });
@@ -80,6 +90,16 @@ export async function changeRules(
     }
   }
 }
+
+async function impactsOf(context: AdminContext, domain: string | null, change: Change): Promise<(Impact | NoImpact)[]> {
+  await requireFeature(context, rulesSince);
+  const { rules, revision } = await query(context, mailRules, { kind: 'scope', scope: scopeKey(domain) });
+  return await ruleImpacts({ context, rules }, { context, rules: await change(rules, revision) });
+}
+
+/** A group that cannot be read must not keep an operator from the rules. */
+const factsOf = async (context: AdminContext, rules: readonly Rule[]): Promise<ReachFacts> =>
+  (await reachFacts(context, rules).catch(fallback(null))) ?? (await reachFacts(context, []));
 
 /** A rule that ends its scope decides which mail the later rules copy. */
 function governsCopies(rules: readonly Rule[], at: number): boolean {
@@ -147,7 +167,8 @@ const indexOfName = (rules: readonly Rule[], name: string): number =>
 async function changed(context: AdminContext, rules: readonly ShownRule[], name: string): Promise<ChangedRule> {
   const at = indexOfName(rules, name);
   const rule = rules[at]!;
-  const warnings = [...warningsOf(rules, at), ...(await addressWarnings(context, rule))];
+  const reach = reachWarnings(rules, at, await factsOf(context, rules));
+  const warnings = [...reach, ...warningsOf(rules, at), ...(await addressWarnings(context, rule))];
   return { ...rule, warnings: [...warnings, ...(await applyToScheduled(context, rule))] };
 }
 
@@ -226,81 +247,105 @@ async function namedDomains(
 /** An answer has only the text of the domain's own rules, which a form must be able to send back unchanged. */
 const byScope = { scope: 'named', domains: namedDomains, defaultsToServer: true, isUnmasked: true } as const;
 
+const addArgs = z.strictObject({
+  ...scopeArgs,
+  directions: ruleParts.directions.default([...directions]),
+  conditions: ruleParts.conditions.default([]),
+  actions: ruleParts.actions,
+  mode: ruleParts.mode.default('enforce'),
+  stops: ruleParts.stops.default(false),
+  position,
+});
+
+function adding(context: AdminContext, { position: place = Infinity, ...given }: z.output<typeof addArgs>): Change {
+  return async (others) => {
+    const domain = domainOf(given);
+    if (domain !== null) await requireDomain(context, domain);
+    return inserted(context, others, await resolved(context, { ...given, domain }), place - 1);
+  };
+}
+
 export const ruleAdd = adminRow({
   name: 'rule-add',
   permission: 'rule.write',
   summary: 'Add a mail rule for the server or a domain',
-  args: z.strictObject({
-    ...scopeArgs,
-    directions: ruleParts.directions.default([...directions]),
-    conditions: ruleParts.conditions.default([]),
-    actions: ruleParts.actions,
-    mode: ruleParts.mode.default('enforce'),
-    stops: ruleParts.stops.default(false),
-    position,
-  }),
+  args: addArgs,
   auditFields: ['directions', 'mode'],
   access: byScope,
-  async run(context, { position: place = Infinity, ...given }): Promise<ChangedRule> {
+  impacts: (context, args) => impactsOf(context, domainOf(args), adding(context, args)),
+  async run(context, args): Promise<ChangedRule> {
     await requireFeature(context, rulesSince);
-    const domain = domainOf(given);
-    if (domain !== null) await requireDomain(context, domain);
-    const rule = await resolved(context, { ...given, domain });
-    const rules = await changeRules(context, scopeKey(domain), 'replace', (others) =>
-      inserted(context, others, rule, place - 1),
-    );
-    return changed(context, rules, rule.name);
+    const rules = await changeRules(context, scopeKey(domainOf(args)), 'replace', adding(context, args));
+    return changed(context, rules, args.name);
   },
 });
+
+const setArgs = z.strictObject({
+  ...scopeArgs,
+  ...z.object(ruleParts).partial().shape,
+  newName: ruleName.optional(),
+  position,
+  revision: z.int().optional(),
+});
+
+/** Switching a rule off must work on a full disk, and whatever the rule names. */
+const isSwitchOff = ({ mode, newName, conditions, actions, directions: ways }: z.output<typeof setArgs>): boolean =>
+  mode === 'off' && [newName, conditions, actions, ways].every((part) => part === undefined);
+
+function setting(context: AdminContext, args: z.output<typeof setArgs>): Change {
+  const domain = domainOf(args);
+  const { name, newName, conditions, actions, directions: ways, mode, stops } = args;
+  return async (before, revision) => {
+    const at = existing(before, domain, name);
+    if (revision !== (args.revision ?? revision))
+      throw tryLater('rulesChanged', {
+        problem: 'The rules have changed since they were read.',
+        fix: 'check them, and try again.',
+      });
+    checkMayCopy(context, before, at);
+    const old = before[at]!;
+    const rule: Rule = {
+      name: newName ?? old.name,
+      domain,
+      directions: ways ?? old.directions,
+      conditions: conditions ?? old.conditions,
+      actions: actions ?? old.actions,
+      mode: mode ?? old.mode,
+      stops: stops ?? old.stops,
+    };
+    const checked = isSwitchOff(args) ? rule : await resolved(context, rule, old);
+    return inserted(context, before.toSpliced(at, 1), checked, (args.position ?? at + 1) - 1);
+  };
+}
 
 export const ruleSet = adminRow({
   name: 'rule-set',
   permission: 'rule.write',
   summary: 'Change, move, or switch a mail rule on or off',
-  args: z.strictObject({
-    ...scopeArgs,
-    ...z.object(ruleParts).partial().shape,
-    newName: ruleName.optional(),
-    position,
-    revision: z.int().optional(),
-  }),
+  args: setArgs,
   auditFields: ['directions', 'mode', 'newName'],
   access: byScope,
+  impacts: (context, args) => impactsOf(context, domainOf(args), setting(context, args)),
   async run(context, args): Promise<ChangedRule> {
     await requireFeature(context, rulesSince);
     const domain = domainOf(args);
-    const { name, newName, conditions, actions, directions: ways, mode, stops } = args;
-    // Switching a rule off must work on a full disk, and whatever the rule names.
-    const isSwitchOff = mode === 'off' && [newName, conditions, actions, ways].every((part) => part === undefined);
     const rules = await changeRules(
       context,
       scopeKey(domain),
-      isSwitchOff ? 'reduce' : 'replace',
-      async (before, revision) => {
-        const at = existing(before, domain, name);
-        if (revision !== (args.revision ?? revision))
-          throw tryLater('rulesChanged', {
-            problem: 'The rules have changed since they were read.',
-            fix: 'check them, and try again.',
-          });
-        checkMayCopy(context, before, at);
-        const old = before[at]!;
-        const rule: Rule = {
-          name: newName ?? old.name,
-          domain,
-          directions: ways ?? old.directions,
-          conditions: conditions ?? old.conditions,
-          actions: actions ?? old.actions,
-          mode: mode ?? old.mode,
-          stops: stops ?? old.stops,
-        };
-        const checked = isSwitchOff ? rule : await resolved(context, rule, old);
-        return inserted(context, before.toSpliced(at, 1), checked, (args.position ?? at + 1) - 1);
-      },
+      isSwitchOff(args) ? 'reduce' : 'replace',
+      setting(context, args),
     );
-    return changed(context, rules, newName ?? name);
+    return changed(context, rules, args.newName ?? args.name);
   },
 });
+
+function removing(context: AdminContext, domain: string | null, name: string): Change {
+  return (rules) => {
+    const at = existing(rules, domain, name);
+    checkMayCopy(context, rules, at);
+    return rules.toSpliced(at, 1);
+  };
+}
 
 export const ruleRemove = adminRow({
   name: 'rule-remove',
@@ -308,14 +353,11 @@ export const ruleRemove = adminRow({
   summary: 'Remove a mail rule',
   args: z.strictObject(scopeArgs),
   access: byScope,
+  impacts: (context, args) => impactsOf(context, domainOf(args), removing(context, domainOf(args), args.name)),
   async run(context, args) {
     await requireFeature(context, rulesSince);
     const domain = domainOf(args);
-    await changeRules(context, scopeKey(domain), 'reduce', (rules) => {
-      const at = existing(rules, domain, args.name);
-      checkMayCopy(context, rules, at);
-      return rules.toSpliced(at, 1);
-    });
+    await changeRules(context, scopeKey(domain), 'reduce', removing(context, domain, args.name));
     return { name: args.name, domain, removed: true };
   },
 });
@@ -337,16 +379,20 @@ export const ruleList = adminRow({
     from: z.string().max(253).default(''),
   }),
   access: { ...byScope, scope: 'filtered' },
-  async run(context, args): Promise<{ readonly rules: readonly ShownRule[]; readonly next: string | null }> {
+  async run(context, args): Promise<{ readonly rules: readonly ListedRule[]; readonly next: string | null }> {
     await requireFeature(context, rulesSince);
     const domain = domainOf(args);
     if (domain !== null) await requireDomain(context, domain);
-    const rules: ShownRule[] = [];
+    const rules: ListedRule[] = [];
     for (const scope of domain === null ? await visibleScopes(context) : [domain]) {
       if (scope < args.from) continue;
       if (rules.length >= pageRules) return { rules, next: scope };
       const read = await query(context, mailRules, { kind: 'scope', scope });
-      rules.push(...shown(read.rules, read.revision));
+      const facts = await factsOf(context, read.rules);
+      for (const [at, rule] of shown(read.rules, read.revision).entries()) {
+        const warnings = reachWarnings(read.rules, at, facts);
+        rules.push(warnings.length === 0 ? rule : { ...rule, warnings });
+      }
     }
     return { rules, next: null };
   },

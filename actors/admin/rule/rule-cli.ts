@@ -5,7 +5,16 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
 import { authenticationResults, directions, type Rule, ruleModes } from '../../delivery/rules/protocol.ts';
 import { readMessage } from '../send/send-input.ts';
-import { type ChangedRule, noSuchRule, ruleAdd, ruleList, ruleRemove, ruleSet, type ShownRule } from './rule-admin.ts';
+import {
+  type ChangedRule,
+  type ListedRule,
+  noSuchRule,
+  ruleAdd,
+  ruleList,
+  ruleRemove,
+  ruleSet,
+  type ShownRule,
+} from './rule-admin.ts';
 import { commaSeparated, oneOf, partOptions, partsOf, scoreOf } from './rule-flags.ts';
 import { type ExplainedRule, type RuleExplanation, ruleTest } from './rule-test.ts';
 
@@ -61,14 +70,16 @@ function formatRule({ position, name, directions: ways, mode, stops, words }: Sh
     .join('\n');
 }
 
-function formatRules(rules: readonly ShownRule[]): string {
+const formatListed = (rule: ListedRule): string =>
+  [formatRule(rule), ...(rule.warnings ?? []).map((text) => safeText(`   warning: ${text}`))].join('\n');
+
+function formatRules(rules: readonly ListedRule[]): string {
   const scopes = Map.groupBy(rules, ({ domain }) => domain ?? 'the server');
-  return Array.from(scopes, ([scope, own]) => [`Rules of ${scope}:`, ...own.map(formatRule)].join('\n')).join('\n\n');
+  return Array.from(scopes, ([scope, own]) => [`Rules of ${scope}:`, ...own.map(formatListed)].join('\n')).join('\n\n');
 }
 
 async function printChanged(cli: Cli, verb: string, rule: ChangedRule): Promise<void> {
   await cli.print(rule, () => `${verb} a rule of ${rule.domain ?? 'the server'}:\n${formatRule(rule)}`);
-  for (const warning of rule.warnings) cli.note(safeText(`warning: ${warning}`));
 }
 
 async function allRules(cli: Cli, domain: string | null): Promise<ShownRule[]> {

@@ -11,6 +11,7 @@ import {
   type TextMatch,
   textMatches,
 } from '../../delivery/rules/protocol.ts';
+import { attachmentPatterns, listedNames } from './typed-lists.ts';
 
 interface Flag<Part extends Condition | Action> {
   readonly name: string;
@@ -57,7 +58,9 @@ function listFlag(
   kind: `${'sender' | 'recipient'}${'' | 'Account' | 'Group'}` | `attachment${'Name' | 'Type'}`,
   summary: string,
 ): Flag<Condition> {
-  return { name, value, summary, kind, parts: (words) => [{ kind, values: commaSeparated(words) }] };
+  // The node splits them too, unless it is of an earlier release.
+  const split = kind === 'attachmentName' ? attachmentPatterns : listedNames;
+  return { name, value, summary, kind, parts: (words) => [{ kind, values: words.flatMap(split) }] };
 }
 
 const negatable: readonly Flag<Condition>[] = [
@@ -93,7 +96,7 @@ const negatable: readonly Flag<Condition>[] = [
     'attachment-name',
     'pattern',
     'attachmentName',
-    'an attachment has this name, such as .exe or "invoice*.zip"',
+    'an attachment has this ending or name, such as exe,js or "invoice*.zip"',
   ),
   listFlag('attachment-type', 'pattern', 'attachmentType', 'an attachment has this media type, such as "video/*"'),
   {

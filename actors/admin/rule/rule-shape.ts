@@ -14,6 +14,7 @@ import {
 } from '../../delivery/rules/protocol.ts';
 import { Budget } from '../../mail/sieve/key-list.ts';
 import { folded } from '../../user-data/search/fold.ts';
+import { attachmentPatterns, listedNames } from './typed-lists.ts';
 
 const valuesMax = 500;
 
@@ -25,6 +26,12 @@ const line = (max: number) =>
     .max(max)
     .regex(/^[^\p{Cc}\p{Cs}\p{Zl}\p{Zp}]*$/u, 'must be one line without control characters');
 const list = <Item extends z.ZodType>(item: Item, max = valuesMax) => z.array(item).min(1).max(max).readonly();
+
+/** Each given text can have several values. */
+const typedList = (split: (text: string) => string[], item: z.ZodType<string, string>, max = valuesMax) =>
+  list(z.string().max(4_000))
+    .transform((given): readonly string[] => [...new Set(given.flatMap(split))])
+    .pipe(list(item, max));
 
 export const ruleName = z
   .string()
@@ -51,7 +58,8 @@ function addressPattern(text: string): string {
   return `${at > 0 ? lower.slice(0, at) : '*'}@${domain}`;
 }
 
-const addressPatterns = list(
+const addressPatterns = typedList(
+  listedNames,
   line(320)
     .transform(addressPattern)
     .refine((pattern) => /^(?:<>|\*|(?:"[^"]+"|[^\s,<>@]+)@[\w*?-]+(?:\.[\w*?-]+)*)$/.test(pattern), {
@@ -66,18 +74,27 @@ const isNegated = z.boolean().optional();
 export const conditionShape = z
   .discriminatedUnion('kind', [
     z.strictObject({ kind: z.enum(['sender', 'recipient']), values: addressPatterns, isNegated }),
-    z.strictObject({ kind: z.enum(['senderAccount', 'recipientAccount']), values: list(line(320), 50), isNegated }),
-    z.strictObject({ kind: z.enum(['senderGroup', 'recipientGroup']), values: list(line(320), 10), isNegated }),
+    z.strictObject({
+      kind: z.enum(['senderAccount', 'recipientAccount']),
+      values: typedList(listedNames, line(320), 50),
+      isNegated,
+    }),
+    z.strictObject({
+      kind: z.enum(['senderGroup', 'recipientGroup']),
+      values: typedList(listedNames, line(320), 10),
+      isNegated,
+    }),
     z.strictObject({ kind: z.literal('header'), name: fieldName, match, values: texts, isNegated }),
     z.strictObject({ kind: z.literal('text'), match, values: texts, isNegated }),
     z.strictObject({
       kind: z.literal('attachmentName'),
-      values: list(line(255).transform((name) => (/^\.[^*?]+$/.test(name) ? `*${name}` : name))),
+      values: typedList(attachmentPatterns, line(255)),
       isNegated,
     }),
     z.strictObject({
       kind: z.literal('attachmentType'),
-      values: list(
+      values: typedList(
+        listedNames,
         line(255).regex(/^(?:\*|[\w.+*?-]+\/[\w.+*?-]+)$/, 'must be a media type, such as application/pdf or video/*'),
       ),
       isNegated,

@@ -9,8 +9,10 @@ import { seesAddress } from '../access/scope.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query, targetOf } from '../directory.ts';
 import { withAddresses } from '../life-cycle/walk.ts';
+import { constantOf, type ReachFacts, whyNever } from './rule-reach.ts';
 import { hasPatterns, hasTarget, patternOf, plainAddress } from './rule-references.ts';
-import { anyOf } from './rule-words.ts';
+import { allMailOf, anyOf, describeCondition } from './rule-words.ts';
+import { attachmentPatterns, listedNames } from './typed-lists.ts';
 
 const readsAtOnce = 16;
 
@@ -27,19 +29,67 @@ function missedMail(earlier: Rule, journal: Rule, isBefore: boolean): string[] {
   return earlier.stops && isBefore ? [`${missed} stops. To archive it, give "${journal.name}" --position 1.`] : [];
 }
 
+/** Describes the values that can match, but probably mean something else. */
+function doubtfulValues(condition: Condition): string[] {
+  if (condition.kind === 'attachmentName')
+    return condition.values
+      .filter((name) => !/[.*?]/.test(name) && /\W/.test(name))
+      .map((name) => `"${name}" matches only a file with exactly that name. Separate endings with commas.`);
+  if (!('match' in condition) || condition.match === 'regex') return [];
+
+  return condition.values.flatMap((text) => {
+    if (/^[^\s,;|]+(?:(?:[,;|] ?[^\s,;|]+){2,}|[;|][^\s,;|]+)$/.test(text))
+      return `"${text}" is compared as one phrase. Give each alternative separately.`;
+    const hasWildcard = condition.match !== 'matches' && /^\*(?!\*)|[^*]\*$/.test(text);
+    return hasWildcard ? `The * in "${text}" is no wildcard, because the text is not compared as a pattern.` : [];
+  });
+}
+
+/** Describes the values that no real message has. An earlier release stored a list as one value. */
+function deadValues(condition: Condition): string[] {
+  if (condition.kind !== 'attachmentName' && !hasPatterns(condition)) return [];
+
+  const stored = new Set(condition.values);
+  return condition.values.flatMap((value) => {
+    const meant = hasPatterns(condition) ? listedNames(value) : attachmentPatterns(value);
+    if (!meant.every((each) => stored.has(each)))
+      return `"${value}" is compared as one complete name, so it misses ${anyOf(meant)}. Enter the condition again to correct it.`;
+
+    const word = hasPatterns(condition) ? /^\*@(?!localhost$)([\w-]+)$/.exec(value)?.[1] : undefined;
+    return word === undefined
+      ? []
+      : `"${word}" is no complete domain, so it never matches. Write ${word}@* or *.${word}.`;
+  });
+}
+
+/** Says that a rule matches nothing or everything. A footer or an archive for all mail is ordinary. */
+export function reachWarnings(rules: readonly Rule[], at: number, facts: ReachFacts): string[] {
+  const rule = rules[at]!;
+  const { name, mode, conditions, actions, stops } = rule;
+  if (mode === 'off') return [];
+
+  const dead = conditions.flatMap(deadValues);
+  const never = whyNever(rules, at, facts);
+  if (never !== null) return [`The rule "${name}" never matches, because ${never}.`, ...dead];
+
+  const idle = conditions.filter((each) => constantOf(each, facts) === true);
+  const causes = idle.map((each) => `"${describeCondition(each)}" holds for every message`);
+  if (idle.length < conditions.length) return [...causes.map((cause) => `In the rule "${name}", ${cause}.`), ...dead];
+
+  const diverts = stops || actions.some(({ kind }) => ['reject', 'quarantine', 'junk', 'redirect'].includes(kind));
+  if (conditions.length === 0 && !diverts) return [];
+  return [`The rule "${name}" matches ${allMailOf(rule)}, because ${causes[0] ?? 'it has no condition'}.`];
+}
+
 /** @param rules all of its scope, in their order */
 export function warningsOf(rules: readonly Rule[], at: number): string[] {
   const rule = rules[at]!;
   const missed = rules.flatMap((other, index) =>
     index === at ? [] : [...missedMail(other, rule, index < at), ...missedMail(rule, other, at < index)],
   );
-  const words = rule.conditions
-    .flatMap((condition) => (condition.kind === 'attachmentName' ? condition.values : []))
-    .filter((name) => !/[.*?]/.test(name))
-    .map((name) => `"${name}" matches only a file with exactly that name. For the extension, write .${name}.`);
   const hasEscape = rule.actions.some((action) => action.kind === 'footer' && action.text.includes('\\n'));
   const escape = 'The footer has the characters \\n, which are sent as they are. For several lines, use --footer-file.';
-  return [...missed, ...words, ...(hasEscape ? [escape] : [])];
+  return [...missed, ...rule.conditions.flatMap(doubtfulValues), ...(hasEscape ? [escape] : [])];
 }
 
 async function accountAt(context: AdminContext, pattern: string): Promise<AccountFacts | null> {
@@ -65,7 +115,7 @@ async function missedAddresses(context: AdminContext, condition: Condition): Pro
     const missed = addresses.filter((address) => seesAddress(context.caller, address) && isMissed(address));
     if (missed.length === 0) return [];
     return [
-      `The condition on ${value} does not cover ${anyOf(missed)} of the same account. For all its addresses, use ${flag}-account.`,
+      `The condition on ${value} does not cover ${anyOf(missed)} of the same account. For all its addresses, use the account of the ${kind} (${flag}-account).`,
     ];
   });
   return warnings.flat();

@@ -1,6 +1,6 @@
 /** Describes rules in words, for lists and explanations. */
 import { formatSize } from '../../../runtime/base/sizes.ts';
-import type { Action, Condition, TextMatch } from '../../delivery/rules/protocol.ts';
+import type { Action, Condition, Rule, TextMatch } from '../../delivery/rules/protocol.ts';
 
 const shownMax = 5;
 
@@ -8,6 +8,9 @@ export function anyOf(values: readonly string[]): string {
   const more = values.length - shownMax;
   return [...values.slice(0, shownMax), ...(more > 0 ? [`${more} more`] : [])].join(' or ');
 }
+
+export const allMailOf = ({ directions }: Rule): string =>
+  directions.length === 3 ? 'all mail' : `all ${directions.join(' and ')} mail`;
 
 const quoted = (text: string): string => `"${text.length > 80 ? `${text.slice(0, 79).toWellFormed()}…` : text}"`;
 

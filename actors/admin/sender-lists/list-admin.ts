@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { parseNetwork } from '../../../runtime/base/ip-networks.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { networkName, parsePattern, senderNames, unlessInvalid } from '../../inbound/inspect/lists/patterns.ts';
 import {
@@ -15,12 +16,13 @@ import {
   sharedLists,
 } from '../../inbound/sender-lists/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
+import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
 import { accountDomains } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { domainsOf, query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 import { blockState } from '../sieve/blocked-senders.ts';
-import { allowedBy, checkedEntry, type Owner, storeOf, withAccount } from './list-stores.ts';
+import { allowedBy, checkedEntry, type GivenEntry, type Owner, storeOf, withAccount } from './list-stores.ts';
 
 export interface ListedEntry {
   /** An address, a domain, `*.domain` or a network. */
@@ -197,6 +199,34 @@ async function warningOf(context: AdminContext, list: ListName, { account }: Own
   return `${hosted} is hosted here. The block refuses its mail that arrives from other servers, such as from mailing lists, but not what its accounts send. For that, use "ringpost rule add".`;
 }
 
+type EntryRequest = Owner & { readonly entries: readonly GivenEntry[] };
+
+/** Blocks of rare top-level domains are usual, and a list can have hundreds. */
+const widelyUsed = ['*.com', '*.net', '*.org', 'gmail.com', 'outlook.com', 'hotmail.com', 'yahoo.com', 'icloud.com'];
+
+/** Reports the blocks of much ordinary mail: a widely used domain, a hosted one, or one above it, such as that of the country. */
+async function blockImpacts(context: AdminContext, request: EntryRequest): Promise<Impact[]> {
+  const senders = request.entries.map((entry) => checkedEntry('block', request, entry).sender);
+  if (request.account !== undefined || senders.every((sender) => sender.includes('@'))) return [];
+
+  const hosted = await domainsOf(context, null);
+  const wide = new Set([...widelyUsed, ...hosted.flatMap((name) => senderNames('block', `x@${name}`).slice(1))]);
+  const domain = request.domain === undefined ? null : parseDomain(request.domain);
+  return senders
+    .filter((sender) => wide.has(sender))
+    .map((sender) => ({
+      id: `block ${domain ?? ''} ${sender}`,
+      effect: 'refuse',
+      what: `${domain ?? 'The server'} refuses all mail that other servers send from ${sender}.`,
+      isSweeping: !hosted.includes(sender),
+      domains: domain === null ? [] : [domain],
+      undo: `run "${commandLine('block remove', [sender], domain === null ? {} : { domain })}"`,
+    }));
+}
+
+const unblockImpacts = async (context: AdminContext, request: EntryRequest): Promise<NoImpact[]> =>
+  (await blockImpacts(context, request)).map(({ id }) => ({ id, effect: 'none' }));
+
 const rowsOf = (list: ListName, verb: string) => ({
   list: adminRow({
     name: `${list}-list`,
@@ -239,6 +269,7 @@ const rowsOf = (list: ListName, verb: string) => ({
       })
       .refine(...hasOneOwner),
     auditFields: ['network'],
+    ...(list === 'block' && { impacts: blockImpacts }),
     async run(context, request) {
       await requireFeature(context, '0.2.0');
       const entries = request.entries.map((entry) => checkedEntry(list, request, entry));
@@ -259,6 +290,7 @@ const rowsOf = (list: ListName, verb: string) => ({
       .strictObject({ ...owner, entries: z.array(z.strictObject(entryName)).min(1).max(listLimits.perCommandMax) })
       .refine(...hasOneOwner),
     auditFields: ['network'],
+    ...(list === 'block' && { impacts: unblockImpacts }),
     async run(context, request) {
       await requireFeature(context, '0.2.0');
       const entries = request.entries.map((entry) => checkedEntry(list, request, entry));

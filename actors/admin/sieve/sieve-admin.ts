@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import type { ScriptStore } from '../../delivery/filter/script-store.ts';
-import { type AdminContext, adminRow } from '../admin-context.ts';
+import { type AdminContext, adminRow, type ImpactsOf } from '../admin-context.ts';
 import { accountOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 
@@ -17,11 +17,18 @@ export async function storeOf(context: AdminContext, text: string): Promise<{ ad
 const activeName = async (store: ScriptStore): Promise<string | null> =>
   (await store.list()).find(({ isActive }) => isActive)?.name ?? null;
 
+const impactsOfActive: ImpactsOf<{ address: string; source: string }> = async (context, { address, source }) =>
+  (await import('./script-impacts.ts')).scriptImpacts(await accountOf(context, address), source);
+
 export const sievePut = adminRow({
   name: 'sieve-put',
   permission: 'sieve.write',
   summary: 'Check a Sieve script, store it and activate it',
   args: z.strictObject({ address: z.string(), name: z.string(), source: z.string(), activates: z.boolean() }),
+  async impacts(context, args) {
+    const isActive = args.activates || (await activeName((await storeOf(context, args.address)).store)) === args.name;
+    return isActive ? await impactsOfActive(context, args) : [];
+  },
   async run(context, { address: text, name, source, activates }) {
     const { address, store } = await storeOf(context, text);
     const activeBefore = await activeName(store);
@@ -71,6 +78,10 @@ export const sieveActivate = adminRow({
   summary: 'Activate a stored Sieve script',
   /** A null name deactivates. */
   args: z.strictObject({ address: z.string(), name: z.string().nullable() }),
+  async impacts(context, { address, name }) {
+    const source = name === null ? '' : await (await storeOf(context, address)).store.get(name);
+    return await impactsOfActive(context, { address, source });
+  },
   async run(context, { address: text, name }) {
     const { address, store } = await storeOf(context, text);
     const activeBefore = await activeName(store);

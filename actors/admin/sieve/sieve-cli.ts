@@ -51,7 +51,6 @@ export const sieveCli: readonly CliRow[] = [
       const { warnings = [] } = result as Partial<typeof result>;
       const lines = [
         `The script "${result.name}" of ${result.address} ${state}`,
-        ...warnings.map((line) => `Warning: ${line}`),
         ...(warnings.some((line) => line.endsWith(':optional.'))
           ? ['To store an included script, add --inactive to "sieve put".']
           : []),

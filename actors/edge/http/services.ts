@@ -54,6 +54,7 @@ export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log:
     dnsServers,
     clientServices,
     isOpenToMail,
+    messageBytesMax: config.limits.messageBytesMax,
     webOrigin: webOriginOf(config.listeners, hostname),
     ownOrigin: config.ownOrigin ?? '',
     isConsoleRestricted: !config.adminNetworks.includes('0.0.0.0/0'),

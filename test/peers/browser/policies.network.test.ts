@@ -101,7 +101,7 @@ async function useRules(world: World): Promise<void> {
   await checkPage(tab, 'rule-everything');
   await submit(page, 'Save rule', { Name: 'Everything' });
   await closed(page);
-  await shows(page, /does not cover boss@example.org.*"Account of the recipient"/);
+  await shows(page, /does not cover boss@example.org.*account of the recipient/);
   await checkPage(tab, 'rule-warning');
   await open(page, 'Rules');
   const [saved] = await rulesOf(node);

@@ -117,18 +117,6 @@ function explain(error: unknown): never {
   throw new Error(text);
 }
 
-const warningsShownMax = 3;
-
-/** Names a condition as the form does. The server gives the option of the command. */
-function warningText(warnings: readonly string[]): string {
-  const more = warnings.length - warningsShownMax;
-  return [...warnings.slice(0, warningsShownMax), ...(more > 0 ? [`Further warnings: ${more}.`] : [])]
-    .join(' ')
-    .replace(/--(archive|position)/g, '$1')
-    .replace(/--(?:unless-)?from-account/g, `"${conditionForms.senderAccount.label}"`)
-    .replace(/--(?:unless-)?to-account/g, `"${conditionForms.recipientAccount.label}"`);
-}
-
 interface RuleDialogProps {
   readonly domain: string | null;
   /** Null for a new rule. */
@@ -165,7 +153,6 @@ export function RuleDialog({ domain, rule, mayCopy, onClose }: RuleDialogProps):
       : call('rule-set', { ...parts, name: rule.name, newName: name, revision: rule.revision })
     ).catch(explain);
     toast(`Saved the rule ${saved.name}.`);
-    if (saved.warnings.length > 0) toast(warningText(saved.warnings), { tone: 'bad' });
   };
   const allowed = Object.fromEntries(Object.entries(actionForms).filter(([kind]) => mayCopy || !copiesMail(kind)));
   const title = rule === null ? `Add a rule for ${scopeName(domain)}` : `Edit the rule ${rule.name}`;

@@ -74,7 +74,7 @@ export const conditionForms: Readonly<Record<Condition['kind'], PartForm>> = {
   },
   attachmentName: {
     label: 'Name of an attachment',
-    fields: { isNegated: attached, values: lines('File names or endings', 'For example .exe or invoice*.zip.') },
+    fields: { isNegated: attached, values: lines('File names or endings', 'For example exe, .js or invoice*.zip.') },
   },
   attachmentType: {
     label: 'Type of an attachment',
@@ -185,11 +185,9 @@ export function draftOf(part: Condition | Action): Draft {
   return Object.fromEntries(Object.entries(part).map(([name, value]) => [name, textOf(name, value)]));
 }
 
-/** A comma separates addresses and types, but can be part of a phrase or a file name. */
+/** The server splits a line that has several addresses, endings or types. */
 function valuesOf(kind: string | undefined, text: string): string[] {
-  const isText = kind === 'text' || kind === 'header';
-  const commas = kind === 'attachmentName' ? /\n|,\s*(?=[.*])/ : /\n|[,;](?=(?:[^"\n]*"[^"\n]*")*[^"\n]*$)/m;
-  const values = text.split(kind === 'authentication' ? ' ' : isText ? '\n' : commas);
+  const values = text.split(kind === 'authentication' ? ' ' : '\n');
   return values.map((value) => value.trim()).filter((value) => value !== '');
 }
 

@@ -18,7 +18,7 @@ import { scopeName, useScope } from './scope.ts';
 
 const otherScopesMax = 20;
 
-function sentenceOf({ words, stops }: ShownRule): ComponentChildren {
+function sentenceOf({ words, stops, warnings = [] }: ShownRule): ComponentChildren {
   const line = (start: string, text: string) => h('div', { class: 'wraps' }, muted(start), ' ', text);
   return [
     words.conditions.length === 0 && line('For', 'every message'),
@@ -26,6 +26,7 @@ function sentenceOf({ words, stops }: ShownRule): ComponentChildren {
     [...words.actions, ...(stops ? ['skip the later rules'] : [])].map((text, at) =>
       line(at === 0 ? 'Then' : 'and', text),
     ),
+    warnings.map((text) => h('div', { class: 'wraps' }, h(Badge, { tone: 'warning' }, 'Check'), ' ', text)),
   ];
 }
 
