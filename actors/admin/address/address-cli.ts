@@ -22,7 +22,7 @@ export const addressCli: readonly CliRow[] = [
       { flags: '--to <targets...>', summary: 'deliver to these addresses', isRepeatable: true },
       { flags: '--forward <targets...>', summary: 'forward to these addresses', isRepeatable: true },
       { flags: '--keep <account>', summary: 'with --forward: also keep a copy in the mailbox of this account' },
-      { flags: '--discard', summary: 'accept mail and delete it; the trace records each message' },
+      { flags: '--discard', summary: 'accept mail and discard it; the trace shows how to recover it' },
     ],
     examples: [
       'ringpost address add info@example.org --to ann@example.org',

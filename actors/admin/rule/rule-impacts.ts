@@ -92,7 +92,7 @@ function undoOf({ rule: { name, domain }, verb }: Loss): string {
   const recovery =
     verb === 'quarantines'
       ? 'release the mail from the quarantine'
-      : 'bring the mail back with "ringpost mailbox undelete"';
+      : 'bring the mail back with "ringpost mailbox undelete --discarded"';
   return `run "${switchOff}", and ${recovery}`;
 }
 

@@ -47,7 +47,7 @@ function atSpaces(text: string): string[] {
 export function attachmentPatterns(given: string): string[] {
   // The name of an attachment is compared without its final dots.
   const text = given.trim().replace(/(?<![.\s])[.\s]+$/, '');
-  if (text === '') return [];
+  if (/^(?:\.*|or|and)$/.test(text)) return [];
 
   for (const split of [atQuotes, atCommas, atSpaces]) {
     const pieces = split(text);

@@ -48,7 +48,7 @@ export function scriptImpacts({ address, mailboxId }: Holder, source: string): (
   const effect = effectOfScript(source);
   if (effect === 'none') return [{ id, effect }];
 
-  const run = (command: string): string => `"${commandLine(command, [address.normalised])}"`;
+  const run = (command: string, options = {}): string => `"${commandLine(command, [address.normalised], options)}"`;
   return [
     {
       id,
@@ -56,7 +56,7 @@ export function scriptImpacts({ address, mailboxId }: Holder, source: string): (
       what: `The Sieve script of ${address.normalised} ${effect === 'destroy' ? 'discards' : 'rejects'} all of its mail.`,
       isSweeping: true,
       domains: [address.domain],
-      undo: `run ${run('sieve deactivate')}${effect === 'destroy' ? ` and ${run('mailbox undelete')}` : ''}`,
+      undo: `run ${run('sieve deactivate')}${effect === 'destroy' ? ` and ${run('mailbox undelete', { discarded: true })}` : ''}`,
     },
   ];
 }

@@ -1,6 +1,7 @@
 /** Describes the events of a trace. It reads only what the caller may see. */
 import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
 import { ruleEventKind } from '../../delivery/rules/protocol.ts';
+import { keptEventKind } from '../../delivery/spool/protocol.ts';
 import { postReasons } from '../../mail/post-events.ts';
 import { quarantineWords } from '../held/quarantine-words.ts';
 import type { TraceEvent } from './trace.ts';
@@ -48,6 +49,8 @@ export function describe(event: TraceEvent, checks: Detail | undefined): string 
       : `would ${verdict}, but inbound.enforce is false`;
   }
   if (kind === ruleEventKind) return ruleWords(detail);
+  if (kind === keptEventKind)
+    return `${detail['reason']}, and kept in the mailbox of ${detail['address']} for "mailbox undelete --discarded"`;
   if (kind === 'ruleFailed') return `${ruleNameOf(detail)} could not ${detail['action']}: its address leads nowhere`;
   if (actor === deliveryDomains.kind) return outboundWords[kind]?.(key);
   if (actor === 'log') return undefined;

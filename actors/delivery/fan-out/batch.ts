@@ -143,7 +143,13 @@ export class Batches {
     const members = isSpam ? page.routed.map(withOwnMailbox) : page.routed;
     const routed = isSpam ? members.map(withoutOutside) : members;
     const isWithheld = isSpam && (archive !== null || members.some((each, at) => isOnlyOutside(each, routed[at]!)));
-    const ruled = await ruleMembers(this.#context, run, { bytes: form.bytes, isList: list !== null }, routed);
+    const ruled = await ruleMembers(
+      this.#context,
+      run,
+      { bytes: form.bytes, isList: list !== null },
+      routed,
+      page.dropped,
+    );
     events.push(...ruled.skipped);
     const redirected = ruled.branches.flatMap(({ held, recipients }) => (held.length === 0 ? recipients : []));
     const nested = await nestedSteps(core, step, list?.id, { ...page, routed: [...page.routed, ...redirected] });

@@ -32,6 +32,7 @@ export async function ruleMembers(
   { post, step }: Run,
   { bytes, isList }: { readonly bytes: Uint8Array; readonly isList: boolean },
   members: readonly RoutedRecipient[],
+  dropped: readonly RoutedRecipient[],
 ): Promise<RuledMembers> {
   const { address: from } = step;
   const context = { core, clock, random, options, hostname: from.slice(from.lastIndexOf('@') + 1) };
@@ -50,7 +51,7 @@ export async function ruleMembers(
   return {
     branches,
     skipped: stopped.map(({ normalised }) => ({ kind: 'skipped', address: normalised, via: from, reason: 'rule' })),
-    more: await onwardExtras(context, mail, all, ruling),
+    more: await onwardExtras(context, mail, all, ruling, dropped),
   };
 }
 

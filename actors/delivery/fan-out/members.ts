@@ -23,6 +23,8 @@ interface Candidate {
 
 export interface Page {
   readonly routed: RoutedRecipient[];
+  /** The members that discard or block the post, with the destinations that they would have had. */
+  readonly dropped: RoutedRecipient[];
   /** The `@domain` members. */
   readonly domains: string[];
   readonly skipped: { readonly address: string; readonly reason: string }[];
@@ -48,7 +50,7 @@ export async function resolvePage(
     const missed = new Set(await unreached(candidates.flatMap(({ account }) => account?.mailboxId ?? [])));
     candidates = candidates.filter(({ account }) => account !== undefined && missed.has(account.mailboxId));
   }
-  const page: Omit<Page, 'next'> = { routed: [], domains: [], skipped: [], readers: new Map() };
+  const page: Omit<Page, 'next'> = { routed: [], dropped: [], domains: [], skipped: [], readers: new Map() };
   const suspensions = await suspensionsAbove(core, step, candidates);
   const route = memberRouter(core);
   const outcomes = candidates.map(async (member): Promise<string | Route | null> => {
@@ -65,8 +67,10 @@ export async function resolvePage(
     else if (outcome.kind === 'refused') {
       page.skipped.push({ address, reason: outcome.why === 'unknownUser' ? 'unknown' : outcome.why });
       mayHaveMoved ||= account !== undefined;
-    } else if (outcome.kind === 'taken' && outcome.isDiscarded) page.skipped.push({ address, reason: 'discarded' });
-    else {
+    } else if (outcome.kind === 'taken' && outcome.isDiscarded) {
+      page.skipped.push({ address, reason: 'discarded' });
+      page.dropped.push({ ...outcome, given, normalised: address, notify: null, orcpt: null });
+    } else {
       const outside = (): Pick<RoutedRecipient, 'mailboxIds' | 'remote'> => ({
         mailboxIds: [],
         remote: [remoteAddress(given, parseSender(given))],
@@ -100,6 +104,7 @@ export async function withoutBlocking(
   return {
     ...page,
     routed: kept.filter((member) => member !== null),
+    dropped: [...page.dropped, ...blocked],
     skipped: [...page.skipped, ...blocked.map(({ normalised }) => ({ address: normalised, reason: 'blocked' }))],
   };
 }

@@ -31,7 +31,7 @@ import type {
 } from '../../mail/sieve/actions.ts';
 import { parseSharedName } from '../../user-data/mailbox/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
-import { discardKeepMs } from '../discard-time.ts';
+import { liveKeepMs } from '../discard-time.ts';
 import { contentOf, withAuthorEditsMarked, withEdits, withHonestEdits } from './edited-mail.ts';
 import { type Arrival, type FilterRun, isSpam, takePlanBytes } from './filtered-mail.ts';
 import { FolderFinder, hasUse } from './folder-finder.ts';
@@ -184,9 +184,9 @@ async function planOfActions(
     copies.stores.length === 0 && redirects.some(({ post, spooled }) => post !== undefined || spooled?.isStopped);
   const kept = needsCopy ? { ...copies, stores: keeping.stores } : copies;
   const plan = { ...keeping, ...kept, ...notified, redirects, rejection, marks, problems };
-  if (stores.length + redirects.length > 0) return plan;
+  if (stores.length > 0) return plan;
 
-  const keepMs = (await discardKeepMs(run.core, run.options)) ?? 0;
+  const keepMs = (await liveKeepMs(run.core, run.options)) ?? 0;
   return keepMs === 0 ? plan : { ...plan, keepMs };
 }
 

@@ -11,6 +11,7 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import type { signatureLines } from '../../directory/dkim/sign.ts';
+import { isJunkFor } from '../../inbound/inspect/assessment.ts';
 import type { Outcome } from '../../mail/outcome.ts';
 import { holdsAgeMsMax } from '../../user-data/legal-holds/protocol.ts';
 import type { HiddenCopy } from '../../user-data/mailbox/protocol.ts';
@@ -25,6 +26,7 @@ import { deliveredAtOnce, discardedAmong, type RoutedRecipient, sentCopyOf } fro
 import { branchOf, dispatch, type Parcel, type Taken, withScripts } from './dispatch.ts';
 import { confirmHolds, knownHolds, passedMailboxIds } from './held-accounts.ts';
 import { hiddenCopies, preserveEarly, preserveLate, preserveRefused } from './hidden-copies.ts';
+import { type Kept, keptCopies, mayBeKept, nothingKept, withKept } from './kept-copies.ts';
 import { hasGroups } from './posting.ts';
 import { checkQuarantineRoom } from './quarantine.ts';
 import { hasForwards, type SendLimiter } from './send-limiter.ts';
@@ -115,17 +117,18 @@ export async function acceptMail(
   const arrival = isCounted ? withCheckTime(incoming) : incoming;
   const builder = new BranchBuilder(context, arrival);
   const work: Work = { context, arrival, builder, routed: ruling === null ? allowed : routed, admitted };
+  const kept = ruling !== null || routed.some(mayBeKept) ? await keptFor(work, routed, allowed, ruling) : nothingKept;
   const isOrdinary = ruling === null && !isScheduled && assessment?.junk == null && !allowed.some(hasScripts);
   // Mail from outside that goes straight into its mailboxes has no hidden copy.
   const mayHide = !isOrdinary || origin != null || routed.some((each) => passedMailboxIds(each).length > 0);
   // With half the time to spare, a message seldom waits for the holds after its commit.
   const isUnsure = mayHide && !(await confirmHolds(context, holdsAgeMsMax / 2));
   const holds = knownHolds(core);
-  const isPlain = isOrdinary && holds === null;
+  const isPlain = isOrdinary && holds === null && kept.hidden.length === 0;
   // A hold can begin while a scheduled message waits, and a mailbox without one ignores the copy.
   const { main, outcomes, extras } = isPlain
     ? plainPlan(await builder.build(untreatedBranch(allowed), allowed, admitted), allowed)
-    : await fullPlan(work, { ruling, named: routed, allowed, isForAll: isScheduled && isCounted }, options);
+    : await fullPlan(work, { ruling, named: routed, allowed, kept, isForAll: isScheduled && isCounted }, options);
   const isWaiting = isScheduled || extras?.held?.some(({ cause }) => cause.reason !== 'spam') === true;
   const addressing = isWaiting ? await (await import('./addressing.ts')).addressingOf(work, resolved) : null;
   const { sentCopy, tracked, contentHash, dsn, call } = incoming;
@@ -228,11 +231,16 @@ interface Decided {
   readonly named: readonly RoutedRecipient[];
   /** Those of all branches, in their order. */
   readonly allowed: readonly RoutedRecipient[];
+  readonly kept: Kept;
   /** As in `hiddenCopies`. */
   readonly isForAll: boolean;
 }
 
-async function fullPlan(work: Work, { ruling, named, allowed, isForAll }: Decided, options: AskOptions): Promise<Plan> {
+async function fullPlan(
+  work: Work,
+  { ruling, named, allowed, kept, isForAll }: Decided,
+  options: AskOptions,
+): Promise<Plan> {
   const { context, arrival, builder } = work;
   let at = 0;
   const branches = ruling?.branches.map((branch) => ({
@@ -241,7 +249,7 @@ async function fullPlan(work: Work, { ruling, named, allowed, isForAll }: Decide
   })) ?? [untreatedBranch(allowed)];
   const batch = await batchOf(work, branches, ruling?.archives ?? []);
   if (arrival.assessment?.junk != null) await sortOutSpam(work, batch);
-  const hidden = await hiddenCopies(work, batch, ruling === null ? named : [...named, ...allowed], isForAll);
+  const forHolds = await hiddenCopies(work, batch, ruling === null ? named : [...named, ...allowed], isForAll);
   const mayRefuse = batch.drafts.length === 1 && batch.held.length === 0;
   const planned = await withScripts(context, batch.drafts, mayRefuse, options).catch((error: unknown) =>
     preserveRefused(work, batch.drafts[0]!.local, error),
@@ -249,12 +257,31 @@ async function fullPlan(work: Work, { ruling, named, allowed, isForAll }: Decide
   for (const body of planned.bodies) builder.addBody(body);
   const main =
     planned.drafts.find((draft) => draft.message === arrival.message || ruling === null) ?? emptyDraft(arrival.message);
-  if (ruling === null && batch.held.length + hidden.length === 0) return plainPlan(main, allowed);
+  if (ruling === null && batch.held.length + forHolds.length + kept.hidden.length === 0)
+    return plainPlan(main, allowed);
   // For older nodes, the plans of one mailbox have been merged into one copy.
   const outcomes = ruling === null ? deliveredAtOnce(allowed, main) : [...batch.outcomes, ...outcomesOf(ruling)];
   const others = planned.drafts.filter((draft) => draft !== main);
-  const extras = extrasOf(arrival, others, batch, hidden, ruling);
+  const extras = extrasOf(arrival, others, batch, forHolds, ruling, kept);
   return { main, outcomes, extras: extras && { ...extras, named } };
+}
+
+/** A virus is not kept, and neither is a copy whose sender gets a DSN. */
+export async function keptFor(
+  { context, arrival }: Work,
+  all: readonly RoutedRecipient[],
+  served: readonly RoutedRecipient[],
+  ruling: Ruling | null,
+): Promise<Kept> {
+  const { message, origin, virus, assessment } = arrival;
+  if (virus != null) return nothingKept;
+
+  const rejected = new Set(ruling?.rejected.map(({ recipient }) => recipient));
+  const named = all.filter((recipient) => !rejected.has(recipient));
+  const received = (given: string): string =>
+    (assessment?.headerLines ?? []).map((line) => `${line}\r\n`).join('') + arrival.received(given);
+  const isJunk = (mailboxId: string): boolean => assessment !== undefined && isJunkFor(assessment, mailboxId);
+  return keptCopies(context, { message, named, served, ruling, origin, received, isJunk });
 }
 
 /** @param others the drafts beside the main one */
@@ -264,18 +291,19 @@ export function extrasOf(
   batch: Batch,
   hidden: readonly HiddenCopy[],
   ruling: Ruling | null,
+  kept: Kept,
 ): Extras | undefined {
   return nonEmpty({
     branches: [...others.map(branchOf), ...batch.reports],
     held: batch.held,
-    hidden,
+    hidden: withKept(hidden, kept),
     rejections:
       ruling?.rejected.map(({ recipient: { given: address, notify, orcpt }, text }) => ({
         address,
         text,
         wishes: { notify, orcpt, dsn },
       })) ?? [],
-    events: [...batch.events, ...(ruling?.events ?? [])].slice(0, eventsMax),
+    events: [...batch.events, ...(ruling?.events ?? []), ...kept.events].slice(0, eventsMax),
   });
 }
 

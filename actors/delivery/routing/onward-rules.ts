@@ -11,6 +11,7 @@ import type { RulableMail, Ruling, RulingContext } from './ruling.ts';
 import { archiveBranches } from './archives.ts';
 import type { RoutedRecipient } from './copies.ts';
 import { confirmHolds, everyAccount, heldAccounts, passedMailboxIds, readHolds } from './held-accounts.ts';
+import { keptCopies, withKept } from './kept-copies.ts';
 
 export interface OnwardExtras {
   readonly extras: Extras;
@@ -18,17 +19,24 @@ export interface OnwardExtras {
   readonly bodies: readonly BodyAttachment[];
 }
 
-/** Returns the trace events, the archive reports and the hidden copies for `targets`, or null if there are none. */
+/**
+ * Returns the trace events, the archive reports and the hidden copies for `targets`, or null if there are none.
+ * @param dropped further targets, which discard or block the message
+ */
 export async function onwardExtras(
   context: RulingContext & { readonly random: Random },
   mail: RulableMail,
   targets: readonly RoutedRecipient[],
   ruling: Ruling | null,
+  dropped: readonly RoutedRecipient[] = [],
 ): Promise<OnwardExtras | null> {
-  const hidden = await hiddenCopies(context, targets, ruling);
-  if (ruling === null) return hidden.length === 0 ? null : { extras: { hidden }, bodies: [] };
+  const served = ruling?.branches.flatMap(({ recipients }) => recipients) ?? targets;
+  const named = [...dropped, ...targets];
+  const kept = await keptCopies(context, { message: mail.message, named, served, ruling, isOnward: true });
+  const hidden = withKept(await hiddenCopies(context, targets, ruling), kept);
+  if (ruling === null) return hidden.length === 0 ? null : { extras: { hidden, events: kept.events }, bodies: [] };
   const { branches, bodies } = await archiveBranches(context, mail, ruling.archives);
-  return { extras: { branches, hidden, events: ruling.events }, bodies };
+  return { extras: { branches, hidden, events: [...ruling.events, ...kept.events] }, bodies };
 }
 
 /** An account under a legal hold needs a copy if the message is for it, and enters none of its folders. */

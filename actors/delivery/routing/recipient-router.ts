@@ -302,11 +302,12 @@ export class RecipientRouter {
     }
     keepUnforwarded(gathered);
     clearSharedForwarders(gathered);
-    const onward = remote.size + groups.size;
-    if (mailboxIds.size + onward === 0) return gathered.discarding.size > 0 ? discarded : refuse('unknownUser');
-    if (!gathered.hasRoom && onward === 0) return refuse('full');
     const bypassedMailboxIds = [...gathered.bypassed.values()].map(({ mailboxId }) => mailboxId);
     const bypassed = bypassedMailboxIds.length === 0 ? {} : { bypassedMailboxIds };
+    const onward = remote.size + groups.size;
+    if (mailboxIds.size + onward === 0)
+      return gathered.discarding.size > 0 ? { ...discarded, ...bypassed } : refuse('unknownUser');
+    if (!gathered.hasRoom && onward === 0) return refuse('full');
     const filtered = gathered.filtered.size === 0 ? {} : { filteredMailboxIds: [...gathered.filtered] };
     const crossings = [...gathered.mailboxAddresses].filter(([, address]) => !address.endsWith(`@${first.domain}`));
     const links = linksOf(gathered, first.domain);

@@ -13,7 +13,7 @@ import { readAll } from '../../mail/mime/open-message.ts';
 import type { Outcome } from '../../mail/outcome.ts';
 import type { Addressing } from '../addressees.ts';
 import type { Rejection, SpoolCommand } from '../spool/protocol.ts';
-import { type Arrival, extrasOf, outcomesOf, screenMailboxes, type Work } from './accept.ts';
+import { type Arrival, extrasOf, keptFor, outcomesOf, screenMailboxes, type Work } from './accept.ts';
 import { applyRules } from './apply-rules.ts';
 import { batchOf } from './batch.ts';
 import { BranchBuilder } from './branch.ts';
@@ -85,7 +85,7 @@ async function rebuild(context: Context & { readonly sendLimiter: SendLimiter },
     ...(await hiddenCopies(work, batch, [...named, ...allowed], true)).filter(({ reason }) => reason !== 'sent'),
   ];
 
-  const extras = extrasOf(arrival, planned.drafts, batch, hidden, ruling);
+  const extras = extrasOf(arrival, planned.drafts, batch, hidden, ruling, await keptFor(work, named, allowed, ruling));
   const failed = failuresOf({ ...given, routes });
   const rejections = [...(extras?.rejections ?? []), ...failed.rejections];
   const addressees = addressing.addressees.flatMap((each, at) => (routes[at] ? { ...each, routed: routes[at] } : []));

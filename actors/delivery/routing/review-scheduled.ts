@@ -132,6 +132,11 @@ async function revised(
     const { mailboxIds, given } = routed[index]!;
     return mailboxIds.map((mailboxId): HiddenCopy => ({ mailboxId, reason: 'quarantined', recipients: [given] }));
   });
+  // The copy that an account keeps of its forward must not bypass the review.
+  const withheld = (copy: HiddenCopy): HiddenCopy =>
+    copy.discard === undefined || stops.length === 0
+      ? copy
+      : { ...copy, discard: { ...copy.discard, isWithheld: true } };
   const rest = <Form extends Branch>(whole: Form) => {
     const { post: _post, ...form } = whole;
     return { ...form, ...partOf(whole, (key) => !stopped.has(key)) };
@@ -144,7 +149,7 @@ async function revised(
       ...rest(accept),
       branches: [...(accept.branches ?? []).map((form) => (form.isReport ? form : rest(form))), ...reports],
       held: notices,
-      hidden: [...(accept.hidden ?? []), ...hidden],
+      hidden: [...(accept.hidden ?? []).map(withheld), ...hidden],
       events: [...(accept.events ?? []), ...events],
     },
     bodies,

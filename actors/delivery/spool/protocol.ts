@@ -60,7 +60,7 @@ export interface Rejection {
 export interface Extras {
   readonly branches?: readonly Branch[];
   readonly held?: readonly QuarantineNotice[];
-  /** For accounts under a legal hold. */
+  /** For accounts under a legal hold, and for the mailboxes that keep it as discarded mail. */
   readonly hidden?: readonly HiddenCopy[];
   readonly rejections?: readonly Rejection[];
   /** For the trace of the message. */
@@ -97,6 +97,9 @@ export interface SpoolProtocol {
   notice: SpoolCommand;
   answers: SpoolAnswers;
 }
+
+/** A trace event that names the mailbox which keeps a message as discarded mail. */
+export const keptEventKind = 'kept';
 
 export const spools = defineActor<SpoolProtocol>('spool');
 

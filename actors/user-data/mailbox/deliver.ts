@@ -219,7 +219,7 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
   if (!isStoredAsSent)
     preserveHidden(box, message, hiddenCopyOf(turn, recipient), defaultFolders.get(recipient.folder));
   if (plan?.keepMs !== undefined && places.length === 0) {
-    const reason = isRejected ? 'rejected by a Sieve script' : 'discarded by a Sieve script';
+    const reason = `${isRejected ? 'rejected' : plan.redirects.length > 0 ? 'redirected' : 'discarded'} by a Sieve script`;
     delivery.discard ??= [recipient, { reason, folder: recipient.folder, keepMs: plan.keepMs }];
   }
   const [first = notStored, ...more] = places;

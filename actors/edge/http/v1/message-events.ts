@@ -8,6 +8,7 @@ import { z } from '@hono/zod-openapi';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import type { InspectedEvent } from '../../../admin/status/trace.ts';
 import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
+import { keptEventKind } from '../../../delivery/spool/protocol.ts';
 import { groupsIn, isOfMember, postEventKinds } from '../../../mail/post-events.ts';
 import type { ApiContext, Caller } from './api-context.ts';
 import { noSuchMessage } from './codes.ts';
@@ -83,7 +84,7 @@ function linesForSender(events: readonly InspectedEvent[], ownMailboxId: string 
       Object.keys(event.detail).filter((name) => !names.has(name));
     const { via, given } = event.detail;
     // These name the rules of other domains, and the targets of forwards.
-    if ('rule' in event.detail) return [];
+    if ('rule' in event.detail || event.kind === keptEventKind) return [];
     if (postEventKinds.has(event.kind)) {
       // A group counts as one recipient, under the address that the sender gave.
       if (event.kind !== 'posted' || via !== undefined || given === undefined || targets.has(given)) return [];

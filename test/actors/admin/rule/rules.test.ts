@@ -62,6 +62,7 @@ void test('rules are added, ordered, changed, explained and removed', async () =
    and  the size is over 10 bytes
    then tag the subject with "bill"
    and  skip the later rules
+   warning: In the rule "tag", "the size is over 10 bytes" holds for every message.
 2. scripts (inbound, outbound, internal)
    if   the sender is not *@xn--bcher-kva.test
    and  an attachment is named *.bat
@@ -286,7 +287,7 @@ void test('an archive that leads nowhere raises an alert', async () => {
 
 void test('a rule that will not do what was meant gets a warning, and a footer can come from a file', async () => {
   const warned = async (line: string) => (await world.admin.cli(wordsOf(line))).err;
-  assert.match(await warned('rule add no --direction inbound --attachment-name exe --reject No'), /write \.exe/);
+  assert.equal(await warned('rule add no --direction inbound --attachment-name exe --reject No'), '');
   assert.match(await warned('rule add last --direction inbound --footer A\\nB --stop'), /--footer-file/);
   assert.match(await warned('rule add journal --archive j@out.test'), /"no" refuses[^]*"last" stops.*--position 1/);
   assert.match(await warned('rule add ann --to ann@a.example --junk'), /not cover boss@a.example.*--to-account/);
