@@ -60,11 +60,10 @@ void test('an upload warns of each missing folder once, and of no other', async 
     fileinto :create "Shared/${bob}/INBOX";
     fileinto "inbox"; fileinto "kunden/B&APw-ro"; fileinto :create "New"; fileinto "Lists/\${1}";
     fileinto :specialuse "\\\\Junk" "Spam"; if mailboxexists "Maybe" { fileinto "Maybe"; }`;
-  assert.deepEqual((await world.admin.cli(['sieve', 'put', ann, '-'], script)).text.trim().split('\n'), [
-    `The script "main" of ${ann} is active.`,
-    'Warning: Line 2: The folder "INBOX.Kunden.Büro" does not exist. Did you mean "Kunden/Büro"?',
-    'Warning: Line 2: The folder "Gone" does not exist. Create it, or add :create.',
-    `Warning: Line 3: The folder "Shared/${bob}/INBOX" does not exist, or the account may not add messages to it.`,
+  assert.deepEqual((await world.admin.cli(['sieve', 'put', ann, '-'], script)).err.trim().split('\n'), [
+    'warning: Line 2: The folder "INBOX.Kunden.Büro" does not exist. Did you mean "Kunden/Büro"?',
+    'warning: Line 2: The folder "Gone" does not exist. Create it, or add :create.',
+    `warning: Line 3: The folder "Shared/${bob}/INBOX" does not exist, or the account may not add messages to it.`,
   ]);
 });
 

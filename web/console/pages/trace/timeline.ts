@@ -186,7 +186,7 @@ function Timeline({ trace, onOffset }: TimelineProps): VNode<any> {
 }
 
 /** The server's description of these events has all their facts. */
-const described = /^(?:posted|skipped|stopped|review)/;
+const described = /^(?:posted|skipped|stopped|review|kept)/;
 
 function eventView({ kind, at, detail, account, description }: Trace['events'][number]): VNode<any> {
   const { tone, title } = describeEvent(kind, detail);
