@@ -29,7 +29,17 @@ export default {
     quarantine: { task: 'everyday', summary: 'Review spam, viruses and the mail that rules hold' },
   },
   commands: async () => (await import('../../actors/admin/held/held-cli.ts')).heldCli,
-  service: async (context) => (await import('../../actors/delivery/held-mail/service.ts')).heldMailService(context),
+  alerts: async () => (await import('../../actors/admin/held/alerts.ts')).heldMailAlerts,
+  async service(context) {
+    const { heldMailService } = await import('../../actors/delivery/held-mail/service.ts');
+    const { ownOriginOf } = await import('../../actors/edge/edge-specs.ts');
+    const { webOriginOf } = await import('../../actors/base/config/http-listener.ts');
+    const { config } = context;
+    return heldMailService(context, {
+      ownOrigin: ownOriginOf(config),
+      webOrigin: webOriginOf(config.http.listen, config.hostname),
+    });
+  },
   runsInRehearsal: true,
   endpoints: async () => (await import('../../actors/admin/held/held-admin.ts')).heldAdmin,
   async lifeCycle() {

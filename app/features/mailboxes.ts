@@ -51,7 +51,14 @@ export default {
   async service({ clock, random, log, map }) {
     const { quotaWarningService } = await import('../../actors/user-data/mailbox/quota-service.ts');
     const { isOn } = await import('../../cluster/membership/metadata/features.ts');
-    return quotaWarningService({ clock, random, log, isSupported: () => isOn(map(), '0.2.0') });
+    return quotaWarningService({
+      clock,
+      random,
+      log,
+      isSupported: () => isOn(map(), '0.2.0'),
+      forward: async (...given) =>
+        (await import('../../actors/delivery/routing/notify-people.ts')).notifyPeople(...given),
+    });
   },
   lifeCycle: async () => [
     (await import('../../actors/admin/mailbox/mail-holding.ts')).mailHolding,

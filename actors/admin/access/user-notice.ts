@@ -5,8 +5,12 @@
  * mailbox, so no forward, Sieve script, relay host, spam check or quota applies to it.
  */
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
-import { formatTime } from '../../../runtime/cli/units.ts';
-import { mailboxesReached, type NoticeContext, storeInInbox } from '../../delivery/routing/server-notice.ts';
+import {
+  mailboxesReached,
+  type NoticeContext,
+  readableTime,
+  storeInInbox,
+} from '../../delivery/routing/server-notice.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { targetOf } from '../directory.ts';
 import { parseAddress } from '../../mail/address.ts';
@@ -49,7 +53,7 @@ export async function storeNotice(context: NoticeContext, mailboxId: string, not
   const { requester, acts, repeatKey } = notice;
   const fingerprint = repeatKey === null ? null : `notice ${digest([repeatKey, requester, ...acts])}`;
   const lines = [
-    `At ${formatTime(context.clock.nowMs())}, ${requester} asked to:`,
+    `On ${readableTime(context.clock.nowMs())}, ${requester} asked to:`,
     '',
     ...acts.slice(0, actsListedMax).map(listItem),
     ...(acts.length > actsListedMax ? [`- make ${acts.length - actsListedMax} more changes of this kind`] : []),

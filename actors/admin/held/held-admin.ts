@@ -214,9 +214,14 @@ export const heldRelease = adminRow({
     );
     const { decisions } = await decideEach(ids, async (id) => {
       const command = { kind: 'release', id, by: context.caller.name, force } as const;
-      if (found[ids.indexOf(id)]!.groupId !== '') return await ask(context, heldMailWith(id), command);
+      const held = found[ids.indexOf(id)]!;
+      if (held.groupId !== '') return await ask(context, heldMailWith(id), command);
       const { releaseQuarantined } = await import('./release.ts');
-      return await releaseQuarantined(context, { ...command, isHam: train });
+      return await releaseQuarantined(
+        context,
+        { ...command, isHam: train },
+        held.outcome === null && held.reason === 'spam',
+      );
     });
     return { decisions, ...(notes.length > 0 && { notes }) };
   },

@@ -2,6 +2,7 @@
 import { refused } from '../../../runtime/base/errors.ts';
 import { startRun } from '../../delivery/filter/filter-copies.ts';
 import { withPlans } from '../../delivery/filter/plan.ts';
+import { withForward } from '../../delivery/filter/released-forward.ts';
 import { type Decision, heldMailWith, type Release } from '../../delivery/held-mail/protocol.ts';
 import { presentRoutes } from '../../delivery/routing/addressing.ts';
 import { headerLines } from '../../delivery/routing/copies.ts';
@@ -16,12 +17,16 @@ import { junkField } from '../../mail/verdict-fields.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 
-export async function releaseQuarantined(context: AdminContext, command: Release): Promise<Decision | null> {
+export async function releaseQuarantined(
+  context: AdminContext,
+  command: Release,
+  isSpam: boolean,
+): Promise<Decision | null> {
   const { core, clock, principal } = context;
   const ref = heldMailWith(command.id);
   const parcel = await query(context, ref, { kind: 'parcel', id: command.id });
   if (parcel === null) return await core.ask(ref, command, { principal });
-  const { signature, ...facts } = parcel.facts;
+  const { signature, served = [], ...facts } = parcel.facts;
   const run = startRun(core, context, { principal });
   // The trace shows a redirect that a limit stopped.
   const sendLimiter = new SendLimiter(core, clock, { warn: () => undefined });
@@ -44,7 +49,9 @@ export async function releaseQuarantined(context: AdminContext, command: Release
         ...(signature !== undefined && { signature: () => Promise.resolve(signature) }),
         ...(post && { groupIds: postedGroupIds(post.targets) }),
       };
-      const planned = await withPlans(run, copies, { mail, through: [], depth: 0 });
+      const planned = isSpam
+        ? await Promise.all(copies.map((copy) => withForward(run, mail, copy, served)))
+        : await withPlans(run, copies, { mail, through: [], depth: 0 });
       recipients.push(groupedByMailbox(planned));
     }
   } catch (error) {
@@ -74,14 +81,14 @@ async function forPresentMembers(
   const routes = await presentRoutes(context, addressing);
   if (routes.every((route, at) => route === addressing.addressees[at]!.routed)) return null;
 
-  const rerouted = await reroute(context, { accept, addressing, routes, prepare: forInbox });
+  const rerouted = await reroute(context, { accept, addressing, routes, prepare: forInbox, isReviewed: true });
   checkFitsSpool(rerouted.accept);
   if (!rerouted.reachesNobody) return rerouted;
   // The stored copies would reach the members who have left.
   if (routes.some((route) => route !== null)) {
     throw refused('heldRecipientRemoved', {
-      problem: `The recipients of the message ${id} have changed, and a rule, a block list or the ban on forwarding spam keeps it from them.`,
-      fix: `change that rule, list or forward and repeat this command, or run "ringpost quarantine reject ${id}".`,
+      problem: `The recipients of the message ${id} have changed, and a rule or a block list keeps it from them.`,
+      fix: `change that rule or list and repeat this command, or run "ringpost quarantine reject ${id}".`,
     });
   }
   if (force) return null;

@@ -10,8 +10,9 @@ import { type Group, groups } from '../../directory/group/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { MemberWalk } from '../routing/member-walk.ts';
+import { notifyPeople } from '../routing/notify-people.ts';
 import { admissionOf, isSameOrganisation } from '../routing/posting.ts';
-import { mailboxesReached, type NoticeContext, storeInInbox } from '../routing/server-notice.ts';
+import type { NoticeContext } from '../routing/server-notice.ts';
 import { options } from './members.ts';
 import type { Run, Step } from './protocol.ts';
 
@@ -66,7 +67,7 @@ export async function reportHeldAgain(parts: Omit<NoticeContext, 'principal'>, {
   if (outer === null) return;
   const context = { ...parts, principal: options.principal };
   const domain = domainOfAddress(outer.address);
-  const owners = (await enabledOwners(parts.core, outer)).map(({ mailboxId }) => mailboxId);
+  const owners = (await enabledOwners(parts.core, outer)).map(({ address }) => address);
 
   const { mailId } = post.message;
   const nested = domainOfAddress(step.address) === domain ? step.address : 'a group of another domain';
@@ -77,7 +78,7 @@ export async function reportHeldAgain(parts: Omit<NoticeContext, 'principal'>, {
     '',
     `An operator sees the details with: ${commandLine('trace', [mailId])}`,
   ];
-  const fingerprint = `held again ${digest([mailId, nested])}`;
-  for (const mailboxId of owners.length > 0 ? owners : await mailboxesReached(context, `postmaster@${domain}`))
-    await storeInInbox(context, mailboxId, fingerprint, () => ({ subject, lines }));
+  const notice = { key: `held again ${digest([mailId, nested])}`, subject, lines };
+  for (const address of owners.length > 0 ? owners : [`postmaster@${domain}`])
+    await notifyPeople(context, address, notice);
 }

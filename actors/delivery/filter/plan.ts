@@ -293,7 +293,7 @@ async function withSends(
 }
 
 /** @param through as in `Arrival`, for the local targets */
-async function planSend<Head>(
+export async function planSend<Head>(
   run: FilterRun,
   arrival: Arrival,
   send: Send<Head>,
@@ -335,7 +335,7 @@ function canNotify(arrival: Arrival): boolean {
 }
 
 /** Returns the text of a permanent failure, and throws any other. A bug in one script's run must not block the message. */
-function reasonOf(error: unknown): string {
+export function reasonOf(error: unknown): string {
   if (error instanceof InvariantError || (error instanceof OperationError && error.data.transient)) throw error;
   return oneLine(error instanceof Error ? error.message : String(error));
 }

@@ -10,6 +10,7 @@ import { nothingWished } from '../../mail/dsn-wishes.ts';
 import type { Onward } from '../../mail/filter-plan.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { withoutFields } from '../../mail/sealed-fields.ts';
+import { destinationKeys, withOnly } from '../addressees.ts';
 import { headerLines, originalOf, type RoutedRecipient, withoutSuccess } from '../routing/copies.ts';
 import { forwardedForm } from '../routing/forwarded-form.ts';
 import { destinationCount } from '../routing/recipient-router.ts';
@@ -28,6 +29,7 @@ export const rememberedMs = 24 * 3_600_000;
 
 /**
  * @param edited the arrival with the edits that `withHonestEdits` allows
+ * @param served set for the forward of an account: the destinations to leave out
  * @throws {OperationError} permanent if the message must not or cannot be redirected
  */
 export async function prepareRedirect(
@@ -35,11 +37,12 @@ export async function prepareRedirect(
   arrival: Arrival,
   edited: Arrival,
   address: string,
+  served?: readonly string[],
 ): Promise<Send<Pick<Onward, 'address' | 'mark' | 'content'>> & { readonly isPartlyBlocked: boolean }> {
   const { mail, recipient, through } = arrival;
   const { header } = mail.message;
   if (isSpam(arrival)) throw actionFailed('spam is not redirected');
-  await requireAllowed(run, address);
+  if (served === undefined) await requireAllowed(run, address);
   // A digest, so that the field reveals nothing about the mailbox.
   const stamp = digest(['redirected', recipient.mailboxId, header.messageId ?? '']).slice(0, 22);
   const stamps = headerValues(mail.bytes)(redirectedByName.toLowerCase());
@@ -50,7 +53,8 @@ export async function prepareRedirect(
   // A report names the address that the sender used, and not the target of an earlier redirect.
   const orcpt = recipient.isRedirected ? wishes.orcpt : originalOf(recipient.address);
   const target = await routeOnward(run, address, { notify: wishes.notify, orcpt });
-  const found = await withoutBlocking(run, arrival, target);
+  const open = await withoutBlocking(run, arrival, target);
+  const found = served === undefined ? open : withoutServed(open, served);
   const isOnPath = (id: string): boolean => id === recipient.mailboxId || through.includes(id);
   if (found.mailboxIds.some(isOnPath)) {
     throw actionFailed('it leads back to a mailbox that has redirected the message');
@@ -69,13 +73,20 @@ export async function prepareRedirect(
   return {
     head: { address, mark: key === null ? null : { key, periodMs: rememberedMs }, ...contentOf(edited, arrival) },
     mail: edited.mail,
-    isPartlyBlocked: found !== target,
+    isPartlyBlocked: open !== target,
     routed: await withVia(run, arrival, routed),
     copiesOf: async (form, part) => ({
-      ...onwardCopies(mail, part, lines, [...through, recipient.mailboxId]),
+      // The forwards of several accounts to one target give it one copy.
+      ...onwardCopies(mail, part, lines, served === undefined ? [...through, recipient.mailboxId] : []),
       outgoing: await outgoingOf(run, form, part, lines),
     }),
   };
+}
+
+function withoutServed(target: RoutedRecipient, served: readonly string[]): RoutedRecipient {
+  const keys = new Set(destinationKeys(target).filter((key) => !served.includes(key)));
+  const { groups = [], ...rest } = withOnly(target, keys);
+  return groups.length === 0 ? rest : { ...rest, groups };
 }
 
 /** Leaves out the destinations in other hosted domains that block the sender. */

@@ -101,7 +101,7 @@ export async function ruledCopies(
 }
 
 /** The address that received the message can be an alias in another domain, or a group. */
-async function senderOf({ core, options, router }: FilterRun, { recipient }: Arrival): Promise<string> {
+export async function senderOf({ core, options, router }: FilterRun, { recipient }: Arrival): Promise<string> {
   const { accountId } = await core.query(mailboxes.ref(recipient.mailboxId), { kind: 'summary' }, options);
   return (accountId === null ? null : await router.primaryAddressOf(accountId)) ?? recipient.address.toLowerCase();
 }

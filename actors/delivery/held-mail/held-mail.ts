@@ -7,7 +7,6 @@
  */
 import { type ActorKind, Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
-import { hourMs } from '../../../runtime/base/durations.ts';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
 import { parseSender } from '../../mail/address.ts';
@@ -18,10 +17,10 @@ import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
 import { rejectedByRule, tellPostOutcome } from '../not-released.ts';
 import { quarantinedMailOf, sentMail, type WaitingMail, waitingPage } from '../waiting-mail.ts';
 import { dueDigests, endDigest } from './digests.ts';
+import { dueNotices } from './due-notices.ts';
 import {
   allHeldMail,
   type Decision,
-  type DueNotice,
   heldIdOf,
   heldMail,
   type HeldMailAnswers,
@@ -36,7 +35,6 @@ import {
   listedMax,
   newestFirst,
   type Pool,
-  poolOf,
   quarantineReasons,
   quarantineScopes,
   tendEveryMs,
@@ -61,9 +59,6 @@ import {
 } from './rows.ts';
 
 const messagesPerTurn = 25;
-const noticeRowsPerTurn = 2_000;
-/** The reviewers of an address get at most one notice in this time. */
-const noticeGapMs = 4 * hourMs;
 
 const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
   release(turn, command) {
@@ -117,7 +112,7 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
       const message = { ...row.message, address: to };
       leave(turn, row);
       enter(turn, { ...row, message });
-      if (poolOf(message.quarantine!) !== 'spam') remind(turn, message);
+      if (message.reason !== 'spam') remind(turn, message);
     }
     return new Continue(command);
   },
@@ -129,7 +124,7 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
       turn.delete(key);
       expire(turn, String(key[2]), Number(key[1]));
     }
-    return rows.length < messagesPerTurn ? dueNotices(turn) : new Continue(command);
+    return rows.length < messagesPerTurn ? dueNotices(turn, command.keepMs) : new Continue(command);
   },
 
   notified(turn, { address }) {
@@ -341,16 +336,4 @@ function expire(turn: Turn, id: string, keptSinceMs: number): void {
 function keepSince(turn: Turn, row: HeldRow, keptSinceMs: number): void {
   leave(turn, row);
   enter(turn, { ...row, message: { ...row.message, keptSinceMs } });
-}
-
-function dueNotices(turn: Turn): DueNotice[] {
-  return turn.range<NoticeRow>({ prefix: ['n'], limit: noticeRowsPerTurn }).flatMap(({ key, value }) => {
-    const { firstId, notifiedMs } = value;
-    if (turn.nowMs < notifiedMs + noticeGapMs && !isFuture(turn, notifiedMs)) return [];
-    const address = String(key[1]);
-    const usage = usageOf(turn, address);
-    if (firstId !== null && usage.messages > 0) return [{ address, firstId, ...usage }];
-    turn.delete(key);
-    return [];
-  });
 }

@@ -66,6 +66,8 @@ export interface ReleaseFacts {
   readonly sealedFields?: readonly string[];
   /** The DKIM lines of a submitted message, for a redirect to another server. */
   readonly signature?: string;
+  /** For spam: the first destinations of the message. Each has a copy of its own, so a forward leaves them out. */
+  readonly served?: readonly string[];
 }
 
 /** Its copies have no Junk mark and no plans. The scripts run at the release. */
@@ -136,6 +138,9 @@ export interface DueNotice extends HeldUsage {
   readonly address: string;
   /** The first message since the last notice. It identifies this notice. */
   readonly firstId: string;
+  /** Of the oldest message. An older leader gives neither. */
+  readonly expiresMs?: number;
+  readonly isExpiring?: boolean;
 }
 
 /** The spam that a mailbox has got since its last digest. */

@@ -6,14 +6,7 @@ import { senderLine } from '../../mail/sender-line.ts';
 import { tellNotReleased } from '../not-released.ts';
 import { bodiesOfAccept, branchesOf, type SpoolCommand, spools } from '../spool/protocol.ts';
 import { addToDigest } from './digests.ts';
-import {
-  type HeldMessage,
-  type HeldOutcome,
-  poolOf,
-  quarantineIdOf,
-  type QuarantineNotice,
-  type Release,
-} from './protocol.ts';
+import { type HeldMessage, type HeldOutcome, quarantineIdOf, type QuarantineNotice, type Release } from './protocol.ts';
 import { bodiesOf, decidedKey, type DecidedRow, enter, heldKey, type QuarantinedRow, remind } from './rows.ts';
 
 const recipientsKeptMax = 20;
@@ -53,7 +46,7 @@ export function quarantine(turn: Turn, notice: QuarantineNotice): boolean {
   for (const each of bodiesOf({ message, parcel })) turn.holdBody(each.body, each.tag);
   record(turn, { message, parcel }, 'reviewHeld', { reason: cause.reason, ...causeDetail(notice) });
   if (cause.reason === 'spam') return addToDigest(turn, cause.mailboxId, id);
-  return poolOf(notice) !== 'spam' && remind(turn, message);
+  return remind(turn, message);
 }
 
 function onlyMailboxOf(accept: SpoolCommand): string | null {

@@ -3,7 +3,7 @@
  * its release needs a confirmation. Its period starts again, because the reviewers could not reach it meanwhile.
  */
 import type { ActorRestore } from '../../../runtime/backup/restore/protocol.ts';
-import { type HeldMailProtocol, poolOf } from './protocol.ts';
+import type { HeldMailProtocol } from './protocol.ts';
 import { bodiesOf, enter, expiryKey, type HeldRow, remind, tendTimer } from './rows.ts';
 
 export const heldMailRestore: ActorRestore = {
@@ -20,7 +20,7 @@ export const heldMailRestore: ActorRestore = {
         continue;
       }
       enter(actor, { parcel: row.parcel, message: { ...row.message, keptSinceMs: actor.nowMs, isRestored: true } });
-      if (quarantine === undefined || poolOf(quarantine) !== 'spam') remind(actor, row.message);
+      if (quarantine?.cause.reason !== 'spam') remind(actor, row.message);
     }
     actor.setTimer(tendTimer, actor.nowMs);
   },

@@ -29,7 +29,7 @@ export interface DecidedRow extends Pick<HeldMessage, 'id' | 'mailId' | 'address
   readonly outcome: HeldOutcome;
 }
 
-/** Present while an address has mail that its reviewers have not been notified of, and for a while after a notice. */
+/** Present while an address has mail that waits for its reviewers, and for a while after a notice. */
 export interface NoticeRow {
   readonly firstId: string | null;
   readonly notifiedMs: number;

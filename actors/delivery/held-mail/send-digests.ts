@@ -1,13 +1,15 @@
 /** Tells users of their quarantined spam. A digest is plain text, and its link only opens the page on which the user signs in. */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
-import { formatDuration, formatPlural, formatTime, visibleText } from '../../../runtime/cli/units.ts';
+import { formatPlural, visibleText } from '../../../runtime/cli/units.ts';
 import type { DueDigest, HeldMailProtocol, HeldMessage } from './protocol.ts';
-import { type NoticeContext, storeInInbox } from '../routing/server-notice.ts';
+import { domainOfAddress } from '../../mail/address.ts';
+import { notifyPeople } from '../routing/notify-people.ts';
+import { accountOfMailbox, type NoticeContext, readableTime } from '../routing/server-notice.ts';
 
 export interface Wording {
   readonly keepMs: number;
-  /** '' if the cluster has no public address. */
+  /** '' if the node has no HTTP listener. */
   readonly publicUrl: string;
 }
 
@@ -16,12 +18,13 @@ const quotedCharactersMax = 100;
 export const pageOf = ({ publicUrl }: Wording, path: string): string =>
   publicUrl === '' ? `the page ${path} of your mail server` : publicUrl + path;
 
-/** Returns the failures, after it has tried every digest. */
+/** Returns the failures, after it has tried every digest. Adds the domains in which no person gets one to `untold`. */
 export async function sendDigests(
   context: NoticeContext,
   partition: ActorRef<HeldMailProtocol>,
   gapMs: number,
   wording: Wording,
+  untold: Set<string>,
 ): Promise<unknown[]> {
   const { core, principal } = context;
   const failures: unknown[] = [];
@@ -31,42 +34,68 @@ export async function sendDigests(
   for await (const page of pages) {
     for (const due of page.due) {
       await sendDigest(context, partition, due, wording)
-        .then(() =>
-          core.ask(partition, { kind: 'digested', mailboxId: due.mailboxId, firstId: due.ids[0]! }, { principal }),
-        )
+        .then(async (domain) => {
+          if (domain !== null) untold.add(domain);
+          else
+            await core.ask(
+              partition,
+              { kind: 'digested', mailboxId: due.mailboxId, firstId: due.ids[0]! },
+              { principal },
+            );
+        })
         .catch((error: unknown) => failures.push(error));
     }
   }
   return failures;
 }
 
+/** Returns the domain of the account if no person gets the digest, and else null. */
 async function sendDigest(
   context: NoticeContext,
   partition: ActorRef<HeldMailProtocol>,
   { mailboxId, ids, count }: DueDigest,
   wording: Wording,
-): Promise<void> {
+): Promise<string | null> {
   const { core, principal } = context;
   const found = await Promise.all(ids.map((id) => core.query(partition, { kind: 'find', id }, { principal })));
   const waiting = found.flatMap((each) => (each?.outcome === null ? [each] : []));
-  if (waiting.length === 0) return;
+  const account = await accountOfMailbox(context, mailboxId);
+  if (waiting.length === 0 || account === null) return null;
+
+  const { address, enabled } = account;
   const unlisted = count - ids.length;
-  const subject = `${formatPlural(waiting.length + unlisted, 'new message')} in your quarantine`;
+  const counted = formatPlural(waiting.length + unlisted, 'new message');
+  const expiresMs = Math.min(...waiting.map(({ keptSinceMs }) => keptSinceMs)) + wording.keepMs;
+  const forOperator = `An operator can release them at ${pageOf(wording, '/console/quarantine')}`;
+  const summary = (step: string): string[] => [
+    `Some messages to ${address} look like spam, so they were not delivered. Their senders may be forged.`,
+    step,
+    `Otherwise you need to do nothing. The first is deleted ${unlisted > 0 ? 'before' : 'on'} ${readableTime(expiresMs)}.`,
+  ];
+  const outsideLines = summary(
+    enabled
+      ? `To read or release one, sign in as ${address} at ${pageOf(wording, '/account/quarantine')}`
+      : forOperator,
+  );
   const lines = [
-    'These messages look like spam, so they were not delivered. Their senders may be forged.',
-    `To read or release one, sign in at ${pageOf(wording, '/account/quarantine')}`,
-    `Otherwise you need to do nothing. They are deleted after ${formatDuration(wording.keepMs)}.`,
+    ...outsideLines,
     ...waiting.flatMap(entryOf),
     ...(unlisted > 0 ? ['', `The page has ${unlisted} more.`] : []),
   ];
-  await storeInInbox(context, mailboxId, `digest ${ids[0]}`, () => ({ subject, lines }));
+  const key = `digest ${ids[0]}`;
+  if (await notifyPeople(context, address, { key, subject: `${counted} in your quarantine`, lines, outsideLines }))
+    return null;
+
+  const domain = domainOfAddress(address);
+  const notice = { key, subject: `${counted} in the quarantine of ${address}`, lines: summary(forOperator) };
+  return (await notifyPeople(context, `postmaster@${domain}`, notice)) ? null : domain;
 }
 
 const entryOf = ({ from, sender, subject, heldMs }: HeldMessage): string[] => [
   '',
   `  From:    ${quoted(from || sender)}`,
   `  Subject: ${quoted(subject)}`,
-  `  Date:    ${formatTime(heldMs)}`,
+  `  Date:    ${readableTime(heldMs)}`,
 ];
 
 /** Mail clients turn URLs and host names into links, which would then appear to come from the postmaster. */

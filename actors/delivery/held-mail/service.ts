@@ -10,6 +10,7 @@ import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { MetricTable, ReadingsOf } from '../../../runtime/observe/metric-table.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { heldMail, pools, tendEveryMs } from './protocol.ts';
+import type { Origins } from './tend.ts';
 
 export const heldMailMetrics = {
   counters: {},
@@ -31,17 +32,32 @@ interface ServiceParts {
 }
 
 const principal = { kind: 'node', id: heldMail.kind } as const;
+const warningsMax = 5;
 const readingMsMax = 2_000;
 
-export function heldMailService({ clock, random, log }: ServiceParts): Service {
+export function heldMailService({ clock, random, log }: ServiceParts, origins: Origins): Service {
   let node: Core;
   let api: CoreApi;
   let unwatch: (() => void) | undefined;
   const announced = new Set<string>();
+  /** By partition: the domains whose notices reached no person at its last check. */
+  const untold = new Map<string, { readonly domains: readonly string[]; readonly untilMs: number }>();
+  const isLed = (key: string): boolean => node.log.serves(shardOf(heldMail.kind, key, api.shardCount));
+  const untoldDomains = (): string[] => [
+    ...new Set(
+      [...untold].flatMap(([key, { domains, untilMs }]) =>
+        isLed(key) && clock.monotonicMs() < untilMs ? domains : [],
+      ),
+    ),
+  ];
 
   const tend = async (key: string): Promise<void> => {
     const { tendHeldMail } = await import('./tend.ts');
-    await tendHeldMail({ core: api, clock, random, principal }, heldMail.ref(key));
+    await tendHeldMail(
+      { core: api, clock, random, principal, ...origins },
+      heldMail.ref(key),
+      (domains) => void untold.set(key, { domains, untilMs: clock.monotonicMs() + 3 * tendEveryMs }),
+    );
   };
 
   return {
@@ -61,8 +77,17 @@ export function heldMailService({ clock, random, log }: ServiceParts): Service {
       unwatch?.();
       return Promise.resolve();
     },
+    levels: () => Promise.resolve(untold.size === 0 ? null : { heldMailUnseen: untoldDomains().length }),
+    warnings: () =>
+      untoldDomains()
+        .slice(0, warningsMax)
+        .map((domain) => ({
+          code: 'heldMailUnseen',
+          what: `held or quarantined mail of ${domain} will expire, and its notice reaches no person`,
+          cure: `review it, and run "ringpost domain set ${domain} --postmaster ADDRESS" with an address that is read`,
+        })),
     async readings(): Promise<ReadingsOf<typeof heldMailMetrics>> {
-      const led = [...announced].filter((key) => node.log.serves(shardOf(heldMail.kind, key, api.shardCount)));
+      const led = [...announced].filter(isLed);
       const options = { principal, timeoutMs: readingMsMax };
       try {
         const usages = await Promise.all(led.map((key) => api.query(heldMail.ref(key), { kind: 'usage' }, options)));

@@ -1,17 +1,20 @@
 /**
  * Expires the held mail of one partition, notifies the reviewers of new mail and sends the digests. Any step can be repeated.
  *
- * A notice quotes nothing of the messages, because most are spam, and its link only opens the page.
+ * A notice quotes nothing of the messages, because most are spam, and its link only opens the page. A notice that reaches no person
+ * stays due.
  */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { commandLine } from '../../../runtime/cli/advice.ts';
-import { formatDuration, formatPlural } from '../../../runtime/cli/units.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { sharedOrigin } from '../../base/config/http-listener.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { heldMailSettings } from '../routing/held-bounds.ts';
+import { notifyPeople } from '../routing/notify-people.ts';
 import { quarantineSettings } from '../routing/quarantine.ts';
 import type { DueNotice, HeldMailProtocol } from './protocol.ts';
-import { mailboxesReached, type NoticeContext, storeInInbox } from '../routing/server-notice.ts';
+import { type NoticeContext, readableTime } from '../routing/server-notice.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
@@ -19,75 +22,107 @@ import { domainOfAddress } from '../../mail/address.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { pageOf, sendDigests, type Wording } from './send-digests.ts';
 
-/** @throws {OperationError} the first failure, after it has tried every address */
-export async function tendHeldMail(context: NoticeContext, partition: ActorRef<HeldMailProtocol>): Promise<void> {
-  const { core, principal } = context;
+/** The addresses of this node's public HTTPS listener, and of its local one. */
+export interface Origins {
+  readonly ownOrigin?: string;
+  readonly webOrigin?: string;
+}
+
+/**
+ * @param reportUntold gets the domains that have waiting mail of which no person could be notified
+ * @throws {OperationError} the first failure, after it has tried every address
+ */
+export async function tendHeldMail(
+  context: NoticeContext & Origins,
+  partition: ActorRef<HeldMailProtocol>,
+  reportUntold?: (domains: readonly string[]) => void,
+): Promise<void> {
+  const { core, principal, ownOrigin = '', webOrigin = '' } = context;
   const settings = await core.query(clusterSettings, { kind: 'all' }, { principal });
   const keepMs = Number(settings['heldMail.retention']?.value ?? heldMailSettings['heldMail.retention'].byDefault);
-  const wording = { keepMs, publicUrl: settings['auth.publicUrl']?.value ?? '' };
+  const shared = sharedOrigin(ownOrigin, settings['clients.hostname']?.value ?? '');
+  const wording = { keepMs, publicUrl: (settings['auth.publicUrl']?.value ?? '') || shared || ownOrigin || webOrigin };
+
   const failures: unknown[] = [];
+  const untold = new Set<string>();
   for (const due of await core.ask(partition, { kind: 'tend', keepMs }, { principal })) {
-    await (due.address.startsWith('@') ? remindPostmaster : notifyModerators)(context, due, wording)
-      .then(() => core.ask(partition, { kind: 'notified', address: due.address }, { principal }))
-      .catch((error: unknown) => failures.push(error));
+    try {
+      const isTold = await (due.address.startsWith('@') ? remindPostmaster : notifyModerators)(context, due, wording);
+      if (isTold) await core.ask(partition, { kind: 'notified', address: due.address }, { principal });
+      else untold.add(domainOfAddress(due.address));
+    } catch (error) {
+      failures.push(error);
+    }
   }
+
   const intervalKey = 'quarantine.digestInterval';
   const gapMs = Number(settings[intervalKey]?.value ?? quarantineSettings[intervalKey].byDefault);
   // Spam must not expire before its digest.
-  failures.push(...(await sendDigests(context, partition, Math.min(gapMs, keepMs / 2), wording)));
+  failures.push(...(await sendDigests(context, partition, Math.min(gapMs, keepMs / 2), wording, untold)));
+  reportUntold?.([...untold]);
   if (failures.length > 0) throw failures[0];
 }
 
-/** Every partition can ask for it. The mailbox stores one for each day. */
-async function remindPostmaster(context: NoticeContext, { address }: DueNotice, wording: Wording): Promise<void> {
-  const subject = `Mail of ${address.slice(1)} waits in the quarantine`;
+const today = ({ clock }: NoticeContext): string => String(Math.floor(clock.nowMs() / dayMs));
+
+const expiryLines = (which: string, { expiresMs }: DueNotice): string[] =>
+  expiresMs === undefined ? [] : ['', `${which} is deleted on ${readableTime(expiresMs)}, unless it is released.`];
+
+/** Every partition can ask for it. The postmaster gets one for each day, and one more if mail is about to expire. */
+async function remindPostmaster(context: NoticeContext, due: DueNotice, wording: Wording): Promise<boolean> {
+  const { address, isExpiring = false } = due;
+  const subject = `Mail of ${address.slice(1)} ${isExpiring ? 'is about to expire' : 'waits'} in the quarantine`;
   const lines = [
-    'A rule has quarantined mail, which only an admin can release. You get this notice daily while such mail waits.',
-    'If it is a rule of the server, ask an operator who is not limited to domains.',
+    'A rule or the virus scanner has quarantined mail, which only an admin can release.',
+    'You get this notice daily while such mail waits. For a rule of the server, ask an operator who is not limited to domains.',
     '',
-    'Open "Quarantine" in the console, or run:',
-    commandLine('quarantine list', [], { reason: 'rule' }),
-    '',
-    `A quarantined message is deleted after ${formatDuration(wording.keepMs)}.`,
+    `Sign in as an operator at ${pageOf(wording, '/console/quarantine')}`,
+    `Or run: ${commandLine('quarantine list', [])}`,
+    // Another partition can have an older one.
+    ...expiryLines('One of the messages', due),
   ];
-  const fingerprint = `quarantine ${digest([address, String(Math.floor(context.clock.nowMs() / dayMs))])}`;
-  for (const mailboxId of await mailboxesReached(context, `postmaster${address}`))
-    await storeInInbox(context, mailboxId, fingerprint, () => ({ subject, lines }));
+  return await notifyPeople(context, `postmaster${address}`, {
+    key: `quarantine ${digest([subject, today(context)])}`,
+    subject,
+    lines,
+  });
 }
 
-async function notifyModerators(context: NoticeContext, due: DueNotice, wording: Wording): Promise<void> {
-  const { address, firstId, messages } = due;
-  const owners = await ownerMailboxes(context, address);
-  const mailboxIds =
-    owners.length > 0 ? owners : await mailboxesReached(context, `postmaster@${domainOfAddress(address)}`);
-  const steps =
-    owners.length > 0
-      ? [
-          'You are an owner of this group. To release or reject them, open "Groups" in your account settings:',
-          pageOf(wording, '/account/groups'),
-        ]
-      : [
-          'You get this notice as the postmaster, because the group has no active owner. Use the console, or run:',
-          commandLine('held list', [], { address }),
-        ];
-  const subject = `${formatPlural(messages, 'message')} to ${address} ${messages === 1 ? 'is' : 'are'} held`;
-  const lines = [
-    `${subject} for a moderator.`,
-    '',
-    ...steps,
-    '',
-    `A held message is deleted after ${formatDuration(wording.keepMs)}.`,
-  ];
-  const fingerprint = `held ${digest([address, firstId])}`;
-  for (const mailboxId of mailboxIds) await storeInInbox(context, mailboxId, fingerprint, () => ({ subject, lines }));
+async function notifyModerators(context: NoticeContext, due: DueNotice, wording: Wording): Promise<boolean> {
+  const { address, firstId, messages, isExpiring = false } = due;
+  const held = `${formatPlural(messages, 'message')} to ${address} ${messages === 1 ? 'is' : 'are'} held`;
+  const notify = (to: string, steps: readonly string[]): Promise<boolean> =>
+    notifyPeople(context, to, {
+      key: `held ${digest([address, firstId, ...(isExpiring ? [today(context)] : [])])}`,
+      subject: isExpiring ? `Reminder: ${held}` : held,
+      lines: [`${held} for a moderator.`, '', ...steps, ...expiryLines('The oldest message', due)],
+    });
+
+  let isTold = false;
+  for (const owner of await ownersOf(context, address)) {
+    const steps = [
+      `${owner} is an owner of this group. To release or reject them, sign in with that account:`,
+      pageOf(wording, '/account/groups'),
+    ];
+    if (await notify(owner, steps)) isTold = true;
+  }
+  if (isTold && !isExpiring) return true;
+
+  const isPostmasterTold = await notify(`postmaster@${domainOfAddress(address)}`, [
+    `You get this notice as the postmaster, because ${isTold ? 'no owner has decided yet' : 'the group has no active owner'}.`,
+    `Sign in as an operator at ${pageOf(wording, '/console/held')}`,
+    `Or run: ${commandLine('held list', [], { address })}`,
+  ]);
+  return isTold || isPostmasterTold;
 }
 
-async function ownerMailboxes({ core, principal }: NoticeContext, address: string): Promise<string[]> {
+/** A disabled owner cannot sign in to decide. */
+async function ownersOf({ core, principal }: NoticeContext, address: string): Promise<string[]> {
   const found = await core.query(addresses.ref(address), { kind: 'resolve' }, { principal });
   if (!found.known || found.target.type !== 'group') return [];
   const group = await core.query(groups.ref(found.target.groupId), { kind: 'facts' }, { principal });
   const owners = await Promise.all(
     (group?.owners ?? []).map((accountId) => core.query(accounts.ref(accountId), { kind: 'facts' }, { principal })),
   );
-  return owners.flatMap((owner) => (owner.exists && owner.enabled ? [owner.mailboxId] : []));
+  return owners.flatMap((owner) => (owner.exists && owner.enabled ? [owner.address] : []));
 }

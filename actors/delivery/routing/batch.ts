@@ -2,6 +2,7 @@
 import { isJunkFor } from '../../inbound/inspect/assessment.ts';
 import type { IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { Outcome } from '../../mail/outcome.ts';
+import { destinationKeys } from '../addressees.ts';
 import type { QuarantineNotice, QuarantinePlace } from '../held-mail/protocol.ts';
 import { type Branch, type Extras, heldIn, type SpoolCommand } from '../spool/protocol.ts';
 import type { Arrival, Work } from './accept.ts';
@@ -131,6 +132,9 @@ async function noticeOf(
   return heldIn([place], accept, { ...arrival, sealedFields, signature }, [...new Set(recipients)]);
 }
 
+/** Each parcel of a message has the list. */
+const servedMax = 30;
+
 /** Moves the copies for which the inspection has found spam to the quarantine or to Junk. */
 export async function sortOutSpam(work: Work, { drafts, held }: Batch): Promise<void> {
   const assessment = work.arrival.assessment!;
@@ -139,17 +143,19 @@ export async function sortOutSpam(work: Work, { drafts, held }: Batch): Promise<
     assessment,
     drafts.flatMap(({ local }) => local),
   );
+  const served = work.routed.flatMap(destinationKeys).slice(0, servedMax);
   for (const [at, draft] of drafts.entries()) {
     const local: Recipient[] = [];
     for (const copy of draft.local) {
       const place = places.get(copy);
       if (place !== undefined) {
         const alone = { ...emptyDraft(draft.message), local: [copy], facts: draft.facts };
-        held.push(
-          await noticeOf(work, place, { drafts: [alone], held: [], reports: [], events: [], outcomes: [] }, [
-            copy.address,
-          ]),
-        );
+        const batch = { drafts: [alone], held: [], reports: [], events: [], outcomes: [] };
+        const { parcel, ...notice } = await noticeOf(work, place, batch, [copy.address]);
+        held.push({
+          ...notice,
+          parcel: served.length > 1 ? { ...parcel, facts: { ...parcel.facts, served } } : parcel,
+        });
       } else {
         const isSpam = copy.folder === 'INBOX' && isJunkFor(assessment, copy.mailboxId);
         local.push(isSpam ? inJunk(copy, assessment.decidedBy ?? 'score') : copy);

@@ -80,6 +80,7 @@ export interface RouteLimits {
   /** The most mailboxes and remote addresses, in total, that one recipient may expand to. */
   readonly aliasMailboxesMax: number;
   readonly aliasDepthMax: number;
+  readonly ignoresQuota?: true;
 }
 
 export const routeLimits: RouteLimits = { aliasMailboxesMax: 1000, aliasDepthMax: 10 };
@@ -183,7 +184,7 @@ export class RecipientRouter {
     const { target, full } = found;
     if (target.type !== 'mailbox' || target.forward || found.relayAs !== undefined || found.groupId !== undefined)
       return this.#expand(lookup, address, found, evenFull);
-    if (full && !evenFull) return refuse('full');
+    if (full && !evenFull && !this.#limits.ignoresQuota) return refuse('full');
     const mailboxIds = [target.mailboxId];
     return {
       kind: 'taken',
@@ -307,7 +308,7 @@ export class RecipientRouter {
     const onward = remote.size + groups.size;
     if (mailboxIds.size + onward === 0)
       return gathered.discarding.size > 0 ? { ...discarded, ...bypassed } : refuse('unknownUser');
-    if (!gathered.hasRoom && onward === 0) return refuse('full');
+    if (!gathered.hasRoom && onward === 0 && !this.#limits.ignoresQuota) return refuse('full');
     const filtered = gathered.filtered.size === 0 ? {} : { filteredMailboxIds: [...gathered.filtered] };
     const crossings = [...gathered.mailboxAddresses].filter(([, address]) => !address.endsWith(`@${first.domain}`));
     const links = linksOf(gathered, first.domain);

@@ -35,6 +35,8 @@ export interface Rerouting {
   readonly routes: readonly (RoutedRecipient | null)[];
   /** The reason that the sender gets for a recipient without a route. */
   readonly failure?: string;
+  /** A person has released the message, so it is forwarded even if it looks like spam. */
+  readonly isReviewed?: true;
   /** Changes a local copy before its script runs. */
   readonly prepare?: (copy: Recipient) => Recipient;
 }
@@ -59,7 +61,9 @@ export async function reroute(context: Context, rerouting: Rerouting): Promise<R
 async function rebuild(context: Context & { readonly sendLimiter: SendLimiter }, given: Rerouting): Promise<Rerouted> {
   const { accept, addressing, prepare = (copy: Recipient): Recipient => copy } = given;
   const arrival = await arrivalOf(context, given);
-  const routes = await Promise.all(given.routes.map((route) => screened(context, arrival, route)));
+  const routes = await Promise.all(
+    given.routes.map((route) => screened(context, arrival, route, given.isReviewed === true)),
+  );
   const named = await screenMailboxes(
     context,
     arrival,
@@ -134,12 +138,13 @@ async function screened(
   context: Context,
   { message, assessment }: Arrival,
   route: RoutedRecipient | null,
+  isReviewed: boolean,
 ): Promise<RoutedRecipient | null> {
   if (route === null || route.isDiscarded) return route;
   const { claims } = message.envelope;
   const [open] = claims === undefined ? [route] : await screenOnward(context, claims, route.normalised, [route]);
   if (open == null) return null;
-  const kept = assessment === undefined ? open : withoutSpamForwards(assessment, [open]).recipients[0]!;
+  const kept = assessment === undefined || isReviewed ? open : withoutSpamForwards(assessment, [open]).recipients[0]!;
   return destinationCount(kept) === 0 ? null : kept;
 }
 

@@ -3,7 +3,7 @@
  * Sieve script, relay host, spam check or quota applies to it.
  */
 import type { EndpointContext } from '../../../runtime/admin/admin-row.ts';
-import { accounts } from '../../directory/account/protocol.ts';
+import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import { mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
 import { importedMessage } from '../../mail/imported-message.ts';
@@ -37,7 +37,7 @@ export async function mailboxesReached(context: NoticeContext, start: string): P
 }
 
 /** Returns the enabled owners, or else the first members. The postmaster stands for `@domain`. */
-async function groupContacts({ core, principal }: NoticeContext, groupId: string): Promise<string[]> {
+export async function groupContacts({ core, principal }: NoticeContext, groupId: string): Promise<string[]> {
   const [ref, options] = [groups.ref(groupId), { principal }];
   const { owners: ids = [] } = (await core.query(ref, { kind: 'facts' }, options)) ?? {};
   const all = await Promise.all(ids.map((id) => core.query(accounts.ref(id), { kind: 'facts' }, options)));
@@ -49,25 +49,37 @@ async function groupContacts({ core, principal }: NoticeContext, groupId: string
     .map(({ address }) => (address.startsWith('@') ? `postmaster${address}` : address));
 }
 
-/** Stores a message from the server, unless the mailbox has no account or has got that fingerprint within a day. */
-export async function storeInInbox(
-  context: NoticeContext,
+export interface NoticeText {
+  readonly subject: string;
+  readonly lines: readonly string[];
+}
+
+/** Formats a time as `Fri, 15 Jan 2027 at 09:30 UTC`. */
+export const readableTime = (ms: number): string =>
+  new Date(ms).toUTCString().replace(/(\d+:\d+):\d+ GMT/, 'at $1 UTC');
+
+export async function accountOfMailbox(
+  { core, principal }: NoticeContext,
   mailboxId: string,
-  fingerprint: string | null,
-  textFor: (to: string) => { readonly subject: string; readonly lines: readonly string[] },
-): Promise<void> {
-  const { core, clock, random, principal } = context;
-  const mailbox = mailboxes.ref(mailboxId);
-  const { accountId } = await core.query(mailbox, { kind: 'summary' }, { principal });
+): Promise<AccountFacts | null> {
+  const { accountId } = await core.query(mailboxes.ref(mailboxId), { kind: 'summary' }, { principal });
   const facts = accountId === null ? null : await core.query(accounts.ref(accountId), { kind: 'facts' }, { principal });
-  if (facts?.exists !== true) return;
-  const { subject, lines } = textFor(facts.address);
+  return facts?.exists === true ? facts : null;
+}
+
+/** @param name the local part of the Message-ID, if a repetition must have the same one */
+export function composeNotice(
+  { clock, random }: NoticeContext,
+  to: string,
+  { subject, lines }: NoticeText,
+  name?: string,
+): Promise<Uint8Array<ArrayBuffer>> {
   const atMs = clock.nowMs();
   const id = timeOrderedId(atMs, random);
-  const domain = domainOfAddress(facts.address);
+  const domain = domainOfAddress(to);
   const parts = {
     from: { name: 'Ringpost', address: `postmaster@${domain}` },
-    to: [{ name: '', address: facts.address }],
+    to: [{ name: '', address: to }],
     cc: [],
     replyTo: [],
     subject,
@@ -75,7 +87,21 @@ export async function storeInInbox(
     headers: { 'Auto-Submitted': 'auto-generated' },
     attachments: [],
   };
-  const bytes = await compose(parts, `${id}@${domain}`, { id, atMs });
+  return compose(parts, `${name ?? id}@${domain}`, { id, atMs });
+}
+
+/** Stores a message from the server, unless the mailbox has no account or has got that fingerprint within a day. */
+export async function storeInInbox(
+  context: NoticeContext,
+  mailboxId: string,
+  fingerprint: string | null,
+  textFor: (to: string) => NoticeText,
+): Promise<void> {
+  const { core, principal } = context;
+  const mailbox = mailboxes.ref(mailboxId);
+  const facts = await accountOfMailbox(context, mailboxId);
+  if (facts === null) return;
+  const bytes = await composeNotice(context, facts.address, textFor(facts.address));
   const message = importedMessage(context, bytes);
   // Without an address the mailbox expects no Sieve plan, as for a copy in Sent.
   const recipient = { mailboxId, address: '', prefix: new Uint8Array(0), folder: 'INBOX', fingerprint };

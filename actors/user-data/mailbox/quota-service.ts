@@ -22,6 +22,12 @@ interface Options {
   readonly log: Pick<Logger, 'warn'>;
   /** True once all nodes know the command. */
   readonly isSupported: () => boolean;
+  /** Sends the warning to the other places where the user reads mail. */
+  readonly forward: (
+    context: Pick<Options, 'clock' | 'random'> & typeof options & { readonly core: CoreApi },
+    address: string,
+    notice: Readonly<Record<'key' | 'subject' | 'exceptMailboxId', string>> & { readonly lines: readonly string[] },
+  ) => Promise<unknown>;
 }
 
 const options = { principal: { kind: 'node', id: 'quota-warning' }, timeoutMs: 10_000 } as const;
@@ -47,7 +53,7 @@ export function quotaWarningService(parts: Options): Service {
 
 export async function warnOfQuota(
   core: CoreApi,
-  context: Pick<Options, 'clock' | 'random'>,
+  context: Pick<Options, 'clock' | 'random' | 'forward'>,
   mailboxId: string,
 ): Promise<void> {
   const mailbox = mailboxes.ref(mailboxId);
@@ -78,6 +84,9 @@ export async function warnOfQuota(
     headers: { 'Auto-Submitted': 'auto-generated' },
     attachments: [],
   };
+  // First, because the mailbox stops asking once it has its own copy.
+  const notice = { key: `quota ${mailboxId}`, subject: parts.subject, lines, exceptMailboxId: mailboxId };
+  await context.forward({ ...context, ...options, core }, address, notice);
   const bytes = await compose(parts, `${id}@${domain}`, { id, atMs });
   const message = importedMessage(context, bytes);
   await core.ask(

@@ -153,7 +153,7 @@ void test('a digest comes once although its node fails, has only what is new, an
   const subjects = (await world.messages(address)).map(({ header }) => header.subject);
   assert.deepEqual(subjects, ['1 new message in your quarantine']);
   const { text } = await cli(`mailbox show ${address} 1`);
-  assert.match(text, /Subject: Visit https\[:\/\/]evil\[\.]example\/ +To release, +click/);
+  assert.match(text.replaceAll('=\n', ''), /Subject: Visit https\[:\/\/]evil\[\.]example\/ +To release, +click/);
   const next = await context.core.ask(heldMailOf(mailboxId), { kind: 'digests', gapMs: 0, after: null }, options);
   assert.equal(next.due.find((each) => each.mailboxId === mailboxId)?.count, 3);
 });

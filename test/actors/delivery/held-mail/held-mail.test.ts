@@ -136,7 +136,9 @@ void test('a wrong clock neither shortens nor prolongs the period', () => {
 void test('a flood gives one notice in four hours, and mail that was decided gives none', () => {
   const store = new Store();
   const first = store.hold('first');
-  assert.deepEqual(store.tend(), [{ address: all, firstId: first, messages: 1, sizeBytes: 1_000 }]);
+  assert.deepEqual(store.tend(), [
+    { address: all, firstId: first, messages: 1, sizeBytes: 1_000, expiresMs: store.nowMs + keepMs, isExpiring: false },
+  ]);
   store.ask({ kind: 'notified', address: all });
   for (let n = 0; n < 20; n++) store.hold(`m${n}`);
   store.reject(store.hold('other', { to: 'team@a.example' }));
@@ -147,6 +149,20 @@ void test('a flood gives one notice in four hours, and mail that was decided giv
   store.ask({ kind: 'notified', address: all });
   store.advance(dayMs);
   assert.deepEqual(store.tend(), []);
+});
+
+void test('the reviewers are reminded on each of the last three days', () => {
+  const store = new Store();
+  store.hold('m');
+  const days: number[] = [];
+  for (let hour = 0; hour < 15 * 24; hour++) {
+    for (const { address } of store.tend()) {
+      store.ask({ kind: 'notified', address });
+      days.push(hour / 24);
+    }
+    store.nowMs += hourMs;
+  }
+  assert.deepEqual(days, [0, 11, 12, 13]);
 });
 
 void test('lists page without a gap, and a domain is discarded alone', () => {

@@ -157,6 +157,12 @@ void test('WebhookBacklog fires for an old event and for a recent drop', async (
   assert.deepEqual(await after(world, 6, { webhookDropAgeSeconds: 60 }), ['firing WebhookBacklog']);
 });
 
+void test('HeldMailUnseen fires while a notice reaches no person', async () => {
+  const world = await World.of(1);
+  assert.deepEqual(await after(world, 6, { heldMailUnseen: 1 }), ['firing HeldMailUnseen']);
+  assert.deepEqual(await after(world, 2, { heldMailUnseen: 0 }), ['resolved HeldMailUnseen']);
+});
+
 void test('SendmailSpool fires for the node whose spool has a warning', async () => {
   const world = await World.of(1);
   assert.deepEqual(await after(world, 6, { sendmailSpoolWarnings: 1 }), ['firing SendmailSpool n1']);

@@ -1,0 +1,62 @@
+/**
+ * Plans the forward of an account for spam that a person has released. The edge withheld it (`routing/spam-forwards.ts`).
+ *
+ * Each target becomes a redirect, so the rules, block lists and sending limits apply. If one fails, the mailbox keeps the message.
+ */
+import { parseSender } from '../../mail/address.ts';
+import { type FilterPlan, keeping, type Onward } from '../../mail/filter-plan.ts';
+import type { Recipient } from '../../mail/message.ts';
+import { AddressLookup } from '../routing/lookup.ts';
+import { destinationCount } from '../routing/recipient-router.ts';
+import type { FilteredMail, FilterRun } from './filtered-mail.ts';
+import { planSend, reasonOf, withPlans } from './plan.ts';
+import { prepareRedirect } from './redirect.ts';
+import { senderOf } from './ruled-sends.ts';
+
+/** @param served as in `ReleaseFacts` */
+export async function withForward(
+  run: FilterRun,
+  mail: FilteredMail,
+  copy: Recipient,
+  served: readonly string[],
+): Promise<Recipient> {
+  const { mailboxId } = copy;
+  const shared = { mail, through: [], depth: 0 };
+  const arrival = { ...shared, recipient: { ...copy, folder: 'INBOX' } };
+  const found = await new AddressLookup(run.core, run.options, null).find(parseSender(await senderOf(run, arrival)));
+  const target = found.kind === 'target' && found.relayAs === undefined ? found.target : null;
+  const forward = target?.type === 'mailbox' && target.mailboxId === mailboxId ? target.forward : undefined;
+
+  const redirects: Onward[] = [];
+  const problems: string[] = [];
+  for (const address of forward == null || forward.isPaused ? [] : forward.targets) {
+    try {
+      const send = await prepareRedirect(run, arrival, arrival, address, [mailboxId, ...served]);
+      if (destinationCount(send.routed) > 0) redirects.push(await planSend(run, arrival, send, [mailboxId]));
+    } catch (error) {
+      problems.push(`forward to ${address}: ${reasonOf(error)}`);
+    }
+  }
+  if (redirects.length + problems.length === 0) return (await withPlans(run, [copy], shared))[0]!;
+
+  const extended = <Plan extends FilterPlan>(plan: Plan): Plan => ({
+    ...plan,
+    redirects: [...redirects, ...plan.redirects],
+    problems: [...problems, ...plan.problems],
+    // The daily limit of scripts does not apply to a forward.
+    sendsPerDayMax: Number.MAX_SAFE_INTEGER,
+  });
+  // A group or a quarantine may hold the message until it expires.
+  const mayWait = redirects.some(({ post, spooled }) => post !== undefined || spooled?.isStopped === true);
+  if (forward?.keepsCopy === false && !mayWait) {
+    const { isFiltered: _bypassed, ...bare } = copy;
+    return { ...bare, filter: extended({ ...keeping, stores: [] }) };
+  }
+
+  const { filter = keeping, filterIfDuplicate, ...planned } = (await withPlans(run, [copy], shared))[0]!;
+  return {
+    ...planned,
+    filter: extended(filter),
+    ...(filterIfDuplicate && { filterIfDuplicate: extended(filterIfDuplicate) }),
+  };
+}

@@ -1,0 +1,107 @@
+/** Notices and released spam reach people wherever they read mail, on the real actors. */
+// Tier: heavy
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { heldPartitions } from '../../../../actors/delivery/held-mail/protocol.ts';
+import { tendHeldMail } from '../../../../actors/delivery/held-mail/tend.ts';
+import { notifyPeople } from '../../../../actors/delivery/routing/notify-people.ts';
+import { warnOfQuota } from '../../../../actors/user-data/mailbox/quota-service.ts';
+import { FilterWorld, soon } from '../../delivery/filter/filter-world.ts';
+import { quarantineMail } from './quarantine-mail.ts';
+
+let world: FilterWorld;
+
+before(async () => {
+  world = await FilterWorld.open();
+  await world.account();
+});
+after(() => world.admin.stop());
+
+const run = (line: string): Promise<any> => world.admin.json(line.split(' '));
+const count = async (address: string): Promise<number> => (await world.messages(address)).length;
+const notify = (address: string): Promise<boolean> =>
+  notifyPeople(world.admin.context, address, { key: address, subject: 'Notice', lines: ['Text'] });
+const spamFor = async (address: string): Promise<string> =>
+  quarantineMail(world.admin.context, address, { reason: 'spam', mailboxId: await world.mailboxId(address), score: 9 });
+
+async function forwarding(to: string): Promise<string> {
+  const address = await world.account();
+  await run(`account set ${address} --forward ${to}`);
+  return address;
+}
+
+/** Returns the domains in which no person was notified. */
+async function tend(): Promise<string[]> {
+  const untold: string[] = [];
+  const context = { ...world.admin.context, ownOrigin: 'https://mx.example.org' };
+  for (const partition of heldPartitions)
+    await tendHeldMail(context, partition, (domains) => void untold.push(...domains));
+  return untold;
+}
+
+void test('a notice passes a closed group, forwards, a loop, a full mailbox and a rule, once', async () => {
+  const last = 'full@example.org';
+  await run(`account add ${last} --quota 100B`);
+  await world.send([last]);
+  const first = await forwarding(last);
+  await world.put(last, `redirect "${first}"; redirect "x@chain.test";`);
+  await run(`group create staff@example.org ${first} y@chain.test --posting members --others moderate`);
+  await run('rule add chain --to @chain.test --quarantine');
+
+  assert.deepEqual([await notify('staff@example.org'), await notify('staff@example.org')], [true, true]);
+  assert.equal(await count(last), 2);
+  for (const { from, text } of await world.sent('chain.test', 2)) assert.match(from + text, /^DKIM-Signature:/);
+
+  await run('rule remove chain');
+  await world.put(last, 'redirect "x@quota.test";');
+  const { context } = world.admin;
+  await warnOfQuota(context.core, { ...context, forward: notifyPeople }, await world.mailboxId(last));
+  assert.deepEqual([await count(last), await world.queued('quota.test')], [3, ['x@quota.test']]);
+});
+
+void test('a shared mailbox counts only while it has an enabled reader, and a foreign address never', async () => {
+  const reader = await world.account();
+  await run('shared create info@example.org');
+  assert.equal(await notify('info@example.org'), false);
+  await run(`shared grant info@example.org ${reader} read`);
+  assert.equal(await notify('info@example.org'), true);
+  await run(`account disable ${reader}`);
+  for (const address of ['info@example.org', reader, 'postmaster@foreign.test'])
+    assert.equal(await notify(address), false);
+});
+
+void test('a notice that reaches no person is reported, and is sent once there is one', async () => {
+  for (const line of ['domain add lone.example', 'account add a@lone.example', 'account disable a@lone.example'])
+    await run(line);
+  await quarantineMail(world.admin.context, 'a@lone.example', {
+    reason: 'rule',
+    rule: { name: 'r', domain: null },
+    isSpam: true,
+  });
+  assert.deepEqual(await tend(), ['lone.example']);
+
+  await run('domain set lone.example --postmaster boss@lone.test');
+  assert.deepEqual(await tend(), []);
+  const text = (await world.sent('lone.test', 1))[0]!.text.replaceAll('=\r\n', '');
+  assert.match(text, /https:\/\/mx\.example\.org\/console\/quarantine[^]*deleted on \w+, \d+ \w+ \d+ at \d\d:\d\d UTC/);
+});
+
+void test('a digest for another server quotes no spam, and a release follows the chain of forwards once', async () => {
+  const address = await forwarding(await forwarding('x@spam.test'));
+  const id = await spamFor(address);
+  await tend();
+  assert.doesNotMatch((await world.sent('spam.test', 1))[0]!.text, /Offer|dan@/);
+
+  await run('set selfService.forwards none');
+  await run(`quarantine release ${id} ${id}`);
+  await soon(() => world.queued('spam.test'), ['x@spam.test', 'x@spam.test']);
+  assert.equal(await count(address), 1);
+});
+
+void test('released spam stays in the mailbox if a rule stops its forward', async () => {
+  const address = await forwarding('x@banned.test');
+  await run('rule add ban --to @banned.test --reject No');
+  await run(`quarantine release ${await spamFor(address)}`);
+  await soon(() => count(address), 1);
+  assert.deepEqual(await world.queued('banned.test'), []);
+});
