@@ -25,6 +25,7 @@ export const postReasons: Readonly<Record<string, string>> = {
   removed: 'its account or domain was removed',
   blocked: 'a domain that it leads to blocks the sender',
   rule: 'a mail rule stops the copy',
+  undeleted: 'an operator has undeleted it',
   full: 'too much mail is held for this address',
 };
 

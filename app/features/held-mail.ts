@@ -5,7 +5,7 @@ export default {
   kinds: async () => [(await import('../../actors/delivery/held-mail/held-mail.ts')).heldMailKind],
   rowKeys: {
     'held-mail': {
-      text: 'the addresses, domains and mailbox ids for which mail is held, and why',
+      text: 'the addresses, domains, account ids and mailbox ids for which mail is held, and why',
       hashes: 'message ids with those addresses',
       parameters: 'address id mailboxId scope',
     },
@@ -41,7 +41,10 @@ export default {
     });
   },
   runsInRehearsal: true,
-  endpoints: async () => (await import('../../actors/admin/held/held-admin.ts')).heldAdmin,
+  endpoints: async () => [
+    ...(await import('../../actors/admin/held/held-admin.ts')).heldAdmin,
+    ...(await import('../../actors/admin/held/deleted-admin.ts')).deletedHeldAdmin,
+  ],
   async lifeCycle() {
     const { heldMailHolding, quarantineHolding } = await import('../../actors/admin/held/holdings.ts');
     return [heldMailHolding, quarantineHolding];

@@ -28,7 +28,7 @@ export default {
     ...(await import('../../actors/admin/status/status.ts')).statusAdmin,
     ...(await import('../../actors/admin/alerts/alerts-admin.ts')).alertsAdmin,
     ...(await import('../../actors/admin/stats/stats-admin.ts')).statsAdmin,
-    ...(await import('../../runtime/admin/dead-letters.ts')).deadLettersAdmin,
+    ...(await import('../../actors/admin/queue/dead-letters.ts')).guardedDeadLettersAdmin,
   ],
   runsInRehearsal: true,
   service: async ({ clock }) => (await import('../../runtime/observe/core-stalls.ts')).coreStallService(clock),

@@ -5,7 +5,7 @@ import { InvariantError } from '../base/invariant.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activations } from './activations.ts';
 import { noNotices, notLeader } from './codes.ts';
-import { deadLetterRemoval, findDeadLetter, type ListedDeadLetter } from './dead-letters.ts';
+import { deadLetterRemoval, droppedRow, findDeadLetter, isOver, type ListedDeadLetter } from './dead-letters.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardState, ShardTable } from './shard-state.ts';
 import type { TurnRunner } from './turn-runner.ts';
@@ -49,10 +49,16 @@ export class DeadLetterAdmin {
     });
   }
 
-  drop(shard: number, index: number): Promise<void> {
-    return this.#on(shard, index, (letter, { shard: at }) => {
+  /** @param keepMs for how long it can still be retried */
+  drop(shard: number, index: number, keepMs: number): Promise<void> {
+    return this.#on(shard, index, (letter, state) => {
+      const at = state.shard;
       const timeMs = this.#o.runner.entryTime(at);
-      return this.#o.log.append(at, { timeMs, ...deadLetterRemoval(letter), bodies: [] });
+      const change =
+        keepMs === 0
+          ? deadLetterRemoval(letter)
+          : { rows: [droppedRow(letter, state.time().latestMs + keepMs)], holds: [] };
+      return this.#o.log.append(at, { timeMs, ...change, bodies: [] });
     });
   }
 
@@ -65,7 +71,12 @@ export class DeadLetterAdmin {
       const state = isShard ? this.#o.shards.find(shardId(shard)) : undefined;
       if (isShard && state === undefined) return reject(notLeader());
       const letter = state === undefined ? undefined : findDeadLetter(this.#o.store, shard, index);
-      if (state === undefined || letter === undefined || this.#ending.has(name)) {
+      if (
+        state === undefined ||
+        letter === undefined ||
+        isOver(letter, state.time().earliestMs) ||
+        this.#ending.has(name)
+      ) {
         return reject(
           refused('noSuchDeadLetter', {
             problem: `Dead letter ${name} does not exist.`,

@@ -1,8 +1,8 @@
-/** Notices that failed permanently. They are kept with their bodies until an operator retries or drops them. */
+/** Notices that failed permanently. They are kept with their bodies until an operator retries them, or for a day after a drop. */
 import type { ErrorData } from '../base/errors.ts';
 import type { ShardId } from '../base/ids.ts';
 import { encodeRow } from '../codec/row.ts';
-import { after, below, keyParts, keyspace, rowKey } from '../store/keys.ts';
+import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { noticeDamaged } from './codes.ts';
 import { damagedNotice, decodeIfIntact } from './damaged-rows.ts';
@@ -15,6 +15,8 @@ export interface DeadLetter {
   readonly notice: StoredNotice;
   readonly error: ErrorData;
   readonly atMs: number;
+  /** Set by a drop. Until then it can still be retried. An older node ignores this, and lists it. */
+  readonly keptUntilMs?: number;
 }
 
 export interface ListedDeadLetter extends DeadLetter {
@@ -24,7 +26,7 @@ export interface ListedDeadLetter extends DeadLetter {
 }
 
 /** Rows that are in memory together: each may be large. */
-const readAtOnce = 16;
+export const readAtOnce = 16;
 
 function holdsOf(shard: number, index: number, notice: StoredNotice, held: boolean): BodyHold[] {
   return notice.bodies.map(({ hash }) => ({ hash, owner: [shard, '', 'deadLetter', String(index)], held }));
@@ -54,6 +56,25 @@ export function deadLetterRemoval(letter: ListedDeadLetter): Pick<WriteSet, 'row
   };
 }
 
+/** The row of a dead letter that is dropped, but kept until that time. */
+export function droppedRow(
+  { shard, index, ...letter }: ListedDeadLetter,
+  keptUntilMs: number,
+): WriteSet['rows'][number] {
+  return {
+    key: rowKey([keyspace.deadLetter, shard, index]),
+    value: encodeRow(runtimeRowVersion, { ...letter, keptUntilMs }),
+  };
+}
+
+export const isOver = ({ keptUntilMs = Infinity }: DeadLetter, earliestMs: number): boolean =>
+  keptUntilMs <= earliestMs;
+
+export function listedLetterOf({ key, value }: { readonly key: RowKey; readonly value: Uint8Array }): ListedDeadLetter {
+  const [, shard, index] = keyParts(key) as [string, number, number];
+  return { shard, index, ...letterOf(shard, index, value) };
+}
+
 /** @param shards only these; left out: all */
 export const listDeadLetters = (
   store: ReadableStore,
@@ -62,13 +83,23 @@ export const listDeadLetters = (
 ): ListedDeadLetter[] => [...deadLetters(store, limit, shards)];
 
 /** As an operator is told of them: without what the notices say, of which each may be a megabyte. */
-export function describeDeadLetters(store: ReadableStore, limit: number, shards?: ReadonlySet<number>) {
-  return Array.from(deadLetters(store, limit, shards), ({ notice: { kind, key, notice }, ...letter }) => {
+export function describeDeadLetters(
+  store: ReadableStore,
+  limit: number,
+  shards?: ReadonlySet<number>,
+  isDropped = false,
+) {
+  return Array.from(deadLetters(store, limit, shards, isDropped), ({ notice: { kind, key, notice }, ...letter }) => {
     return { ...letter, notice: { kind, key, notice: { kind: notice.kind } } };
   });
 }
 
-function* deadLetters(store: ReadableStore, limit: number, shards?: ReadonlySet<number>): Iterable<ListedDeadLetter> {
+function* deadLetters(
+  store: ReadableStore,
+  limit: number,
+  shards?: ReadonlySet<number>,
+  isDropped = false,
+): Iterable<ListedDeadLetter> {
   const prefixes = shards === undefined ? [[]] : [...shards].sort((a, b) => a - b).map((shard) => [shard]);
   let left = limit;
   for (const prefix of prefixes) {
@@ -76,11 +107,9 @@ function* deadLetters(store: ReadableStore, limit: number, shards?: ReadonlySet<
     for (let from = start; left > 0; ) {
       const wanted = Math.min(left, readAtOnce);
       const rows = store.range({ start: from, end, limit: wanted });
-      for (const { key, value } of rows) {
-        const [, shard, index] = keyParts(key) as [string, number, number];
-        yield { shard, index, ...letterOf(shard, index, value) };
-      }
-      left -= rows.length;
+      const letters = rows.filter((row) => isDroppedRow(row) === isDropped).map(listedLetterOf);
+      yield* letters;
+      left -= letters.length;
       if (rows.length < wanted) break;
       from = after(rows.at(-1)!.key);
     }
@@ -104,10 +133,18 @@ function letterOf(shard: number, index: number, bytes: Uint8Array): DeadLetter {
   );
 }
 
+/** Decodes only a row that has the name of the field, because each may be large. */
+function isDroppedRow(row: Parameters<typeof listedLetterOf>[0]): boolean {
+  const { buffer, byteOffset, byteLength } = row.value;
+  return (
+    Buffer.from(buffer, byteOffset, byteLength).includes('keptUntilMs') && listedLetterOf(row).keptUntilMs !== undefined
+  );
+}
+
 /** More than so many are not counted one by one for `status`. */
 export const deadLettersCountedMax = 1_000;
 
-/** Counts the dead letters of some shards without decoding them, up to `deadLettersCountedMax`. */
+/** Counts the dead letters of some shards, without the dropped ones, up to `deadLettersCountedMax`. */
 export function countDeadLetters(store: ReadableStore, isCounted: (shard: ShardId) => boolean): number {
   const { start, end } = below(rowKey([keyspace.deadLetter]));
   let count = 0;
@@ -115,7 +152,7 @@ export function countDeadLetters(store: ReadableStore, isCounted: (shard: ShardI
     const [row] = store.range({ start: from, end, limit: 1 });
     if (row === undefined) break;
     const [, shard] = keyParts(row.key) as [string, ShardId];
-    if (isCounted(shard)) count++;
+    if (isCounted(shard) && !isDroppedRow(row)) count++;
     from = isCounted(shard) ? after(row.key) : below(rowKey([keyspace.deadLetter, shard])).end;
   }
   return count;

@@ -281,8 +281,8 @@ export class Engine {
     return this.#deadLetters.retry(shard, index);
   }
 
-  dropDeadLetter(shard: number, index: number): Promise<void> {
-    return this.#deadLetters.drop(shard, index);
+  dropDeadLetter(shard: number, index: number, keepMs = 0): Promise<void> {
+    return this.#deadLetters.drop(shard, index, keepMs);
   }
 
   /** A kind that this node lacks is guarded too, because other nodes may have it. */

@@ -1,13 +1,14 @@
 /**
- * Deletes expired events, and the dedup records of silent callers, one shard at a time. The deletions go through the log,
- * so no replica decides by its own clock.
+ * Deletes expired events, dropped dead letters and the dedup records of silent callers, one shard at a time. The deletions go
+ * through the log, so no replica decides by its own clock.
  */
 import type { Clock } from '../base/clock.ts';
 import { type ShardId, shardId } from '../base/ids.ts';
-import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
+import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { RangeOptions, StoreOp } from '../store/store.ts';
 import { decodeIfIntact } from './damaged-rows.ts';
+import { deadLetterRemoval, isOver, type ListedDeadLetter, listedLetterOf, readAtOnce } from './dead-letters.ts';
 import type { StoredDedup } from './dedup.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardTable } from './shard-state.ts';
@@ -45,6 +46,7 @@ export class Janitor {
   /** Where the next stride over a shard goes on: not over what the last ones have taken away. Undefined: at the front. */
   readonly #eventsFrom: (RowKey | undefined)[] = [];
   readonly #dedupFrom: (RowKey | undefined)[] = [];
+  readonly #lettersFrom: (RowKey | undefined)[] = [];
 
   constructor(options: JanitorOptions) {
     this.#o = options;
@@ -69,7 +71,11 @@ export class Janitor {
         if (!this.#isStopped) this.#o.enqueue(() => this.#sweep(shard));
       };
       const isServed = this.#o.shards.find(shard) !== undefined;
-      this.#o.store.warm(isServed ? [this.#nextEvents(shard), this.#nextDedup(shard)] : [], sweep, 'janitor');
+      this.#o.store.warm(
+        isServed ? [this.#nextEvents(shard), this.#nextDedup(shard), this.#nextLetters(shard)] : [],
+        sweep,
+        'janitor',
+      );
       this.#sweepIn(strideMs);
     });
   }
@@ -79,8 +85,11 @@ export class Janitor {
     const time = this.#o.shards.find(shard)?.time();
     if (time === undefined) return;
     const rows = [...this.#oldEvents(shard, time), ...this.#oldDedup(shard, time.earliestMs)];
-    if (rows.length > 0) this.#o.log.append(shard, { timeMs: time.entryMs, rows, holds: [], bodies: [] });
-    if (rows.length < rowsMax) return;
+    const removals = this.#oldLetters(shard, time.earliestMs).map(deadLetterRemoval);
+    rows.push(...removals.flatMap((each) => each.rows));
+    const holds = removals.flatMap((each) => each.holds);
+    if (rows.length > 0) this.#o.log.append(shard, { timeMs: time.entryMs, rows, holds, bodies: [] });
+    if (rows.length < rowsMax && removals.length < readAtOnce) return;
     this.#next = shard;
     this.#sweepIn(againMs);
   }
@@ -93,6 +102,17 @@ export class Janitor {
   #nextDedup(shard: ShardId): RangeOptions {
     const { start, end } = below(rowKey([keyspace.dedup, shard]));
     return { start: this.#dedupFrom[shard] ?? start, end, limit: rowsMax };
+  }
+
+  #nextLetters(shard: ShardId): RangeOptions {
+    const { start, end } = below(rowKey([keyspace.deadLetter, shard]));
+    return { start: this.#lettersFrom[shard] ?? start, end, limit: readAtOnce };
+  }
+
+  #oldLetters(shard: ShardId, earliestMs: number): ListedDeadLetter[] {
+    const rows = this.#o.store.range(this.#nextLetters(shard));
+    this.#lettersFrom[shard] = rows.length < readAtOnce ? undefined : after(rows.at(-1)!.key);
+    return rows.map(listedLetterOf).filter((letter) => isOver(letter, earliestMs));
   }
 
   /** Subjects sort by their time, so the oldest stand in front. */

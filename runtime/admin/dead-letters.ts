@@ -3,14 +3,17 @@ import { z } from 'zod';
 import type { CliRow } from '../cli/cli-row.ts';
 import { wrongUsage } from '../cli/codes.ts';
 import { formatTime } from '../cli/units.ts';
+import type { Input } from '../cli/input.ts';
+import { dayMs } from '../base/durations.ts';
 import type { ErrorData } from '../base/errors.ts';
-import { adminRow } from './admin-row.ts';
+import { adminRow, type EndpointContext } from './admin-row.ts';
 
 /** An element of what `core.inspect('deadLetters', { limit })` answers. */
 export interface InspectedDeadLetter {
   readonly shard: number;
   readonly index: number;
   readonly atMs: number;
+  readonly keptUntilMs?: number;
   readonly error: ErrorData;
   /** To whom it was, and what. */
   readonly notice: { readonly kind: string; readonly key: string; readonly notice: { readonly kind: string } };
@@ -35,10 +38,15 @@ const deadLettersList = adminRow({
   name: 'dead-letters-list',
   permission: 'deadLetters.read',
   summary: 'List dead letters',
-  args: z.strictObject({}),
-  async run(context): Promise<readonly ListedDeadLetter[]> {
-    const letters = (await context.core.inspect('deadLetters', { limit: listedMax })) as readonly InspectedDeadLetter[];
-    return letters.map(({ shard, index, atMs, error, notice }) => ({
+  args: z.strictObject({ dropped: z.boolean().default(false) }),
+  async run(context, { dropped }): Promise<readonly ListedDeadLetter[]> {
+    const letters = (await context.core.inspect('deadLetters', {
+      limit: listedMax,
+      ...(dropped && { dropped }),
+    })) as readonly InspectedDeadLetter[];
+    // An older node ignores `dropped`.
+    const wanted = letters.filter(({ keptUntilMs }) => (keptUntilMs !== undefined) === dropped);
+    return wanted.map(({ shard, index, atMs, error, notice }) => ({
       id: `${shard}.${index}`,
       at: formatTime(atMs),
       actor: notice.kind,
@@ -49,23 +57,39 @@ const deadLettersList = adminRow({
   },
 });
 
-const acting = (verb: 'retry' | 'drop', topic: string, summary: string) =>
-  adminRow({
-    name: `dead-letters-${verb}`,
-    permission: 'deadLetters.write',
-    summary,
-    args: letterArgs,
-    async run(context, { id }) {
-      const [shard, index] = id.split('.').map(Number);
-      await context.core.inspect(topic, { shard, index });
-      return { id, done: true };
-    },
-  });
+async function act(
+  { core }: EndpointContext,
+  topic: string,
+  id: string,
+  more: object = {},
+): Promise<{ id: string; done: boolean }> {
+  const [shard, index] = id.split('.').map(Number);
+  await core.inspect(topic, { shard, index, ...more });
+  return { id, done: true };
+}
 
-const deadLettersRetry = acting('retry', 'retryDeadLetter', 'Retry a dead letter');
-const deadLettersDrop = acting('drop', 'dropDeadLetter', 'Discard a dead letter permanently');
+const deadLettersRetry = adminRow({
+  name: 'dead-letters-retry',
+  permission: 'deadLetters.write',
+  summary: 'Retry a dead letter',
+  args: letterArgs,
+  run: (context, { id }) => act(context, 'retryDeadLetter', id),
+});
+
+export const deadLettersDrop = adminRow({
+  name: 'dead-letters-drop',
+  permission: 'deadLetters.write',
+  summary: 'Discard a dead letter; it can still be retried for a day',
+  args: letterArgs.extend({ purge: z.boolean().optional() }),
+  run: (context, { id, purge }) => act(context, 'dropDeadLetter', id, purge === true ? {} : { keepMs: dayMs }),
+});
 
 export const deadLettersAdmin = [deadLettersList, deadLettersRetry, deadLettersDrop];
+
+const droppedOption = { flags: '--dropped', summary: 'select the dead letters that were dropped within the last day' };
+const purgeOption = { flags: '--purge', summary: 'erase at once; this cannot be undone' };
+
+const listArgs = (input: Input): { readonly dropped?: true } => (input.flag('dropped') ? { dropped: true } : {});
 
 const actingCli = (verb: 'retry' | 'drop', row: typeof deadLettersRetry, result: string): CliRow => ({
   name: `dead-letters ${verb}`,
@@ -73,14 +97,18 @@ const actingCli = (verb: 'retry' | 'drop', row: typeof deadLettersRetry, result:
   summary: row.summary,
   details: 'With --all, applies to every entry that "ringpost dead-letters list" shows.',
   args: [{ name: '[id]', summary: 'dead letter id, e.g. 12.345' }],
-  options: [{ flags: '--all', summary: 'select all listed dead letters' }],
+  options: [
+    { flags: '--all', summary: 'select all listed dead letters' },
+    droppedOption,
+    ...(verb === 'drop' ? [purgeOption] : []),
+  ],
   examples: [`ringpost dead-letters ${verb} 12.345`, `ringpost dead-letters ${verb} --all`],
   needs: 'node',
   async run(cli, input) {
     const id = input.argumentOr('id', null);
     if ((id === null) !== input.flag('all')) throw wrongUsage('Specify either a dead letter id or --all.');
-    const ids = id === null ? (await cli.node.call(deadLettersList, {})).map((letter) => letter.id) : [id];
-    for (const one of ids) await cli.node.call(row, { id: one });
+    const ids = id === null ? (await cli.node.call(deadLettersList, listArgs(input))).map((letter) => letter.id) : [id];
+    for (const one of ids) await cli.node.call(row, { id: one, ...(input.flag('purge') && { purge: true }) });
     await cli.print({ ids, done: true }, () =>
       ids.length === 0 ? 'There are no dead letters.' : `${ids.join(', ')}: ${result}`,
     );
@@ -93,11 +121,12 @@ export const deadLettersCli: readonly CliRow[] = [
     permission: deadLettersList.permission,
     summary: deadLettersList.summary,
     details: `A dead letter is a notice from one actor to another that failed permanently. Lists at most ${listedMax}, by shard.`,
+    options: [droppedOption],
     examples: ['ringpost dead-letters list'],
     needs: 'node',
-    async run(cli) {
+    async run(cli, input) {
       await cli.printList({
-        rows: await cli.node.call(deadLettersList, {}),
+        rows: await cli.node.call(deadLettersList, listArgs(input)),
         columns: [
           { title: 'ID', cell: (row) => row.id },
           { title: 'TIME', cell: (row) => row.at },

@@ -136,7 +136,7 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
       'deadLetters',
       (argument) => {
         const limit = Math.max(1, Math.min(inspectedMax, numberIn(argument, 'limit')));
-        return describeDeadLetters(store, limit, shardsIn(argument).shards);
+        return describeDeadLetters(store, limit, shardsIn(argument).shards, 'dropped' in Object(argument));
       },
     ],
     [
@@ -147,7 +147,15 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
       },
     ],
     ['retryDeadLetter', (argument) => engine.retryDeadLetter(numberIn(argument, 'shard'), numberIn(argument, 'index'))],
-    ['dropDeadLetter', (argument) => engine.dropDeadLetter(numberIn(argument, 'shard'), numberIn(argument, 'index'))],
+    [
+      'dropDeadLetter',
+      (argument) =>
+        engine.dropDeadLetter(
+          numberIn(argument, 'shard'),
+          numberIn(argument, 'index'),
+          'keepMs' in Object(argument) ? numberIn(argument, 'keepMs') : 0,
+        ),
+    ],
   ];
 }
 

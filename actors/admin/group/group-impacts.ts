@@ -4,6 +4,7 @@ import { type Group, groups, postingRules } from '../../directory/group/protocol
 import { domainOfAddress, parseAddress } from '../../mail/address.ts';
 import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
 import { addressImpacts, impactsOnRules } from '../address/routing-impacts.ts';
+import { heldPostImpacts } from '../held/impacts.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query, targetOf } from '../directory.ts';
 import { requireGroup } from './lookup.ts';
@@ -64,10 +65,11 @@ export async function removalImpacts(context: AdminContext, args: { readonly add
   const names = members.filter(({ suspended }) => suspended === undefined).map((member) => member.address);
   const listed =
     names.length === 0 ? '' : `, and add ${names.join(', ')}${next === null ? '' : ' and its other members'}`;
-  return await addressImpacts(
+  const ofAddress = await addressImpacts(
     context,
     address,
     null,
     `run "${commandLine('group create', [address.normalised])}"${listed}`,
   );
+  return [...ofAddress, ...(await heldPostImpacts(context, address.normalised))];
 }

@@ -6,6 +6,7 @@ import { visibleText } from '../../../runtime/cli/units.ts';
 import {
   allHeldMail,
   type Decision,
+  deletedScope,
   heldIdPattern,
   type HeldMailAnswers,
   heldMailOf,
@@ -28,6 +29,7 @@ import { seesAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query, settingOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
+import { keepDeletedMs, keepsIfOn, rejectionImpacts } from './impacts.ts';
 import { previewOf } from './preview.ts';
 
 export const decidedAtOnce = 100;
@@ -50,6 +52,7 @@ export const rejectionNote = z
 export interface HeldListRow extends Omit<HeldMessage, 'subject' | 'keptSinceMs'> {
   /** Null unless it was asked for. */
   readonly subject: string | null;
+  /** For deleted mail, the time at which it is erased. */
   readonly expiresMs: number;
 }
 
@@ -73,7 +76,7 @@ export async function findHeld(context: AdminContext, id: string): Promise<NonNu
   return found;
 }
 
-async function domainsOfHeld(context: AdminContext, ids: readonly string[]): Promise<string[]> {
+export async function domainsOfHeld(context: AdminContext, ids: readonly string[]): Promise<string[]> {
   await requireFeature(context, '0.2.0');
   const found = await Promise.all(ids.map((id) => query(context, heldMailWith(id), { kind: 'find', id })));
   // A caller that is limited to domains cannot tell an unknown id from one of another domain.
@@ -94,11 +97,16 @@ function visibleCause({ caller }: AdminContext, message: HeldMessage): Pick<Held
 function rowOf(context: AdminContext, held: HeldMessage, keepMs: number, withSubject: boolean): HeldListRow {
   const { keptSinceMs, ...message } = { ...held, ...visibleCause(context, held) };
   const subject = withSubject ? visibleText(message.subject) : null;
-  return { ...message, from: visibleText(message.from), subject, expiresMs: keptSinceMs + keepMs };
+  return {
+    ...message,
+    from: visibleText(message.from),
+    subject,
+    expiresMs: (held.deleted?.atMs ?? keptSinceMs) + keepMs,
+  };
 }
 
-const retentionMs = async (context: AdminContext): Promise<number> =>
-  Number(await settingOf(context, 'heldMail.retention'));
+const retentionMs = async (context: AdminContext, held: HeldMessage | undefined): Promise<number> =>
+  held?.deleted !== undefined ? await keepDeletedMs(context) : Number(await settingOf(context, 'heldMail.retention'));
 
 export async function pageOfHeld(
   context: AdminContext,
@@ -113,7 +121,7 @@ export async function pageOfHeld(
     const pages = await Promise.all(partitions.map((ref) => query(context, ref, question)));
     messages = [...messages, ...pages.flat()].sort(newestFirst).slice(0, limit);
   }
-  const keepMs = await retentionMs(context);
+  const keepMs = await retentionMs(context, messages[0]);
   const last = messages[limit - 1];
   return {
     rows: messages.map((message) => rowOf(context, message, keepMs, withSubjects)),
@@ -131,20 +139,28 @@ export const heldList = adminRow({
     quarantine: z.boolean().default(false),
     /** With `quarantine`. Without it, the list has all causes. */
     reason: z.enum(quarantineReasons).nullable().default(null),
+    /** Lists the mail that can be undeleted instead of the mail that waits. */
+    deleted: z.boolean().default(false),
     withSubjects: z.boolean().default(false),
     after: heldPosition.nullable().default(null),
     limit: z.int().min(1).max(listedMax).default(listedMax),
   }),
   auditFields: ['reason'],
-  async run(context, { address: given, quarantine, reason, ...page }): Promise<HeldPage> {
+  async run(context, { address: given, quarantine, reason, deleted, ...page }): Promise<HeldPage> {
     const address = given === null ? null : parseAddress(given).normalised;
     const scopes =
       address === null ? (context.caller.domains?.map((domain) => `@${domain}`) ?? [allHeldMail]) : [address];
+    const listOf = (scope: string): string => (deleted ? deletedScope(scope) : scope);
     if (!quarantine)
-      return await pageOfHeld(context, address === null ? heldPartitions : [heldMailOf(address)], scopes, page);
+      return await pageOfHeld(
+        context,
+        address === null ? heldPartitions : [heldMailOf(address)],
+        scopes.map(listOf),
+        page,
+      );
     const reasons = reason === null ? quarantineReasons : [reason];
     const lists = scopes.flatMap((scope) => reasons.map((each) => quarantineScopes.of(scope, each)));
-    return await pageOfHeld(context, heldPartitions, lists, page);
+    return await pageOfHeld(context, heldPartitions, lists.map(listOf), page);
   },
   access: {
     scope: 'filtered',
@@ -165,9 +181,13 @@ export const heldShow = adminRow({
   access: { scope: 'named', domains: ({ id }, context) => domainsOfHeld(context, [id]) },
   async run(context, { id }) {
     const found = await findHeld(context, id);
-    if (found.outcome !== null) throw noSuchHeldMessage(id);
-    const { outcome: _outcome, body, ...message } = found;
-    return { ...rowOf(context, message, await retentionMs(context), true), ...(await previewOf(context.core, body)) };
+    const shown = found.outcome === null ? found : found.kept;
+    if (shown === undefined) throw noSuchHeldMessage(id);
+    const { outcome: _outcome, body, ...message } = { ...shown, outcome: null };
+    return {
+      ...rowOf(context, message, await retentionMs(context, message), true),
+      ...(await previewOf(context.core, body)),
+    };
   },
 });
 
@@ -233,10 +253,18 @@ export const heldReject = adminRow({
   summary: 'Delete held messages without delivering them',
   args: z.strictObject({ ids: heldIds, note: rejectionNote.nullable().default(null) }),
   access: { scope: 'named', domains: ({ ids }, context) => domainsOfHeld(context, ids) },
+  async impacts(context, { ids }) {
+    const found = await Promise.all([...new Set(ids)].map((id) => findHeld(context, id)));
+    return await rejectionImpacts(
+      context,
+      found.filter((each) => each.outcome === null),
+    );
+  },
   async run(context, { ids, note }) {
+    const keeps = await keepsIfOn(context);
     await Promise.all(ids.map((id) => findHeld(context, id)));
     return await decideEach(ids, (id) =>
-      ask(context, heldMailWith(id), { kind: 'reject', id, by: context.caller.name, note }),
+      ask(context, heldMailWith(id), { kind: 'reject', id, by: context.caller.name, note, ...keeps }),
     );
   },
 });

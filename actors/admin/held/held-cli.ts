@@ -3,7 +3,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { formatCount, formatTime } from '../../../runtime/cli/units.ts';
+import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import type { Decision, HeldOutcome, HeldPosition, QuarantineCause } from '../../delivery/held-mail/protocol.ts';
 import { postReasons } from '../../mail/post-events.ts';
 import { withNotes } from '../life-cycle/walk.ts';
@@ -17,11 +17,18 @@ import {
   heldShow,
   noSuchHeldMessage,
 } from './held-admin.ts';
+import { heldPurge, heldUndelete } from './deleted-admin.ts';
 import type { Preview } from './preview.ts';
 import { causeWords } from './quarantine-words.ts';
 
 const exampleId = '3f9c2a71d04be6581c2d';
 const idSummary = 'as "ringpost held list" shows it, or a mail id';
+
+const noneDeleted = 'No deleted messages are kept.';
+const deletedColumns = [
+  { title: 'DELETED AT', cell: (row: HeldListRow) => formatTime(row.deleted!.atMs) },
+  { title: 'KEPT UNTIL', cell: (row: HeldListRow) => formatTime(row.expiresMs) },
+];
 
 const heldRows: readonly CliRow[] = [
   {
@@ -30,6 +37,7 @@ const heldRows: readonly CliRow[] = [
     summary: heldList.summary,
     options: [
       { flags: '--address <address>', summary: 'only the mail that is held for this group' },
+      { flags: '--deleted', summary: 'list the mail that can be undeleted instead' },
       { flags: '--subjects', summary: 'also show the subjects, which needs the permission mail.read' },
     ],
     examples: ['ringpost held list', 'ringpost held list --address all@example.org --subjects'],
@@ -43,9 +51,10 @@ const heldRows: readonly CliRow[] = [
           { title: 'TO', cell: (row) => row.address },
           { title: 'FROM', cell: (row) => row.from || row.sender },
           { title: 'REASON', cell: (row) => (row.isRestored ? `${row.reason}, restored` : row.reason) },
+          ...(input.flag('deleted') ? deletedColumns : []),
           ...(input.flag('subjects') ? [{ title: 'SUBJECT', cell: (row: HeldListRow) => row.subject ?? '' }] : []),
         ],
-        empty: 'No messages are held.',
+        empty: input.flag('deleted') ? noneDeleted : 'No messages are held.',
       }),
   },
   {
@@ -73,7 +82,7 @@ const heldRows: readonly CliRow[] = [
     name: 'held reject',
     permission: heldReject.permission,
     summary: heldReject.summary,
-    details: 'This cannot be undone. Without --note, the sender is not notified.',
+    details: '"ringpost held undelete" brings them back. Without --note, the sender is not notified.',
     args: [{ name: '<ids...>', summary: idSummary }],
     options: [{ flags: '--note <text>', summary: 'send this reason to a sender who was logged in or authenticated' }],
     examples: [`ringpost held reject ${exampleId} --note "Please ask on help@example.org."`],
@@ -92,7 +101,8 @@ const quarantineRows: readonly CliRow[] = [
     summary: 'List the quarantined messages, the newest first',
     options: [
       { flags: '--address <address>', summary: 'only the mail to this address, and its outbound mail' },
-      { flags: '--reason <reason>', summary: 'only the mail with this cause: spam, virus or rule' },
+      { flags: '--reason <reason>', summary: 'only the mail with this cause: spam, virus, rule or undeliverable' },
+      { flags: '--deleted', summary: 'list the mail that can be undeleted instead' },
       { flags: '--subjects', summary: 'also show the subjects, which needs the permission mail.read' },
     ],
     examples: [
@@ -109,9 +119,10 @@ const quarantineRows: readonly CliRow[] = [
           { title: 'TO', cell: recipientsOf },
           { title: 'FROM', cell: (row) => row.from || row.sender },
           { title: 'REASON', cell: (row) => reasonOf(row) + (row.isRestored ? ', restored' : '') },
+          ...(input.flag('deleted') ? deletedColumns : []),
           ...(input.flag('subjects') ? [{ title: 'SUBJECT', cell: (row: HeldListRow) => row.subject ?? '' }] : []),
         ],
-        empty: 'No messages are in quarantine.',
+        empty: input.flag('deleted') ? noneDeleted : 'No messages are in quarantine.',
       }),
   },
   {
@@ -147,7 +158,8 @@ const quarantineRows: readonly CliRow[] = [
     name: 'quarantine reject',
     permission: heldReject.permission,
     summary: 'Delete quarantined messages without delivering them',
-    details: 'This cannot be undone. The sender is notified only if it is an account of this server.',
+    details:
+      '"ringpost quarantine undelete" brings them back. The sender is notified only if it is an account of this server.',
     args: [{ name: '<ids...>', summary: quarantinedId }],
     options: [{ flags: '--note <text>', summary: 'add this reason to the notification' }],
     examples: [`ringpost quarantine reject ${exampleId} --note "Card numbers must not be sent by mail."`],
@@ -157,9 +169,74 @@ const quarantineRows: readonly CliRow[] = [
   },
 ];
 
-export const heldCli = [...heldRows, ...quarantineRows];
+function deletedRows(word: 'held' | 'quarantine'): CliRow[] {
+  const quarantine = word === 'quarantine';
+  const args = [{ name: '[ids...]', summary: `as "ringpost ${word} list --deleted" shows it, or a mail id` }];
+  const options = [
+    { flags: '--all', summary: 'select all deleted messages' },
+    { flags: '--address <address>', summary: 'with --all, only those of this address' },
+    ...(quarantine ? [{ flags: '--reason <reason>', summary: 'with --all, only those with this cause' }] : []),
+  ];
+  return [
+    {
+      name: `${word} undelete`,
+      permission: heldUndelete.permission,
+      summary: heldUndelete.summary,
+      details: `It delivers nothing. Run "ringpost ${word} release" afterwards.`,
+      args,
+      options: [
+        ...options,
+        { flags: '--to <address>', summary: 'the account or group that gets the mail of a removed one' },
+      ],
+      examples: [`ringpost ${word} undelete ${exampleId}`],
+      needs: 'node',
+      run: (cli, input) =>
+        changeDeleted(cli, input, quarantine, 'Undeleted', (ids) =>
+          cli.node.call(heldUndelete, { ids, to: input.option('to') }),
+        ),
+    },
+    {
+      name: `${word} purge`,
+      permission: heldPurge.permission,
+      summary: heldPurge.summary,
+      details: 'This cannot be undone, and works on a full disk. Mail that still waits must be rejected first.',
+      args,
+      options,
+      examples: [`ringpost ${word} purge --all`],
+      needs: 'node',
+      run: (cli, input) => changeDeleted(cli, input, quarantine, 'Erased', (ids) => cli.node.call(heldPurge, { ids })),
+    },
+  ];
+}
+
+export const heldCli = [...heldRows, ...deletedRows('held'), ...quarantineRows, ...deletedRows('quarantine')];
+
+async function changeDeleted(
+  cli: Cli,
+  input: Input,
+  quarantine: boolean,
+  verb: string,
+  change: (ids: string[]) => Promise<{ readonly changed: readonly string[] }>,
+): Promise<void> {
+  const words = input.arguments('ids');
+  if ((words.length === 0) !== input.flag('all'))
+    throw wrongUsage('Specify either the ids of deleted messages or --all.');
+  const ids = await heldIdsOf(cli, input, words, true);
+  const reason = input.option('reason') as ListArgs['reason'];
+  if (input.flag('all'))
+    for await (const { id } of allHeld(cli, input, { quarantine, reason, deleted: true })) ids.push(id);
+
+  const changed: string[] = [];
+  for (let at = 0; at < ids.length; at += decidedAtOnce)
+    changed.push(...(await change(ids.slice(at, at + decidedAtOnce))).changed);
+
+  const done = new Set(changed);
+  const skipped = ids.filter((id) => !done.has(id)).map((id) => `${id} is not among the deleted messages.`);
+  await cli.print({ changed }, () => [`${verb} ${formatPlural(changed.length, 'message')}.`, ...skipped].join('\n'));
+}
 
 interface ListArgs {
+  readonly deleted: boolean;
   readonly quarantine: boolean;
   readonly reason: QuarantineCause['reason'] | null;
 }
@@ -174,7 +251,12 @@ function recipientsOf({ quarantine, address }: HeldListRow): string {
 }
 
 async function* allHeld(cli: Cli, input: Input, list: Partial<ListArgs>): AsyncGenerator<HeldListRow> {
-  const filter = { ...list, address: input.option('address'), withSubjects: input.flag('subjects') };
+  const filter = {
+    ...(input.flag('deleted') && { deleted: true }),
+    ...list,
+    address: input.option('address'),
+    withSubjects: input.flag('subjects'),
+  };
   let after: HeldPosition | null = null;
   do {
     const page: HeldPage = await cli.node.call(heldList, { ...filter, after });
@@ -184,10 +266,11 @@ async function* allHeld(cli: Cli, input: Input, list: Partial<ListArgs>): AsyncG
 }
 
 /** Replaces each mail id, as the SMTP reply and the trace show it, with the id of its only entry. */
-async function heldIdsOf(cli: Cli, input: Input, words: readonly string[]): Promise<string[]> {
+async function heldIdsOf(cli: Cli, input: Input, words: readonly string[], deleted?: true): Promise<string[]> {
   const entries = new Map(words.filter((word) => /^\w{26}$/.test(word)).map((word) => [word, [] as HeldListRow[]]));
   for (const quarantine of entries.size === 0 ? [] : [true, false])
-    for await (const row of allHeld(cli, input, { quarantine })) entries.get(row.mailId)?.push(row);
+    for await (const row of allHeld(cli, input, { quarantine, ...(deleted && { deleted }) }))
+      entries.get(row.mailId)?.push(row);
   return words.map((word) => {
     const rows = entries.get(word);
     if (rows === undefined) return word;
@@ -214,7 +297,7 @@ function shownText(held: HeldListRow & Preview): string {
     ['Subject', held.subject],
     ['Reason', reasonOf(held)],
     ['Held at', formatTime(held.heldMs)],
-    ['Expires', formatTime(held.expiresMs)],
+    [held.deleted === undefined ? 'Expires' : 'Kept until', formatTime(held.expiresMs)],
     ['Size', `${formatCount(held.sizeBytes)} bytes`],
     ['Message id', held.mailId],
     ...(held.isRestored ? [['Restored', 'it may have been released since the backup']] : []),
@@ -256,6 +339,6 @@ async function decideAll(
   if (other === undefined) return;
   throw refused('heldMailDecided', {
     problem: `${other.id} cannot be ${wanted}, because it was already ${other.outcome}.`,
-    fix: 'run "ringpost held list" or "ringpost quarantine list" to see what is still held.',
+    fix: 'run "ringpost held list" or "ringpost quarantine list" to see what is still held. With --deleted, they show what can be undeleted.',
   });
 }

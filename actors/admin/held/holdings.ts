@@ -1,6 +1,7 @@
 /** Ends the held mail of a group, an account or a domain that is removed, so that a later owner of the address does not get it. */
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import {
+  deletedScope,
   heldMailOf,
   heldPartitions,
   listedMax,
@@ -11,6 +12,7 @@ import {
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type Account, type AddressMove, type Holding, type Item, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { keepsIfOn } from './impacts.ts';
 
 /** Returns the number of deleted messages. @param scope a normalised address, or `@domain` */
 export async function discardHeldMail(context: AdminContext, scope: string): Promise<number> {
@@ -21,7 +23,9 @@ async function discard(context: AdminContext, scope: string, partitions = heldPa
   const counts = partitions.map(async (ref) => {
     // Most partitions have nothing, and a query costs no commit.
     const found = await query(context, ref, { kind: 'list', scopes: [scope], after: null, limit: 1 });
-    return found.length === 0 ? 0 : (await ask(context, ref, { kind: 'discard', scope })).count;
+    return found.length === 0
+      ? 0
+      : (await ask(context, ref, { kind: 'discard', scope, ...(await keepsIfOn(context)) })).count;
   });
   return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
 }
@@ -49,7 +53,9 @@ async function listWithheld(context: AdminContext, { mailboxId, addresses }: Acc
 /** The address decides which admins see a message, whose bounds it counts against, and with which domain it is deleted. */
 async function refile(context: AdminContext, { names, to }: AddressMove): Promise<void> {
   for (const from of names) {
-    const scopes = quarantineReasons.map((reason) => quarantineScopes.of(from, reason));
+    const scopes = quarantineReasons
+      .map((reason) => quarantineScopes.of(from, reason))
+      .flatMap((scope) => [scope, deletedScope(scope)]);
     const moves = heldPartitions.map(async (ref) => {
       const found = await query(context, ref, { kind: 'list', scopes, after: null, limit: 1 });
       if (found.length > 0) await ask(context, ref, { kind: 'refile', from, to });
@@ -78,13 +84,13 @@ export const quarantineHolding: Holding = {
   rename: { unchanged: 'It stays with the account, and is listed under the new address.' },
   follow: runIfOn('0.3.0', refile),
   remove: {
-    effect: 'The quarantined mail that would reach only its mailbox is deleted.',
+    effect: 'The quarantined mail that would reach only its mailbox is deleted, and an operator can undelete it.',
     run: runIfOn('0.2.0', (context, { mailboxId }: Account) =>
       discardQuarantined(context, [quarantineScopes.spamOf(mailboxId), quarantineScopes.withheldFrom(mailboxId)]),
     ),
   },
   removeDomain: {
-    effect: 'The quarantined mail of its addresses is deleted.',
+    effect: 'The quarantined mail of its addresses is deleted, and an operator can undelete it.',
     run: runIfOn('0.2.0', (context, domain: string) =>
       discardQuarantined(
         context,
@@ -108,7 +114,7 @@ export const heldMailHolding: Holding = {
   rename: ofGroups,
   remove: ofGroups,
   removeDomain: {
-    effect: 'The mail that is held for its addresses is deleted.',
+    effect: 'The mail that is held for its addresses is deleted, and an operator can undelete it.',
     run: runIfOn('0.2.0', async (context, domain: string) => {
       const count = await discardHeldMail(context, `@${domain}`);
       return count === 0 ? [] : [`Deleted ${formatPlural(count, 'held message', 'held messages')}.`];

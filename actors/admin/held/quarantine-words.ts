@@ -5,6 +5,7 @@ import { postReasons } from '../../mail/post-events.ts';
 
 export function causeWords(cause: QuarantineCause): string {
   if (cause.reason === 'spam') return `spam, score ${cause.score}`;
+  if (cause.reason === 'undeliverable') return cause.reason;
   return cause.reason === 'virus' ? `virus ${cause.virus}` : `rule ${cause.rule.name}`;
 }
 

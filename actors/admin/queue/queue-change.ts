@@ -11,6 +11,7 @@ import { DomainView } from '../access/domain-view.ts';
 import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
+import { queueImpacts } from './impacts.ts';
 import { domainsAtOnceMax, itemOf } from './queue-pages.ts';
 
 const keyText = z.string().min(1).max(320).refine(isKeyText, 'must not contain control characters');
@@ -33,6 +34,16 @@ export const queueChange = adminRow({
   }),
   auditFields: ['itemId'],
   access: { scope: 'filtered' },
+  impacts: (context, { action, entries }) =>
+    queueImpacts(context, action, null, async () => {
+      const view = await DomainView.of(context);
+      const owned = await mapBounded(entries, domainsAtOnceMax, async (place) => {
+        const item = await itemOf(context, place);
+        return item?.droppedUntilMs === null && view.ownsEntry(place.domain, item);
+      });
+      const count = owned.filter(Boolean).length;
+      return { now: count, soon: count };
+    }),
   async run(context, { action, entries }) {
     const view = await DomainView.of(context);
     const changed = await mapBounded(entries, domainsAtOnceMax, async ({ domain, itemId, staysHeld = false }) => {

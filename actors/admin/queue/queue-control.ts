@@ -1,4 +1,4 @@
-/** `ringpost queue retry|hold|release|drop|undrop|reroute`: previews a change, then applies it once it is confirmed. */
+/** `ringpost queue retry|hold|release|drop|undrop|reroute|purge`: previews a change, then applies it once it is confirmed. */
 import { z } from 'zod';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -13,54 +13,83 @@ import { sendLimits } from '../../directory/send-limit/protocol.ts';
 import { formatRouteTarget, parseRouteTarget } from '../../mail/host-port.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask } from '../directory.ts';
-import { requireRouteSupport } from '../require-feature.ts';
+import { requireFeature, requireRouteSupport } from '../require-feature.ts';
+import { queueImpacts } from './impacts.ts';
 import { ownItemsByQueue } from './own-entries.ts';
 import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { selectAccount, type SelectedAccount } from './selected-account.ts';
 
-const actions = ['retry', 'hold', 'release', 'drop', 'undrop', 'reroute'] as const;
+const actions = ['retry', 'hold', 'release', 'drop', 'undrop', 'reroute', 'purge'] as const;
 export type QueueAction = (typeof actions)[number];
 
 /** Domains that one call goes through. */
 const domainsPerCall = 20;
+const countedPagesMax = 25;
 const itemsPerCommand = 100;
 /** A long queue is gone through in many turns; the admin socket's own limit is above it. */
 export const controlMsMax = 240_000;
+
+const controlArgs = z.strictObject({
+  ...queueSelection,
+  action: z.enum(actions),
+  /** For `reroute`: host:port, or null for the usual way. */
+  route: z.string().nullable(),
+  preview: z.boolean(),
+  /** The last domain of the call before. */
+  after: z.string().nullable(),
+});
 
 const queueControl = adminRow({
   name: 'queue-control',
   permission: 'queue.write',
   summary: 'Change queue entries, or count those that would change',
-  args: z.strictObject({
-    ...queueSelection,
-    action: z.enum(actions),
-    /** For `reroute`: host:port, or null for the usual way. */
-    route: z.string().nullable(),
-    preview: z.boolean(),
-    /** The last domain of the call before. */
-    after: z.string().nullable(),
-  }),
+  args: controlArgs,
   auditFields: ['route'],
-  async run(context, { action, route, preview, after, ...selection }) {
-    await requireRouteSupport(context, route);
-    const account = await selectAccount(context, selection.account);
-    if (account !== null && !preview && after === null && endsAccountHold(action, selection))
-      await ask(context, sendLimits.ref(account.accountId), { kind: 'releaseAccepted' });
-    const targets = await targetsOf(context, selection, after, account);
-    const counts = new Map<string, number>();
-    for (const { domain, itemIds } of targets.domains) {
-      const filter = { ...filterOf(selection, itemIds), ...(account && { accountId: account.accountId }) };
-      const command = { kind: 'control', action, filter, preview, route } as const;
-      const options = { principal: context.principal, timeoutMs: controlMsMax };
-      const { count } = await context.core.ask(deliveryDomains.ref(domain), command, options);
-      if (count > 0) counts.set(domain, (counts.get(domain) ?? 0) + count);
-    }
-    const domains = [...counts].map(([domain, count]) => ({ domain, count }));
-    return { domains, next: targets.next, unplaced: targets.unplaced ?? 0 };
+  async impacts(context, args) {
+    const { action, route, preview, after } = args;
+    // The first call counts for the later ones too.
+    if (preview || after !== null) return [];
+    return await queueImpacts(context, action, route, async () => {
+      let count = 0;
+      let next: string | null = null;
+      for (let pages = 0; pages === 0 || (next !== null && pages < countedPagesMax); pages++) {
+        const page: ControlPage = await controlPage(context, { ...args, preview: true, after: next });
+        count += page.domains.reduce((sum, each) => sum + each.count, 0);
+        next = page.next;
+      }
+      return { now: count, soon: count, isLowerBound: next !== null };
+    });
   },
+  run: controlPage,
 });
+
+interface ControlPage extends Pick<Outcome, 'domains' | 'unplaced'> {
+  readonly next: string | null;
+}
+
+async function controlPage(
+  context: AdminContext,
+  { action, route, preview, after, ...selection }: z.output<typeof controlArgs>,
+): Promise<ControlPage> {
+  if (action === 'purge') await requireFeature(context, '0.3.0');
+  await requireRouteSupport(context, route);
+  const account = await selectAccount(context, selection.account);
+  if (account !== null && !preview && after === null && endsAccountHold(action, selection))
+    await ask(context, sendLimits.ref(account.accountId), { kind: 'releaseAccepted' });
+  const targets = await targetsOf(context, selection, after, account);
+  const counts = new Map<string, number>();
+  for (const { domain, itemIds } of targets.domains) {
+    const filter = { ...filterOf(selection, itemIds), ...(account && { accountId: account.accountId }) };
+    const command = { kind: 'control', action, filter, preview, route } as const;
+    const options = { principal: context.principal, timeoutMs: controlMsMax };
+    const { count } = await context.core.ask(deliveryDomains.ref(domain), command, options);
+    if (count > 0) counts.set(domain, (counts.get(domain) ?? 0) + count);
+  }
+  const domains = [...counts].map(([domain, count]) => ({ domain, count }));
+  return { domains, next: targets.next, unplaced: targets.unplaced ?? 0 };
+}
 
 export const queueControlAdmin = [queueControl];
 
@@ -185,6 +214,12 @@ const wordings: Readonly<Record<QueueAction, Wording>> = {
     details: 'They are retried immediately.',
     result: 'restored',
     example: '--domain example.com',
+  },
+  purge: {
+    summary: 'Erase dropped messages permanently',
+    details: 'This cannot be undone, and works on a full disk.',
+    result: 'erased',
+    example: '--all',
   },
   reroute: {
     summary: 'Send queued messages through another server',

@@ -58,6 +58,8 @@ export interface CourierOptions extends PolicyOptions {
   readonly listening?: OwnNames['listening'];
   /** Returns true once every node supports shaping and IP pools. Default: never. */
   readonly isShaped?: () => Promise<boolean>;
+  /** As in `DeliveryPolicy`. */
+  readonly keepsUndeliverable?: () => Promise<boolean>;
   readonly limits?: CourierLimits;
   readonly resolver?: Resolver;
   readonly tlsPolicy?: TlsPolicy;
@@ -151,6 +153,7 @@ class Courier implements CourierHandle {
       hasGivenUp: () => this.#hasGivenUp,
       takeReports: (queue, reports) => this.#reports.take(queue, reports),
       isShaped,
+      keepsUndeliverable: options.keepsUndeliverable,
       findProvider: (queue) => providers.find(queue),
       countShaping: (event, provider, by) => this.#counts.countShaping(event, provider, by),
       askAgainLater: (queue) => void clock.after(limits.repeatMsMax, () => this.#due(queue)),

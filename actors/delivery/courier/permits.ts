@@ -24,6 +24,7 @@ export type ShapingEvent = 'throttled' | 'refused' | 'attempted';
 
 export interface PermitsOptions {
   readonly settings: () => ClusterSettings;
+  readonly keepsUndeliverable?: boolean;
   readonly askSite: (site: string, policy: DeliveryPolicy, ask: Parameters<AskSite>[0]) => ReturnType<AskSite>;
   /** @param provider null for a domain without one */
   readonly count: (event: ShapingEvent, provider: string | null, by: number) => void;
@@ -72,9 +73,11 @@ export class Permits {
 
   policyOf(queue: string): DeliveryPolicy {
     const settings = this.#o.settings();
-    return this.#membership === null
-      ? policyOf(queue, settings)
-      : shapedPolicyOf(queue, settings, this.#membership.provider);
+    const policy =
+      this.#membership === null
+        ? policyOf(queue, settings)
+        : shapedPolicyOf(queue, settings, this.#membership.provider);
+    return this.#o.keepsUndeliverable === true ? { ...policy, keepsUndeliverable: true } : policy;
   }
 
   async take(wanted: number): Promise<Allowance> {

@@ -46,6 +46,7 @@ export interface QueueClientOptions {
   readonly takeReports: (queue: string, reports: readonly Report[]) => void;
   /** True once every node supports shaping. */
   readonly isShaped: () => Promise<boolean>;
+  readonly keepsUndeliverable?: (() => Promise<boolean>) | undefined;
   readonly findProvider: ProviderFinder['find'];
   readonly countShaping: PermitsOptions['count'];
   /** Called when a site did not answer, because it will not notify the queue either. */
@@ -107,7 +108,10 @@ export class QueueClient {
     const askSite: PermitsOptions['askSite'] = (site, policy, ask) => this.#askSite(site, policy, queue, ask);
     if (!(await isShaped())) return new Permits(queue, null, { settings, askSite, count });
     const membership = await findProvider(queue);
-    return membership === null ? null : new Permits(queue, membership, { settings, askSite, count });
+    const keepsUndeliverable = (await this.#o.keepsUndeliverable?.()) === true;
+    return membership === null
+      ? null
+      : new Permits(queue, membership, { settings, askSite, count, keepsUndeliverable });
   }
 
   async #begin(

@@ -68,6 +68,7 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
   const stopLearning = startLearning({ ...context, log });
   const reports = new CourierReports({ ...context, dnsServers, log });
   const shaping = new FeatureCheck(core, systemClock, 'sendingAtScale');
+  const keeping = new FeatureCheck(core, systemClock, '0.3.0');
   const courier = startCourier({
     ...context,
     dnsServers,
@@ -76,6 +77,7 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
     sources,
     submit: report,
     isShaped: () => shaping.isOn(),
+    keepsUndeliverable: () => keeping.isOn(),
     onTlsResult: reports.onTlsResult,
     listening: doorsOf(config.listening, ownAddresses),
     courier: { node: nodeId, start: randomText(systemRandom, 26) },

@@ -54,6 +54,16 @@ export function leaveBacklog(queue: Queue, { id, row }: Item): void {
   if (id <= (queue.head.countedTo ?? '')) count(queue, row, -1);
 }
 
+/** Ends the item's part in the backlog, so that dropped mail does not keep its account from sending. */
+export function uncharge(queue: Queue, item: Item): Item {
+  if (chargedAccountOf(item.row) === null) return item;
+  leaveBacklog(queue, item);
+  const { checkedAtMs: _charged, ...message } = item.row.message;
+  const row = { ...item.row, message };
+  queue.turn.put(itemKey(item.id), row);
+  return { ...item, row };
+}
+
 /** Counts the items that have waited long enough, in the order of their arrival. */
 export function countWaiting(queue: Queue): void {
   const { turn, head } = queue;

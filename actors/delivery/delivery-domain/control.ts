@@ -11,6 +11,7 @@ import type { DeliveryDomainAnswers, DeliveryDomainCommand, ItemFilter } from '.
 import type { Item, Queue } from './queue.ts';
 import { itemKey, type ItemRow, type StateRow } from './rows.ts';
 import { recordRecipients } from './trace.ts';
+import { endDrops } from './work.ts';
 import { accountsOf } from './accounts.ts';
 
 type Control = DeliveryDomainCommand & { readonly kind: 'control' };
@@ -19,8 +20,18 @@ type Changes = (queue: Queue, item: Item, command: Control) => Partial<StateRow>
 const itemsPerTurn = 100;
 /** An address can have 900 bytes, so the trace events of a full page could exceed the size of a turn. */
 const namedPerTurnMax = 2_000;
+/** After this time, a drop is reported, and the message can be submitted again. */
+const dropHoldMs = 3_600_000;
 /** How long a drop can be undone. */
-export const dropHoldMs = 3_600_000;
+export const dropKeptMs = 24 * dropHoldMs;
+
+/** Returns new deadlines for a dropped item. Equal ones mean that the drop has been reported. */
+function dropTimes({ state }: Item, reportMs: number, keptUntilMs: number): Partial<StateRow> {
+  return { keptUntilMs, droppedUntilMs: state.droppedUntilMs === state.keptUntilMs ? keptUntilMs : reportMs };
+}
+
+export const droppedNow = ({ turn }: Queue, item: Item): Partial<StateRow> =>
+  dropTimes(item, turn.latestMs + dropHoldMs, turn.latestMs + dropKeptMs);
 
 /** Waits for its time. */
 const rests = ({ state }: Item): boolean => state.state === 'queued' || state.state === 'inDoubt';
@@ -43,10 +54,12 @@ const actions: Readonly<Record<Control['action'], Changes>> = {
   },
   drop: (queue, item) =>
     rests(item) || (item.state.state === 'held' && !isDropped(item))
-      ? { state: 'held', dueMs: null, droppedUntilMs: queue.turn.latestMs + dropHoldMs }
+      ? { state: 'held', dueMs: null, ...droppedNow(queue, item) }
       : null,
   undrop: (queue, item, { staysHeld = false }) =>
     isDropped(item) ? { ...(staysHeld ? {} : { ...released, ...dueNow(queue) }), droppedUntilMs: null } : null,
+  // `endDrops` erases it.
+  purge: ({ turn }, item) => (isDropped(item) ? dropTimes(item, turn.earliestMs - 1, turn.earliestMs) : null),
   reroute: (_, item, { route = null }) => (item.state.route === route ? null : { route }),
 };
 
@@ -83,6 +96,7 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
     count++;
     if (preview) continue;
     queue.change(item, changes);
+    if (action === 'purge') continue;
     const left = queue.left(item).map(([, recipient]) => recipient);
     const by = `${turn.principal.kind}:${turn.principal.id}`;
     traced += left.length;
@@ -95,16 +109,17 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
       isBrief: traced > namedPerTurnMax,
     });
   }
-  if (!preview && !command.isPause && action !== 'hold' && action !== 'drop') {
+  if (!preview && !command.isPause && action !== 'hold' && action !== 'drop' && action !== 'purge') {
     head.unreached = 0;
     head.unreachedUntilMs = 0;
   }
+  if (!preview && action === 'purge') endDrops(queue);
   const last = ids.at(-1);
   if (filter.itemIds !== undefined || ids.length < itemsPerTurn || last === undefined) return { count };
   return new Continue({ ...command, progress: { after: last, count } });
 }
 
-const words: Readonly<Record<Control['action'], string>> = {
+const words: Readonly<Record<Exclude<Control['action'], 'purge'>, string>> = {
   retry: 'retried',
   hold: 'held',
   release: 'released',

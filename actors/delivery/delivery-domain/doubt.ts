@@ -9,6 +9,7 @@ import { fence, isFenceable } from './fence.ts';
 import { enterLedger } from './memory.ts';
 import type { DeliveryPolicy, InDoubtEntry } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
+import { keepUndeliverable } from './undeliverable.ts';
 import { recordRecipients } from './trace.ts';
 import { viaList } from './via.ts';
 import { accountsOf } from './accounts.ts';
@@ -62,6 +63,7 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
   }));
   if (policy.inDoubt === 'drop') {
     recordRecipients(queue, { kind: 'dropped', ...about, detail: { by: 'policy' } });
+    keepUndeliverable(queue, item, positions);
     return queue.remove(item);
   }
   const attempts = item.state.attempts + 1;

@@ -5,6 +5,7 @@ import type { DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { keptReplies, lastReplyOf } from './replies.ts';
 import { report } from './reports.ts';
+import { keepUndeliverable } from './undeliverable.ts';
 import { recordRecipients } from './trace.ts';
 import { isMixed } from './via.ts';
 import { isFuture, type TimeRange } from '../../../runtime/base/time-range.ts';
@@ -59,11 +60,9 @@ export function expire(queue: Queue, item: Item, left?: readonly Settled[]): voi
   const failed = results.map((each): Settled => ({ ...each, result: { ...each.result, outcome: 'failed' } }));
   tellExpired(queue, item, results);
   report(queue, 'failure', item, failed);
-  forgetMail(
-    queue,
-    item,
-    results.map(({ position }) => position),
-  );
+  const positions = results.map(({ position }) => position);
+  forgetMail(queue, item, positions);
+  keepUndeliverable(queue, item, positions);
   queue.remove(item);
 }
 

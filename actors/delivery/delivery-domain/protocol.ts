@@ -54,6 +54,8 @@ export interface DeliveryPolicy {
   readonly lanes: number;
   /** Set once every node supports `sendingAtScale`. The queue may then order its mail by priority and sender (`flows.ts`). */
   readonly isShaped?: true;
+  /** Set once all nodes have the release level 0.3.0 (`undeliverable.ts`). */
+  readonly keepsUndeliverable?: true;
   /** Throttling replies lower the rate limit (`slowdown.ts`). */
   readonly slowsDown?: true;
   /** A relay limits the messages per second and does not judge a reputation, so its replies set no rate cap. */
@@ -251,11 +253,11 @@ export type DeliveryDomainCommand =
   | { readonly kind: 'unthrottle' }
   /**
    * Operators. `preview` changes nothing and counts. `drop` puts items into the hold window, out of which `undrop`
-   * takes them for `dropHoldMs`; then they are gone. `release` makes held ones due.
+   * takes them for `dropKeptMs`; then, or with `purge` (level 0.3.0), they are gone. `release` makes held ones due.
    */
   | {
       readonly kind: 'control';
-      readonly action: 'retry' | 'hold' | 'release' | 'drop' | 'undrop' | 'reroute';
+      readonly action: 'retry' | 'hold' | 'release' | 'drop' | 'undrop' | 'reroute' | 'purge';
       readonly filter: ItemFilter;
       readonly preview: boolean;
       /** For `reroute`: `host:port`, or null for back to the domain's own. */

@@ -164,7 +164,7 @@ function queueItem(view: View, head: HeadRow | undefined, { id: itemId, row, sta
     itemId,
     mailId: message.mailId,
     state: state.state,
-    droppedUntilMs: state.droppedUntilMs,
+    droppedUntilMs: state.droppedUntilMs === null ? null : Math.max(state.droppedUntilMs, state.keptUntilMs ?? 0),
     sender: message.envelope.reversePath,
     recipients: left.map(({ address }) => address),
     ...viaList(left),

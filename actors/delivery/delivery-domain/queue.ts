@@ -76,7 +76,10 @@ export class Queue {
 
   /** Whether this turn may also give up or doubt this item: each recipient is a line in a ledger or a report. */
   mayGoOn({ row, state }: Item): boolean {
-    this.#housework -= itemWork + (state.left ?? row.recipients).length;
+    const recipients = (state.left ?? row.recipients).length;
+    this.#housework -= itemWork + recipients;
+    // The notice to the quarantine repeats the recipients and the header lines.
+    if (this.head.policy?.keepsUndeliverable) this.#housework -= 2 * recipients + row.message.prefix.length / 1_000;
     this.isBehind ||= this.#housework < 0;
     return !this.isBehind;
   }

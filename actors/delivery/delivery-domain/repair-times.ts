@@ -1,7 +1,7 @@
 /** Limits every wait of a queue to its longest regular length, after a clock has gone back. A page of rows takes one turn. */
 import { minuteMs } from '../../../runtime/base/durations.ts';
 import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
-import { dropHoldMs } from './control.ts';
+import { dropKeptMs, droppedNow } from './control.ts';
 import { ageStartMs, retryMs } from './expiry.ts';
 import type { Item, Queue } from './queue.ts';
 import {
@@ -91,8 +91,8 @@ function repairItem(queue: Queue, item: Item): void {
   if (isBeyond(queue, dueMs, Math.max(doubtMs, retryMsOf(queue, attempts)))) changes.dueMs = turn.nowMs + doubtMs;
   if (attempt !== null && isBeyond(queue, attempt.untilMs, attemptMsOf(queue)))
     changes.attempt = { ...attempt, untilMs: turn.nowMs + attemptMsOf(queue) };
-  if (droppedUntilMs !== null && isFuture(turn, droppedUntilMs - dropHoldMs))
-    changes.droppedUntilMs = turn.latestMs + dropHoldMs;
+  if (droppedUntilMs !== null && isFuture(turn, Math.max(droppedUntilMs, item.state.keptUntilMs ?? 0) - dropKeptMs))
+    Object.assign(changes, droppedNow(queue, item));
   if (heldMs !== undefined && isFuture(turn, heldMs)) changes.heldMs = turn.earliestMs;
   if (isFuture(turn, ageStartMs(turn, head, item))) changes.repairedMs = turn.latestMs;
   if (Object.keys(changes).length > 0) queue.change(item, changes);

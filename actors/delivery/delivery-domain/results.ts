@@ -10,6 +10,7 @@ import type { Item, Queue } from './queue.ts';
 import { keptReplies } from './replies.ts';
 import { report } from './reports.ts';
 import type { StateRow } from './rows.ts';
+import { keepUndeliverable } from './undeliverable.ts';
 import { recordRecipients } from './trace.ts';
 
 /**
@@ -81,6 +82,7 @@ export function settleFinal(
   if (failed.length > 0) {
     report(queue, 'failure', item, failed);
     forgetMail(queue, item, positionsOf(failed));
+    keepUndeliverable(queue, item, positionsOf(failed));
   }
   return of;
 }

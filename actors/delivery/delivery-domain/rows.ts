@@ -187,8 +187,10 @@ export interface StateRow {
   readonly replies?: { readonly attempts: number; readonly others: readonly (readonly [number, string])[] };
   readonly route: string | null;
   readonly isWarned: boolean;
-  /** Dropped by an operator: gone at that time; `state` is held meanwhile. */
+  /** Dropped by an operator: the time of the next step in `endDrops`; `state` is held meanwhile. */
   readonly droppedUntilMs: number | null;
+  /** When a dropped item is erased. An older leader ignores this, and erases it at `droppedUntilMs`. */
+  readonly keptUntilMs?: number;
   /** When the current hold began. Absent if it began with the item, or under an earlier release. */
   readonly heldMs?: number;
   /** The start of its age, without the time on hold. Default: `enqueuedMs`. */

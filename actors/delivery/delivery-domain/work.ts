@@ -29,7 +29,7 @@ import { type AttemptRow, type DialogueRow, dialogueKey } from './rows.ts';
 import { isSenderThrottled, isThrottled, slowDown } from './slowdown.ts';
 import { leaveWaitlist, mustYield, relistOwnMail } from './waitlist.ts';
 import { isStalled, mayHaveLapsed, mayTryAtMs, takePermit } from './wake.ts';
-import { holdChecksOf } from './accounts.ts';
+import { holdChecksOf, uncharge } from './accounts.ts';
 
 const mailsPerAskMax = 100;
 /** Dropped items that one turn ends. */
@@ -163,10 +163,14 @@ export function endDrops(queue: Queue): void {
   for (const { key } of due) {
     const item = queue.item(String(key[2]));
     if (item === null || !queue.mayGoOn(item)) continue;
-    // Until now it could be brought back, and a resend was the same mail.
-    tellDropped(queue, item);
-    forgetMail(queue, item, item.state.left ?? [...item.row.recipients.keys()]);
-    queue.remove(item);
+    const { keptUntilMs = 0 } = item.state;
+    if (item.state.droppedUntilMs !== keptUntilMs) {
+      // Until now, a resend was the same message.
+      tellDropped(queue, item);
+      forgetMail(queue, item, item.state.left ?? [...item.row.recipients.keys()]);
+    }
+    if (keptUntilMs <= turn.earliestMs) queue.remove(item);
+    else queue.change(uncharge(queue, item), { droppedUntilMs: keptUntilMs });
   }
   if (due.length === droppedPerTurnMax) queue.isBehind = true;
 }

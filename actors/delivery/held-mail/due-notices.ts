@@ -32,6 +32,9 @@ export function dueNotices(turn: Turn, keepMs: number): DueNotice[] {
       return [];
     }
 
+    if (oldest.deleted !== undefined)
+      return firstId === null || quietMs < dayMs / 2 ? [] : [{ address, firstId, ...noUsage }];
+
     const expiresMs = oldest.keptSinceMs + keepMs;
     const isExpiring = turn.nowMs >= expiresMs - leadMs;
     if (firstId === null && !(isExpiring && quietMs >= Math.min(dayMs, leadMs))) return [];

@@ -11,16 +11,19 @@ import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
 import { parseSender } from '../../mail/address.ts';
 import { type PostEvent, recordPostEvent } from '../../mail/post-events.ts';
-import { type Post, targetIdOf } from '../../mail/post.ts';
+import type { Post } from '../../mail/post.ts';
 import { deliveryDomains } from '../delivery-domain/protocol.ts';
 import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
 import { rejectedByRule, tellPostOutcome } from '../not-released.ts';
+import { noticesOf } from '../spool/protocol.ts';
 import { quarantinedMailOf, sentMail, type WaitingMail, waitingPage } from '../waiting-mail.ts';
+import { endPost, erase, eraseOldest, keepDeleted, undelete } from './deleted.ts';
 import { dueDigests, endDigest } from './digests.ts';
 import { dueNotices } from './due-notices.ts';
 import {
   allHeldMail,
   type Decision,
+  deletedScope,
   heldIdOf,
   heldMail,
   type HeldMailAnswers,
@@ -56,14 +59,20 @@ import {
   remind,
   tendTimer,
   usageKey,
+  waitingRow,
 } from './rows.ts';
 
 const messagesPerTurn = 25;
+/** Keeping a message writes its row again. A parcel with many copies is large, and so ends the turn. */
+const partsPerTurn = 50;
+
+const partsOf = (row: HeldRow | undefined): number =>
+  row?.parcel.kind === 'mail' ? noticesOf(row.parcel.accept) + row.message.quarantine!.recipientCount - 1 : 1;
 
 const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
   release(turn, command) {
     const { id, by, force } = command;
-    const row = turn.get<HeldRow>(heldKey(id));
+    const row = waitingRow(turn, id);
     if (row === undefined) return earlierDecision(turn, id);
     const cause = row.message.quarantine?.cause;
     const word = cause === undefined ? 'held' : 'quarantine';
@@ -79,32 +88,54 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
         fix: `if you are sure that this is a false alarm, run "ringpost quarantine release ${id} --force".`,
       });
     }
-    if (row.parcel.kind === 'post') return decide(turn, row, 'released', by, null);
+    if (row.parcel.kind === 'post') return decide(turn, row, 'released', { by });
     quarantined.release(turn, { ...row, parcel: row.parcel }, command);
     return close(turn, row, 'released', false);
   },
 
-  reject(turn, { id, by, note }) {
-    const row = turn.get<HeldRow>(heldKey(id));
+  reject(turn, { id, by, note, keeps }) {
+    const row = waitingRow(turn, id);
     if (row === undefined) return earlierDecision(turn, id);
-    return decide(turn, row, 'rejected', by, note);
+    return decide(turn, row, 'rejected', { by, note, keeps });
+  },
+
+  undelete(turn, command) {
+    const row = turn.get<HeldRow>(heldKey(command.id));
+    if (row?.message.deleted === undefined) return false;
+    undelete(turn, row, command);
+    return true;
+  },
+
+  purge(turn, { id }) {
+    const row = turn.get<HeldRow>(heldKey(id));
+    if (row?.message.deleted === undefined) return false;
+    erase(turn, row);
+    return true;
   },
 
   discard(turn, command) {
     const rows = turn.range<HeldMessage>({ prefix: ['l', command.scope], limit: messagesPerTurn });
-    for (const { value } of rows) decide(turn, turn.get<HeldRow>(heldKey(value.id))!, 'discarded', '', null);
-    const count = (command.count ?? 0) + rows.length;
-    return rows.length < messagesPerTurn ? { count } : new Continue({ ...command, count });
+    let parts = 0;
+    let done = 0;
+    for (const { value } of rows) {
+      if (parts > partsPerTurn) break;
+      const row = turn.get<HeldRow>(heldKey(value.id))!;
+      if (value.deleted === undefined) decide(turn, row, 'discarded', command);
+      else erase(turn, row);
+      parts += partsOf(row);
+      done++;
+    }
+    const count = (command.count ?? 0) + done;
+    return done === rows.length && done < messagesPerTurn ? { count } : new Continue({ ...command, count });
   },
 
   refile(turn, command) {
     const { from, to } = command;
     const found = quarantineReasons.flatMap((reason) =>
       // The parcel of spam has one copy. Any other can have a thousand.
-      turn.range<HeldMessage>({
-        prefix: ['l', quarantineScopes.of(from, reason)],
-        limit: reason === 'spam' ? messagesPerTurn : 1,
-      }),
+      [quarantineScopes.of(from, reason), deletedScope(quarantineScopes.of(from, reason))].flatMap((scope) =>
+        turn.range<HeldMessage>({ prefix: ['l', scope], limit: reason === 'spam' ? messagesPerTurn : 1 }),
+      ),
     );
     if (found.length === 0 || from === to) return {};
     for (const { value } of found) {
@@ -112,17 +143,23 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
       const message = { ...row.message, address: to };
       leave(turn, row);
       enter(turn, { ...row, message });
-      if (message.reason !== 'spam') remind(turn, message);
+      if (message.reason !== 'spam' && message.deleted === undefined) remind(turn, message);
     }
     return new Continue(command);
   },
 
   tend(turn, command) {
+    const { keepDeletedMs } = command;
+    if (keepDeletedMs !== undefined && eraseOldest(turn, keepDeletedMs)) return new Continue(command);
+
     const to = ['e', Math.max(0, turn.earliestMs - command.keepMs + 1)];
     const rows = turn.range({ prefix: ['e'], to, limit: messagesPerTurn });
+    let parts = 0;
     for (const { key } of rows) {
+      if (parts > partsPerTurn) return new Continue(command);
+      parts += partsOf(waitingRow(turn, String(key[2])));
       turn.delete(key);
-      expire(turn, String(key[2]), Number(key[1]));
+      expire(turn, String(key[2]), Number(key[1]), keepDeletedMs !== undefined);
     }
     return rows.length < messagesPerTurn ? dueNotices(turn, command.keepMs) : new Continue(command);
   },
@@ -151,7 +188,10 @@ export const heldMailKind: ActorKind<HeldMailProtocol> = {
   notice(turn, notice) {
     if (notice.kind === 'hold') return hold(turn, notice);
     const wasEmpty = isEmpty(turn);
-    if (quarantined.quarantine(turn, notice) || wasEmpty) askToBeTended(turn);
+    const isDue = quarantined.quarantine(turn, notice);
+    // Bounces come in bursts, so their notice waits for the timer.
+    if (wasEmpty && notice.cause.reason === 'undeliverable') turn.setTimer(tendTimer, turn.nowMs + tendEveryMs);
+    else if (isDue || wasEmpty) askToBeTended(turn);
   },
   timer(turn) {
     if (!isEmpty(turn)) askToBeTended(turn);
@@ -160,7 +200,7 @@ export const heldMailKind: ActorKind<HeldMailProtocol> = {
     const rows = turn.range({ prefix: ['e'], from: ['e', turn.latestMs + skewMsMax + 1], limit: messagesPerTurn });
     for (const { key } of rows) {
       const id = String(key[2]);
-      const row = turn.get<HeldRow>(heldKey(id));
+      const row = waitingRow(turn, id);
       turn.delete(key);
       if (row === undefined) turn.put(expiryKey(turn.latestMs, id), null);
       else keepSince(turn, { ...row, unrepairedMs: row.message.keptSinceMs }, turn.latestMs);
@@ -177,14 +217,18 @@ function query(view: View, question: HeldMailQuery): HeldMailAnswers[HeldMailQue
     return { all: usageOf(view, allHeldMail, pool), address: own };
   }
   if (question.kind === 'parcel') {
-    const parcel = view.get<HeldRow>(heldKey(question.id))?.parcel;
+    const parcel = waitingRow(view, question.id)?.parcel;
     return parcel?.kind === 'mail' ? parcel : null;
   }
   if (question.kind === 'find') {
     const row = view.get<HeldRow>(heldKey(question.id));
     if (row === undefined) return view.get<DecidedRow>(decidedKey(question.id)) ?? null;
     const { message } = row.parcel.kind === 'post' ? row.parcel.post : row.parcel.accept;
-    return { ...row.message, outcome: null, body: message.body };
+    const found = { ...row.message, body: message.body };
+    const { id, mailId, address, groupId, deleted } = found;
+    return deleted === undefined
+      ? { ...found, outcome: null }
+      : { id, mailId, address, groupId, outcome: deleted.outcome, kept: found };
   }
   const { scopes, after } = question;
   const limit = Math.min(question.limit, listedMax);
@@ -210,7 +254,7 @@ const usageOf = (view: View, scope: string, pool?: Pool): HeldUsage =>
   view.get<HeldUsage>(usageKey(scope, pool)) ?? noUsage;
 
 const isEmpty = (view: View): boolean =>
-  ['e', 'n', 'g'].every((name) => view.range({ prefix: [name], limit: 1 }).length === 0);
+  ['e', 'n', 'g', 'x'].every((name) => view.range({ prefix: [name], limit: 1 }).length === 0);
 
 function askToBeTended(turn: Turn): void {
   turn.announce();
@@ -225,7 +269,10 @@ function hold(turn: Turn, { parcel, address, reason, isRestored }: HoldNotice): 
   const decided = turn.get<DecidedRow>(decidedKey(id));
   if (decided !== undefined) {
     const isNewCause = reason !== decided.reason || reason === 'noMembers' || reason === 'failed';
-    if (decided.outcome !== 'released' || !isNewCause) return drop(turn, parcel.post);
+    if (decided.outcome !== 'released' || !isNewCause) {
+      endPost(turn, parcel.post);
+      return tellDropped(turn, parcel.post);
+    }
     turn.delete(decidedKey(id));
   }
   const message: HeldMessage = {
@@ -254,20 +301,34 @@ const verifiedSenderOf = ({ poster, message }: Post): string | null =>
   poster.address ?? (poster.accountId === null ? null : message.envelope.reversePath || null);
 
 function earlierDecision(view: View, id: string): Decision | null {
-  const row = view.get<DecidedRow>(decidedKey(id));
+  const row = view.get<HeldRow>(heldKey(id))?.message.deleted ?? view.get<DecidedRow>(decidedKey(id));
   return row === undefined ? null : { id, outcome: row.outcome, isChanged: false, isSenderNotified: false };
 }
 
-function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, by: string, note: string | null): Decision {
+interface Verdict {
+  readonly by?: string;
+  readonly note?: string | null;
+  readonly keeps?: boolean | undefined;
+}
+
+function decide(
+  turn: Turn,
+  row: HeldRow,
+  outcome: HeldOutcome,
+  { by = '', note = null, keeps = false }: Verdict,
+): Decision {
   const { message, parcel } = row;
   if (parcel.kind === 'mail')
-    return close(turn, row, outcome, quarantined.drop(turn, { message, parcel }, outcome, by, note));
+    return close(turn, row, outcome, quarantined.drop(turn, { message, parcel }, outcome, by, note), keeps);
   const { mailId, address } = message;
   const { post } = parcel;
   if (outcome === 'released') {
     const targets = post.targets.map((target) => ({ ...target, isAdmitted: true as const }));
     turn.tell(fanOutOf(mailId), { kind: 'released', post: { ...post, targets } }, bodiesOfPost(post));
-  } else drop(turn, post);
+  } else {
+    if (!keeps) endPost(turn, post);
+    tellDropped(turn, post);
+  }
   const text = outcome === 'rejected' ? `a moderator rejected the message: ${note}` : note;
   const isSenderNotified = note !== null && notifySender(turn, { message, parcel }, text!);
   const events: Record<HeldOutcome, PostEvent> = {
@@ -277,20 +338,19 @@ function decide(turn: Turn, row: HeldRow, outcome: HeldOutcome, by: string, note
     discarded: { kind: 'reviewExpired', address, reason: 'noSuchGroup' },
   };
   recordPostEvent(turn, post.message, events[outcome]);
-  return close(turn, row, outcome, isSenderNotified);
+  return close(turn, row, outcome, isSenderNotified, keeps);
 }
 
-function drop(turn: Turn, post: Post): void {
-  const [{ mailId }, target] = [post.message, post.targets[0]!];
-  turn.tell(fanOutOf(mailId), { kind: 'dropped', mailId, groupId: targetIdOf(target) });
+function tellDropped(turn: Turn, post: Post): void {
   const detail = rejectedByRule('No moderator of the group released the message');
-  tellPostOutcome(turn, post, target, { ...detail, reason: 'notReleased', enhanced: '5.7.2' });
+  tellPostOutcome(turn, post, post.targets[0]!, { ...detail, reason: 'notReleased', enhanced: '5.7.2' });
 }
 
-function close(turn: Turn, row: HeldRow, outcome: HeldOutcome, isSenderNotified: boolean): Decision {
+function close(turn: Turn, row: HeldRow, outcome: HeldOutcome, isSenderNotified: boolean, keeps = false): Decision {
   const { id, mailId, address, groupId, reason } = row.message;
   leave(turn, row);
-  for (const { body, tag } of bodiesOf(row)) turn.releaseBody(body.hash, tag);
+  if (keeps && outcome !== 'released') keepDeleted(turn, row, outcome);
+  else for (const { body, tag } of bodiesOf(row)) turn.releaseBody(body.hash, tag);
   turn.put(decidedKey(id), { id, mailId, address, groupId, reason, outcome } satisfies DecidedRow);
   return { id, outcome, isChanged: true, isSenderNotified };
 }
@@ -319,8 +379,8 @@ function notifySender(
   return true;
 }
 
-function expire(turn: Turn, id: string, keptSinceMs: number): void {
-  const row = turn.get<HeldRow>(heldKey(id));
+function expire(turn: Turn, id: string, keptSinceMs: number, keeps: boolean): void {
+  const row = waitingRow(turn, id);
   if (row !== undefined) {
     // The message was held again, with a new period.
     if (row.message.keptSinceMs !== keptSinceMs) return;
@@ -328,7 +388,7 @@ function expire(turn: Turn, id: string, keptSinceMs: number): void {
     if (unrepairedMs !== undefined && !isFuture(turn, unrepairedMs)) return keepSince(turn, rest, unrepairedMs);
     // A user should learn that their post did not go out. Most posts that expire from outside are spam.
     const isNoted = row.parcel.kind === 'post' && row.parcel.post.poster.accountId !== null && !row.message.isRestored;
-    decide(turn, row, 'expired', '', isNoted ? 'no moderator released the message in time' : null);
+    decide(turn, row, 'expired', { note: isNoted ? 'no moderator released the message in time' : null, keeps });
   }
   turn.delete(decidedKey(id));
 }

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { type ActorRef, type BodyRef, defineActor } from '../../../runtime/actor/actor.ts';
-import { minuteMs } from '../../../runtime/base/durations.ts';
+import { dayMs, minuteMs } from '../../../runtime/base/durations.ts';
 import type { DsnRequest } from '../../mail/dsn-wishes.ts';
 import type { Recipient } from '../../mail/message.ts';
 import type { Post } from '../../mail/post.ts';
@@ -39,6 +39,8 @@ export type QuarantineCause =
   /** The owner of the mailbox may release it. */
   | { readonly reason: 'spam'; readonly mailboxId: string; readonly score: number }
   | { readonly reason: 'virus'; readonly virus: string }
+  /** A queue could not deliver it, and it enters as deleted mail. `isPassedOn`: no user here gets its bounce. Needs the level 0.3.0. */
+  | { readonly reason: 'undeliverable'; readonly isPassedOn: boolean; readonly accountId: string | null }
   | {
       readonly reason: 'rule';
       readonly rule: { readonly name: string; readonly domain: string | null };
@@ -105,6 +107,8 @@ export interface HeldMessage {
   /** The start of the period after which it expires. */
   readonly keptSinceMs: number;
   readonly isRestored: boolean;
+  /** Set while it is only kept for an undelete. */
+  readonly deleted?: { readonly atMs: number; readonly outcome: Exclude<HeldOutcome, 'released'> };
   /** Absent for a post. */
   readonly quarantine?: Omit<QuarantinePlace, 'address'> & {
     /** The first of them. */
@@ -134,7 +138,7 @@ export interface HeldUsage {
 
 /** An address whose reviewers should be notified. */
 export interface DueNotice extends HeldUsage {
-  /** That of a group, or `@domain` for the quarantined mail that waits for the admins of a domain. */
+  /** That of a group, `@domain` for the quarantined mail that waits for the admins of a domain, or an `undeliverableScope`. */
   readonly address: string;
   /** The first message since the last notice. It identifies this notice. */
   readonly firstId: string;
@@ -167,15 +171,31 @@ export interface Release {
 
 export type HeldPosition = Pick<HeldMessage, 'heldMs' | 'id'>;
 
+export interface Undelete {
+  readonly kind: 'undelete';
+  readonly id: string;
+  /** The group or the mailbox that replaces a removed one. */
+  readonly newOwner?: { readonly id: string; readonly address: string };
+}
+
+/** Without `keeps` or `keepDeletedMs`, a deletion erases at once. Both need the release level 0.3.0, as do `undelete` and `purge`. */
 export type HeldMailCommand =
   | Release
-  | { readonly kind: 'reject'; readonly id: string; readonly by: string; readonly note: string | null }
-  /** Deletes all mail of a scope, and notifies no sender of a post. */
-  | { readonly kind: 'discard'; readonly scope: string; readonly count?: number }
+  | Undelete
+  | { readonly kind: 'purge'; readonly id: string }
+  | {
+      readonly kind: 'reject';
+      readonly id: string;
+      readonly by: string;
+      readonly note: string | null;
+      readonly keeps?: true;
+    }
+  /** Deletes all mail of a scope, and notifies no sender of a post. It erases that of a `deletedScope`. */
+  | { readonly kind: 'discard'; readonly scope: string; readonly count?: number; readonly keeps?: true }
   /** Files the quarantined mail of an address under another one. Needs the release level 0.3.0. */
   | { readonly kind: 'refile'; readonly from: string; readonly to: string }
   /** Deletes what has expired. The partition announces itself when it needs this command. */
-  | { readonly kind: 'tend'; readonly keepMs: number }
+  | { readonly kind: 'tend'; readonly keepMs: number; readonly keepDeletedMs?: number }
   | { readonly kind: 'notified'; readonly address: string }
   /** Returns one page of the digests that are due. Each stays due until `digested`. */
   | { readonly kind: 'digests'; readonly gapMs: number; readonly after: string | null }
@@ -199,6 +219,9 @@ export interface HeldMailAnswers {
   /** Null if the id is unknown. */
   release: Decision | null;
   reject: Decision | null;
+  /** False if the message is not among the deleted mail. */
+  undelete: boolean;
+  purge: boolean;
   discard: { readonly count: number };
   refile: Record<string, never>;
   tend: readonly DueNotice[];
@@ -211,7 +234,10 @@ export interface HeldMailAnswers {
   parcel: QuarantinedParcel | null;
   find:
     | (HeldMessage & { readonly outcome: null; readonly body: BodyRef })
-    | (Pick<HeldMessage, 'id' | 'mailId' | 'address' | 'groupId'> & { readonly outcome: HeldOutcome })
+    | (Pick<HeldMessage, 'id' | 'mailId' | 'address' | 'groupId'> & {
+        readonly outcome: HeldOutcome;
+        readonly kept?: HeldMessage & { readonly body: BodyRef };
+      })
     | null;
   usage: { readonly all: HeldUsage; readonly address: HeldUsage };
 }
@@ -226,7 +252,7 @@ export interface HeldMailProtocol {
 export const heldMail = defineActor<HeldMailProtocol>('held-mail');
 
 export const allHeldMail = '*';
-export const quarantineReasons = ['spam', 'virus', 'rule'] as const;
+export const quarantineReasons = ['spam', 'virus', 'rule', 'undeliverable'] as const;
 
 /** The lists of the quarantine. Their names have a space before any `@`, so none equals a normalised address. */
 export const quarantineScopes = {
@@ -234,9 +260,20 @@ export const quarantineScopes = {
   of: (scope: string, reason: QuarantineCause['reason']): string => `${reason} in ${scope}`,
   /** What the owner of the mailbox may see and release. */
   spamOf: (mailboxId: string): string => `spam of ${mailboxId}`,
+  /** What the account has sent or forwarded in vain. */
+  undeliverableOf: (accountId: string): string => `undeliverable of ${accountId}`,
   /** The other mail that would reach only this mailbox. */
   withheldFrom: (mailboxId: string): string => `withheld from ${mailboxId}`,
 };
+
+/** The list of the deleted mail that was in a scope. */
+export const deletedScope = (scope: string): string => `deleted ${scope}`;
+
+export const undeliverableScope = (domain: string): string =>
+  deletedScope(quarantineScopes.of(`@${domain}`, 'undeliverable'));
+
+/** Returns how long deleted mail stays. @param setting the value of `mailbox.keepDeleted` */
+export const keepDeletedMsOf = (setting = '0'): number => Math.max(dayMs, Number(setting));
 
 /** Each pool has the bounds to itself, so that a flood of spam leaves room for what rules hold, and inbound mail for outbound. */
 export const pools = ['spam', 'inbound', 'outbound'] as const;

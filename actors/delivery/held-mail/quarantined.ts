@@ -1,13 +1,32 @@
 /** The steps of the held-mail actor for quarantined mail. A release passes the stored command to a spool in the same commit. */
 import type { Turn } from '../../../runtime/actor/actor.ts';
 import { spamLessons } from '../../inbound/spam-lessons/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import { submittingAccountOf } from '../../mail/message.ts';
 import { senderLine } from '../../mail/sender-line.ts';
 import { tellNotReleased } from '../not-released.ts';
 import { bodiesOfAccept, branchesOf, type SpoolCommand, spools } from '../spool/protocol.ts';
+import { keepDeleted } from './deleted.ts';
 import { addToDigest } from './digests.ts';
-import { type HeldMessage, type HeldOutcome, quarantineIdOf, type QuarantineNotice, type Release } from './protocol.ts';
-import { bodiesOf, decidedKey, type DecidedRow, enter, heldKey, type QuarantinedRow, remind } from './rows.ts';
+import {
+  type HeldMessage,
+  type HeldOutcome,
+  quarantineIdOf,
+  type QuarantineNotice,
+  type Release,
+  undeliverableScope,
+} from './protocol.ts';
+import {
+  bodiesOf,
+  decidedKey,
+  type DecidedRow,
+  enter,
+  heldKey,
+  type HeldRow,
+  type QuarantinedRow,
+  leave,
+  remind,
+} from './rows.ts';
 
 const recipientsKeptMax = 20;
 
@@ -16,7 +35,11 @@ export function quarantine(turn: Turn, notice: QuarantineNotice): boolean {
   const { address, cause, isOutbound, parcel, recipients } = notice;
   const { mailId, envelope, header, body } = parcel.accept.message;
   const id = quarantineIdOf(notice);
-  if (turn.get(heldKey(id)) !== undefined || turn.get<DecidedRow>(decidedKey(id))?.outcome === 'released') return false;
+  const earlier = turn.get<HeldRow>(heldKey(id));
+  if (earlier !== undefined && earlier.message.deleted === undefined) return false;
+  // Undeliverable mail can fail again after its release.
+  if (turn.get<DecidedRow>(decidedKey(id))?.outcome === 'released' && cause.reason !== 'undeliverable') return false;
+  if (earlier !== undefined) leave(turn, earlier);
   // After a DSN, the sender may send the same message again.
   turn.delete(decidedKey(id));
   const mailboxId = isOutbound ? null : onlyMailboxOf(parcel.accept);
@@ -42,8 +65,19 @@ export function quarantine(turn: Turn, notice: QuarantineNotice): boolean {
       mailboxId,
     },
   };
+  const before = earlier === undefined ? [] : bodiesOf(earlier);
+  const bodies = bodiesOf({ message, parcel });
+  for (const [at, { body, tag }] of bodies.entries()) if (before[at]?.body.hash !== body.hash) turn.holdBody(body, tag);
+  for (const [at, { body, tag }] of before.entries())
+    if (bodies[at]?.body.hash !== body.hash) turn.releaseBody(body.hash, tag);
+
+  if (cause.reason === 'undeliverable') {
+    keepDeleted(turn, { message, parcel }, 'discarded');
+    if (cause.isPassedOn) remind(turn, message, undeliverableScope(domainOfAddress(address)));
+    return false;
+  }
+
   enter(turn, { message, parcel });
-  for (const each of bodiesOf({ message, parcel })) turn.holdBody(each.body, each.tag);
   record(turn, { message, parcel }, 'reviewHeld', { reason: cause.reason, ...causeDetail(notice) });
   if (cause.reason === 'spam') return addToDigest(turn, cause.mailboxId, id);
   return remind(turn, message);
@@ -58,6 +92,7 @@ function onlyMailboxOf(accept: SpoolCommand): string | null {
 
 function causeDetail({ cause }: QuarantineNotice): Readonly<Record<string, string | number>> {
   if (cause.reason === 'spam') return { score: cause.score };
+  if (cause.reason === 'undeliverable') return {};
   return cause.reason === 'virus'
     ? { virus: cause.virus }
     : { rule: cause.rule.name, ruleDomain: cause.rule.domain ?? '' };

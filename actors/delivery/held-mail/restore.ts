@@ -9,18 +9,26 @@ import { bodiesOf, enter, expiryKey, type HeldRow, remind, tendTimer } from './r
 export const heldMailRestore: ActorRestore = {
   async actor(actor) {
     // The indexes are built again, in case they have lost rows or name messages that are lost.
-    for (const name of ['l', 'e', 'u', 'n']) for await (const { key } of actor.rows([name])) actor.delete(key);
+    for (const name of ['l', 'e', 'u', 'n', 'x']) for await (const { key } of actor.rows([name])) actor.delete(key);
     for await (const { key } of actor.rows(['d'])) actor.put(expiryKey(actor.nowMs, String(key[1])), null);
     for await (const { key, value: row } of actor.rows<HeldRow>(['m'])) {
-      const { mailId, address, sender, quarantine } = row.message;
+      const { mailId, address, sender, quarantine, deleted } = row.message;
       if (actor.isDamaged && !bodiesOf(row).every(({ body, tag }) => actor.keepBody(body, tag))) {
         actor.delete(key);
         const text = `Held message ${mailId} from <${sender}> to ${address}: its body is lost.`;
         actor.lost({ kind: 'queueEntry', text });
         continue;
       }
-      enter(actor, { parcel: row.parcel, message: { ...row.message, keptSinceMs: actor.nowMs, isRestored: true } });
-      if (quarantine?.cause.reason !== 'spam') remind(actor, row.message);
+      enter(actor, {
+        parcel: row.parcel,
+        message: {
+          ...row.message,
+          keptSinceMs: actor.nowMs,
+          isRestored: true,
+          ...(deleted && { deleted: { ...deleted, atMs: actor.nowMs } }),
+        },
+      });
+      if (deleted === undefined && quarantine?.cause.reason !== 'spam') remind(actor, row.message);
     }
     actor.setTimer(tendTimer, actor.nowMs);
   },

@@ -4,6 +4,7 @@ import { bodiesOfPost } from '../fan-out/protocol.ts';
 import { bodiesOfAccept } from '../spool/protocol.ts';
 import {
   allHeldMail,
+  deletedScope,
   type HeldMessage,
   type HeldOutcome,
   type HeldParcel,
@@ -11,6 +12,7 @@ import {
   holderOf,
   type Pool,
   poolOf,
+  pools,
   type QuarantinedParcel,
   quarantineScopes,
 } from './protocol.ts';
@@ -44,6 +46,13 @@ export const expiryKey = (keptSinceMs: number, id: string) => ['e', keptSinceMs,
 export const usageKey = (scope: string, pool?: Pool) => (pool === undefined ? ['u', scope] : ['u', scope, pool]);
 export const noticeKey = (address: string) => ['n', address];
 
+/** Each has the bound of deleted mail to itself, so that spam and bounces displace nothing else. */
+export const deletedPools: readonly string[] = [...pools, 'posts', 'undeliverable'];
+export const deletedPoolOf = ({ quarantine, reason }: HeldMessage): string =>
+  quarantine === undefined ? 'posts' : reason === 'undeliverable' ? reason : poolOf(quarantine);
+export const deletedUsageKey = (scope: string) => usageKey(deletedScope(scope));
+const erasureKey = (message: HeldMessage, deletedMs: number) => ['x', deletedPoolOf(message), deletedMs, message.id];
+
 export const tendTimer = 'tend';
 
 export const noUsage: HeldUsage = { messages: 0, sizeBytes: 0 };
@@ -56,18 +65,31 @@ export const bodiesOf = ({ message, parcel }: HeldRow): { readonly body: BodyRef
 
 type Rows = Pick<Turn, 'get' | 'put' | 'delete'>;
 
+/** Returns the row of a message that waits for a decision. */
+export function waitingRow(rows: Pick<Rows, 'get'>, id: string): HeldRow | undefined {
+  const row = rows.get<HeldRow>(heldKey(id));
+  return row?.message.deleted === undefined ? row : undefined;
+}
+
 const domainScopeOf = (address: string): string => address.slice(address.lastIndexOf('@'));
 
-function scopesOf({ address, quarantine }: HeldMessage): string[] {
+const scopesOf = (message: HeldMessage): string[] =>
+  message.deleted === undefined ? waitingScopesOf(message) : waitingScopesOf(message).map(deletedScope);
+
+function waitingScopesOf({ address, quarantine }: HeldMessage): string[] {
   const scopes = [allHeldMail, domainScopeOf(address), address];
   if (quarantine === undefined) return scopes;
   const { cause, mailboxId } = quarantine;
   const all = scopes.map((scope) => quarantineScopes.of(scope, cause.reason));
   if (cause.reason === 'spam') return [...all, quarantineScopes.spamOf(cause.mailboxId)];
+  if (cause.reason === 'undeliverable' && cause.accountId !== null)
+    return [...all, quarantineScopes.undeliverableOf(cause.accountId)];
   return mailboxId === null ? all : [...all, quarantineScopes.withheldFrom(mailboxId)];
 }
 
-function usageKeysOf({ address, quarantine }: HeldMessage): string[][] {
+function usageKeysOf(message: HeldMessage): string[][] {
+  const { address, quarantine, deleted } = message;
+  if (deleted !== undefined) return [deletedUsageKey(deletedPoolOf(message))];
   if (quarantine === undefined) return [usageKey(allHeldMail), usageKey(address)];
   const pool = poolOf(quarantine);
   const keys = [usageKey(allHeldMail, pool), usageKey(holderOf({ address, ...quarantine }), pool)];
@@ -75,8 +97,8 @@ function usageKeysOf({ address, quarantine }: HeldMessage): string[][] {
 }
 
 /** Makes a notice to the reviewers of a message due. Returns false if one already is. */
-export function remind(rows: Rows, { id, address, quarantine }: HeldMessage): boolean {
-  const key = noticeKey(quarantine === undefined ? address : domainScopeOf(address));
+export function remind(rows: Rows, { id, address, quarantine }: HeldMessage, scope?: string): boolean {
+  const key = noticeKey(scope ?? (quarantine === undefined ? address : domainScopeOf(address)));
   const notice = rows.get<NoticeRow>(key) ?? { firstId: null, notifiedMs: 0 };
   if (notice.firstId === null) rows.put(key, { ...notice, firstId: id } satisfies NoticeRow);
   return notice.firstId === null;
@@ -85,7 +107,11 @@ export function remind(rows: Rows, { id, address, quarantine }: HeldMessage): bo
 export function enter(rows: Rows, row: HeldRow): void {
   const { message } = row;
   rows.put(heldKey(message.id), row);
-  rows.put(expiryKey(message.keptSinceMs, message.id), null);
+  const { deleted } = message;
+  rows.put(
+    deleted === undefined ? expiryKey(message.keptSinceMs, message.id) : erasureKey(message, deleted.atMs),
+    null,
+  );
   for (const scope of scopesOf(message)) rows.put(listKey(scope, message.heldMs, message.id), message);
   count(rows, message, 1);
 }
@@ -93,6 +119,7 @@ export function enter(rows: Rows, row: HeldRow): void {
 /** Leaves the expiry index, which also covers the `DecidedRow`. */
 export function leave(rows: Rows, { message }: HeldRow): void {
   rows.delete(heldKey(message.id));
+  if (message.deleted !== undefined) rows.delete(erasureKey(message, message.deleted.atMs));
   for (const scope of scopesOf(message)) rows.delete(listKey(scope, message.heldMs, message.id));
   count(rows, message, -1);
 }

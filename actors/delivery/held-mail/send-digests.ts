@@ -9,6 +9,7 @@ import { accountOfMailbox, type NoticeContext, readableTime } from '../routing/s
 
 export interface Wording {
   readonly keepMs: number;
+  readonly keepDeletedMs: number;
   /** '' if the node has no HTTP listener. */
   readonly publicUrl: string;
 }

@@ -6,6 +6,8 @@
  */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
+import { fallback } from '../../../runtime/base/errors.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { commandLine } from '../../../runtime/cli/advice.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { sharedOrigin } from '../../base/config/http-listener.ts';
@@ -13,11 +15,13 @@ import { clusterSettings } from '../../base/settings/protocol.ts';
 import { heldMailSettings } from '../routing/held-bounds.ts';
 import { notifyPeople } from '../routing/notify-people.ts';
 import { quarantineSettings } from '../routing/quarantine.ts';
-import type { DueNotice, HeldMailProtocol } from './protocol.ts';
+import { type DueNotice, type HeldMailProtocol, keepDeletedMsOf, undeliverableScope } from './protocol.ts';
 import { type NoticeContext, readableTime } from '../routing/server-notice.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
+import { localDomains } from '../../directory/local-domain/protocol.ts';
+import { keepDeletedKey } from '../../user-data/mailbox/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { pageOf, sendDigests, type Wording } from './send-digests.ts';
@@ -41,13 +45,23 @@ export async function tendHeldMail(
   const settings = await core.query(clusterSettings, { kind: 'all' }, { principal });
   const keepMs = Number(settings['heldMail.retention']?.value ?? heldMailSettings['heldMail.retention'].byDefault);
   const shared = sharedOrigin(ownOrigin, settings['clients.hostname']?.value ?? '');
-  const wording = { keepMs, publicUrl: (settings['auth.publicUrl']?.value ?? '') || shared || ownOrigin || webOrigin };
+  const keepDeletedMs = keepDeletedMsOf(settings[keepDeletedKey]?.value);
+  const keeps = await clusterPort.requireFeature.call(core, '0.3.0').then(() => true, fallback(false, 'featureOff'));
+  const wording = {
+    keepMs,
+    keepDeletedMs,
+    publicUrl: (settings['auth.publicUrl']?.value ?? '') || shared || ownOrigin || webOrigin,
+  };
 
   const failures: unknown[] = [];
   const untold = new Set<string>();
-  for (const due of await core.ask(partition, { kind: 'tend', keepMs }, { principal })) {
+  for (const due of await core.ask(
+    partition,
+    { kind: 'tend', keepMs, ...(keeps && { keepDeletedMs }) },
+    { principal },
+  )) {
     try {
-      const isTold = await (due.address.startsWith('@') ? remindPostmaster : notifyModerators)(context, due, wording);
+      const isTold = await notifierOf(due)(context, due, wording);
       if (isTold) await core.ask(partition, { kind: 'notified', address: due.address }, { principal });
       else untold.add(domainOfAddress(due.address));
     } catch (error) {
@@ -63,6 +77,11 @@ export async function tendHeldMail(
   if (failures.length > 0) throw failures[0];
 }
 
+function notifierOf({ address }: DueNotice): typeof notifyModerators {
+  if (address === undeliverableScope(domainOfAddress(address))) return reportUndeliverable;
+  return address.startsWith('@') ? remindPostmaster : notifyModerators;
+}
+
 const today = ({ clock }: NoticeContext): string => String(Math.floor(clock.nowMs() / dayMs));
 
 const expiryLines = (which: string, { expiresMs }: DueNotice): string[] =>
@@ -73,7 +92,7 @@ async function remindPostmaster(context: NoticeContext, due: DueNotice, wording:
   const { address, isExpiring = false } = due;
   const subject = `Mail of ${address.slice(1)} ${isExpiring ? 'is about to expire' : 'waits'} in the quarantine`;
   const lines = [
-    'A rule or the virus scanner has quarantined mail, which only an admin can release.',
+    'The quarantine has mail that only an admin can release.',
     'You get this notice daily while such mail waits. For a rule of the server, ask an operator who is not limited to domains.',
     '',
     `Sign in as an operator at ${pageOf(wording, '/console/quarantine')}`,
@@ -83,6 +102,27 @@ async function remindPostmaster(context: NoticeContext, due: DueNotice, wording:
   ];
   return await notifyPeople(context, `postmaster${address}`, {
     key: `quarantine ${digest([subject, today(context)])}`,
+    subject,
+    lines,
+  });
+}
+
+async function reportUndeliverable(context: NoticeContext, { address }: DueNotice, wording: Wording): Promise<boolean> {
+  const { core, principal } = context;
+  const domain = domainOfAddress(address);
+  // The server's own mail, such as a DMARC report, is filed under its recipient.
+  if (!(await core.query(localDomains.ref(domain), { kind: 'policy' }, { principal })).exists) return true;
+
+  const subject = `Mail to ${domain} could not be passed on`;
+  const lines = [
+    'The target of a forward, an outside member or a relay host did not take mail that this server had accepted.',
+    `Each message is kept for ${formatPlural(Math.floor(wording.keepDeletedMs / dayMs), 'day')}. To send it again, undelete and release it.`,
+    '',
+    `Sign in as an operator at ${pageOf(wording, '/console/quarantine?deleted=1&reason=undeliverable')}`,
+    `Or run: ${commandLine('quarantine list', [], { deleted: true, reason: 'undeliverable' })}`,
+  ];
+  return await notifyPeople(context, `postmaster@${domain}`, {
+    key: `undeliverable ${digest([domain, today(context)])}`,
     subject,
     lines,
   });

@@ -121,7 +121,7 @@ void describe('status, settings, dead letters, quick start', () => {
     await world.json(['dead-letters', 'drop', '--all']);
     assert.deepEqual(acted, [
       ['retry', { shard: 3, index: 17 }],
-      ['drop', { shard: 3, index: 17 }],
+      ['drop', { shard: 3, index: 17, keepMs: 86_400_000 }],
     ]);
     assert.equal((await world.cli(['dead-letters', 'retry', 'x'])).status, 2);
     assert.equal((await world.cli(['dead-letters', 'drop'])).status, 2);

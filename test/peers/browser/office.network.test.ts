@@ -205,6 +205,11 @@ async function moderate(world: World): Promise<void> {
   await checkPage(tab, 'held-preview');
   await submit(page, 'Release');
   await shows(page, 'No mail is held');
+  await button(page, 'Show deleted mail').click();
+  await counts(held, 1);
+  await checkPage(tab, 'held-deleted');
+  await button(held, /^Undelete/).click();
+  await shows(page, 'No deleted mail is kept');
   await openItem(world, 'Accounts', jo);
   await clickUntil(world, /^(Show recent messages|Refresh)$/, 'Our order');
   await counts(rowsOf(page, 'Recent messages'), 1);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
-import { listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
+import { countDeadLetters, describeDeadLetters, listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
 import { batchesKept, compactedEvery } from '../../../cluster/replication/log/compaction.ts';
 import { bodyHash } from '../../../runtime/store/body-hash.ts';
 import { readBody } from '../../../runtime/store/body-rows.ts';
@@ -9,7 +9,7 @@ import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import { MemoryDisk } from '../../../runtime/store/memory-store.ts';
 import { counterKind, counters, failingKeys } from '../../support/counter-actor.ts';
-import { engineWorld, type EngineWorld } from '../../support/engine-world.ts';
+import { engineWorld, type EngineWorld, shardCount } from '../../support/engine-world.ts';
 
 const rowsIn = (store: ReadableStore, space: string): number =>
   store.range({ ...below(rowKey([space])), limit: 10_000 }).length;
@@ -147,9 +147,19 @@ void test('the body of a notice stays while the notice is on its way or a dead l
   await commitMuch();
   const [letter] = listDeadLetters(world.store, 10);
   assert.ok(letter && readBody(world.store, hash), 'with the dead letter');
-  const dropped = world.engine.dropDeadLetter(letter.shard, letter.index);
+  const dropped = world.engine.dropDeadLetter(letter.shard, letter.index, 3_600_000);
   await world.settle();
   await dropped;
+  const keptAfter = async (ms: number): Promise<number> => {
+    world.clock.jump(ms);
+    for (let stride = 0; stride <= shardCount; stride++) {
+      world.clock.advance(5_000);
+      await world.settle();
+    }
+    return describeDeadLetters(world.store, 10, undefined, true).length;
+  };
+  assert.deepEqual([listDeadLetters(world.store, 10), countDeadLetters(world.store, () => true)], [[], 0]);
+  assert.deepEqual([await keptAfter(0), await keptAfter(3_600_000)], [1, 0]);
   await commitMuch();
   assert.equal(readBody(world.store, hash), undefined);
 });

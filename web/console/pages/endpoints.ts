@@ -16,6 +16,7 @@ import type * as domain from '../../../actors/admin/domain/domain.ts';
 import type { ediscoverySearch } from '../../../actors/admin/ediscovery/ediscovery-admin.ts';
 import type * as group from '../../../actors/admin/group/group-admin.ts';
 import type * as members from '../../../actors/admin/group/members-admin.ts';
+import type * as deletedHeld from '../../../actors/admin/held/deleted-admin.ts';
 import type * as held from '../../../actors/admin/held/held-admin.ts';
 import type * as impact from '../../../actors/admin/impact/impact-admin.ts';
 import type * as legalHold from '../../../actors/admin/legal-hold/legal-hold-admin.ts';
@@ -110,6 +111,8 @@ interface Endpoints {
   'group-set': typeof group.groupSet;
   'group-show': typeof group.groupShow;
   'held-list': typeof held.heldList;
+  'held-purge': typeof deletedHeld.heldPurge;
+  'held-undelete': typeof deletedHeld.heldUndelete;
   'held-reject': typeof held.heldReject;
   'held-release': typeof held.heldRelease;
   'held-show': typeof held.heldShow;

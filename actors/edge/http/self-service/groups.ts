@@ -182,7 +182,9 @@ export const ownHeldShow = ownEndpoint({
   args: z.strictObject({ group: addressText, id: heldId }),
   async run(context, { group, id }) {
     await requireOwnedPosts(context, group, [id]);
-    return await heldShow.handle(asOwner(context), { id }, noUpload);
+    const shown = await heldShow.handle(asOwner(context), { id }, noUpload);
+    if (shown.deleted !== undefined) throw noSuchHeldMessage(id);
+    return shown;
   },
 });
 

@@ -378,7 +378,7 @@ void describe('a domain admin', () => {
   void test('held mail is closed to it beyond its own domain', async () => {
     assert.deepEqual((await clean('held-list', {})).answer.rows, []);
     assert.equal((await clean('held-list', { address: other.user })).error?.code, 'notAllowed');
-    for (const name of ['held-release', 'held-reject'])
+    for (const name of ['held-release', 'held-reject', 'held-undelete', 'held-purge'])
       assert.equal((await clean(name, { ids: ['0'.repeat(20)] })).error?.code, 'notAllowed', name);
   });
 

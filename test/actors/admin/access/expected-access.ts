@@ -75,7 +75,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'webhook-add webhook-set webhook-rotate webhook-test webhook-replay webhook-retry webhook-remove',
   ],
   ['admin support observer domain-admin', 'held-list'],
-  ['admin support domain-admin', 'held-release held-reject'],
+  ['admin support domain-admin', 'held-release held-reject held-undelete held-purge'],
   ['admin support observer domain-admin', 'impact-list impact-preview'],
   ['admin', 'impact-dismiss'],
   ['admin', 'held-show'],

@@ -102,6 +102,20 @@ void test('a domain admin reaches only the held mail of its domains, and reads n
   assert.equal((await world.call(admin, 'held-reject', { ids: [own] })).decisions[0].isChanged, true);
 });
 
+void test('an owner cannot read a rejected post, and a domain admin gives none to a new group', async () => {
+  const group = await newGroup();
+  const id = await post(group);
+  const owner = await signedIn(ann);
+  await owner('held-reject', { group, ids: [id], note: null });
+  await assert.rejects(owner('held-show', { group, id }), { code: 'noSuchHeldMessage' });
+  assert.equal((await local('held-show', { id })).subject, 'Offer');
+
+  const admin = operator('domain-admin', ['a.example']);
+  await assert.rejects(world.call(admin, 'held-undelete', { ids: [id], to: group }), { code: 'notAllowed' });
+  assert.deepEqual((await world.call(admin, 'held-purge', { ids: [id] })).changed, [id]);
+  assert.deepEqual((await local('held-undelete', { ids: [id] })).changed, []);
+});
+
 void test('an owner reaches only their own groups and the posts of those', async () => {
   const [mine, group] = [await newGroup(), await newGroup({ addOwners: [boss], members: [ann] })];
   const [id, owner] = [await post(group), await signedIn(ann)];

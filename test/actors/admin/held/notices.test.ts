@@ -41,8 +41,8 @@ async function tend(): Promise<string[]> {
 
 void test('a notice passes a closed group, forwards, a loop, a full mailbox and a rule, once', async () => {
   const last = 'full@example.org';
-  await run(`account add ${last} --quota 100B`);
-  await world.send([last]);
+  await run(`account add ${last} --quota 1100000B`);
+  await world.send([last], { header: `Subject: Large\r\n\r\n${'filler filler\r\n'.repeat(75_000)}` });
   const first = await forwarding(last);
   await world.put(last, `redirect "${first}"; redirect "x@chain.test";`);
   await run(`group create staff@example.org ${first} y@chain.test --posting members --others moderate`);

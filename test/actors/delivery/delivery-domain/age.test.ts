@@ -98,7 +98,7 @@ void test('a drop can still be undone after a jump', () => {
   queue.jump(yearMs);
   queue.advance(59 * minuteMs);
   assert.equal(queue.items().length, 1);
-  queue.advance(minuteMs);
+  queue.advance(24 * 60 * minuteMs);
   assert.equal(queue.items().length, 0);
 });
 

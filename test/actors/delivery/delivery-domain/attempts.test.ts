@@ -211,10 +211,11 @@ void test('a mail that was refused, given up or dropped is taken when it comes a
     const queue = new QueueBench();
     queue.ask({ kind: 'enqueue', message: sampleOutgoing(), recipients });
     run(queue);
-    assert.deepEqual(queue.items(), [], end);
+    const live = () => queue.items().filter(({ droppedUntilMs }) => droppedUntilMs === null);
+    assert.deepEqual(live(), [], end);
     assert.equal(queue.ask({ kind: 'enqueue', message: sampleOutgoing(), recipients }).resend, false, end);
     assert.deepEqual(
-      queue.items().map((item) => item.recipients),
+      live().map((item) => item.recipients),
       [['b@example.net']],
       end,
     );

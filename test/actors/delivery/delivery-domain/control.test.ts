@@ -10,7 +10,7 @@ function control(queue: QueueBench, action: Action, filter: ItemFilter = {}, pre
   return queue.ask({ kind: 'control', action, filter, preview }).count;
 }
 
-void test('a preview counts and changes nothing; a drop can be undone for an hour', () => {
+void test('a preview counts and changes nothing; a drop can be undone for a day', () => {
   const queue = new QueueBench();
   queue.send();
   queue.send();
@@ -19,6 +19,7 @@ void test('a preview counts and changes nothing; a drop can be undone for an hou
   assert.equal(control(queue, 'drop'), 2);
   assert.equal(queue.summary().dropped, 2);
   assert.equal(queue.begin().jobs.length, 0);
+  queue.advance(23 * 60 * minuteMs);
   const [first] = queue.items();
   assert.equal(control(queue, 'undrop', { itemIds: [first!.itemId] }), 1);
   queue.advance(60 * minuteMs);
@@ -35,7 +36,7 @@ void test('many dropped mails end as fast as turns go, not some a second', () =>
   for (let i = 0; i < 220; i++) queue.send();
   while (control(queue, 'drop', { state: 'queued' }) > 0);
   assert.equal(queue.summary().dropped, 220);
-  queue.advance(60 * minuteMs);
+  queue.advance(24 * 60 * minuteMs);
   queue.advance(100);
   assert.equal(queue.summary().dropped, 0);
   assert.equal(queue.holds.size, 0);

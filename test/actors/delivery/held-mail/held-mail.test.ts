@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { deletedMax } from '../../../../actors/delivery/held-mail/deleted.ts';
 import { heldMailKind } from '../../../../actors/delivery/held-mail/held-mail.ts';
 import {
   heldIdOf,
@@ -43,9 +44,9 @@ class Store extends ActorBench<HeldMailProtocol> {
     return heldIdOf(mailId, to);
   }
 
-  quarantine(mailId: string, submitter: string | null = null, mailboxId = 'box'): string {
+  quarantine(mailId: string, submitter: string | null = null, mailboxId = 'box', sizeBytes = 1_000): string {
     const sample = sampleMail({ mailId });
-    const message = { ...sample, envelope: { ...sample.envelope, submitter } };
+    const message = { ...sample, body: { ...sample.body, sizeBytes }, envelope: { ...sample.envelope, submitter } };
     const copy = { mailboxId, address: all, prefix: new Uint8Array(0), folder: 'INBOX', fingerprint: null };
     const facts = { contentHash: mailId, dsn: nothingWished.dsn, smtpUtf8: false, isSenderKnown: true };
     const notice: QuarantineNotice = {
@@ -163,6 +164,45 @@ void test('the reviewers are reminded on each of the last three days', () => {
     store.nowMs += hourMs;
   }
   assert.deepEqual(days, [0, 11, 12, 13]);
+});
+
+void test('deleted mail survives a restore and a jump of the clock, and then leaves nothing behind', async () => {
+  const store = new Store();
+  const tend = () => store.ask({ kind: 'tend', keepMs, keepDeletedMs: dayMs });
+  for (let n = 0; n < 60; n++) store.hold(`m${n}`);
+  store.nowMs += keepMs;
+  tend();
+  await heldMailRestore.actor(store.restoredActor());
+  for (const byMs of [keepMs, -keepMs]) {
+    store.jump(byMs);
+    tend();
+  }
+  // The fan-out must still know whom the posts have reached.
+  assert.deepEqual([store.count(), store.holds.size, store.toldKinds()], [0, 60, []]);
+  assert.equal(store.release(heldIdOf('m0', all), true)?.outcome, 'expired');
+
+  store.nowMs += dayMs;
+  tend();
+  store.advance(tendEveryMs);
+  assert.deepEqual([store.rows(), store.holds.size, store.timers.size, store.toldKinds().length], [[], 0, 0, 60]);
+});
+
+void test('beyond its bound, deleted spam displaces only older spam, and a purge erases at once', () => {
+  const store = new Store();
+  const ids = [
+    store.hold('post'),
+    ...['a', 'b', 'c'].map((name) => store.quarantine(name, null, 'box', deletedMax.sizeBytes / 2)),
+  ];
+  for (const id of ids) {
+    store.nowMs++;
+    store.ask({ kind: 'reject', id, by: 'ann', note: null, keeps: true });
+  }
+  store.ask({ kind: 'tend', keepMs, keepDeletedMs: dayMs });
+  assert.deepEqual(
+    ids.map((id) => store.ask({ kind: 'purge', id })),
+    [true, false, true, true],
+  );
+  assert.equal(store.holds.size, 0);
 });
 
 void test('lists page without a gap, and a domain is discarded alone', () => {

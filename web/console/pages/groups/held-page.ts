@@ -79,6 +79,56 @@ async function reject(row: Row): Promise<void> {
   });
 }
 
+/** Returns the buttons of a deleted message. */
+export function deletedButtons(row: Row, reload: () => void): ComponentChildren {
+  const name = `message from ${senderOf(row)}`;
+  const ids = [row.id];
+  const undelete = async (): Promise<void> => {
+    const { changed } = await call('held-undelete', { ids });
+    toast(changed.length > 0 ? 'The message waits for a decision again.' : 'Nothing changed.');
+  };
+  const purge = async (): Promise<void> => {
+    const question = {
+      title: `Erase the ${name}?`,
+      text: 'This cannot be undone.',
+      submitLabel: 'Erase message',
+      isDanger: true,
+    };
+    if (await confirmed(question)) await call('held-purge', { ids });
+  };
+  return [
+    rowButton('Undelete', name, () => undelete().finally(reload)),
+    rowButton('Erase', name, () => purge().finally(reload), 'danger'),
+  ];
+}
+
+export function useDeleted(): { readonly deleted: boolean; readonly toggle: ComponentChildren } {
+  const [value, setValue] = useQuery('deleted');
+  const deleted = value !== '';
+  return {
+    deleted,
+    toggle: h(
+      Button,
+      { onClick: () => setValue(deleted ? '' : '1') },
+      deleted ? 'Show waiting mail' : 'Show deleted mail',
+    ),
+  };
+}
+
+export const timeColumn = (deleted: boolean): Column<Row> => ({
+  title: deleted ? 'Deleted' : 'Held',
+  cell: (row) =>
+    twoLines(h(Time, { at: row.deleted?.atMs ?? row.heldMs }), [
+      deleted ? 'Erased ' : 'Expires ',
+      h(Time, { at: row.expiresMs }),
+    ]),
+});
+
+export const deletedWords = {
+  description: 'Deleted mail that can still be undeleted, and then released.',
+  empty: 'No deleted mail is kept',
+};
+
 interface View {
   readonly to: string;
   readonly cause: ComponentChildren;
@@ -124,18 +174,21 @@ export async function preview(id: string, { to, cause, actions }: View): Promise
 
 export function HeldPage(): VNode<any> {
   const may = useMay();
-  const [mayRead, mayDecide] = [may('held-show'), may('held-release')];
+  const { deleted, toggle } = useDeleted();
+  const mayRead = may('held-show');
+  const mayDecide = may('held-release') && !deleted;
   const [address, setAddress] = useQuery('address');
-  const paging = usePaging<NonNullable<Listed['next']>>(address);
+  const paging = usePaging<NonNullable<Listed['next']>>(`${address} ${deleted}`);
   const load = useLoad(
     () =>
       call('held-list', {
         address: orNull(address),
+        deleted,
         withSubjects: mayRead,
         after: paging.cursor ?? null,
         limit: pageMessages,
       }),
-    [address, paging.cursor],
+    [address, deleted, paging.cursor],
   );
   const buttons = (row: Row): ComponentChildren => {
     const name = `message from ${senderOf(row)}`;
@@ -143,6 +196,7 @@ export function HeldPage(): VNode<any> {
     return [
       mayRead && rowButton('Preview', name, () => preview(row.id, view).finally(load.reload)),
       mayDecide && rowButton('Release', name, () => release(row).finally(load.reload)),
+      deleted && may('held-undelete') && deletedButtons(row, load.reload),
       mayDecide && rowButton('Reject', name, () => reject(row).finally(load.reload), 'danger'),
     ];
   };
@@ -155,25 +209,26 @@ export function HeldPage(): VNode<any> {
       title: 'To',
       cell: (row) => twoLines(may('group-show') ? itemLink('groups', row.address) : row.address, reasons[row.reason]),
     },
-    {
-      title: 'Held',
-      cell: (row) => twoLines(h(Time, { at: row.heldMs }), ['Expires ', h(Time, { at: row.expiresMs })]),
-    },
+    timeColumn(deleted),
     { title: 'Actions', kind: 'actions', cell: buttons },
   ];
   const empty = h(
     Empty,
-    { title: 'No mail is held', icon: 'pause' },
+    { title: deleted ? deletedWords.empty : 'No mail is held', icon: 'pause' },
     'A group can hold mail from senders who may not post.',
   );
   return h(
     Page,
     {
       title: 'Held mail',
-      description:
-        address === '' ? 'Mail to groups that waits for a decision.' : `Mail to ${address} that waits for a decision.`,
+      description: deleted
+        ? deletedWords.description
+        : address === ''
+          ? 'Mail to groups that waits for a decision.'
+          : `Mail to ${address} that waits for a decision.`,
       actions: [
         address !== '' && h(Button, { onClick: () => setAddress('') }, 'Show all groups'),
+        toggle,
         h(Button, { onClick: load.reload }, 'Refresh'),
       ],
     },

@@ -2,7 +2,7 @@
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { SearchField } from '../../../common/form.ts';
-import { formatCount, Time } from '../../../common/format.ts';
+import { formatCount } from '../../../common/format.ts';
 import { Badge, Card, Page, Tabs } from '../../../common/layout.ts';
 import { useQuery } from '../../../common/router.ts';
 import { Empty, loaded } from '../../../common/states.ts';
@@ -10,7 +10,16 @@ import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { useWhoami } from '../../whoami.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
-import { preview, report, senderCell, senderOf } from '../groups/held-page.ts';
+import {
+  deletedButtons,
+  deletedWords,
+  preview,
+  report,
+  senderCell,
+  senderOf,
+  timeColumn,
+  useDeleted,
+} from '../groups/held-page.ts';
 import { askForm, muted, orNull, rowButton, twoLines } from '../parts.ts';
 
 type Listed = Answer<'held-list'>;
@@ -24,6 +33,7 @@ const tabs = [
   { value: 'rule', label: 'Held by rules' },
   { value: 'virus', label: 'Viruses' },
   { value: 'spam', label: 'Spam' },
+  { value: 'undeliverable', label: 'Undeliverable' },
 ] as const;
 
 function causeOf({ quarantine }: Row): ComponentChildren {
@@ -31,6 +41,7 @@ function causeOf({ quarantine }: Row): ComponentChildren {
   if (cause === undefined) return null;
   if (cause.reason === 'spam') return [h(Badge, null, 'Spam'), ' ', muted(`score ${cause.score}`)];
   if (cause.reason === 'virus') return [h(Badge, { tone: 'bad' }, 'Virus'), ' ', muted(cause.virus)];
+  if (cause.reason === 'undeliverable') return h(Badge, { tone: 'warning' }, 'Undeliverable');
   return [h(Badge, { tone: 'info' }, 'Rule'), ' ', muted(cause.rule.name)];
 }
 
@@ -83,7 +94,9 @@ async function reject(row: Row): Promise<void> {
 
 export function QuarantinePage(): VNode<any> {
   const may = useMay();
-  const [mayRead, mayDecide] = [may('held-show'), may('held-release')];
+  const { deleted, toggle } = useDeleted();
+  const mayRead = may('held-show');
+  const mayDecide = may('held-release') && !deleted;
   const { domains } = useWhoami();
   const needsOperator = ({ quarantine }: Row): boolean =>
     domains !== null && quarantine?.cause.reason === 'rule' && quarantine.cause.rule.domain === null;
@@ -91,11 +104,20 @@ export function QuarantinePage(): VNode<any> {
   const [tab, setTab] = useQuery('reason');
   const address = /^\S+@\S+\.\w+$/.test(typed.trim()) ? typed.trim() : null;
   const reason = tabs.find(({ value }) => value === tab)?.value || null;
-  const paging = usePaging<NonNullable<Listed['next']>>(`${address} ${reason}`);
+  const paging = usePaging<NonNullable<Listed['next']>>(`${address} ${reason} ${deleted}`);
   const after = paging.cursor ?? null;
   const load = useLoad(
-    () => call('held-list', { quarantine: true, address, reason, withSubjects: mayRead, after, limit: pageMessages }),
-    [address, reason, after],
+    () =>
+      call('held-list', {
+        quarantine: true,
+        address,
+        reason,
+        deleted,
+        withSubjects: mayRead,
+        after,
+        limit: pageMessages,
+      }),
+    [address, reason, deleted, after],
   );
   const buttons = (row: Row): ComponentChildren => {
     const name = `message from ${senderOf(row)}`;
@@ -104,6 +126,7 @@ export function QuarantinePage(): VNode<any> {
     return [
       mayRead && rowButton('Preview', name, () => preview(row.id, view).finally(load.reload)),
       mayRelease && rowButton('Release', name, () => release(row).finally(load.reload)),
+      deleted && may('held-undelete') && deletedButtons(row, load.reload),
       mayDecide && rowButton('Reject', name, () => reject(row).finally(load.reload), 'danger'),
     ];
   };
@@ -120,23 +143,30 @@ export function QuarantinePage(): VNode<any> {
           needsOperator(row) && muted('. Only an operator of the whole server can release it.'),
         ]),
     },
-    {
-      title: 'Held',
-      cell: (row) => twoLines(h(Time, { at: row.heldMs }), ['Expires ', h(Time, { at: row.expiresMs })]),
-    },
+    timeColumn(deleted),
     { title: 'Actions', kind: 'actions', cell: buttons },
   ];
   const empty = h(
     Empty,
-    { title: address === null && reason === null ? 'The quarantine is empty' : 'No message matches', icon: 'shield' },
+    {
+      title:
+        address === null && reason === null
+          ? deleted
+            ? deletedWords.empty
+            : 'The quarantine is empty'
+          : 'No message matches',
+      icon: 'shield',
+    },
     'A rule can quarantine mail. So can the settings quarantine.spam and quarantine.viruses.',
   );
   return h(
     Page,
     {
       title: 'Quarantine',
-      description: 'Accepted mail that is not delivered unless it is released. Users can release their own spam.',
-      actions: h(Button, { onClick: load.reload }, 'Refresh'),
+      description: deleted
+        ? deletedWords.description
+        : 'Accepted mail that is not delivered unless it is released. Users can release their own spam.',
+      actions: [toggle, h(Button, { onClick: load.reload }, 'Refresh')],
     },
     h(Tabs, { label: 'Cause', value: reason ?? '', options: tabs, onChange: setTab }),
     h(

@@ -37,7 +37,7 @@ export const wordings: Readonly<Record<Action, Wording>> = {
   drop: {
     verb: 'Drop',
     done: 'Dropped',
-    effect: 'Dropped messages are neither delivered nor bounced. You can restore them for one hour.',
+    effect: 'Dropped messages are neither delivered nor bounced. You can restore them for one day.',
     undoneBy: 'undrop',
   },
   undrop: {

@@ -1,0 +1,19 @@
+/** The dead-letter endpoints of the runtime, with the impact of a drop: a dead letter can carry an accepted message. */
+import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
+import { deadLettersAdmin, deadLettersDrop } from '../../../runtime/admin/dead-letters.ts';
+import type { ImpactsOf } from '../admin-context.ts';
+
+const impacts: ImpactsOf<{ readonly id: string; readonly purge?: boolean }> = (_, { id, purge }) =>
+  Promise.resolve([
+    {
+      id: `dead letter ${id}`,
+      effect: 'destroy',
+      what: `The dead letter ${id} is discarded, with any message that it carries.`,
+      domains: [],
+      undo: purge === true ? null : `run "ringpost dead-letters retry ${id}"`,
+    },
+  ]);
+
+export const guardedDeadLettersAdmin: readonly AdminRow[] = deadLettersAdmin.map((row) =>
+  row === deadLettersDrop ? { ...row, impacts } : row,
+);
