@@ -13,6 +13,7 @@ import type { SettingsAnswers } from '../actors/base/settings/protocol.ts';
 import type { RouteContext, Routes } from '../actors/edge/http/pages.ts';
 import type { MethodTable } from '../actors/edge/jmap/call.ts';
 import type { RuleTable } from '../actors/operations/alerts/rules.ts';
+import type { RestoredAccount } from '../actors/directory/account/protocol.ts';
 import type { MailboxOwner } from '../actors/user-data/mailbox/restore-rebuild.ts';
 import type { ClusterMap } from '../cluster/membership/metadata/protocol.ts';
 import type { ActorKind } from '../runtime/actor/actor.ts';
@@ -80,6 +81,8 @@ export interface RowKeyFacts {
 export interface RestoreContext {
   /** By mailbox id. The step of the accounts fills it, so it is complete when the step of a later feature runs. */
   readonly mailboxOwners: Map<string, MailboxOwner>;
+  /** The same by account id. */
+  readonly accounts: Map<string, RestoredAccount>;
 }
 
 /** The headings of `ringpost --help`, in their order. */

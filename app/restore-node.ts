@@ -16,6 +16,7 @@ import { restoreLibraryStore, restoreMailStore } from './restore-store.ts';
 import { settingCatalogue } from './catalogues.ts';
 
 export const nodeRestorer: NodeRestorer = {
+  canRead: ({ cluster }) => missingFeatures(cluster.features, features).length === 0,
   check(order) {
     const { data, store } = configOf(formingOf(order));
     requireEmpty(data);
@@ -58,6 +59,7 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
   return await restoreDirectory(directory, async (store, requireSpace) => {
     const restored = await (isLibrary ? restoreLibraryStore : restoreMailStore)({
       reader,
+      later: order.later,
       store,
       generations,
       nowMs: clock.nowMs(),

@@ -18,6 +18,9 @@ export const clusterWording = {
   },
   promotionRisks: {
     ofSeveral: ['If that replica is behind, outbound mail that was already delivered may be delivered again.'],
+    ofLag: [
+      'If the latest writes are lost, repeat recent removals and disablings, password resets, revocations and legal holds.',
+    ],
     ofLoss: [
       '--accept-loss permanently discards the missing mail, accounts, addresses, domains and settings.',
       'Mail for a lost domain, address or mailbox is rejected permanently (5xx). Lost settings return to their defaults.',

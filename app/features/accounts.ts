@@ -18,9 +18,9 @@ export default {
     },
   },
   restore: {
-    account: async ({ mailboxOwners }) =>
-      (await import('../../actors/directory/account/restore.ts')).accountRestore(mailboxOwners),
-    address: 'It only says where the mail of an address goes.',
+    account: async ({ mailboxOwners, accounts }) =>
+      (await import('../../actors/directory/account/restore.ts')).accountRestore(mailboxOwners, accounts),
+    address: async () => (await import('../../actors/directory/address/restore.ts')).addressRestore,
     'login-failures': 'Its counts and lock-outs expire by themselves.',
     'send-limit': async () => (await import('../../actors/directory/send-limit/send-limit.ts')).sendLimitRestore,
   },

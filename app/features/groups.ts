@@ -4,7 +4,7 @@ import type { Feature } from '../feature.ts';
 export default {
   kinds: async () => [(await import('../../actors/directory/group/group.ts')).groupKind],
   rowKeys: { group: { text: 'the addresses of members', parameters: 'accountId address' } },
-  restore: { group: 'It holds members and options. Posts on their way are in the fan-out.' },
+  restore: { group: async () => (await import('../../actors/directory/group/restore.ts')).groupRestore },
   words: { group: { task: 'everyday', summary: 'Manage groups and mailing lists' } },
   commands: async () => (await import('../../actors/admin/group/group-cli.ts')).groupCli,
   endpoints: async () => [

@@ -13,8 +13,11 @@ export default {
     },
   },
   restore: {
-    mailbox: async ({ mailboxOwners }) =>
-      (await import('../../actors/user-data/mailbox/restore.ts')).mailboxRestore((id) => mailboxOwners.get(id)),
+    mailbox: async ({ mailboxOwners, accounts }) =>
+      (await import('../../actors/user-data/mailbox/restore.ts')).mailboxRestore(
+        (id) => mailboxOwners.get(id),
+        (id) => accounts.get(id)?.address ?? id,
+      ),
   },
   settings: async () => [
     (await import('../../actors/user-data/mailbox/settings.ts')).mailboxSettings,

@@ -11,7 +11,7 @@ export default {
     'audit-log': { parameters: 'id' },
   },
   restore: {
-    operators: 'Operators, roles and tokens apply as they were at the backup.',
+    operators: async () => (await import('../../actors/directory/operators/restore.ts')).operatorsRestore,
     'audit-log': 'Its records are history, and their ids come from the time.',
   },
   settings: async () => [(await import('../../actors/operations/audit-log/settings.ts')).auditSettings],

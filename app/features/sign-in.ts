@@ -11,7 +11,8 @@ export default {
     'provider-logout': { hashes: 'ids of users and sessions at the identity provider' },
   },
   restore: {
-    'sign-in': async () => (await import('../../actors/directory/sign-in/restore.ts')).signInRestore,
+    'sign-in': async ({ accounts }) =>
+      (await import('../../actors/directory/sign-in/restore.ts')).signInRestore(accounts),
     'provider-logout': 'It only serves to end sessions, which `sign-in` holds.',
   },
   settings: async () => [

@@ -16,8 +16,8 @@ export default {
   restore: {
     'event-log': async () => (await import('../../actors/tracking/event-log/restore.ts')).eventLogRestore,
     senders: 'Counts and pauses apply as they were at the backup.',
-    'scheduled-mail': async () =>
-      (await import('../../actors/delivery/scheduled-mail/restore.ts')).scheduledMailRestore,
+    'scheduled-mail': async ({ accounts }) =>
+      (await import('../../actors/delivery/scheduled-mail/restore.ts')).scheduledMailRestore(accounts),
   },
   settings: async () => [
     (await import('../../actors/tracking/event-log/settings.ts')).eventSettings,

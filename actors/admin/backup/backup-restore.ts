@@ -1,11 +1,11 @@
 /** `ringpost restore`: creates the first node of a new cluster generation from a backup. */
-import type { BackupSummary } from '../../../runtime/backup/repository/protocol.ts';
+import type { BackupReader, BackupSummary } from '../../../runtime/backup/repository/protocol.ts';
 import type { NodeRestorer, RestoredNode } from '../../../runtime/backup/restore/node-restore.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { sourcesOf } from '../../../runtime/cli/node-rows.ts';
-import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
+import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { isInstalledData, startCommandFor } from '../../../runtime/config/installation.ts';
 import { inMemoryWarning } from '../../../runtime/store/file-system.ts';
 import { chosenBackupId, readBackup } from './chosen-backup.ts';
@@ -17,6 +17,8 @@ import { rehearsalNotice } from '../cluster-wording.ts';
 
 interface Outcome extends RestoredNode {
   readonly backup: BackupSummary;
+  /** The newer backup whose restrictions were carried over. */
+  readonly comparedWith: Pick<BackupSummary, 'id' | 'startedMs'> | null;
   readonly target: string;
   readonly isStoreEncrypted: boolean;
 }
@@ -41,7 +43,16 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
   const knownGenerations = listing.backups.map(({ cluster }) => cluster.generation);
   const outcome = await interruptible(cli, 'restore', async (signal): Promise<Outcome> => {
     const reader = await readBackup(cli, repository, id, signal);
+    let later: BackupReader | undefined;
     try {
+      const { id: restoredId, cluster } = reader.summary;
+      const newest = listing.backups.findLast(
+        (each) => each.id > restoredId && each.cluster.clusterId === cluster.clusterId && restorer.canRead(each),
+      );
+      if (newest !== undefined && isMail && !input.flag('exact'))
+        later = await readBackup(cli, repository, newest.id, signal);
+      const comparedWith = later === undefined ? null : { id: later.summary.id, startedMs: later.summary.startedMs };
+
       const original = reader.summary.cluster.isStoreEncrypted;
       // Printed before any mail is written. An older backup does not describe its node, so its own encryption is the hint.
       if (!isStoreEncrypted && (original ?? repository.isEncrypted))
@@ -52,14 +63,16 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
         restorer.restore({
           ...order,
           reader,
+          later,
           knownGenerations,
           progress,
           signal,
           isRehearsal: input.flag('rehearsal'),
         }),
       );
-      return { ...restored, backup: reader.summary, target, isStoreEncrypted };
+      return { ...restored, backup: reader.summary, comparedWith, target, isStoreEncrypted };
     } finally {
+      await later?.close();
       await reader.close();
     }
   });
@@ -100,6 +113,21 @@ function warningsOf({ backup, dataDirectory }: Outcome, nowMs: number): string[]
   ];
 }
 
+function protectionLines({ backup, comparedWith, carriedOver, undone }: Outcome): string[] {
+  const list = (title: string, lines: readonly string[]): string[] =>
+    lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${safeText(line)}`)];
+  return [
+    ...(comparedWith === null
+      ? []
+      : [`Access and legal holds were compared with the newer backup ${comparedWith.id}.`]),
+    ...list('Carried over from it (--exact carries nothing over):', carriedOver),
+    ...list('Not carried over, so check these:', undone),
+    `Changes after ${formatTime((comparedWith ?? backup).startedMs)} are unknown: a person who was disabled or removed since then can sign in. ` +
+      'Repeat such changes, password resets, revocations and legal holds before you open the ports.',
+    'Settings, mail rules, retention policies, blocked senders and webhooks are those of the restored backup.',
+  ];
+}
+
 function describe(outcome: Outcome, place: string): string {
   const { backup, node, generation, clusterId, dataDirectory, nodeFile, meshAddress, queue } = outcome;
   const heldBefore = queue.heldBefore === 0 ? '' : ` (${formatCount(queue.heldBefore)} already before the backup)`;
@@ -125,7 +153,9 @@ function describe(outcome: Outcome, place: string): string {
   }
   return [
     ...common,
+    ...protectionLines(outcome),
     ...(nodeFile === null ? [] : [`Configuration: ${nodeFile}`]),
+    'Listeners, the host name and certificate files are not in a backup. They are reset unless your configuration sets them.',
     `Mesh address: ${meshAddress ?? 'off (other nodes cannot connect)'}`,
     `Start it with: ${isInstalledData(dataDirectory) ? startCommandFor(dataDirectory) : `ringpost start ${place}`}`,
     ...(queue.held === 0 ? ['Outbound queue: 0 entries are held.'] : queueLines),

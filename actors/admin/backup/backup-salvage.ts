@@ -66,6 +66,11 @@ async function runSalvage(cli: Cli, input: Input, read: StoppedNodeReader): Prom
         isLibrary
           ? `Its shards may end at different moments. To read them, run: ringpost restore ${from} --data DIR`
           : `For each account, run on a node of the cluster: ringpost mailbox restore ADDRESS ${from}`,
+        ...(isLibrary
+          ? []
+          : [
+              'This backup knows no later change. Leave out the accounts that were removed on purpose since the node stopped.',
+            ]),
       ].join('\n'),
     );
     if (isLibrary && corruptShards.length + summary.omitted.length > 0) {

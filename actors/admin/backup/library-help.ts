@@ -32,7 +32,7 @@ const helpByName: Readonly<Record<string, Pick<CliRow, 'details' | 'examples'>>>
   },
 };
 
-const mailFlags = ['--second', '--rehearsal'];
+const mailFlags = ['--second', '--rehearsal', '--exact'];
 
 /** Keeps the environment variables that follow the settings in a summary. */
 const withoutSettings = (summary: string): string =>

@@ -42,13 +42,15 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
       summary: 'Create a single-node cluster from a backup without starting it',
       details:
         'Use it when the whole cluster is lost. The directory must be empty. Other nodes then join with empty directories, ' +
-        'and the nodes of the lost cluster are rejected. The outbound queue is held until you release it. A damaged backup ' +
+        'and the nodes of the lost cluster are rejected. The outbound queue is held until you release it. ' +
+        'Access that was withdrawn before the newest backup stays withdrawn. A damaged backup ' +
         'restores all that is intact, lists the rest, and exits with status 1. Configuration keys given with --set are saved ' +
         'in DIR/ringpost.toml. The new store is encrypted only with a store key, such as --set store.keyFile=FILE. ' +
         'The backup of a program that uses ringpost/runtime becomes a directory for startNode.',
       options: [
         ...commonOptions,
         atOption,
+        { flags: '--exact', summary: 'also bring back the access that a newer backup shows to be withdrawn' },
         { flags: '--data <dir>', summary: 'empty data directory of the node; created if missing (RINGPOST_DATA)' },
         { flags: '--node <name>', summary: 'permanent name of the node (default: n1)' },
         {
@@ -61,6 +63,7 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
       ],
       examples: [
         'ringpost restore --from /mnt/backup/ringpost --key-file backup.key --data /var/lib/ringpost',
+        'ringpost restore --from /mnt/backup/ringpost --key-file backup.key --at 2h --data /var/lib/ringpost',
         'ringpost restore --rehearsal --from /mnt/backup/ringpost --key-file backup.key --data /var/tmp/rehearsal',
         'ringpost restore --from s3://backups/mail --s3-endpoint https://s3.example.net --data ./data --set mesh.listen=:2580',
       ],

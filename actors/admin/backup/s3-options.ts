@@ -17,7 +17,7 @@ import type { BackupSettings } from './backup-admin.ts';
  * @param nodeFile the credentials file in the node's configuration, which replaces the stored credentials unless it is empty
  */
 export async function s3OptionsOf(
-  input: Input,
+  input: Pick<Input, 'option'>,
   io: CliIo,
   settings: BackupSettings,
   isConfigured: boolean,

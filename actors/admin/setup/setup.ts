@@ -17,7 +17,7 @@ import { dropFirstSettings } from '../../../runtime/config/first-settings.ts';
 import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
 import type { ConfigSchema } from '../../../runtime/config/load.ts';
 import { challengeListener } from '../../base/config/production.ts';
-import { requireNoUnfinishedRestore } from '../../../runtime/store/data-directory.ts';
+import { holdsNode, requireNoUnfinishedRestore } from '../../../runtime/store/data-directory.ts';
 import { unlockDirectory } from '../../../runtime/store/sealing/key-source.ts';
 import type { StoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -61,6 +61,10 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
   if (password === '') throw emptyPassword();
   const { config } = plan.loaded;
   requireNoUnfinishedRestore(config.data);
+  if (!holdsNode(config.data)) {
+    const { requireNoBackups } = await import('../startup/lost-cluster.ts');
+    await requireNoBackups({ config, settings: plan.settings, io: cli.io, tell: (text) => cli.note(text) });
+  }
   const client = new AdminClient(config.data);
   try {
     const isRunning = await answers(client);

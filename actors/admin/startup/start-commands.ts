@@ -69,6 +69,7 @@ async function start<Config extends MailConfig>(options: StartOptions<Config>, s
   }
   const { data, smtp } = loaded.config;
   const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], hasNode, noticesTo(options));
+  await refuseIfLost(options, loaded.config, hasNode, sets);
   if (!hasNode) {
     requireAddressForPassword(io.environment);
     await io.out(
@@ -117,6 +118,7 @@ async function quickstart<Config extends MailConfig>(
     throw refused('wrongUsage', { problem, fix: 'use "ringpost start", or remove join.peers.' });
   }
   const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], !isNew, noticesTo(options));
+  await refuseIfLost(options, loaded.config, !isNew, sets);
   await io.out(`Data directory: ${resolve(data)}\n`);
   // Saved before the node is created, as `init` does. Keys that are given again replace those that failed the first time.
   const saved = isNew ? [...quickstartAddresses(loaded), ...sets.node] : sets.node;
@@ -137,6 +139,25 @@ async function quickstart<Config extends MailConfig>(
       }
     },
     ready: () => io.out(`${instructions}\n`),
+  });
+}
+
+/** A node that `init` has created has its saved settings until its first start. */
+async function refuseIfLost(
+  options: ProgramFacts & Catalogues,
+  config: MailConfig,
+  hasNode: boolean,
+  sets: SplitSets,
+): Promise<void> {
+  const saved = readFirstSettings(config.data);
+  if (hasNode && saved.length === 0) return;
+  const settings = [...splitSets(options.settingCatalogue, saved).cluster, ...sets.cluster];
+  if (!settings.some(({ key }) => key.startsWith('backup.'))) return;
+  await (await import('./lost-cluster.ts')).requireNoBackups({
+    config,
+    settings,
+    io: options.io,
+    tell: noticesTo(options),
   });
 }
 

@@ -10,7 +10,7 @@ import type { courierConfig } from './courier.ts';
 import type { httpConfig } from './http.ts';
 import type { imapConfig } from './imap.ts';
 import type { manageSieveConfig } from './managesieve.ts';
-import type { dnssecConfig, mailLogConfig } from './node.ts';
+import type { dnssecConfig, mailLogConfig, mailNodeConfig } from './node.ts';
 import type { pop3Config } from './pop3.ts';
 import type { smtpConfig, submissionConfig } from './smtp.ts';
 
@@ -103,6 +103,7 @@ export type MailConfig = RuntimeConfig &
       typeof courierConfig,
       typeof dnssecConfig,
       typeof mailLogConfig,
+      typeof mailNodeConfig,
       typeof limitsConfig,
       typeof balancerConfig,
     ]

@@ -3,7 +3,16 @@ import { flag } from '../../../runtime/config/fields.ts';
 import { configPart } from '../../../runtime/config/schema.ts';
 
 export const mailNodeConfig = configPart({
-  keys: () => ({}),
+  keys: () => ({
+    node: {
+      startEmpty: flag({
+        default: 'false',
+        does:
+          'Whether to create a new cluster although the backup target in its initial settings holds backups or cannot be read. ' +
+          'Remove it after that start, or a cluster that loses all its volumes starts empty and rejects mail.',
+      }),
+    },
+  }),
   notes: {
     hostname:
       'It appears in the SMTP greeting and in Received headers. Other servers distrust a name that is not fully ' +

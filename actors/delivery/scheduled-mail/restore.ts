@@ -3,6 +3,7 @@
  * the restored node starts, so they enter the queue as held. The others keep their time.
  */
 import type { ActorRestore, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import type { RestoredAccount } from '../../directory/account/protocol.ts';
 import { RestoredBacklog } from '../account-backlog.ts';
 import {
   addresseeKeys,
@@ -16,13 +17,15 @@ import {
   wakeKey,
 } from './rows.ts';
 
-export const scheduledMailRestore: ActorRestore = {
+export const scheduledMailRestore = (accounts: ReadonlyMap<string, RestoredAccount>): ActorRestore => ({
+  compares: [],
   async actor(actor) {
     // The index is built again, in case it has lost rows or names messages that are lost. Checks of the suppression list begin again.
     for (const name of ['d', 'h', 'c', 'r', 'a', 't'])
       for await (const { key } of actor.rows([name])) actor.delete(key);
     const backlog = new RestoredBacklog();
-    for await (const { key, value } of actor.rows<HeldRow>(['m'])) {
+    for await (const { key, value: stored } of actor.rows<HeldRow>(['m'])) {
+      const value = stoppedIfRestricted(actor, stored, accounts);
       if (!keepBodies(actor, value)) {
         actor.delete(key);
         continue;
@@ -41,7 +44,19 @@ export const scheduledMailRestore: ActorRestore = {
     const [first] = name === 'm' ? bodiesOf(row.accept) : [];
     return first === undefined ? null : { hash: first.body.hash, tag: first.tag };
   },
-};
+});
+
+function stoppedIfRestricted(
+  { later }: RestoredActor,
+  row: HeldRow,
+  accounts: ReadonlyMap<string, RestoredAccount>,
+): HeldRow {
+  const { accountId, mailId } = summaryOf(row);
+  const account = accounts.get(accountId ?? '');
+  if (row.isStopped === true || account?.isRestricted !== true) return row;
+  later?.carriedOver(`${account.address}: its scheduled message ${mailId} is held.`);
+  return { ...row, isStopped: true };
+}
 
 function keepBodies(actor: RestoredActor, { accept, spoolKey }: HeldRow): boolean {
   if (!actor.isDamaged || bodiesOf(accept).every(({ body, tag }) => actor.keepBody(body, tag))) return true;

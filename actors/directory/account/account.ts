@@ -42,7 +42,7 @@ const factorsRevisionKey = ['v'];
 const changeCountsKey = ['n'];
 const credentialKey = (id: string): readonly string[] => ['k', id];
 /** A row of its own, so that no answer that contains a credential can contain its secret. */
-const secretKey = (id: string): readonly string[] => ['ks', id];
+export const secretKey = (id: string): readonly string[] => ['ks', id];
 
 /** Each is tried in turn at a login, and trying one is slow by design. */
 const credentialsMax = 100;

@@ -273,3 +273,10 @@ export interface AccountProtocol {
 }
 
 export const accounts = defineActor<AccountProtocol>('account');
+
+/** An account during the restore of a cluster. */
+export interface RestoredAccount {
+  readonly address: string;
+  /** It has lost some access since the backup. */
+  readonly isRestricted: boolean;
+}

@@ -1,17 +1,84 @@
-/** Reads an account that was restored from a backup, so that the restore can name the owner of a mailbox. */
-import type { ActorRestore } from '../../../runtime/backup/restore/protocol.ts';
-import { accountKey } from './account.ts';
-import type { AccountFacts } from './protocol.ts';
+/**
+ * Names the restored accounts for the steps of other actors, and takes from each what a newer backup shows to be withdrawn. No later
+ * credential is added, because the restore may be undoing a break-in.
+ */
+import type { ActorRestore, LaterActor, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { accountKey, secretKey } from './account.ts';
+import type { AccountFacts, Credential, RestoredAccount } from './protocol.ts';
 
-/** @param owners receives each account under the id of its mailbox */
-export function accountRestore(owners: Map<string, Pick<AccountFacts, 'accountId' | 'address'>>): ActorRestore {
+/**
+ * @param owners receives each account under the id of its mailbox
+ * @param restored receives it under its own id
+ */
+export function accountRestore(
+  owners: Map<string, Pick<AccountFacts, 'accountId' | 'address'>>,
+  restored: Map<string, RestoredAccount>,
+): ActorRestore {
   return {
-    actor(actor) {
-      const row = actor.get<Pick<AccountFacts, 'address' | 'mailboxId'>>(accountKey);
+    compares: [accountKey, ['k']],
+    async actor(actor) {
+      const row = actor.get<AccountFacts>(accountKey);
       if (row === undefined) return;
       const { address, mailboxId } = row;
       if (actor.isInGap) actor.lost({ kind: 'account', address, text: `${address}: passwords or tokens may be lost.` });
+
+      const changes =
+        actor.later === undefined
+          ? []
+          : [...restrict(actor, actor.later, row), ...(await revoke(actor, actor.later, address))];
+      for (const change of changes) actor.later?.carriedOver(`${address}: ${change}`);
       owners.set(mailboxId, { accountId: actor.key, address });
+      restored.set(actor.key, { address, isRestricted: changes.length > 0 });
     },
   };
+}
+
+function restrict(actor: RestoredActor, later: LaterActor, before: AccountFacts): string[] {
+  const now = later.get<AccountFacts>(accountKey);
+  const changes: string[] = [];
+  let row = before;
+  if (row.enabled && now?.enabled !== true) {
+    // The restored state of a directory would otherwise enable it again.
+    const marks = {
+      ...(row.managed && { isBlocked: true as const }),
+      ...(now?.isOffboarded && { isOffboarded: true as const }),
+    };
+    row = { ...row, ...marks, enabled: false, disabledMs: actor.nowMs };
+    changes.push(
+      `disabled${now === undefined ? ', because the newer backup lacks it' : ''}. To undo it: "ringpost account enable ${row.address}"`,
+    );
+  }
+
+  const revoked = row.sendAs?.filter((each) => now !== undefined && now.sendAs?.includes(each) !== true) ?? [];
+  if (revoked.length > 0) {
+    row = { ...row, sendAs: row.sendAs!.filter((each) => !revoked.includes(each)) };
+    changes.push(`may not send as ${revoked.join(', ')}.`);
+  }
+
+  if (now?.appPasswordsOnly === true && row.appPasswordsOnly !== true) {
+    row = { ...row, appPasswordsOnly: true };
+    changes.push('mail clients need an app password.');
+  }
+  if (row !== before) actor.put(accountKey, row);
+  return changes;
+}
+
+async function revoke(actor: RestoredActor, later: LaterActor, address: string): Promise<string[]> {
+  const isRemoved = later.get(accountKey) === undefined;
+  const changes: string[] = [];
+  let tokens = 0;
+  for await (const { key, value } of actor.rows<Credential>(['k'])) {
+    const isPassword = value.kind === 'password';
+    // A directory checks its own password, and a removed account stays disabled.
+    if (later.get(key) !== undefined || value.isInLdap === true || (isPassword && isRemoved)) continue;
+    actor.delete(key);
+    actor.delete(secretKey(value.id));
+    if (isPassword)
+      changes.push(`its replaced password is invalid. Set one with "ringpost account passwd ${address}".`);
+    else tokens++;
+  }
+  return tokens === 0
+    ? changes
+    : [...changes, `${formatPlural(tokens, 'token or app password', 'tokens or app passwords')} revoked.`];
 }

@@ -24,7 +24,7 @@ import {
   type Resolution,
 } from './protocol.ts';
 
-interface TargetRow {
+export interface TargetRow {
   readonly target: AddressTarget;
   /** What the mailbox behind it said last. */
   readonly full: boolean;
@@ -37,7 +37,7 @@ interface TargetRow {
   readonly claimedMs?: number;
 }
 
-const rowKey = ['t'];
+export const rowKey = ['t'];
 /** As many as the smallest limit of recipients that RFC 5321 §4.5.3.1.8 allows, ten times over. */
 const targetsMax = 1000;
 

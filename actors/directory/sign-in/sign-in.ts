@@ -68,7 +68,7 @@ import { matchTotp } from './totp.ts';
 
 type Identity = NonNullable<SignInAnswers['identity']>;
 
-const identityKey = ['i'];
+export const identityKey = ['i'];
 export const challengeKey = ['k'];
 const passkeysMax = 20;
 

@@ -12,7 +12,7 @@ type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 const holdsPerMailboxMax = 50;
 
 /** A single hold without a chosen name is stored as version 0.2.0 stores it. */
-function withHolds<State extends Preservation>(state: State, holds: readonly NamedHold[]): State {
+export function withHolds<State extends Preservation>(state: State, holds: readonly NamedHold[]): State {
   const { holds: _before, endedHold: _ended, ...others } = state;
   const { name, ...hold } = holds[0]!;
   return { ...others, hold, ...((holds.length > 1 || name !== givenName(1)) && { holds }) } as State;

@@ -9,6 +9,7 @@ import { dayMs } from '../../../runtime/base/durations.ts';
 import { nextOwnUid } from './kept-uids.ts';
 import { preservationKey, type PreservationRow, preservedTag, releaseTimer } from './preserved.ts';
 import type { MailboxNotice } from './protocol.ts';
+import { carryProtection, protectionRows } from './restore-protection.ts';
 import { type MailboxOwner, rebuildMailbox } from './restore-rebuild.ts';
 import {
   bodyTag,
@@ -37,18 +38,23 @@ const uidValidityGap: Gap = { perGeneration: 10_000, perSecond: 0 };
 /** Some clients store UIDs as signed 32-bit numbers. A folder that would get near that limit gets a new UIDVALIDITY instead. */
 const uidNextMax = 2_000_000_000;
 
-/** The time in which the operator can export or hold the preserved mail of the backup. */
+/** The time in which the operator can recover, export or hold the kept and the preserved mail of the backup. */
 const releaseDelayMs = 7 * dayMs;
 
 const sizeOfGap = ({ perGeneration, perSecond }: Gap, { generations, elapsedMs }: Lag): number =>
   generations * perGeneration + Math.ceil((elapsedMs / 1000) * perSecond);
 
 /** @param ownerOf returns the account of a mailbox, if it was restored */
-export function mailboxRestore(ownerOf: (mailboxId: string) => MailboxOwner | undefined): ActorRestore {
+export function mailboxRestore(
+  ownerOf: (mailboxId: string) => MailboxOwner | undefined,
+  nameOf = (accountId: string): string => accountId,
+): ActorRestore {
   return {
+    compares: protectionRows,
     async actor(actor) {
       if (actor.isDamaged) await rebuildMailbox(actor, ownerOf(actor.key));
       await advanceCounters(actor);
+      if (actor.later !== undefined) await carryProtection(actor, actor.later, nameOf);
       const preservation = actor.get<PreservationRow>(preservationKey);
       if (preservation === undefined) return;
       const releasesFromMs = actor.nowMs + releaseDelayMs;
@@ -88,6 +94,7 @@ async function advanceCounters(actor: RestoredActor): Promise<void> {
   // Messages that arrived after the backup have no tombstones. A client that resynchronizes must be told of every absent UID.
   head.forgottenModSeq = head.modSeq;
   head.recoveredModSeq = head.modSeq;
+  if (head.hasKept === true) head.keptUntilMs = nowMs + releaseDelayMs;
   for await (const { key } of actor.rows(['g'])) actor.delete(key);
   for await (const { key, value: folder } of actor.rows<FolderRow>(['f'])) {
     const uidNext = nextOwnUid(folder) + sizeOfGap(uidGap, lag);

@@ -137,7 +137,10 @@ export function setRetention(turn: Turn, { keepMs }: Command<'setRetention'>): R
 export function expireKept(turn: Turn): void {
   const box = findMailbox(turn);
   if (box === null) return;
-  const { keepDeletedMs = 0 } = box.head;
+  const { keepDeletedMs = 0, keptUntilMs = 0 } = box.head;
+  // A time that is further ahead comes from a wrong clock.
+  if (keptUntilMs > turn.earliestMs && keptUntilMs < turn.latestMs + boundPeriodMs)
+    return turn.setTimer(retentionTimer, nextCheckMs(turn, keptUntilMs));
   const oldest = turn.range<KeptRow>({ prefix: ['k'], limit: rowsRemovedPerTurnMax });
   let nextMs = oldest.length === rowsRemovedPerTurnMax ? turn.nowMs : null;
   for (const [removed, { key, value }] of oldest.entries()) {

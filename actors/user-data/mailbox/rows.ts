@@ -142,6 +142,8 @@ export interface HeadRow {
   readonly peakBytes?: number;
   /** True while the timer that removes kept messages is set. */
   readonly hasKept?: boolean;
+  /** No kept message expires before this time. Set by a restore of the cluster. */
+  readonly keptUntilMs?: number;
   /** Kept messages up to `untilMs` are dated in the future. They count as deleted at `seenMs`. */
   readonly keptAhead?: { readonly seenMs: number; readonly untilMs: number };
   /** Under a legal hold, every message that leaves the mailbox is preserved (`preserved.ts`). */

@@ -28,6 +28,8 @@ const repeatedMsMax = 3_600_000;
 export interface PromotionRisks {
   /** Shown if several nodes survive, after the sentence that only the best replica is kept. */
   readonly ofSeveral: readonly string[];
+  /** Says what the loss of the latest writes means. */
+  readonly ofLag?: readonly string[];
   /** Shown if a shard has no complete replica. */
   readonly ofLoss: readonly string[];
 }
@@ -197,6 +199,7 @@ export function planScreen(plan: PromotionPlan, risks = actorRisks): string {
     ...(standbys.length === 0 ? [] : [`These standby nodes would become voters: ${standbys.join(', ')}`]),
     ...recoveryPointLines(plan.recoveryPointMs),
     ...(fellows.length === 0 ? [] : [oneReplicaKept, ...risks.ofSeveral]),
+    ...(risks.ofLag ?? []),
     ...(shards.some(isLacking) ? risks.ofLoss : []),
     ...(refusal === null ? [] : ['', `! The promotion would be refused: ${refusal.text}`]),
   ]

@@ -74,6 +74,7 @@ shutdown:
 # Configuration keys, such as "log.level: debug". A change restarts the pods one at a time.
 config: {}
 # Initial values of cluster-wide settings, such as "acme.contact: you@example.org". Change them with "ringpost set".
+# With backup.target here, pods that have all lost their volumes wait for a restore instead of starting empty.
 settings: {}
 
 # Runs the pods without a node, for commands such as "ringpost restore".

@@ -20,7 +20,8 @@ import {
 } from '../../store/keys.ts';
 import type { BatchedStore } from './batched-store.ts';
 import type { Damage } from './damage.ts';
-import type { Lag, Loss, QueueCounts, RestoredActor, RestoreSteps } from './protocol.ts';
+import { type LaterBackup, readLaterRows } from './later-rows.ts';
+import type { Lag, LaterActor, Loss, QueueCounts, RestoredActor, RestoreSteps } from './protocol.ts';
 
 export interface ActorsRestore {
   readonly batches: BatchedStore;
@@ -29,6 +30,7 @@ export interface ActorsRestore {
   readonly shardCount: number;
   readonly kinds: ReadonlyMap<string, ActorKind>;
   readonly steps: RestoreSteps;
+  readonly later: LaterBackup | undefined;
   readonly nowMs: number;
   readonly lag: Lag;
   readonly queue: QueueCounts;
@@ -48,8 +50,11 @@ export async function restoreActors(restore: ActorsRestore): Promise<void> {
   const suspects = await findSuspects(restore);
   for (const [name, step] of steps) {
     const ofKind = suspects.get(name) ?? new Map<string, Suspects>();
+    const later =
+      restore.later && step.compares && (await readLaterRows(restore.later, restore.kinds.get(name)!, step.compares));
     const run = async (key: string): Promise<void> => {
       const actor = new ActorRows(restore, restore.kinds.get(name)!, key, ofKind.get(key));
+      actor.later = later?.take(key);
       ofKind.delete(key);
       await step.actor(actor);
       actor.releaseUnclaimed();
@@ -58,6 +63,7 @@ export async function restoreActors(restore: ActorsRestore): Promise<void> {
     for await (const key of actorsOf(restore, name)) await run(key);
     // These actors have references and no row.
     for (const key of ofKind.keys()) await run(key);
+    if (step.includesNewActors === true) for (const key of later?.remaining() ?? []) await run(key);
   }
   await batches.flush();
 }
@@ -123,6 +129,7 @@ class ActorRows implements RestoredActor {
   readonly isDamaged: boolean;
   readonly isInGap: boolean;
   readonly lost: (loss: Loss) => void;
+  later: LaterActor | undefined;
   readonly #batches: BatchedStore;
   readonly #kind: ActorKind;
   readonly #shard: ShardId;

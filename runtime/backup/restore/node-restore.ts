@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { ConfigSources } from '../../config/load.ts';
 import type { StoreKey } from '../../store/sealing/store-key.ts';
-import type { BackupReader, ByteProgress } from '../repository/protocol.ts';
+import type { BackupReader, BackupSummary, ByteProgress } from '../repository/protocol.ts';
 import type { RestoredStore } from './restore-store.ts';
 
 export interface NodeOrder {
@@ -17,6 +17,8 @@ export interface NodeOrder {
 
 export interface NodeRestore extends NodeOrder {
   readonly reader: BackupReader;
+  /** See `StoreRestore`. */
+  readonly later?: BackupReader | undefined;
   /** The generations of all backups at the target. The new one is above them, also when an older backup is restored. */
   readonly knownGenerations: readonly number[];
   readonly progress: ByteProgress;
@@ -43,6 +45,8 @@ export interface RestoredNode extends RestoredStore {
 }
 
 export interface NodeRestorer {
+  /** False for a backup of a newer version. */
+  canRead(backup: BackupSummary): boolean;
   /** Refuses an invalid configuration and a directory that is not empty. Changes nothing. @throws {OperationError} */
   check(order: NodeOrder): { readonly isStoreEncrypted: boolean };
   /** @throws {OperationError} */

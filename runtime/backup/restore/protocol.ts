@@ -37,6 +37,19 @@ export interface QueueCounts {
   heldBefore: number;
 }
 
+/** Sentences for the operator about the changes between the restored backup and a newer one. */
+export interface LaterFindings {
+  /** A restriction that the restored cluster has too. */
+  readonly carriedOver: (text: string) => void;
+  /** A restriction that it lacks. */
+  readonly undone: (text: string) => void;
+}
+
+/** An actor in the newer backup. It has only the rows that its step `compares`. */
+export interface LaterActor extends LaterFindings {
+  get<T>(key: readonly KeyPart[]): T | undefined;
+}
+
 /** The restored rows of one actor. No node runs, so there is no budget and no transaction. */
 export interface RestoredActor {
   readonly key: string;
@@ -47,6 +60,8 @@ export interface RestoredActor {
   readonly isDamaged: boolean;
   /** The backup has lost a range of keys that overlaps the keys of this actor. */
   readonly isInGap: boolean;
+  /** Absent if its later state is unknown. */
+  readonly later?: LaterActor | undefined;
   get<T>(key: readonly KeyPart[]): T | undefined;
   /** Yields the rows below `prefix` in key order. They may be changed or deleted meanwhile. */
   rows<T>(prefix: readonly KeyPart[]): AsyncIterable<ActorRow<T>>;
@@ -61,6 +76,10 @@ export interface RestoredActor {
 }
 
 export interface ActorRestore {
+  /** The prefixes of the rows that it reads from `later`. They are held in memory. */
+  readonly compares?: readonly (readonly KeyPart[])[];
+  /** The step also runs for the actors that have such rows only in the newer backup. */
+  readonly includesNewActors?: boolean;
   /** Called once for each actor of the kind that has a row or a body reference. */
   actor(actor: RestoredActor): Promise<void> | void;
   /** Returns the body that a row holds. Used when the backup has lost the references of a shard. */

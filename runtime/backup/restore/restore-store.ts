@@ -19,6 +19,8 @@ import { savedTimeRow, usualStopMsMax } from '../../node/time-keeper.ts';
 
 export interface StoreRestore {
   readonly reader: BackupReader;
+  /** A newer backup of the same cluster, whose restrictions the steps carry over. */
+  readonly later?: BackupReader | undefined;
   readonly store: Store;
   readonly nowMs: number;
   /** See `Lag.generations`. Default: 1. */
@@ -42,6 +44,9 @@ export interface RestoredStore {
   readonly queue: Readonly<QueueCounts>;
   readonly damaged: readonly ObjectDamage[];
   readonly lost: readonly Loss[];
+  /** See `LaterFindings`. */
+  readonly carriedOver: readonly string[];
+  readonly undone: readonly string[];
 }
 
 export async function restoreStore(restore: StoreRestore, parts: RestoreParts): Promise<RestoredStore> {
@@ -59,11 +64,26 @@ export async function restoreStore(restore: StoreRestore, parts: RestoreParts): 
   const { lastIndexes, stored, missing } = await load(common);
   await restoreNotices(common);
   const lag = { elapsedMs: Math.max(0, nowMs - startedMs), generations };
-  await restoreActors({ ...common, nowMs, lag, hasMissingBodies: missing > 0 });
+  const carriedOver: string[] = [];
+  const undone: string[] = [];
+  const later = restore.later && {
+    reader: restore.later,
+    beforePage: () => loaded(0),
+    carriedOver: (text: string) => void carriedOver.push(text),
+    undone: (text: string) => void undone.push(text),
+  };
+  await restoreActors({ ...common, later, nowMs, lag, hasMissingBodies: missing > 0 });
   batches.add(parts.logStart(lastIndexes, Math.max(nowMs, startedMs)));
   // A backup from the future or from long ago suggests a wrong clock, so the node waits for confirmation as after a jump.
   const isClockPlausible = nowMs >= startedMs && lag.elapsedMs <= usualStopMsMax;
   batches.add([savedTimeRow({ confirmedMs: isClockPlausible ? nowMs : startedMs, isRestored: true })]);
   await batches.flush();
-  return { bodies: stored, queue, damaged: damage.objects, lost: losses };
+  return {
+    bodies: stored,
+    queue,
+    damaged: damage.objects,
+    lost: losses,
+    carriedOver: carriedOver.sort(),
+    undone: undone.sort(),
+  };
 }

@@ -107,7 +107,7 @@ void test('restored mail is held if its time has passed when the node starts', a
   schedule.hold('passed', hourMs);
   schedule.hold('later', 3 * hourMs);
   const actor = schedule.restoredActor();
-  await scheduledMailRestore.actor(actor);
+  await scheduledMailRestore(new Map()).actor(actor);
   schedule.hold('new', hourMs + 1);
   // The start two hours later looks like a jump.
   schedule.jump(2 * hourMs);
@@ -124,7 +124,7 @@ void test('held mail outlasts its time and a restore, and is sent once after its
   const control = (action: 'hold' | 'release', accountId = 'ann'): number =>
     schedule.ask({ kind: 'control', action, accountId, preview: false }).count;
   assert.deepEqual([control('hold', 'bob'), control('hold'), control('hold')], [0, 150, 0]);
-  await scheduledMailRestore.actor(schedule.restoredActor());
+  await scheduledMailRestore(new Map()).actor(schedule.restoredActor());
   assert.deepEqual(schedule.releasedAfter(dayMs), []);
   assert.deepEqual([control('release', 'bob'), control('release')], [0, 150]);
   assert.equal(schedule.releasedAfter(2 * dayMs).length, 150);
@@ -179,7 +179,12 @@ void test('a message that a restore has lost leaves the total of its account', a
   const schedule = new Schedule();
   submitAt(schedule, 'lost', 1);
   schedule.advance(1_000);
-  await scheduledMailRestore.actor({ ...schedule.restoredActor(), isDamaged: true, keepBody: () => false, lost() {} });
+  await scheduledMailRestore(new Map()).actor({
+    ...schedule.restoredActor(),
+    isDamaged: true,
+    keepBody: () => false,
+    lost() {},
+  });
   schedule.advance(1_000);
   assert.deepEqual(schedule.takeTold().at(-1)?.notice['amount'], { count: 0, bytes: 0 });
 });

@@ -127,3 +127,15 @@ void test('a prune keeps a pack without a readable index while bodies are unacco
   await world.prune();
   assert.deepEqual(await world.check(), []);
 });
+
+void test('a target remembers the first use of each policy, but no dry run', async () => {
+  const world = new World();
+  await world.backUp(Data.of(0, 5));
+  const repository = await world.open({ clock: world.clock });
+  const firstMs = await repository.firstUseMs('a', { isDryRun: false });
+  await repository.firstUseMs('b', { isDryRun: true });
+  world.clock.advance(dayMs);
+  assert.equal(await repository.firstUseMs('b', { isDryRun: false }), firstMs + dayMs);
+  assert.equal(await repository.firstUseMs('a', { isDryRun: false }), firstMs);
+  assert.deepEqual(await repository.check(), []);
+});

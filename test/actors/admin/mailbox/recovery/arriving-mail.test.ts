@@ -73,7 +73,7 @@ void test('a post that its group has not sent yet is found for a member, unless 
     const world = await originalWorld();
     const address = 'team@example.org';
     await ask(world, 'group', 'team', { kind: 'create', address, settings: defaultGroupSettings });
-    await ask(world, 'group', 'team', { kind: 'add', members: [{ address: member }] });
+    await ask(world, 'group', 'team', { kind: 'changeMembers', remove: [], add: [{ address: member }] });
     const targets = [{ groupId: 'team', address, given: address, isAdmitted }];
     const post = {
       contentHash: 'c',

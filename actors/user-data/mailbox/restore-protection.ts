@@ -1,0 +1,81 @@
+/** Gives a restored mailbox the legal holds of a newer backup, and ends the shares and the sending script that have ended there. */
+import type { LaterActor, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import { holdsOf } from '../legal-holds/protocol.ts';
+import { filterKey, type FilterRow, scriptKey, scriptPrefix, type ScriptRow, sourceKey } from './filter/rows.ts';
+import { withHolds } from './holds.ts';
+import { preservationKey, type PreservationRow, stateOf } from './preserved.ts';
+import { type Rights, rightsOn } from './protocol.ts';
+import { absenceKey, folderKey, type FolderRow, type GrantRow, type HeadRow, headKey, type Key } from './rows.ts';
+
+export const protectionRows: readonly Key[] = [preservationKey, filterKey, scriptPrefix, ['acl'], ['aclAbsence']];
+
+/** @param nameOf returns the address of an account */
+export async function carryProtection(
+  actor: RestoredActor,
+  later: LaterActor,
+  nameOf: (accountId: string) => string,
+): Promise<void> {
+  const head = actor.get<HeadRow>(headKey);
+  if (head === undefined) return;
+  const report = (text: string): void => later.carriedOver(`${nameOf(head.accountId)}: ${text}`);
+
+  const state = stateOf(actor, head);
+  const newer = later.get<PreservationRow>(preservationKey) ?? state;
+  const added = holdsOf(newer).filter(({ name }) => !holdsOf(state).some((hold) => hold.name === name));
+  if (added.length > 0) {
+    actor.put(headKey, { ...head, isHeld: true } satisfies HeadRow);
+    actor.put(
+      preservationKey,
+      withHolds({ ...state, address: state.address || nameOf(head.accountId) }, [...holdsOf(state), ...added]),
+    );
+    report(
+      `under the legal hold ${added.map(({ name }) => name).join(', ')}. Its newer mail is only in the newer backups.`,
+    );
+  }
+  if (Object.entries(newer.minimumsMs).some(([use, ms]) => ms > (state.minimumsMs[use] ?? 0)))
+    later.undone(`${nameOf(head.accountId)} had a longer minimum retention.`);
+
+  for await (const { key, value } of actor.rows<GrantRow>(['acl'])) {
+    const accountId = String(key[1]);
+    const hasLeft = later.get(absenceKey(accountId)) !== undefined && actor.get(absenceKey(accountId)) === undefined;
+    const grant = narrowed(
+      actor,
+      value,
+      (hasLeft ? undefined : later.get<GrantRow>(key)) ?? { rights: '', folders: [] },
+    );
+    if (grant === value) continue;
+    const isEmpty = grant.rights === '' && grant.folders.every(([, rights]) => rights === '');
+    if (isEmpty) actor.delete(key);
+    else actor.put(key, grant);
+    report(`${nameOf(accountId)} has ${isEmpty ? 'no' : 'fewer'} rights on this mailbox.`);
+  }
+
+  if (stopScript(actor, later))
+    report('its Sieve script is inactive, because it passes mail on and was changed or stopped.');
+}
+
+/** Returns `before` itself if it has lost no right. */
+function narrowed(actor: RestoredActor, before: GrantRow, now: GrantRow): GrantRow {
+  const common = (a: Rights, b: Rights): Rights => a.replaceAll(/./g, (right) => (b.includes(right) ? right : ''));
+  const rights = common(before.rights, now.rights);
+  const folders = [...new Set([...before.folders, ...now.folders].map(([id]) => id))]
+    .filter((id) => actor.get<FolderRow>(folderKey(id)) !== undefined)
+    .map((id) => [id, common(rightsOn(before, id), rightsOn(now, id))] as const);
+  const isSame = rights === before.rights && folders.every(([id, left]) => left === rightsOn(before, id));
+  return isSame ? before : { ...before, rights, folders };
+}
+
+function stopScript(actor: RestoredActor, later: LaterActor): boolean {
+  const filter = actor.get<FilterRow>(filterKey);
+  if (filter?.active == null || filter.isPaused === true) return false;
+
+  const now = later.get<FilterRow>(filterKey);
+  const running =
+    now?.active == null || now.isPaused === true ? undefined : later.get<ScriptRow>(scriptKey(now.active));
+  if (running?.digest === actor.get<ScriptRow>(scriptKey(filter.active))?.digest) return false;
+  if (!/\b(?:redirect|notify|include|shared\/)/i.test(actor.get<string>(sourceKey(filter.active)) ?? '')) return false;
+
+  if (filter.vacation === null) actor.delete(filterKey);
+  else actor.put(filterKey, { ...filter, active: null } satisfies FilterRow);
+  return true;
+}

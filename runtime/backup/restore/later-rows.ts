@@ -1,0 +1,55 @@
+/** Reads from a newer backup the rows that a restore step compares, so that a restore does not undo a withdrawal of access. */
+import type { ActorKind } from '../../actor/actor.ts';
+import { decodeActorRow } from '../../actor/reader.ts';
+import { shardOf } from '../../actor/shard.ts';
+import { below, type KeyPart, keyParts, keyspace, type RowKey, rowKey, statePrefix } from '../../store/keys.ts';
+import type { BackupReader, RowGap } from '../repository/protocol.ts';
+import type { LaterActor, LaterFindings } from './protocol.ts';
+
+export interface LaterBackup extends LaterFindings {
+  readonly reader: BackupReader;
+  /** Called for each page. It may throw to end the restore. */
+  readonly beforePage: () => void;
+}
+
+const startsWith = (key: readonly KeyPart[], prefix: readonly KeyPart[]): boolean =>
+  prefix.every((part, at) => key[at] === part);
+
+interface LaterActors {
+  /** Returns the later state of an actor once, or undefined if the newer backup has lost rows of it. */
+  take(actorKey: string): LaterActor | undefined;
+  /** Returns the keys of the actors that have rows and were not taken. */
+  remaining(): string[];
+}
+
+export async function readLaterRows(
+  { reader, beforePage, carriedOver, undone }: LaterBackup,
+  kind: ActorKind,
+  prefixes: readonly (readonly KeyPart[])[],
+): Promise<LaterActors> {
+  const { shardCount } = reader.summary.cluster;
+  const actors = new Map<KeyPart | undefined, Map<RowKey, unknown>>();
+  const gaps: RowGap[] = [];
+  for (let shard = 0; shard < shardCount; shard++) {
+    for await (const page of reader.readRows(shard, 'rows', below(rowKey([keyspace.state, shard, kind.kind])))) {
+      beforePage();
+      if ('problem' in page) gaps.push(page);
+      for (const row of 'problem' in page ? [] : page) {
+        const [, , , actorKey, ...key] = keyParts(row.key);
+        if (!prefixes.some((prefix) => startsWith(key, prefix))) continue;
+        if (!actors.has(actorKey)) actors.set(actorKey, new Map());
+        actors.get(actorKey)!.set(rowKey(key), decodeActorRow(kind, row.key, row.value));
+      }
+    }
+  }
+  if (gaps.length > 0) undone(`The newest backup is damaged, so some changes of the kind "${kind.kind}" are unknown.`);
+
+  const take: LaterActors['take'] = (actorKey) => {
+    const rows = actors.get(actorKey);
+    actors.delete(actorKey);
+    const { start, end } = below(statePrefix(shardOf(kind.kind, actorKey, shardCount), kind.kind, actorKey));
+    if (gaps.some(({ first, last }) => first < end && last >= start)) return undefined;
+    return { carriedOver, undone, get: <T>(key: readonly KeyPart[]) => rows?.get(rowKey(key)) as T | undefined };
+  };
+  return { take, remaining: () => Array.from(actors.keys(), String) };
+}
