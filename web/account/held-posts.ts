@@ -130,7 +130,7 @@ function Rejection({ group, posts, report, onClose }: RejectionProps): VNode<any
   return h(
     FormDialog,
     { title: `Reject ${formatCount(posts.length, 'post')}?`, submitLabel: 'Reject', isDanger: true, onSubmit, onClose },
-    h('p', null, 'A rejected post is deleted. This cannot be undone.'),
+    h('p', null, 'A rejected post is deleted. Only an administrator can undo this.'),
     sender !== null &&
       h(TextField, {
         label: 'Note to the sender',

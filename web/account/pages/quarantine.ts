@@ -30,7 +30,7 @@ export function QuarantinePage(): VNode<any> {
   };
   const remove = async (messages: readonly HeldPost[]): Promise<void> => {
     const count = formatCount(messages.length, 'message');
-    const text = 'This cannot be undone.';
+    const text = 'Only an administrator can undo this.';
     if (!(await confirmed({ title: `Delete ${count}?`, text, submitLabel: 'Delete', isDanger: true }))) return;
     await own('quarantine-delete', { ids: messages.map(({ id }) => id) });
     finish(`Deleted ${count}.`);

@@ -52,7 +52,8 @@ const otherOptions =
   listOf(`account rename <address>, account send-as --revoke, account invite --send-to, address add --keep,
   address set --remove, group create --owner, group create --shared-mailbox, group create --archive, group set --owner,
   group set --shared-mailbox, group set --archive, group set --remove-owner, group remove-member <addresses...>, shared revoke <user>,
-  send --from, send --to`);
+  held undelete --address, held undelete --to, held purge --address, quarantine undelete --address, quarantine undelete --to,
+  quarantine purge --address, send --from, send --to`);
 
 /** The rows that may keep an address after its account has lost it. */
 const rowsWithOldAddress = {
