@@ -37,7 +37,8 @@ export async function resultOf(context: AdminContext, report: ScrubReport): Prom
 }
 
 function lastResort({ damage, owners }: Finding): string {
-  if (damage.kind === 'body') return 'run "ringpost store verify --last --from <backup target>", or delete the message';
+  if (damage.kind === 'body')
+    return 'run "ringpost store verify --last --from <backup target>", or delete the message and run "ringpost mailbox purge-deleted ADDRESS"';
   if (!owners.some((owner) => mailboxIdOf(owner) !== null)) return restoreAll;
   return `export what is readable with "ringpost mailbox export", then ${restoreAll}, and import the newer mail`;
 }
