@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { test, type TestContext } from 'node:test';
 import { accounts } from '../../../actors/directory/account/protocol.ts';
-import { ask, mailboxOf, query } from '../../../actors/admin/directory.ts';
+import { mailboxOf, query } from '../../../actors/admin/directory.ts';
 import { missingMessages } from '../../../actors/admin/mailbox/recovery/missing-messages.ts';
 import { mailboxRestoreAccount } from '../../../actors/admin/mailbox/recovery/restore-admin.ts';
 import { parseSince } from '../../../actors/admin/mailbox/recovery/undelete.ts';
