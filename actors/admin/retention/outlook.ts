@@ -50,6 +50,7 @@ interface Outlook {
 
 const readsMax = 1_000;
 
+const takeRead = (outlook: Outlook): boolean => outlook.readsLeft-- > 0;
 const isEmpty = (times: Times): boolean => Object.keys(times).length === 0;
 const lessBy = (times: Times, byMs: number): Times =>
   Object.fromEntries(Object.entries(times).map(([use, ms]) => [use, Math.max(0, ms - byMs)]));
@@ -72,7 +73,7 @@ async function countMailbox(
   const old = async (deleteAfterMs: Times): Promise<number> => {
     let messages = 0;
     let page: MailboxAnswers['oldMail'] | undefined;
-    while (page?.next !== null && !isEmpty(deleteAfterMs) && outlook.readsLeft-- > 0) {
+    while (page?.next !== null && !isEmpty(deleteAfterMs) && takeRead(outlook)) {
       const after: AgeCursor | null = page?.next ?? null;
       page = await query(context, mailbox, {
         kind: 'oldMail',
@@ -87,7 +88,7 @@ async function countMailbox(
   const released = async (minimumsMs: Times): Promise<number> => {
     let messages = 0;
     let page: MailboxAnswers['releasable'] | undefined;
-    while (page?.next !== null && hasShorterMinimum && outlook.readsLeft-- > 0) {
+    while (page?.next !== null && takeRead(outlook)) {
       const after: string = page?.next ?? '';
       page = await query(context, mailbox, { kind: 'releasable', after, minimumsMs });
       messages += page.messages;
@@ -101,7 +102,7 @@ async function countMailbox(
     return soon;
   };
 
-  await add(outlook.released, released, policy.minimumsMs);
+  if (hasShorterMinimum) await add(outlook.released, released, policy.minimumsMs);
   const soon = await add(outlook.deleted, old, policy.deleteAfterMs);
   if (soon > 0 && !isEmpty(outsideTrash(policy.deleteAfterMs)))
     outlook.isSweeping ||= isMostOf(soon, (await query(context, mailbox, { kind: 'summary' })).messages);
@@ -121,7 +122,7 @@ async function outlookOf(
   };
   let page: Awaited<ReturnType<typeof accountPage>> | undefined;
   try {
-    while (page?.next !== null && outlook.readsLeft-- > 0) {
+    while (page?.next !== null && takeRead(outlook)) {
       page =
         whose === null || typeof whose === 'string'
           ? await accountPage(context, whose, page?.next ?? null)

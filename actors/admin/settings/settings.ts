@@ -233,20 +233,7 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
     examples: ['ringpost settings', 'ringpost settings --history'],
     needs: 'node',
     async run(cli, input) {
-      if (input.flag('history')) {
-        await cli.printList({
-          rows: await cli.node.call(settingsHistory, {}),
-          columns: [
-            { title: 'TIME', cell: (row) => formatTime(row.atMs) },
-            { title: 'BY', cell: (row) => row.by },
-            { title: 'KEY', cell: (row) => row.key },
-            { title: 'BEFORE', cell: (row) => inHistory(catalogue, row.key, row.before) },
-            { title: 'AFTER', cell: (row) => inHistory(catalogue, row.key, row.after) },
-          ],
-          empty: 'No settings have been changed.',
-        });
-        return;
-      }
+      if (input.flag('history')) return await printHistory(cli, catalogue);
       await cli.printList({
         rows: await cli.node.call(settingsAll, {}),
         columns: [
@@ -267,6 +254,20 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
     },
   },
 ];
+
+async function printHistory(cli: Cli, catalogue: SettingCatalogue): Promise<void> {
+  await cli.printList({
+    rows: await cli.node.call(settingsHistory, {}),
+    columns: [
+      { title: 'TIME', cell: (row) => formatTime(row.atMs) },
+      { title: 'BY', cell: (row) => row.by },
+      { title: 'KEY', cell: (row) => row.key },
+      { title: 'BEFORE', cell: (row) => inHistory(catalogue, row.key, row.before) },
+      { title: 'AFTER', cell: (row) => inHistory(catalogue, row.key, row.after) },
+    ],
+    empty: 'No settings have been changed.',
+  });
+}
 
 const inForceText = ({ text, untilMs }: InForce): string => `${text} stays in force until ${formatTime(untilMs)}`;
 

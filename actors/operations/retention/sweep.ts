@@ -213,7 +213,8 @@ async function isUnusualMass(
     const page: MailboxAnswers['oldMail'] = await core.query(mailbox, question, { principal });
     due += page.messages;
     if (due >= unusualMin || isMostOf(due, total)) return true;
-    after = page.next;
+    // Undated mail that is not due can fill a folder for years, and nothing behind it is due.
+    after = page.next !== null && page.messages === 0 ? [page.next[0] + 1, 0] : page.next;
   } while (after !== null);
   return false;
 }
