@@ -89,11 +89,12 @@ function effectOf({ rule, verb, limits, exceptions }: Loss): string {
 function undoOf({ rule: { name, domain }, verb }: Loss): string {
   const switchOff = commandLine('rule set', [name], { ...(domain !== null && { domain }), mode: 'off' });
   if (verb === 'rejects') return `run "${switchOff}"`;
-  const recovery =
-    verb === 'quarantines'
-      ? 'release the mail from the quarantine'
-      : 'bring the mail back with "ringpost mailbox undelete --discarded"';
-  return `run "${switchOff}", and ${recovery}`;
+  if (verb === 'quarantines') return `run "${switchOff}", and release the mail from the quarantine`;
+
+  const mailboxes = domain === null ? { all: true } : { domain };
+  const reason = verb === 'discards' ? 'mail policy' : 'mail rule';
+  const undelete = commandLine('mailbox undelete', [], { ...mailboxes, since: '1d', discarded: true, reason });
+  return `run "${switchOff}", then "${undelete}"`;
 }
 
 /** Returns null unless more mail is lost than before. A rule that rejects selected mail is ordinary. */

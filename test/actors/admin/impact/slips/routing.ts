@@ -80,7 +80,7 @@ const rows: readonly Row[] = [
     request: ['rule-add', { name: 'spam', actions: [{ kind: 'redirect', address: sink }] }],
     shows: /"spam" of the server discards all mail\./,
     isListed: true,
-    undo: ['rule set spam --mode off', undelete(bob)],
+    undo: ['rule set spam --mode off', 'mailbox undelete --all --since 1d --discarded --reason policy'],
   },
   {
     title: 'an exception is moved behind its rule',
