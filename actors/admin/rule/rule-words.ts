@@ -2,9 +2,10 @@
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Action, Condition, Rule, TextMatch } from '../../delivery/rules/protocol.ts';
 
-const shownMax = 5;
+/** A typed list of endings is split, so its author must be able to check the result. */
+const endingsShownMax = 50;
 
-export function anyOf(values: readonly string[]): string {
+export function anyOf(values: readonly string[], shownMax = 5): string {
   const more = values.length - shownMax;
   return [...values.slice(0, shownMax), ...(more > 0 ? [`${more} more`] : [])].join(' or ');
 }
@@ -38,7 +39,7 @@ export function describeCondition(condition: Condition): string {
     case 'text':
       return `${condition.kind === 'text' ? 'the text' : condition.name} ${verbs[condition.match][negated]} ${anyOf(condition.values.map(quoted))}`;
     case 'attachmentName':
-      return `${an} attachment is named ${anyOf(condition.values)}`;
+      return `${an} attachment is named ${anyOf(condition.values, endingsShownMax)}`;
     case 'attachmentType':
       return `${an} attachment has the type ${anyOf(condition.values)}`;
     case 'sizeOver':

@@ -45,8 +45,9 @@ function atSpaces(text: string): string[] {
 
 /** Returns the patterns for a list of endings and file names, such as `exe, .js; invoice*.zip`. */
 export function attachmentPatterns(given: string): string[] {
+  const narrow = given.replace(/[０-９Ａ-Ｚａ-ｚ．，；]/g, (fullWidth) => fullWidth.normalize('NFKC'));
   // The name of an attachment is compared without its final dots.
-  const text = given.trim().replace(/(?<![.\s])[.\s]+$/, '');
+  const text = narrow.trim().replace(/(?<![.\s])[.\s]+$/, '');
   if (/^(?:\.*|or|and)$/.test(text)) return [];
 
   for (const split of [atQuotes, atCommas, atSpaces]) {

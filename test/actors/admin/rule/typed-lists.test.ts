@@ -10,7 +10,7 @@ void test('endings are read with any prefix, separator and quotes', () => {
   const property = fc.property(
     fc.shuffledSubarray(['JS', '7z', 'R01', '001', 'docm', 'xyz']),
     fc.constantFrom('', '.', '*.'),
-    fc.constantFrom(',', ', ', ' , ', ';', '; ', ' ', '\u00a0', '|', '\t', '\r\n', ' or '),
+    fc.constantFrom(',', ', ', ' , ', ';', '，', '; ', ' ', '\u00a0', '|', '\t', '\r\n', ' or '),
     fc.constantFrom('_', '"_"', "'_'", '“_”'),
     fc.constantFrom('_', '[_]', '(_)', '\ufeff_;\n', ' _.'),
     (others, prefix, separator, quotes, frame) => {
