@@ -49,13 +49,9 @@ export const sieveCli: readonly CliRow[] = [
         : 'is stored, but not active.';
       // An older node returns none.
       const { warnings = [] } = result as Partial<typeof result>;
-      const lines = [
-        `The script "${result.name}" of ${result.address} ${state}`,
-        ...(warnings.some((line) => line.endsWith(':optional.'))
-          ? ['To store an included script, add --inactive to "sieve put".']
-          : []),
-      ];
-      await cli.print(result, () => lines.map((line) => safeText(line)).join('\n'));
+      if (warnings.some((line) => line.endsWith(':optional.')))
+        cli.node.warnings.add('To store an included script, add --inactive to "sieve put".');
+      await cli.print(result, () => safeText(`The script "${result.name}" of ${result.address} ${state}`));
     },
   },
   {

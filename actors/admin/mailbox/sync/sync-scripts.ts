@@ -75,7 +75,9 @@ export class ScriptSync {
       if (bytes === null) return noted('missing', 'The source did not return it.');
       if (source === null) return noted('missing', `It must be UTF-8 text of at most ${limits.scriptBytes} bytes.`);
       try {
-        await cli.node.call(sievePut, { address, name, source, activates: false });
+        const { warnings } = await cli.node.call(sievePut, { address, name, source, activates: false });
+        // They name no account, and an included script may be copied next.
+        for (const warning of warnings ?? []) cli.node.warnings.delete(warning);
       } catch (error) {
         if (!(error instanceof OperationError) || !scriptErrors.includes(error.code)) throw error;
         return noted('missing', error.message);

@@ -73,7 +73,7 @@ void test('sieve test shows the header edits of each stored copy', async () => {
 
 void test('the warning about a missing included script names --inactive', async () => {
   const said = await world.admin.cli(['sieve', 'put', await world.account(), '-'], 'require "include"; include "a";');
-  assert.match(said.text, /"a" does not exist.*\n.*--inactive/);
+  assert.match(said.err, /"a" does not exist.*\n.*--inactive/);
 });
 
 void test('a script that files into another mailbox follows its rename, and show and secure list it', async () => {
