@@ -1,5 +1,6 @@
 /** All actor kinds of a node, and the features that this version announces to its cluster. */
 import { mailFlags } from '../actors/base/mail-flags.ts';
+import { withStoredRows } from '../actors/base/stored-rows.ts';
 import { featuresOfProgram } from '../cluster/membership/metadata/features.ts';
 import type { ActorKind } from '../runtime/actor/actor.ts';
 import { collect, featureList, merged } from './features.ts';
@@ -7,7 +8,7 @@ import { collect, featureList, merged } from './features.ts';
 const declared = await collect(({ kinds }) => kinds?.());
 
 export const kinds: ReadonlyMap<string, ActorKind> = new Map(
-  Object.entries(merged(declared.map((kind) => ({ [kind.kind]: kind })))),
+  Object.entries(merged(declared.map((kind) => ({ [kind.kind]: withStoredRows(kind) })))),
 );
 
 export const hintedKinds: readonly string[] = featureList.flatMap((feature) => feature.hintedKinds ?? []);

@@ -7,11 +7,16 @@ export default {
     (await import('../../actors/directory/address/address.ts')).address,
     (await import('../../actors/directory/login-failures/login-failures.ts')).loginFailuresKind,
     (await import('../../actors/directory/send-limit/send-limit.ts')).sendLimit,
+    (await import('../../actors/user-data/removed-mailboxes/removed-mailboxes.ts')).removedMailboxesKind,
   ],
   rowKeys: {
     account: { hashes: 'idempotency keys', parameters: 'id key' },
     address: { text: 'addresses' },
     'login-failures': { text: 'client addresses with recent failed logins', hashes: 'login names' },
+    'removed-mailboxes': {
+      text: 'the addresses of removed accounts that can be undeleted',
+      parameters: 'address mailboxId',
+    },
     'send-limit': {
       text: 'the remote domains for which an account has queued mail',
       parameters: 'accountId place source',
@@ -22,6 +27,7 @@ export default {
       (await import('../../actors/directory/account/restore.ts')).accountRestore(mailboxOwners, accounts),
     address: async () => (await import('../../actors/directory/address/restore.ts')).addressRestore,
     'login-failures': 'Its counts and lock-outs expire by themselves.',
+    'removed-mailboxes': 'The step of each mailbox makes it report to this list again.',
     'send-limit': async () => (await import('../../actors/directory/send-limit/send-limit.ts')).sendLimitRestore,
   },
   hintedKinds: ['account', 'address'],
@@ -62,6 +68,7 @@ export default {
   },
   commands: async () => [
     ...(await import('../../actors/admin/account/account-cli.ts')).accountCli,
+    (await import('../../actors/admin/account/undelete/undelete-cli.ts')).undeleteCli,
     ...(await import('../../actors/admin/life-cycle/life-cycle-cli.ts')).lifeCycleCli,
     ...(await import('../../actors/admin/account/account-set.ts')).accountSetCli,
     ...(await import('../../actors/admin/account/account-limit.ts')).accountLimitCli,
@@ -72,6 +79,7 @@ export default {
   ],
   endpoints: async () => [
     ...(await import('../../actors/admin/account/account-admin.ts')).accountAdmin,
+    ...(await import('../../actors/admin/account/undelete/undelete-admin.ts')).undeleteAdmin,
     ...(await import('../../actors/admin/life-cycle/life-cycle-admin.ts')).lifeCycleAdmin,
     ...(await import('../../actors/admin/account/account-search.ts')).accountSearchAdmin,
     ...(await import('../../actors/admin/account/account-set.ts')).accountSetAdmin,

@@ -156,6 +156,8 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   assert.deepEqual(recreated, {
     sendAsNotRestored: [],
     state: 'recreated',
+    enabled: true,
+    leftOut: [],
     aliasesRestored: ['robert@example.org'],
     addressesNotRestored: [],
     tokensNotRestored: 1,
@@ -163,6 +165,15 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   client = await login();
   assert.deepEqual(await contentsOf(client), original);
   assert.deepEqual(await run(`token list ${bob}`), []);
+  await client.logout();
+
+  await run(`account remove ${bob} --yes`);
+  await assert.rejects(login());
+  assert.match(JSON.stringify(await run(`account undelete ${bob}`, 1)), /ambiguousMailbox/);
+  const [last] = await run('account undelete --list');
+  await run(`account undelete ${bob} --mailbox ${last.mailboxId} --enable`);
+  client = await login();
+  assert.deepEqual(await contentsOf(client), original);
   await client.logout();
 
   await run(`account remove ${bob} --yes`);

@@ -17,6 +17,7 @@ import { emptyPassword } from '../codes.ts';
 import { accountOf, ask, listArgs, listPage, query, requireDomain, settingOf, targetOf } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { listInherited } from '../life-cycle/walk.ts';
+import { removalImpacts } from './undelete/removed-accounts.ts';
 
 /** Accounts of one call that are made, or looked at, at the same time. */
 const accountsAtOnceMax = 64;
@@ -193,8 +194,9 @@ export const accountRemove = adminRow({
   name: 'account-remove',
   permission: 'account.write',
   summary: 'Delete an account with all its mail and addresses',
-  args: z.strictObject({ address: z.string() }),
-  run: (context, { address }) => removeAccount(context, address),
+  args: z.strictObject({ address: z.string(), purge: z.boolean().optional() }),
+  impacts: removalImpacts,
+  run: (context, { address, purge }) => removeAccount(context, address, purge),
 });
 
 export interface ImportOutcome {

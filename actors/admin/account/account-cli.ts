@@ -20,6 +20,8 @@ import type { RemovedAccount } from './account-lifecycle.ts';
 import { accountRename } from './account-rename.ts';
 import { accountSendAsCli } from './account-send-as.ts';
 import { withNotes } from '../life-cycle/walk.ts';
+import { undeleteAdvice } from './undelete/removed-accounts.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 
 const address = { name: '<address>', summary: 'e.g. ann@example.org' };
 export const passwordOptions = [
@@ -196,16 +198,28 @@ const switching = (verb: 'enable' | 'disable', summary: string, result: string):
   },
 });
 
+export const removalDetails: string =
+  '"ringpost account undelete" brings it back for a day, or for mailbox.keepDeleted if that is longer. Then its mail is erased.\n' +
+  'If the command is interrupted, repeat it.';
+
+export const purgeOption = { flags: '--purge', summary: 'erase its mail at once; this cannot be undone' };
+
+/** Omits `purge` unless it is given, because an older node rejects it. */
+export const removalArgs = (input: Input): { readonly address: string; readonly purge?: true } => ({
+  address: input.argument('address'),
+  ...(input.flag('purge') && { purge: true }),
+});
+
 const remove: CliRow = {
   name: 'account remove',
   permission: accountRemove.permission,
   summary: accountRemove.summary,
-  details:
-    'This cannot be undone. To keep a copy, run "ringpost mailbox export" first. If the command is interrupted, repeat it.',
+  details: removalDetails,
   args: [address],
   options: [
     { flags: '--dry-run', summary: 'list what names the account, and change nothing' },
     { flags: '--yes', summary: 'do not ask for confirmation' },
+    purgeOption,
   ],
   examples: ['ringpost account remove ann@example.org'],
   needs: 'node',
@@ -214,14 +228,14 @@ const remove: CliRow = {
       return await printReferences(cli, input.argument('address'), 'These would be affected by removing');
 
     await confirmRemoval(cli, input);
-    await cli.print(await cli.node.call(accountRemove, { address: input.argument('address') }), removalText);
+    await cli.print(await cli.node.call(accountRemove, removalArgs(input)), removalText);
   },
 };
 
 /** @throws {OperationError} `notConfirmed` */
 export async function confirmRemoval(cli: Cli, input: Input): Promise<void> {
   const text = input.argument('address');
-  const question = `This permanently deletes ${text} and all its mail. Type the address to confirm:`;
+  const question = `This ${input.flag('purge') ? 'permanently deletes' : 'removes'} ${text} and all its mail. Type the address to confirm:`;
   if (input.flag('yes') || (await confirm(cli.io, { question, word: text, withoutTerminal: 'proceed' }))) return;
   throw refused('notConfirmed', {
     problem: 'The removal was not confirmed, so nothing was removed.',
@@ -232,6 +246,12 @@ export async function confirmRemoval(cli: Cli, input: Input): Promise<void> {
 export function removalText(gone: RemovedAccount): string {
   const removed = `Removed ${gone.releasedAddresses.join(', ')} and ${formatPlural(gone.removedMessages, 'message')}.`;
   const fixes = [
+    ...(gone.erasesAtMs === undefined
+      ? []
+      : [
+          `To undo it until ${formatTime(gone.erasesAtMs)}: ${undeleteAdvice(gone.address)}`,
+          `To erase it now: ${commandLine('mailbox purge-deleted', [gone.address], { removed: true })}`,
+        ]),
     ...(gone.danglingAliases.length > 0 ? ['To change an alias or forward: ringpost address set --help'] : []),
     ...gone.danglingDomains.map(
       (domain) => `To change the catch-all or postmaster: ringpost domain set ${domain} --help`,

@@ -5,7 +5,7 @@
  * exactly one succeeds, and its password applies.
  *
  *      add:     reserve (assigns the ids) > mailbox > account > CLAIM the address > password, if the account was left over
- *      remove:  disable > holdings > release addresses, end kept copies > purge mailbox > remove account > FORGET the reservation
+ *      remove:  disable > save > holdings > release addresses, end kept copies > remove mailbox > remove account > FORGET the reservation
  *
  * Mail arrives from the claim on, so the claim is what makes an account exist. The reservation is forgotten last, because only it
  * holds the ids of what remains to be removed. A disabled account without a claim indicates an interrupted removal.
@@ -27,6 +27,7 @@ import { type Address, parseAddress } from '../../mail/address.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { mailboxes, nullIfUnsupported } from '../../user-data/mailbox/protocol.ts';
+import { removedMailboxes } from '../../user-data/removed-mailboxes/protocol.ts';
 import { forgetAddress } from '../address/address-admin.ts';
 import {
   accountExists,
@@ -43,6 +44,7 @@ import { followAddress, parkedAddress, refuseIfParked } from '../life-cycle/refe
 import { runStep } from '../life-cycle/walk.ts';
 import { applyPolicyTo, forgetPolicies } from '../retention/holdings.ts';
 import { addressesNaming, referencesTo, rolesNaming, scanAddresses } from './address-scan.ts';
+import { eraseRemoved, purgeMsMax, removalKeepMs } from './undelete/removed-accounts.ts';
 
 export interface NewAccount {
   readonly address: Address;
@@ -74,9 +76,6 @@ export interface MadeAccount {
   readonly accountId: string;
   readonly mailboxId: string;
 }
-
-/** For a mailbox of a million messages. Whoever asks waits for 300 s. */
-const purgeMsMax = 240_000;
 
 export const passwordCredential = (hash: string, mustChange = false): Omit<Credential, 'id' | 'createdMs'> => ({
   kind: 'password',
@@ -183,6 +182,8 @@ async function refuseUnlessUnfinished(context: AdminContext, account: NewAccount
 export interface RemovedAccount {
   readonly address: string;
   readonly removedMessages: number;
+  /** Until then it can be undeleted. Absent if its mail is erased. */
+  readonly erasesAtMs?: number;
   readonly releasedAddresses: readonly string[];
   /** Aliases and forwards that named one of the released addresses: mail to them now has one target less. */
   readonly danglingAliases: readonly string[];
@@ -193,7 +194,7 @@ export interface RemovedAccount {
 }
 
 /** @throws {OperationError} `noSuchAccount`, `renameUnfinished`, `isAccountAddress` when it is a further address of an account */
-export async function removeAccount(context: AdminContext, text: string): Promise<RemovedAccount> {
+export async function removeAccount(context: AdminContext, text: string, purges = false): Promise<RemovedAccount> {
   const address = parseAddress(text);
   const entry = await findEntry(context, address);
   if (entry?.accountId == null || entry.mailboxId === null) throw noSuchAccount(address.normalised);
@@ -208,7 +209,7 @@ export async function removeAccount(context: AdminContext, text: string): Promis
       fix: `delete the person there, or disable them there and run "ringpost directory retire ${facts.address}".`,
     });
   }
-  if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled: false });
+  const keepMs = await removalKeepMs(context, purges);
   const mailbox = mailboxes.ref(mailboxId);
   const summary = await query(context, mailbox, { kind: 'summary', withAddresses: true });
   const listed = summary.addresses ?? [];
@@ -216,6 +217,12 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const further = found.own.map((one) => one.address).filter((one) => one !== address.normalised);
   const releasedAddresses = [address.normalised, ...further];
   const account = { accountId, mailboxId, address: address.normalised, addresses: releasedAddresses };
+  if (facts.exists && summary.exists && keepMs > 0) {
+    const { disableAndSave } = await import('./undelete/saved-account.ts');
+    const keepers = found.keeping.map((one) => one.address);
+    await disableAndSave(context, facts, account, keepers);
+  } else if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled: false });
+
   const notes = await runStep(context, ({ remove }) => remove, account);
   for (const { address: one, target } of found.keeping) {
     if (target.type === 'forward')
@@ -237,14 +244,13 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const strays = summary.exists && summary.addresses === undefined ? await unclaimedAliases(context) : listed;
   for (const stray of strays) if (!releasedAddresses.includes(stray)) await forgetStray(context, stray);
   await ask(context, addresses.ref(address.normalised), { kind: 'release' });
-  const purge = summary.exists
-    ? await ask(
-        context,
-        mailbox,
-        { kind: 'purge', address: address.normalised, ...(facts.exists && { createdMs: facts.createdMs }) },
-        purgeMsMax,
-      )
-    : { removed: 0 };
+  const terms = { address: address.normalised, ...(facts.exists && { createdMs: facts.createdMs }) };
+  const purge = await ask(context, mailbox, { kind: 'purge', ...terms, ...(keepMs > 0 && { keepMs }) }, purgeMsMax);
+  // An account that was restored from a backup may also have an earlier mailbox.
+  if (purges) await eraseRemoved(context, { address: address.normalised }, accountId);
+  const removal = keepMs > 0 ? await query(context, mailbox, { kind: 'removal' }) : null;
+  // The mailbox reports too, but an undelete may follow at once.
+  if (removal !== null) await ask(context, removedMailboxes, { kind: 'add', address: removal.address, mailboxId });
   const { notePreserved } = await import('../legal-hold/legal-hold-admin.ts');
   notes.push(...(await notePreserved(context, mailboxId)));
   await forgetPolicies(context, { accountId, address: address.normalised });
@@ -260,6 +266,7 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   return {
     address: address.normalised,
     removedMessages: purge.removed,
+    ...(removal !== null && { erasesAtMs: removal.erasesAtMs }),
     releasedAddresses,
     danglingAliases: naming.map((one) => one.address),
     danglingDomains: [...new Set(roles.map(({ domain }) => domain))],

@@ -1,6 +1,7 @@
 /** The JMAP identities that make clients add a Reply-To or a Bcc to each message: those of an account, and those that name it. */
 import { errorData, fallback } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { isParked } from '../../directory/address/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
 import {
   addressesNamedBy,
@@ -56,6 +57,21 @@ export const identityHolding: Holding = {
   secure: 'end',
   offboard: 'end',
   rename: { unchanged: 'They change to the new address at the next JMAP request, and keep their signatures.' },
+  undelete: {
+    save: () => Promise.resolve([]),
+    async run(context, account) {
+      const { movedTo } = await import('../mailbox/recovery/restored-targets.ts');
+      for (const { id, value } of await readIdentities(context, account)) {
+        for (const [, from] of addressesNamedBy(value)) {
+          const moved = await movedTo(context, from, account.savedMs);
+          if (moved === null) continue;
+
+          const to = isParked(moved) ? null : moved;
+          await ask(context, mailboxes.ref(account.mailboxId), { kind: 'retargetIdentity', id, from, to });
+        }
+      }
+    },
+  },
 };
 
 interface Mention extends Pick<Account, 'address' | 'mailboxId'> {
@@ -106,4 +122,5 @@ export const identityReferenceHolding: Holding = {
     const change = move.cause === 'remove' ? 'no longer adds' : `now adds ${move.to} instead of`;
     return visibleOwners(context, mentions).map((owner) => `A JMAP identity of ${owner} ${change} ${move.from}.`);
   }),
+  undelete: 'report',
 };

@@ -106,6 +106,7 @@ const delegates: Holding = {
   rename: { unchanged: 'See the send-as permissions.' },
   remove: { unchanged: 'See the send-as permissions.' },
   removeDomain: { unchanged: 'See the send-as permissions.' },
+  undelete: 'report',
 };
 
 const aliases: Holding = {

@@ -21,6 +21,7 @@ import {
 } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { revokeDomainGrants } from '../account/account-send-as.ts';
+import { eraseRemoved, erasureImpacts } from '../account/undelete/removed-accounts.ts';
 import { runStep, withNotes } from '../life-cycle/walk.ts';
 import { isDeliverable } from '../address/deliverable.ts';
 import { domainImpacts } from '../address/routing-impacts.ts';
@@ -146,7 +147,9 @@ export const domainRemove = adminRow({
   name: 'domain-remove',
   permission: 'domain.write',
   summary: 'Remove a domain and stop accepting mail for it',
-  args: z.strictObject({ domain: z.string(), force: z.boolean().optional() }),
+  args: z.strictObject({ domain: z.string(), force: z.boolean().optional(), purge: z.boolean().optional() }),
+  impacts: async (context, { domain, purge }) =>
+    purge === true ? await erasureImpacts(context, { domain: parseDomain(domain) }) : [],
   async run(context, args) {
     const domain = parseDomain(args.domain);
     const isListed = (await domainsOf(context, null)).includes(domain);
@@ -163,6 +166,7 @@ export const domainRemove = adminRow({
       // They may be too many for the turn that removes the domain.
       await clearRelayRecipients(context, domain);
     }
+    if (args.purge === true) await eraseRemoved(context, { domain });
     const isLimited = context.caller.domains !== null;
     const notes = await runStep(
       context,
@@ -371,11 +375,18 @@ export const domainCli: readonly CliRow[] = [
       'Fails while the domain has addresses or alias domains. Deletes its DKIM keys and webhooks, and revokes the send-as permissions\n' +
       'and the rights of operators for it. If the command is interrupted, repeat it.',
     args: [{ name: '<domain>', summary: 'a local domain' }],
-    options: [forceOption],
+    options: [
+      forceOption,
+      { flags: '--purge', summary: 'also erase its removed accounts, so that they cannot be undeleted' },
+    ],
     examples: ['ringpost domain remove example.org'],
     needs: 'node',
     async run(cli, input) {
-      const answer = await cli.node.call(domainRemove, { domain: input.argument('domain'), ...forceOf(input) });
+      const answer = await cli.node.call(domainRemove, {
+        domain: input.argument('domain'),
+        ...forceOf(input),
+        ...(input.flag('purge') && { purge: true }),
+      });
       await cli.print(answer, (done) =>
         withNotes(`Removed the domain ${done.domain}. Mail for it is now rejected.`, done),
       );

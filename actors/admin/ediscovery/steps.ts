@@ -92,7 +92,11 @@ export async function step(search: Search, source: Source, at: Position | null, 
         each.message.modSeq > indexed ||
         terms.some((term) => matchingAddresses(term, envelopeOf(each)).length > 0),
     );
-    const found = await scan(search, source, open);
+    // A removed mailbox has its folders until it is erased.
+    const candidates = source.isRemoved
+      ? open.map((each): Candidate => ({ ...each, state: 'preserved', reason: 'deleted' }))
+      : open;
+    const found = await scan(search, source, candidates);
     return { found, next: next === null ? { phase: 'preserved', after: '' } : { phase: 'stored', ...next, indexed } };
   }
   if (matchesAll(search.request)) return { found: [], next: storedFrom(0) };

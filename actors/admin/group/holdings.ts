@@ -8,6 +8,7 @@ import { ask, domainPolicy } from '../directory.ts';
 import type { Account, Holding, Item } from '../life-cycle/holding.ts';
 import { groupsNaming, groupsOfAccount, groupsOwnedBy, isSubscribed, requireGroup, searchGroups } from './lookup.ts';
 import { memberRows } from './members.ts';
+import { undeleteGroups } from './undelete-step.ts';
 
 const addressesOf = (members: readonly Member[]): string[] => members.map(({ address }) => address);
 
@@ -102,6 +103,7 @@ const memberships: Holding = {
   remove: { effect: 'Takes the account out of all groups.', run: leaveGroups },
   removeDomain: { effect: 'Takes the domain and its addresses out of all groups.', run: leaveDomain },
   restore: { unchanged: 'Not restored.' },
+  undelete: undeleteGroups,
   async follow(context, { from, to, cause }) {
     if (cause === 'remove' || cause === 'restore') return [];
     for (const { group, members } of await groupsNaming(context, [from])) {
@@ -164,6 +166,7 @@ const ownerships: Holding = {
   remove: { effect: 'Ends them.', run: disown },
   removeDomain: { unchanged: 'Nothing is held for a domain.' },
   restore: { unchanged: 'Not restored.' },
+  undelete: 'report',
 };
 
 export const groupHoldings: readonly Holding[] = [memberships, ownerships];

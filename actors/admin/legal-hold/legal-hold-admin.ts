@@ -22,6 +22,7 @@ import {
 import { type MailboxAnswers, mailboxes, type NamedHold, nullIfUnsupported } from '../../user-data/mailbox/protocol.ts';
 import { holds } from '../access/roles.ts';
 import { seesAddress } from '../access/scope.ts';
+import { purgeMsMax } from '../account/undelete/removed-accounts.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchAccount } from '../codes.ts';
 import { accountOf, ask, query } from '../directory.ts';
@@ -279,6 +280,8 @@ export const legalHoldRemove = adminRow({
     const { state, hold, otherHolds, isUpgraded, keepMs, deleted } = await planEnd(context, args);
     const { mailboxId, address, removedMs, messages } = state;
     if (!args.dryRun) {
+      if (isUpgraded && keepMs === 0 && otherHolds.length === 0)
+        await ask(context, mailboxes.ref(mailboxId), { kind: 'purge', onlyIfRemoved: true }, purgeMsMax);
       await ask(context, mailboxes.ref(mailboxId), { kind: 'endHold', ...(isUpgraded && { name: hold.name, keepMs }) });
       await awaitReport(context, mailboxId, (entry) => !hasHold(entry, hold.name));
     }
@@ -307,6 +310,17 @@ export async function notePreserved(context: AdminContext, mailboxId: string): P
 
 const holdsOfRemoved = async (context: AdminContext, accountId: string): Promise<NamedHold[]> =>
   (await allListed(context)).filter((each) => each.accountId === accountId).flatMap(holdsOf);
+
+async function placeFormerHolds(
+  context: AdminContext,
+  { mailboxId, address }: Omit<Account, 'addresses'>,
+  accountId: string,
+): Promise<void> {
+  for (const { name, note, by } of await holdsOfRemoved(context, accountId)) {
+    const place = { kind: 'placeHold', address, note, by, ...(name !== givenName(1) && { name }) } as const;
+    await ask(context, mailboxes.ref(mailboxId), place);
+  }
+}
 
 export const legalHoldHolding: Holding = {
   kind: 'legalHold',
@@ -343,11 +357,7 @@ export const legalHoldHolding: Holding = {
     rows: ({ accountId }) => [{ kind: accounts.kind, key: accountId, prefix: ['f'] }],
     list: async (_rows, { accountId }, context) =>
       mayKnow(context) && (await holdsOfRemoved(context, accountId)).length > 0 ? ['hold'] : [],
-    async run(context, { accountId, mailboxId, address }) {
-      for (const { name, note, by } of await holdsOfRemoved(context, accountId)) {
-        const place = { kind: 'placeHold', address, note, by, ...(name !== givenName(1) && { name }) } as const;
-        await ask(context, mailboxes.ref(mailboxId), place);
-      }
-    },
+    run: (context, account) => placeFormerHolds(context, account, account.accountId),
+    protect: placeFormerHolds,
   },
 };

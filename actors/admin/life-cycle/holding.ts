@@ -53,6 +53,11 @@ export interface Holding {
   readonly removeDomain: Step<string> & { readonly endsOwnRight?: true };
   /** Runs when `mailbox restore` brings back a removed account. */
   readonly restore: Unchanged | RestoreStep;
+  /**
+   * For `account undelete`, which keeps the mailbox's rows and runs `restore` on those of other actors. A step replaces that.
+   * With a step or `report`, the command lists the items that are not back.
+   */
+  readonly undelete?: UndeleteStep | 'report';
   /** Describes what already names an address, and so passes to the account that `account add` creates for it. */
   inherited?(context: AdminContext, address: string): Promise<readonly string[]>;
   /** Changes the references to an address of an account or a group (`references.ts`). Returns what the operator must be told. */
@@ -94,7 +99,7 @@ export interface Account {
   readonly addresses: readonly string[];
 }
 
-/** It has its old `accountId` and a new `mailboxId`. It is disabled, and its address does not deliver yet. */
+/** It has its old `accountId` and, after a restore from a backup, a new `mailboxId`. It is disabled, and its address does not deliver yet. */
 export interface RestoredAccount extends Omit<Account, 'addresses'> {
   readonly rows: readonly BackedUpRow[];
 }
@@ -113,6 +118,19 @@ export interface RestoreStep {
     context: AdminContext,
   ): readonly string[] | Promise<readonly string[]>;
   run?(context: AdminContext, account: RestoredAccount): Promise<unknown>;
+  /** Runs instead if another account of the same owner gets the mail. It only adds protection. */
+  protect?(context: AdminContext, account: RestoredAccount, formerAccountId: string): Promise<unknown>;
+}
+
+export interface UndeleteStep<Saved = unknown> {
+  /** Runs before the `remove` steps. The values are stored as JSON. */
+  save(context: AdminContext, account: Account): Promise<readonly Saved[]>;
+  /** Runs in the order of `groupTitles`, when the mailbox is back and its address does not deliver yet. */
+  run(
+    context: AdminContext,
+    account: Omit<Account, 'addresses'> & { readonly savedMs: number },
+    saved: readonly Saved[],
+  ): Promise<void>;
 }
 
 export interface Item {

@@ -40,4 +40,5 @@ export const directoryLinkHolding: Holding = {
     await endAdvice(context, [offboardAdvice(from), retireAdvice(from)]);
     return [];
   },
+  undelete: 'report',
 };

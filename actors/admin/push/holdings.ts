@@ -34,4 +34,5 @@ export const pushHolding: Holding = {
         await ask(context, pushSubscriptions, { kind: 'remove', accountId, id });
     }),
   },
+  undelete: 'report',
 };

@@ -6,6 +6,7 @@ import { mailboxes, type MailboxPolicy } from '../../user-data/mailbox/protocol.
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+import { formerPolicies, policyRows, restorePolicies } from './restore-step.ts';
 
 type Owner = PolicyAccount & { readonly mailboxId: string };
 
@@ -94,6 +95,17 @@ export const retentionHolding: Holding = {
     run: async (context, domain) => forgetPolicies(context, { domain }).then(() => []),
   },
   restore: {
-    unchanged: 'Not restored. Those of the domain and the server apply, and the age of its mail starts again.',
+    effect:
+      'Restores them, with the minimums and exceptions of a domain that was removed. The age of its mail starts again.',
+    rows: policyRows,
+    list: async (rows, { address }, context) =>
+      (await formerPolicies(context, address, rows))
+        .filter(({ isOwn }) => isOwn)
+        .map((policy) => `${policy.folder} (${policyText(policy)})`),
+    run: (context, account) => restorePolicies(context, account, true),
+    async protect(context, account) {
+      await restorePolicies(context, account, false);
+      await applyPolicyTo(context, account);
+    },
   },
 };

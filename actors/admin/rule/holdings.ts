@@ -209,4 +209,5 @@ export const ruleHolding: Holding = {
       .map((rule) => `The rule ${labelOf(rule)} already names this address.`),
   ),
   follow: runIfOn(rulesSince, follow),
+  undelete: 'report',
 };

@@ -70,4 +70,5 @@ export const settingHolding: Holding = {
     const notes = await followInSettings(context, move);
     return seesSettings(context) ? [...notes, ...(await report(context, move.names))] : [];
   },
+  undelete: 'report',
 };

@@ -13,6 +13,7 @@ import { type Account, type Ending, type Holding, keptById, listIfOn } from '../
 import { levelOf } from './levels.ts';
 import { requesterOf } from './rights-admin.ts';
 import { endAbsences, heldRightsSteps, restoreShares } from './owner-steps.ts';
+import { undeleteHeldRights, undeleteShares } from './undelete-steps.ts';
 
 type Owner = Pick<Account, 'address' | 'mailboxId'>;
 type Levels = Pick<Grant, 'rights' | 'folders'>;
@@ -78,6 +79,7 @@ const ownShares: Holding = {
   offboard: 'end',
   suspend: { effect: 'They stay. A user can share only within the domain.' },
   restore: restoreShares,
+  undelete: undeleteShares,
 };
 
 async function passedOnBy(context: AdminContext, account: Account) {
@@ -148,6 +150,7 @@ const heldRights: Holding = {
   secure: { unchanged: 'Others gave these rights. An intruder could use them, so check those mailboxes.' },
   offboard: 'end',
   ...heldRightsSteps,
+  undelete: undeleteHeldRights,
 };
 
 export const shareHoldings: readonly Holding[] = [ownShares, passedOn, heldRights];

@@ -29,6 +29,7 @@ export const spamHolding: Holding = {
   },
   removeDomain: { unchanged: 'A domain has none.' },
   restore: { unchanged: 'They are not restored. The filter learns again from what the user does.' },
+  undelete: 'report',
 };
 
 async function taughtBy(context: AdminContext, mailboxId: string): Promise<PerLabel | null> {

@@ -71,6 +71,7 @@ import {
   releaseTimer,
   setMinimums,
 } from './preserved.ts';
+import { folderProtection } from './protection.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
 import { addAddress, create, purge, purgeOn, removeAddress, setGroup, setQuota } from './provision.ts';
 import {
@@ -94,6 +95,7 @@ import {
   retargetIdentity,
   setRecords,
 } from './records.ts';
+import { forgetRemoval, removal, revive, savedPart, savePart } from './removal.ts';
 import { replace } from './replace.ts';
 import { expireKept, keptTotals, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import {
@@ -151,6 +153,10 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   removeAddress,
   setGroup,
   purge,
+  savePart,
+  saveFurtherPart: savePart,
+  revive,
+  forgetRemoval,
   adoptUids,
   adoptUidNext,
   syncLink,
@@ -209,6 +215,9 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   deletedEmails,
   identities,
   storedMessages,
+  folderProtection,
+  removal,
+  savedPart,
   oldMail,
   syncLinks,
   syncOrigins,
@@ -269,6 +278,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'unsubscribe',
       'removeAddress',
       'purge',
+      'savePart',
       'purgeKept',
       'noteRename',
       'placeHold',

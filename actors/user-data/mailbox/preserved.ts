@@ -37,6 +37,7 @@ import {
   type Key,
   type MessageRow,
   type Mutable,
+  removalKey,
   sizeOf,
 } from './rows.ts';
 
@@ -206,7 +207,10 @@ export function save(
       : !isListed || Math.abs(sizeBytes - reportedBytes) >= Math.max(reportStepBytesMin, reportedBytes / 8);
   if (isNews || isDue) {
     const address = state.address || String(turn.range({ prefix: ['a'], limit: 1 })[0]?.key[1] ?? '');
-    const entry = isListed ? { ...facts, address, mailboxId: turn.key } : null;
+    const waiting = heldInFolders(turn, state.removedMs === null ? undefined : turn.get<HeadRow>(headKey));
+    const entry = isListed
+      ? { ...facts, sizeBytes: sizeBytes + waiting.sizeBytes, address, mailboxId: turn.key }
+      : null;
     turn.tell(legalHolds, { kind: 'report', mailboxId: turn.key, entry });
   }
   const reported = isListed && { reportedBytes: isNews || isDue ? sizeBytes : reportedBytes };
@@ -344,6 +348,17 @@ export function beginRemoval(turn: Turn, head: HeadRow, command: Command<'purge'
   save(turn, { ...state, ...history, address, removedMs: turn.nowMs }, true);
 }
 
+export function undoRemoval(turn: Turn, head: HeadRow): void {
+  const state = stateOf(turn, head);
+  if (state.removedMs !== null) save(turn, { ...state, removedMs: null }, true);
+}
+
+/** Counts the mail that is still in the folders of a removed mailbox. The erasure preserves it if the hold lasts. */
+function heldInFolders(view: View, head: HeadRow | undefined): Pick<Preservation, 'messages' | 'sizeBytes'> {
+  const isWaiting = head?.isHeld === true && head.isPurging && view.get(removalKey) !== undefined;
+  return isWaiting ? { messages: head.messages, sizeBytes: head.usedBytes } : { messages: 0, sizeBytes: 0 };
+}
+
 /** Call it when all other rows are gone. Returns true if the mailbox must stay. */
 export function finishRemoval(turn: Turn, head: HeadRow): boolean {
   const state = stateOf(turn, head);
@@ -361,7 +376,8 @@ export function preservation(view: View): MailboxAnswers['preservation'] {
   const head = view.get<HeadRow>(headKey);
   if (head === undefined) return null;
   const { reportedBytes: _reported, mustReport: _due, releasesFromMs: _wait, ...state } = stateOf(view, head);
-  return state;
+  const waiting = heldInFolders(view, head);
+  return { ...state, messages: state.messages + waiting.messages, sizeBytes: state.sizeBytes + waiting.sizeBytes };
 }
 
 function pageOf(view: View, after: string, limit: number): (readonly [id: string, row: PreservedRow])[] {
@@ -397,5 +413,10 @@ export function releasable(view: View, { after, minimumsMs }: Query<'releasable'
       : isCovered(head!, row) && !isCovered({ ...head!, minimumsMs }, row),
   );
   const sizeBytes = due.reduce((total, [, { message }]) => total + sizeOf(message), 0);
-  return { messages: due.length, sizeBytes, next: page.at(-1)?.[0] ?? null };
+  const waiting = heldInFolders(view, after === '' && head?.minimumsMs === undefined ? head : undefined);
+  return {
+    messages: due.length + waiting.messages,
+    sizeBytes: sizeBytes + waiting.sizeBytes,
+    next: page.at(-1)?.[0] ?? null,
+  };
 }

@@ -4,10 +4,13 @@
  * Recovery only takes rights away. A share of a deleted folder does not return, because no revocation can reach it meanwhile: an
  * intruder could share a folder and delete it. All functions leave `save` to the caller.
  */
+import type { View } from '../../../runtime/actor/actor.ts';
 import { partCharactersMax } from './folder-names.ts';
+import { keptPathOf, protectionOf } from './kept-folders.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
-import { type Grant, type Protection, type RecoveryNote, type Rights, rightsOn } from './protocol.ts';
+import { type FolderId, type Grant, type Protection, type RecoveryNote, type Rights, rightsOn } from './protocol.ts';
 import { grants, restrictRights } from './rights.ts';
+import { folderKey, type FolderRow } from './rows.ts';
 import { pathOf, subscribedFolder } from './target-folders.ts';
 
 const privateSuffix = ' (private)';
@@ -73,4 +76,12 @@ export function withoutNewReaders(
   notes.push({ kind: 'diverted', folder: pathOf(box, beside), wanted });
   protect(box, beside, former, notes);
   return beside;
+}
+
+export function folderProtection(view: View, { folderId }: { readonly folderId: FolderId }): Protection | null {
+  const row = view.get<FolderRow>(folderKey(folderId));
+  if (row?.isGone === false) return protectionOf(view, folderId, row, grants(view));
+
+  const kept = [...keptPathOf(view, folderId).values()].at(-1);
+  return kept === undefined ? null : { rights: kept.rights, uses: kept.uses };
 }

@@ -18,6 +18,7 @@ import type { MetadataAnswers, MetadataCommand, MetadataQuery } from './metadata
 import type { ApplyRetention, OldMailQuery, PolicyAnswers } from './policy-protocol.ts';
 import type { Preserve, PreservedAnswers, PreservedCommand, PreservedQuery } from './preserved-protocol.ts';
 import type { RecoveryAnswers, RecoveryCommand, RecoveryQuery } from './recovery-protocol.ts';
+import type { RemovalAnswers, RemovalCommand, RemovalQuery } from './removal-protocol.ts';
 import type { RightsAnswers, RightsCommand, RightsQuery } from './rights-protocol.ts';
 import type { SubmissionReports } from './sending-protocol.ts';
 import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
@@ -61,6 +62,7 @@ export type * from './message-protocol.ts';
 export type * from './policy-protocol.ts';
 export type * from './preserved-protocol.ts';
 export * from './recovery-protocol.ts';
+export type * from './removal-protocol.ts';
 export * from './sending-protocol.ts';
 export { isSharedEntry, type MetadataEntry, metadataLimits, type MetadataVersions } from './metadata-protocol.ts';
 export {
@@ -114,6 +116,7 @@ export type MailboxCommand =
   | FolderCommand
   | MessageCommand
   | RecoveryCommand
+  | RemovalCommand
   | EmailCommand
   | EmailFolderCommand
   | SubmissionReports
@@ -144,6 +147,9 @@ export type MailboxCommand =
       readonly kind: 'purge';
       readonly address?: string;
       readonly createdMs?: number;
+      /** Delays the erasure (`removal.ts`). It needs `address`. Both options need the level 0.3.0. */
+      readonly keepMs?: number;
+      readonly onlyIfRemoved?: true;
       readonly progress?: { readonly after: readonly (string | number)[] | null; readonly removed: number };
     };
 
@@ -152,6 +158,7 @@ export type MailboxQuery =
   | MessageQuery
   | FeedQuery
   | RecoveryQuery
+  | RemovalQuery
   | EmailQuery
   | EmailFolderQuery
   | SyncQuery
@@ -216,6 +223,7 @@ export interface MailboxAnswers
     MessageAnswers,
     FeedAnswers,
     RecoveryAnswers,
+    RemovalAnswers,
     EmailAnswers,
     EmailFolderAnswers,
     SyncAnswers,

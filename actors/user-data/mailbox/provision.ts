@@ -20,6 +20,7 @@ import {
 import { type FolderId, type MailboxCommand, defaultFolders } from './protocol.ts';
 import { addressesMax, announceIfNearlyFull, checkQuota, tellAddress } from './quota.ts';
 import { mailboxExists, mailboxPurging, tooManyAddresses } from './refusals.ts';
+import { beginPeriod, deferErasure, endPeriod } from './removal.ts';
 import { removeKept, retentionTimer } from './retention.ts';
 import {
   addressKey,
@@ -122,13 +123,18 @@ const purgeAgainMs = 60_000;
 
 /** Removes everything that need not be preserved. From the first turn on the mailbox is gone for all others. */
 export function purge(turn: Turn, command: Command<'purge'>): { readonly removed: number } | Continue<MailboxCommand> {
-  const { progress = { after: null, removed: 0 } } = command;
+  const { progress = { after: null, removed: 0 }, address = '', keepMs = 0 } = command;
   const head = turn.get<HeadRow>(headKey);
-  if (head === undefined) return { removed: progress.removed };
+  if (head === undefined || (command.onlyIfRemoved && !head.isPurging)) return { removed: progress.removed };
+
   if (!head.isPurging) {
-    beginRemoval(turn, head, command);
     turn.put(headKey, { ...head, isPurging: true } satisfies HeadRow);
+    if (keepMs > 0) beginPeriod(turn, address, keepMs);
+    beginRemoval(turn, head, command);
   }
+  if (keepMs > 0 && deferErasure(turn)) return { removed: head.messages };
+
+  endPeriod(turn);
   const { last, messages } = removeRows(new OpenMailbox(turn, head), progress.after);
   const removed = progress.removed + messages;
   if (last === null) return { removed };
@@ -138,7 +144,9 @@ export function purge(turn: Turn, command: Command<'purge'>): { readonly removed
 
 export function purgeOn(turn: Turn): void {
   const head = turn.get<HeadRow>(headKey);
-  if (head?.isPurging !== true) return;
+  if (head?.isPurging !== true || deferErasure(turn)) return;
+
+  endPeriod(turn);
   if (removeRows(new OpenMailbox(turn, head), null).last !== null) turn.setTimer(purgeTimer, turn.nowMs);
 }
 

@@ -121,6 +121,8 @@ export type RecoveryCommand =
     };
 
 export type RecoveryQuery =
+  /** Also for a deleted folder while its mail is kept. Needs the level 0.3.0. */
+  | { readonly kind: 'folderProtection'; readonly folderId: FolderId }
   /** Needs the level 0.3.0. */
   | { readonly kind: 'keptTotals'; readonly limit: number }
   /** In the order of deletion. An empty page is the last. */
@@ -146,6 +148,7 @@ export interface RecoveryAnswers {
   /** From `limit` messages on, their number is a lower bound, and `sizeBytes` an estimate. */
   keptTotals: { readonly messages: number; readonly sizeBytes: number; readonly isLowerBound: boolean };
   deletedEmails: { readonly emails: readonly DeletedEmail[]; readonly next: KeptId | null };
+  folderProtection: Protection | null;
   identities: readonly MessageIdentity[];
   storedMessages: {
     readonly messages: readonly StoredMessage[];

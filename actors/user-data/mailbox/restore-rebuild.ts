@@ -42,6 +42,7 @@ import {
   keptTag,
   type MessageRow,
   type Mutable,
+  removalKey,
   rootId,
   sizeOf,
   sweepKey,
@@ -197,7 +198,7 @@ class Rebuild {
     if (actor.get(headKey) === undefined) {
       if (stored === undefined ? messages > 0 : stored.hold !== null) head.isHeld = true;
       if (stored !== undefined && Object.keys(stored.minimumsMs).length > 0) head.minimumsMs = stored.minimumsMs;
-      head.isPurging = stored?.removedMs != null;
+      head.isPurging = stored?.removedMs != null || (head.accountId === '' && actor.get(removalKey) !== undefined);
       head.accountId ||= stored?.accountId ?? '';
     }
     if (stored === undefined && messages === 0 && head.isHeld !== true) return;

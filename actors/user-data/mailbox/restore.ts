@@ -7,9 +7,9 @@
 import type { ActorRestore, Lag, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { nextOwnUid } from './kept-uids.ts';
-import { preservationKey, type PreservationRow, preservedTag, releaseTimer } from './preserved.ts';
-import type { MailboxNotice } from './protocol.ts';
 import { carryProtection, protectionRows } from './restore-protection.ts';
+import { preservationKey, type PreservationRow, preservedTag, purgeTimer, releaseTimer } from './preserved.ts';
+import type { MailboxNotice, RemovalPeriod } from './protocol.ts';
 import { type MailboxOwner, rebuildMailbox } from './restore-rebuild.ts';
 import {
   bodyTag,
@@ -21,6 +21,7 @@ import {
   keptTag,
   type MessageRow,
   type Mutable,
+  removalKey,
 } from './rows.ts';
 import { uploadTag } from './uploads.ts';
 
@@ -55,6 +56,7 @@ export function mailboxRestore(
       if (actor.isDamaged) await rebuildMailbox(actor, ownerOf(actor.key));
       await advanceCounters(actor);
       if (actor.later !== undefined) await carryProtection(actor, actor.later, nameOf);
+      delayErasure(actor);
       const preservation = actor.get<PreservationRow>(preservationKey);
       if (preservation === undefined) return;
       const releasesFromMs = actor.nowMs + releaseDelayMs;
@@ -79,6 +81,15 @@ export function mailboxRestore(
       return { kind: 'message', address, folder, text };
     },
   };
+}
+
+function delayErasure(actor: RestoredActor): void {
+  const period = actor.get<RemovalPeriod>(removalKey);
+  if (period === undefined) return;
+
+  const erasesAtMs = Math.max(period.erasesAtMs, actor.nowMs + releaseDelayMs);
+  actor.put(removalKey, { ...period, erasesAtMs } satisfies RemovalPeriod);
+  actor.setTimer(purgeTimer, actor.nowMs);
 }
 
 async function advanceCounters(actor: RestoredActor): Promise<void> {

@@ -76,6 +76,8 @@ export const grantKey = (accountId: string): Key => ['acl', accountId];
 export const absenceKey = (accountId: string): Key => ['aclAbsence', accountId];
 /** Another mailbox on which the owner of this one may have rights. */
 export const shareKey = (mailboxId: string): Key => ['share', mailboxId];
+/** The `RemovalPeriod` of a removed mailbox that is not erased yet, and the prefix of what is saved of its account. */
+export const removalKey: Key = ['removal'];
 /** The `IndexRow` of the search index, and the prefix of its other rows, which are `IndexBytes`. */
 export const indexKey: Key = ['x'];
 export const blocksPrefix: Key = ['x', 'b'];
@@ -122,7 +124,7 @@ export interface HeadRow {
   readonly limitedModSeq?: ModSeq;
   /** The MODSEQ of the last restore or quorum recovery, which may have undone a change of any message. */
   readonly recoveredModSeq?: ModSeq;
-  /** `purge` is on its way: for all others the mailbox is gone. It stays so while mail is preserved. */
+  /** `purge` is on its way: for all others the mailbox is gone. It stays so while it can be revived or preserves mail. */
   readonly isPurging: boolean;
   /** Rows of subscriptions; left out: none yet. */
   readonly subscriptions?: number;

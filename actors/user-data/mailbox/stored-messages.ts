@@ -23,6 +23,7 @@ import {
   messageKey,
   messageOf,
   type MessageRow,
+  removalKey,
   sweepKey,
   type SweepRow,
 } from './rows.ts';
@@ -65,7 +66,7 @@ function folderFacts(view: View, folderId: FolderId): Pick<StoredMessage, 'folde
 
 /** A purge removes the feed before it preserves the messages. */
 function requireSettled(view: View): void {
-  if (view.get<HeadRow>(headKey)?.isPurging !== true) return;
+  if (view.get<HeadRow>(headKey)?.isPurging !== true || view.get(removalKey) !== undefined) return;
   if (['c', 'k', 'm'].every((prefix) => view.range({ prefix: [prefix], limit: 1 }).length === 0)) return;
   throw tryLater('mailboxBeingRemoved', {
     problem: 'A mailbox is being removed, so its mail cannot be listed.',

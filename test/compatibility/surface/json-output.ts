@@ -138,6 +138,8 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   await cli.run('account list');
   await cli.run('account rename cy@example.org cyrus@example.org');
   await cli.run('account remove cyrus@example.org --yes');
+  for (const line of ['undelete --list', 'undelete cyrus@example.org', 'remove cyrus@example.org --yes --purge'])
+    await cli.run(`account ${line}`);
   await cli.run(`address add info@example.org --to ${ann}`);
   await cli.run('address add away@example.org --forward bob@example.net');
   await cli.run('address list');

@@ -200,7 +200,7 @@ async function killEachCommand(t: TestContext, cluster: ProcessCluster): Promise
   await interrupt(`account remove ${renamed} --yes`, async () => (await show())?.state !== 'active');
   assert.doesNotMatch(await listed(), /cy|unfinished/);
 
-  await interrupt(`mailbox restore ${renamed} --from ${backups}`, async () =>
+  await interrupt(`mailbox restore ${renamed} --from ${backups} --enable`, async () =>
     JSON.stringify(await admin(n2, 'account-list', { domain: null, after: null, limit: 500 })).includes(renamed),
   );
   const { state, aliases } = await show();

@@ -2,6 +2,7 @@
 import type * as account from '../../../actors/admin/account/account-admin.ts';
 import type * as accountSearch from '../../../actors/admin/account/account-search.ts';
 import type { accountSet } from '../../../actors/admin/account/account-set.ts';
+import type * as undelete from '../../../actors/admin/account/undelete/undelete-admin.ts';
 import type * as address from '../../../actors/admin/address/address-admin.ts';
 import type { auditSearch } from '../../../actors/admin/audit/audit-admin.ts';
 import type { backupStatus } from '../../../actors/admin/backup/backup-status.ts';
@@ -60,6 +61,8 @@ interface Endpoints {
   'account-offboard': typeof lifeCycle.accountOffboard;
   'account-passwd': typeof account.accountPasswd;
   'account-remove': typeof account.accountRemove;
+  'account-list-removed': typeof undelete.accountListRemoved;
+  'account-undelete': typeof undelete.accountUndelete;
   'account-search': typeof accountSearch.accountSearch;
   'account-secure': typeof lifeCycle.accountSecure;
   'account-set': typeof accountSet;

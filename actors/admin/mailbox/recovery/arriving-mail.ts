@@ -162,7 +162,7 @@ function folderFor(folders: Map<FolderId, BackedUpFolder>, { folder: name, creat
   if (createsFolder !== true && folders.has(inboxId)) return inboxId;
 
   const id = -1 - folders.size;
-  folders.set(id, { name, uidValidity: 0, specialUse, isSubscribed: true });
+  folders.set(id, { name, uidValidity: 0, specialUse, isSubscribed: true, protection: { rights: [], uses: [] } });
   return id;
 }
 

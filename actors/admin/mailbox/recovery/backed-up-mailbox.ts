@@ -6,10 +6,20 @@ import { CorruptRowError, decodeRow } from '../../../../runtime/codec/row.ts';
 import { below, joinKey, type KeyPart, keyParts, type RowKey, statePrefix } from '../../../../runtime/store/keys.ts';
 import { type AccountFacts, accounts, type Credential } from '../../../directory/account/protocol.ts';
 import { addresses, type AccountForward, type AddressTarget } from '../../../directory/address/protocol.ts';
-import { type FolderId, mailboxes, type MessageIdentity, type Uid } from '../../../user-data/mailbox/protocol.ts';
+import { sharedDirectory } from '../../../directory/shared-directory/protocol.ts';
+import {
+  type FolderId,
+  type Grant,
+  mailboxes,
+  type MessageIdentity,
+  type Protection,
+  rightsEntriesOf,
+  type Uid,
+} from '../../../user-data/mailbox/protocol.ts';
 import {
   contentKeyOf,
   type FolderRow,
+  type GrantRow,
   type HeadRow,
   inboxId,
   indexKey,
@@ -35,6 +45,7 @@ export interface BackedUpFolder {
   readonly uidValidity: number;
   readonly specialUse: string | null;
   readonly isSubscribed: boolean;
+  readonly protection: Protection;
 }
 
 export interface BackedUpMessage extends Omit<MessageIdentity, 'modSeq'> {
@@ -118,6 +129,12 @@ export async function wasRelayed(reader: BackupReader, address: string, mailboxI
   return (await readAddressRow(reader, address))?.relayed?.mailboxId === mailboxId;
 }
 
+export async function wasShared(reader: BackupReader, accountId: string): Promise<boolean> {
+  const rows = actorRows(reader, { ...sharedDirectory, prefix: ['m', accountId] }, () => undefined);
+  for await (const _row of rows) return true;
+  return false;
+}
+
 async function readAddressRow(reader: BackupReader, address: string): Promise<AddressRow | null> {
   for await (const { key, value } of actorRows(reader, addresses.ref(address), refuseDamage(address))) {
     if (key[0] === 't') return value as AddressRow;
@@ -151,12 +168,14 @@ export async function readMailbox(reader: BackupReader, mailboxId: string): Prom
   const subscribed = new Map<string, boolean>();
   const messages: BackedUpMessage[] = [];
   const delivering: string[] = [];
+  const grants: Grant[] = [];
   let quotaBytes = 0;
   // The search index is large, and damage to it loses no mail.
   const rows = { ...mailboxes.ref(mailboxId), before: indexKey };
   for await (const { key, value } of actorRows(reader, rows, (one) => damage.push(one))) {
     if (key[0] === 'h') ({ quotaBytes } = value as HeadRow);
     if (key[0] === 'a') delivering.push(String(key[1]));
+    if (key[0] === 'acl') grants.push({ accountId: String(key[1]), ...(value as GrantRow) });
     if (key[0] === 'f') folderRows.set(Number(key[1]), value as FolderRow);
     if (key[0] === 's') subscribed.set(String(key[1]), (value as SubscriptionRow)[1]);
     if (key[0] !== 'm' || folderRows.get(Number(key[1]))?.isGone === true) continue;
@@ -176,9 +195,19 @@ export async function readMailbox(reader: BackupReader, mailboxId: string): Prom
     const name = folderName(folderRows, id);
     const byDefault = id === inboxId || specialUse !== null || !folderRows.has(id);
     const isSubscribed = subscribed.get(foldedName(name)) ?? byDefault;
-    if (!isGone) folders.set(id, { name, uidValidity, specialUse, isSubscribed });
+    // The damage may have taken a denial.
+    const protection = { rights: damage.length > 0 ? null : rightsEntriesOf(grants, id), uses: usesOf(folderRows, id) };
+    if (!isGone) folders.set(id, { name, uidValidity, specialUse, isSubscribed, protection });
   }
   return { quotaBytes, addresses: delivering, folders, messages, damage };
+}
+
+function usesOf(rows: ReadonlyMap<FolderId, FolderRow>, id: FolderId): string[] {
+  const row = rows.get(id);
+  if (row === undefined) return [];
+
+  const { specialUse, formerUses = [], parentId } = row;
+  return [...new Set([...(specialUse === null ? [] : [specialUse]), ...formerUses, ...usesOf(rows, parentId)])];
 }
 
 /** Invents a name for a folder whose row is damaged, so that its messages can still be restored. */

@@ -4,6 +4,8 @@ import type { Cli, CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../../runtime/cli/units.ts';
+import { parseAddress } from '../../../mail/address.ts';
+import { accountListRemoved, mailboxPurgeRemoved } from '../../account/undelete/undelete-admin.ts';
 import { atOption, fromOptions, secondOption } from '../../backup/target-options.ts';
 import type { ListPage } from '../../directory.ts';
 import { keptTotalsOf, mailboxKeptTotals } from './kept-totals.ts';
@@ -14,6 +16,7 @@ import {
   mailboxRestoreBegin,
   mailboxRestoreFolders,
   mailboxRestoreHolding,
+  mailboxRestoreProtection,
 } from './restore-admin.ts';
 import { mailboxIdentities, mailboxKept, mailboxPurgeDeleted, mailboxUndelete } from './retention-admin.ts';
 
@@ -57,8 +60,15 @@ const undelete: CliRow = {
   run: async (cli, input) => (await import('./undelete.ts')).runUndelete(cli, input),
 };
 
-async function listKept(cli: Cli, only: string | null): Promise<void> {
-  const rows = await keptTotalsOf(cli, { address: only, domain: null });
+async function removedTotalsOf(cli: Cli, only: string | null) {
+  const { accounts } = await cli.node.call(accountListRemoved, {});
+  return accounts
+    .filter((row) => only === null || row.address === parseAddress(only).normalised)
+    .map((row) => ({ address: row.address, messages: row.messages, sizeBytes: row.usedBytes, isLowerBound: false }));
+}
+
+async function listKept(cli: Cli, only: string | null, ofRemoved: boolean): Promise<void> {
+  const rows = ofRemoved ? await removedTotalsOf(cli, only) : await keptTotalsOf(cli, { address: only, domain: null });
   await cli.printList({
     rows: rows.sort((a, b) => b.sizeBytes - a.sizeBytes),
     columns: [
@@ -78,6 +88,7 @@ const purgeDeleted: CliRow = {
   args: [{ ...address, name: '[address]' }],
   options: [
     { flags: '--all', summary: 'purge all mailboxes' },
+    { flags: '--removed', summary: 'instead erase removed accounts, which then cannot be undeleted' },
     { flags: '--dry-run', summary: 'list how much each mailbox keeps, and change nothing' },
     progressOption,
   ],
@@ -86,16 +97,15 @@ const purgeDeleted: CliRow = {
   async run(cli, input) {
     const only = input.argumentOr('address', null);
     if ((only === null) !== input.flag('all')) throw wrongUsage('Specify either an address or --all.');
-    if (input.flag('dry-run')) return await listKept(cli, only);
+    if (input.flag('dry-run')) return await listKept(cli, only, input.flag('removed'));
 
     const progress = startProgress(cli.io, cli.clock, 'mailboxes', input.flag('progress'));
     const total = { mailboxes: 0, messages: 0, sizeBytes: 0 };
     let after: ListPage['next'] = null;
     do {
-      const page: Awaited<ReturnType<typeof mailboxPurgeDeleted.handle>> = await cli.node.call(mailboxPurgeDeleted, {
-        address: only,
-        after,
-      });
+      const page: Awaited<ReturnType<typeof mailboxPurgeDeleted.handle>> = input.flag('removed')
+        ? { ...(await cli.node.call(mailboxPurgeRemoved, { address: only })), next: null }
+        : await cli.node.call(mailboxPurgeDeleted, { address: only, after });
       for (const { messages, sizeBytes } of page.purged) {
         total.mailboxes++;
         total.messages += messages;
@@ -120,7 +130,8 @@ const restore: CliRow = {
   details:
     'Adds missing folders and messages to the running cluster, under new UIDs. A message that was moved to another folder is not\n' +
     'missing. A removed account is created again with its password, second factors, aliases, filters, templates, limits and\n' +
-    'suppression list. What it does not get back, such as tokens and shares, is listed. The command is safe to\n' +
+    'suppression list, and with its retention policies. Without --enable it forwards nothing, and it stays disabled unless it was in\n' +
+    'use with that password within the last hour. What it does not get back, such as tokens and shares, is listed. The command is safe to\n' +
     'interrupt and to repeat. It also downloads the objects of the mailbox from object storage, and repairs those that are missing\n' +
     'or corrupt. The exit status is 1 when something could not be restored.',
   args: [address],
@@ -130,6 +141,10 @@ const restore: CliRow = {
     atOption,
     { flags: '--backup <id>', summary: 'backup from "ringpost backup list" (default: the newest)' },
     { flags: '--same-owner', summary: 'confirm that an account or domain that was added again has the same owner' },
+    {
+      flags: '--enable',
+      summary: 'let the password, forward and redirects of a removed account work as in the backup',
+    },
     ...recoveryOptions,
   ],
   examples: [
@@ -146,6 +161,7 @@ export const mailboxRecoveryAdmin = [
   mailboxRestoreHolding,
   mailboxRestoreAccount,
   mailboxRestoreFolders,
+  mailboxRestoreProtection,
   mailboxRestore,
   mailboxKept,
   mailboxKeptTotals,

@@ -12,6 +12,7 @@ import {
   readAccount,
   readAddress,
   wasRelayed,
+  wasShared,
   readMailbox,
 } from './backed-up-mailbox.ts';
 import { mailboxOwner, mailboxRestoreAccount, mailboxRestoreBegin } from './restore-admin.ts';
@@ -122,6 +123,9 @@ export interface AccountOutcome {
   readonly state: AccountState;
   /** Its targets follow the people whom the backup named. */
   readonly forward?: BackedUpAccount['forward'];
+  /** For a recreated account. `leftOut` describes the ways out that stay off. */
+  readonly enabled?: boolean;
+  readonly leftOut?: readonly string[];
   readonly aliasesRestored: readonly string[];
   /** Aliases that are taken or whose domain is gone, and forwards that kept a copy in the mailbox. */
   readonly addressesNotRestored: readonly string[];
@@ -154,7 +158,12 @@ export async function recreateAccount(
   reader: BackupReader,
   backedUp: BackedUpAccount,
   { addresses, quotaBytes }: BackedUpMailbox,
-  options: { readonly withoutDefaultFolders: boolean; readonly isDryRun: boolean; readonly showsProgress: boolean },
+  options: {
+    readonly withoutDefaultFolders: boolean;
+    readonly isDryRun: boolean;
+    readonly showsProgress: boolean;
+    readonly enables: boolean;
+  },
 ): Promise<AccountOutcome> {
   const {
     address,
@@ -166,7 +175,7 @@ export async function recreateAccount(
     forward,
     sendAs: granted = [],
   } = backedUp;
-  const { withoutDefaultFolders, isDryRun, showsProgress } = options;
+  const { withoutDefaultFolders, isDryRun, showsProgress, enables } = options;
   const others = addresses.filter((one) => one !== address);
   const account = { address, accountId, displayName, passwordHash, mustChange, quotaBytes, isDryRun };
   const domains = [...new Set([...others, ...granted].map(domainOfAddress))];
@@ -189,19 +198,32 @@ export async function recreateAccount(
   for (const sender of granted.filter(isInKeptDomain)) {
     if (sender.startsWith('@') || (await hasSameOwner(cli, reader, sender))) sendAs.push(sender);
   }
-  const { aliases: aliasesRestored, forward: restored } = await cli.node.call(mailboxRestoreAccount, {
+
+  const hasNoLogin = passwordHash === null && (await wasShared(reader, accountId));
+  const enabled =
+    backedUp.enabled && !lacksProtection(holdings) && (enables || hasNoLogin || plan.standing === 'justRemoved');
+  // A node of an earlier version does not know `closesWaysOut`.
+  const closing = plan.standing === undefined ? { forward: undefined } : { closesWaysOut: true };
+  const {
+    aliases: aliasesRestored,
+    forward: restored = enables ? forward : undefined,
+    leftOut = [],
+  } = await cli.node.call(mailboxRestoreAccount, {
     ...account,
-    enabled: backedUp.enabled && !lacksProtection(holdings),
+    enabled,
     savesSent: backedUp.savesSent,
     isRelayed: await wasRelayed(reader, address, mailboxId).catch(ifDamaged),
     aliases,
     forward,
+    ...(!enables && closing),
     ...(sendAs.length > 0 && { sendAs }),
     withoutDefaultFolders,
     ...(plan.followsTargets && { backedUpMs: reader.summary.startedMs }),
   });
   return {
     state: 'recreated',
+    enabled,
+    leftOut,
     ...(restored && { forward: restored }),
     aliasesRestored,
     addressesNotRestored: others.filter((one) => !aliasesRestored.includes(one)),
@@ -219,12 +241,13 @@ async function hasSameOwner(cli: Cli, reader: BackupReader, address: string): Pr
 }
 
 export function describeAccount(account: BackedUpAccount, outcome: AccountOutcome, isDryRun: boolean): string[] {
-  const { address, enabled, passwordHash, forward } = account;
+  const { address, enabled, passwordHash } = account;
   const { state, aliasesRestored, addressesNotRestored, sendAsNotRestored, holdings } = outcome;
   if (state === 'existing') return [];
   if (state === 'replaced') {
     return [
       `The current account ${address} gets only the mail. It keeps its own password, aliases, filters and suppression list.`,
+      ...describeHoldings(holdings, isDryRun),
     ];
   }
   const password = passwordHash === null ? 'without a password' : 'with the password that it had in the backup';
@@ -232,8 +255,14 @@ export function describeAccount(account: BackedUpAccount, outcome: AccountOutcom
   if (!enabled || lacksProtection(holdings)) {
     const reason = enabled ? 'because the backup is damaged' : 'as in the backup';
     lines.push(`It is disabled, ${reason}. To allow logins, run "ringpost account enable ${address}".`);
+  } else if (outcome.enabled === false) {
+    lines.push(
+      'It is disabled, because its user may have left or its password may have been stolen since the backup.',
+      `To allow logins, run "ringpost account enable ${address}". After a break-in, run "ringpost account secure ${address}" first.`,
+    );
   }
-  if (forward !== undefined) lines.push(describeForward(address, outcome.forward ?? forward));
+  if (outcome.forward !== undefined) lines.push(describeForward(address, outcome.forward));
+  lines.push(...(outcome.leftOut ?? []));
   const sendAs = account.sendAs?.filter((one) => !sendAsNotRestored.includes(one)) ?? [];
   if (sendAs.length > 0) lines.push(`It may also send as ${sendAs.join(', ')}.`);
   if (sendAsNotRestored.length > 0) {

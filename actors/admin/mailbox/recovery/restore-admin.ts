@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { refused } from '../../../../runtime/base/errors.ts';
+import { fallback, refused } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { accounts, featuresOfHashes, isArgon2id } from '../../../directory/account/protocol.ts';
@@ -13,9 +13,12 @@ import type { AccountForward } from '../../../directory/address/protocol.ts';
 import { parseAddress, parseDomain } from '../../../mail/address.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
-import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
-import { seesAddress } from '../../access/scope.ts';
+import { mailboxes, type Protection, type RecoveryNote, rightsOn } from '../../../user-data/mailbox/protocol.ts';
+import { recoveryWarnings } from '../../../user-data/mailbox/sharing.ts';
+import { holds } from '../../access/roles.ts';
+import { byAccount, seesAddress } from '../../access/scope.ts';
 import { addAccount, type MadeAccount, type NewAccount } from '../../account/account-lifecycle.ts';
+import { findRemoved } from '../../account/undelete/removed-accounts.ts';
 import { createAddress } from '../../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';
 import { accountExists, noSuchAccount } from '../../codes.ts';
@@ -34,8 +37,9 @@ import type { RelayMark } from '../../domain/relayed-accounts.ts';
 import { parseBatch, type RowRange } from '../../life-cycle/backed-up-rows.ts';
 import { followAddress, parkedAddress } from '../../life-cycle/references.ts';
 import { isFeatureOn, requireFeature } from '../../require-feature.ts';
+import { requesterOf } from '../../shared/rights-admin.ts';
 import { decodeFrames, type Frame } from '../message-frames.ts';
-import { outcomeOf } from './retention-admin.ts';
+import { outcomeOf, type RecoveryOutcome } from './retention-admin.ts';
 
 const commandsAtOnceMax = 64;
 export const foldersPerCallMax = 200;
@@ -93,8 +97,10 @@ const restoredAccount = z.strictObject({
   isRelayed: z.boolean().optional(),
   quotaBytes: z.int().min(0),
   aliases: z.array(z.string()).max(500),
-  /** The caller restores all folders, so the default ones would only be in the way. */
   backedUpMs: z.number().optional(),
+  /** Leaves out the forward, and deactivates a script that sends mail on. */
+  closesWaysOut: z.boolean().optional(),
+  /** The caller restores all folders, so the default ones would only be in the way. */
   withoutDefaultFolders: z.boolean(),
   isDryRun: z.boolean(),
 });
@@ -157,6 +163,7 @@ export const mailboxRestoreBegin = adminRow({
     return {
       /** Tells the command that `mailbox-restore-account` takes `backedUpMs`. */
       followsTargets: true,
+      standing: await (await import('./leaver.ts')).standingOf(context, args),
       /** Those of `domains` that were removed after the backup, and so may have another owner. */
       lostDomains: domains.filter(
         (domain) => !hosted.includes(domain) || (removals.get(domain) ?? 0) > args.backedUpMs,
@@ -173,9 +180,16 @@ export const mailboxRestoreHolding = adminRow({
   permission: 'account.write',
   summary: 'Restore what one feature held for a removed account',
   transfer: 'upload',
-  args: z.strictObject({ address: z.string(), accountId: objectId, kind: z.string(), isDryRun: z.boolean() }),
+  args: z.strictObject({
+    address: z.string(),
+    accountId: objectId,
+    kind: z.string(),
+    isDryRun: z.boolean(),
+    /** For the account that has the address now. */
+    onlyProtects: z.boolean().optional(),
+  }),
   access,
-  async run(context, { address: text, accountId, kind, isDryRun }, upload) {
+  async run(context, { address: text, accountId, kind, isDryRun, onlyProtects }, upload) {
     const address = parseAddress(text);
     const step = (await context.holdings()).find((holding) => holding.kind === kind)?.restore;
     if (step === undefined || !('rows' in step)) {
@@ -187,7 +201,10 @@ export const mailboxRestoreHolding = adminRow({
     const rows = parseBatch(upload);
     const account = { accountId, address: address.normalised };
     const names = await step.list(rows, account, context);
-    if (!isDryRun) {
+    if (!isDryRun && onlyProtects === true) {
+      const owner = await mailboxOf(context, text);
+      await step.protect?.(context, { ...owner, address: account.address, rows }, accountId);
+    } else if (!isDryRun) {
       // An account that is in use must keep its second factors and limits.
       if ((await targetOf(context, address)) !== null) throw accountExists(account.address);
       const entry = await findEntry(context, address);
@@ -207,7 +224,11 @@ export const mailboxRestoreAccount = adminRow({
   async run(
     context,
     args,
-  ): Promise<{ readonly aliases: readonly string[]; readonly forward?: AccountForward | undefined }> {
+  ): Promise<{
+    readonly aliases: readonly string[];
+    readonly forward?: AccountForward | undefined;
+    readonly leftOut?: readonly string[];
+  }> {
     const address = parseAddress(args.address);
     const { relay } = await requireDomain(context, address.domain);
     const relayMark = args.isRelayed === true && relay != null ? { relayAs: address.normalised } : {};
@@ -224,11 +245,16 @@ export const mailboxRestoreAccount = adminRow({
     }
     const { backedUpMs = Number.POSITIVE_INFINITY } = args;
     const { followInRestoredScripts, restoredForward } = await import('./restored-targets.ts');
-    const forward = args.forward && (await restoredForward(context, args.forward, backedUpMs));
-    if (args.isDryRun) return { aliases, ...(forward && { forward }) };
+    const { describeLeftOutForward, stopRedirects } = await import('./leaver.ts');
+    const former = args.forward && (await restoredForward(context, args.forward, backedUpMs));
+    const forward = args.closesWaysOut === true ? undefined : former;
+    const leftOut = former && !forward ? [describeLeftOutForward(address.normalised, former)] : [];
+    const answer = { aliases, ...(forward && { forward }), ...(args.closesWaysOut === true && { leftOut }) };
+    if (args.isDryRun) return answer;
 
     const beforeClaim = async (made: MadeAccount): Promise<void> => {
       if (await isFeatureOn(context, '0.3.0')) await followInRestoredScripts(context, made, backedUpMs);
+      if (args.closesWaysOut === true) leftOut.push(...(await stopRedirects(context, made)));
       await configure(context, made, { ...args, aliases, forward }, relayMark);
     };
     if (args.forward !== undefined || args.sendAs !== undefined) await requireFeature(context, 'accountChanges');
@@ -240,7 +266,7 @@ export const mailboxRestoreAccount = adminRow({
       relayMark,
       beforeClaim,
     });
-    return { aliases, ...(forward && { forward }) };
+    return answer;
   },
 });
 
@@ -267,6 +293,98 @@ async function configure(
   if (enabled) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled });
 }
 
+const protection = z.strictObject({
+  rights: z
+    .array(z.tuple([objectId, z.string().max(16)]).readonly())
+    .max(500)
+    .readonly()
+    .nullable(),
+  uses: z.array(z.string().max(16)).max(16).readonly(),
+});
+
+export const mailboxRestoreProtection = adminRow({
+  name: 'mailbox-restore-protection',
+  permission: 'mail.read',
+  summary: 'Find what has protected the mail of a backup since',
+  /** The ids are those of the backup. */
+  args: z.strictObject({
+    address: z.string(),
+    accountId: objectId,
+    mailboxId: objectId,
+    folderIds: z.array(z.int().min(1)).max(10_000),
+  }),
+  access: byAccount,
+  async run(context, { folderIds, ...former }) {
+    const address = parseAddress(former.address);
+    const target = await targetOf(context, address);
+    const currentId = target?.type === 'mailbox' ? target.mailboxId : null;
+    const isRemoved = (await findRemoved(context, { address: address.normalised })).some(
+      ({ mailboxId }) => mailboxId === former.mailboxId,
+    );
+    const isSupported = await isFeatureOn(context, '0.3.0');
+    const knownIds = isSupported && (isRemoved || currentId === former.mailboxId) ? folderIds : [];
+    const grants =
+      currentId === null
+        ? []
+        : await query(context, mailboxes.ref(currentId), { kind: 'grants' }).catch(fallback([], 'unknownCommand'));
+    return {
+      isSupported,
+      isRemoved,
+      isShared: grants.length > 0,
+      folders: await mapBounded(knownIds, commandsAtOnceMax, (folderId) =>
+        query(context, mailboxes.ref(former.mailboxId), { kind: 'folderProtection', folderId }),
+      ),
+      /** Those that can protect the mail in another account. Null if the caller may not restore them. */
+      holdings:
+        context.caller.domains !== null || !holds(context.caller, 'account.write')
+          ? null
+          : (await context.holdings()).flatMap(({ kind, title, restore }): WantedHolding[] =>
+              'protect' in restore ? [{ kind, title, isLeftOut: false, ranges: restore.rows(former) }] : [],
+            ),
+    };
+  },
+});
+
+/** Only a request with a `protection` gets the second form. */
+export type NotedOutcome = RecoveryOutcome | { readonly warnings: readonly string[] };
+
+async function notedOutcome(
+  context: AdminContext,
+  answer: Promise<{ readonly isAdded: boolean; readonly notes?: readonly RecoveryNote[] }>,
+): Promise<NotedOutcome> {
+  const outcome = await outcomeOf(answer);
+  const notes = outcome === 'added' ? (await answer).notes : undefined;
+  return notes === undefined ? outcome : { warnings: await recoveryWarnings(requesterOf(context), notes) };
+}
+
+/** Denies the folders to the accounts that have no rights on the mailbox now, so that sharing it again does not show them. */
+export async function pinDenials(
+  context: AdminContext,
+  owner: Omit<MadeAccount, 'address'>,
+  wanted: readonly { readonly name: string; readonly protection?: Protection | undefined }[],
+): Promise<void> {
+  const denials = wanted.flatMap((folder) =>
+    (folder.protection?.rights ?? [])
+      .filter(([, rights]) => !rights.includes('r'))
+      .map(([accountId]) => ({ name: folder.name, accountId })),
+  );
+  if (denials.length === 0) return;
+
+  const mailbox = mailboxes.ref(owner.mailboxId);
+  const ids = new Map(
+    (await query(context, mailbox, { kind: 'folders' })).map(({ name, folderId }) => [name, folderId]),
+  );
+  const grants = await query(context, mailbox, { kind: 'grants' });
+  for (const { name, accountId } of denials) {
+    const folderId = ids.get(name);
+    const grant = grants.find((each) => each.accountId === accountId);
+    if (folderId === undefined || accountId === owner.accountId || (grant && rightsOn(grant, folderId) !== ''))
+      continue;
+
+    await ask(context, mailbox, { kind: 'setRights', accountId, folderId, mode: 'pin', rights: '' });
+  }
+}
+
 export const mailboxRestoreFolders = adminRow({
   name: 'mailbox-restore-folders',
   permission: 'mail.write',
@@ -274,14 +392,23 @@ export const mailboxRestoreFolders = adminRow({
   args: z.strictObject({
     address: z.string(),
     folders: z
-      .array(z.strictObject({ name: z.string(), specialUse: z.string().nullable(), isSubscribed: z.boolean() }))
+      .array(
+        z.strictObject({
+          name: z.string(),
+          specialUse: z.string().nullable(),
+          isSubscribed: z.boolean(),
+          protection: protection.exactOptional(),
+        }),
+      )
       .max(foldersPerCallMax),
   }),
   async run(context, { address, folders }) {
-    const mailbox = mailboxes.ref((await mailboxOf(context, address)).mailboxId);
-    return await mapBounded(folders, 1, (folder) =>
-      outcomeOf(ask(context, mailbox, { kind: 'restoreFolder', ...folder })),
+    const owner = await mailboxOf(context, address);
+    const outcomes = await mapBounded(folders, 1, (folder) =>
+      notedOutcome(context, ask(context, mailboxes.ref(owner.mailboxId), { kind: 'restoreFolder', ...folder })),
     );
+    await pinDenials(context, owner, folders);
+    return outcomes;
   },
 });
 
@@ -297,6 +424,7 @@ const restoreHead = z.strictObject({
   prefix: z.base64(),
   address: z.string(),
   reversePath: z.string(),
+  protection: protection.exactOptional(),
 });
 
 export type RestoreHead = z.output<typeof restoreHead>;
@@ -311,12 +439,14 @@ export const mailboxRestore = adminRow({
     const { mailboxId } = await mailboxOf(context, args.address);
     const frames: Frame<RestoreHead>[] = [];
     for await (const frame of decodeFrames<RestoreHead>([upload])) frames.push(frame);
-    return await mapBounded(frames, commandsAtOnceMax, (frame) => outcomeOf(restoreOne(context, mailboxId, frame)));
+    return await mapBounded(frames, commandsAtOnceMax, (frame) =>
+      notedOutcome(context, restoreOne(context, mailboxId, frame)),
+    );
   },
 });
 
 async function restoreOne({ core, principal }: AdminContext, mailboxId: string, { head, bytes }: Frame<RestoreHead>) {
-  const { folder, fingerprint, prefix, ...facts } = restoreHead.parse(head);
+  const { folder, fingerprint, prefix, protection: former, ...facts } = restoreHead.parse(head);
   const body = { hash: hash('sha256', bytes, 'base64url'), sizeBytes: bytes.byteLength };
   const message = {
     ...facts,
@@ -328,7 +458,7 @@ async function restoreOne({ core, principal }: AdminContext, mailboxId: string, 
   const bodies = [{ hash: body.hash, bytes }];
   return await core.ask(
     mailboxes.ref(mailboxId),
-    { kind: 'restore', folder, message, fingerprint },
+    { kind: 'restore', folder, message, fingerprint, ...(former && { protection: former }) },
     { principal, bodies },
   );
 }

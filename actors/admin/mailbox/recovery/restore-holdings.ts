@@ -26,6 +26,7 @@ export async function restoreHoldings(
     readonly address: string;
     readonly accountId: string;
     readonly isDryRun: boolean;
+    readonly onlyProtects?: true;
     readonly showsProgress: boolean;
   },
 ): Promise<HoldingOutcome[]> {

@@ -24,6 +24,7 @@ import {
   readMailbox,
   readMessages,
   type StoredMessage,
+  wasShared,
 } from './backed-up-mailbox.ts';
 import {
   foldedName,
@@ -37,6 +38,8 @@ import { missingMessages } from './missing-messages.ts';
 import { RecoveryReport } from './recovery-report.ts';
 import { describeAccount, findAccount, recreateAccount, untouchedAccount } from './restore-account.ts';
 import { foldersPerCallMax, mailboxRestore, mailboxRestoreFolders, type RestoreHead } from './restore-admin.ts';
+import { restoreHoldings } from './restore-holdings.ts';
+import { readProtection, type RestoreProtection } from './restore-protection.ts';
 import { repairObjects, runJob } from '../../objects/object-job.ts';
 import { mailboxRepair } from '../../objects/objects-admin.ts';
 import { describeAffected } from '../../store/verify-result.ts';
@@ -50,6 +53,7 @@ interface Job {
   readonly account: BackedUpAccount;
   readonly report: RecoveryReport;
   readonly isDryRun: boolean;
+  readonly protection: RestoreProtection;
   /** Returns the folder that receives the messages of a folder of the backup. */
   destination(folderId: FolderId): string;
 }
@@ -78,11 +82,25 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
   );
   let live: LiveMailbox = state === 'recreated' ? { folders: [], messages: [] } : await readLiveMailbox(cli, address);
   const selected = selectFolders(backedUp, pairFolders(backedUp, live, isSameMailbox), only);
+  const protection = await readProtection(cli, account, selected, !(await wasShared(reader, account.accountId)));
   let outcome = untouchedAccount(state);
+  if (state === 'replaced') {
+    const terms = {
+      address,
+      accountId: account.accountId,
+      isDryRun,
+      showsProgress: false,
+      onlyProtects: true,
+    } as const;
+    outcome = { ...outcome, holdings: await restoreHoldings(cli, reader, protection.holdings ?? [], terms) };
+    if (protection.holdings === null)
+      protection.warnings.add('The retention policies of the former account are not restored.');
+  }
   if (state === 'recreated') {
     const withoutDefaultFolders = only === null && into === null && backedUp.damage.length === 0;
     outcome = await recreateAccount(cli, reader, account, backedUp, {
       withoutDefaultFolders,
+      enables: input.flag('enable'),
       isDryRun,
       showsProgress: input.flag('progress'),
     });
@@ -104,16 +122,25 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
   for (const damage of backedUp.damage) reportDamage(report, 'a part of the list of folders and messages', damage);
   for (const { title, damage } of outcome.holdings) for (const one of damage) reportDamage(report, title, one);
   const destination = (id: FolderId): string => into ?? (current.get(id) ?? backedUp.folders.get(id)!).name;
-  const job: Job = { cli, reader, account, report, isDryRun, destination };
-  const folders = [...selected].map(([id, folder]) => ({ ...folder, name: destination(id) }));
+  const job: Job = { cli, reader, account, report, isDryRun, protection, destination };
+  const folders = [...selected].map(([id, { specialUse, isSubscribed }]) => ({
+    name: destination(id),
+    specialUse,
+    isSubscribed,
+    ...protection.of(id),
+  }));
   const intoFolder =
-    into === null || missing.length === 0 ? [] : [{ name: into, specialUse: null, isSubscribed: true }];
+    into === null || missing.length === 0
+      ? []
+      : [{ name: into, specialUse: null, isSubscribed: true, ...protection.of(missing[0]!.folderId) }];
   const foldersCreated = await restoreFolders(job, into === null ? folders : intoFolder, live);
   await restoreMessages(job, missing, input.flag('progress'));
   const repaired = live.messages.length === 0 ? 0 : await repairMessages(job, input.flag('progress'));
 
   const { id, startedMs } = reader.summary;
-  await cli.print({ ...report.json, backup: id, account: outcome, foldersCreated, repaired }, () => {
+  const warnings = [...protection.warnings];
+  for (const warning of warnings) cli.note(`warning: ${safeText(warning)}`);
+  await cli.print({ ...report.json, backup: id, account: outcome, foldersCreated, repaired, warnings }, () => {
     const verb = isDryRun ? 'Would create' : 'Created';
     const created = safeText(`${verb} ${formatPlural(foldersCreated.length, 'folder')}: ${foldersCreated.join(', ')}`);
     const lines = [`Backup ${id} of ${formatTime(startedMs)}.`, ...(foldersCreated.length > 0 ? [created] : [])];
@@ -167,20 +194,20 @@ function selectFolders(
 
 /** @returns the names of the folders that were created */
 async function restoreFolders(
-  { cli, account: { address }, report, isDryRun }: Job,
-  wanted: readonly Omit<BackedUpFolder, 'uidValidity'>[],
+  { cli, account: { address }, report, isDryRun, protection }: Job,
+  wanted: readonly (Omit<BackedUpFolder, 'uidValidity' | 'protection'> & ReturnType<RestoreProtection['of']>)[],
   live: LiveMailbox,
 ): Promise<string[]> {
   // Sorted, so that a parent is created with its own attributes before a subfolder creates it without them.
-  const all = wanted
-    .map(({ name, specialUse, isSubscribed }) => ({ name, specialUse, isSubscribed }))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const all = wanted.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const existing = new Set(['inbox', ...live.folders.map(({ name }) => foldedName(name))]);
   if (isDryRun) return all.map(({ name }) => name).filter((name) => !existing.has(foldedName(name)));
   const created: string[] = [];
   for (let at = 0; at < all.length; at += foldersPerCallMax) {
     const folders = all.slice(at, at + foldersPerCallMax);
-    const outcomes = await sendWithRetries(cli, () => cli.node.call(mailboxRestoreFolders, { address, folders }));
+    const outcomes = await sendWithRetries(cli, async () =>
+      protection.plain(await cli.node.call(mailboxRestoreFolders, { address, folders })),
+    );
     for (const [i, outcome] of outcomes.entries()) {
       const { name } = folders[i]!;
       if (outcome === 'added') created.push(name);
@@ -269,8 +296,8 @@ async function sendBatch(job: Job, batch: readonly StoredMessage[]): Promise<voi
   }
   if (sent.length === 0) return;
   const upload = Buffer.concat(frames);
-  const outcomes = await sendWithRetries(cli, () =>
-    cli.node.upload(mailboxRestore, { address: account.address }, upload),
+  const outcomes = await sendWithRetries(cli, async () =>
+    job.protection.plain(await cli.node.upload(mailboxRestore, { address: account.address }, upload)),
   );
   for (const [i, message] of sent.entries()) {
     report.count(outcomes[i]!, job.destination(message.folderId), sizeOf(message.row), describe(message));
@@ -290,6 +317,7 @@ function headOf(job: Job, { folderId, uid, row }: StoredMessage): RestoreHead {
     internalDateMs,
     address,
     reversePath,
+    ...job.protection.of(folderId),
   };
 }
 

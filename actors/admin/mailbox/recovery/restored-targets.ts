@@ -11,7 +11,7 @@ import { parsedOrNull } from '../../life-cycle/respell.ts';
 import { scriptsOf } from '../../sieve/references.ts';
 
 /** Returns the present address of the account that had this one at that time, or null if none has lost it. */
-async function movedTo(context: AdminContext, text: string, atMs: number): Promise<string | null> {
+export async function movedTo(context: AdminContext, text: string, atMs: number): Promise<string | null> {
   const address = parsedOrNull(text);
   if (address === null || (await domainPolicy(context, address.domain)) === null) return null;
 

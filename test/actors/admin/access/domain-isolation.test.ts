@@ -97,7 +97,10 @@ function namedRequests(domain: string, address: string): Request[] {
     ['account-adopt', { address: extra }],
     ['account-release', { address: extra }],
     ['account-rename', { address: extra, newAddress: `new@${domain}` }],
-    ['account-remove', { address: `new@${domain}` }],
+    ['account-list-removed', { domain }],
+    ...['account-remove', 'account-undelete', 'account-remove', 'mailbox-purge-removed'].map(
+      (name): Request => [name, { address: `new@${domain}` }],
+    ),
   ];
 }
 

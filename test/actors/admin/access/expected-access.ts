@@ -10,7 +10,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin support observer domain-admin',
     `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
-     account-list account-search account-show account-send-as account-limit address-list token-list app-password-list ses-resource-list
+     account-list account-list-removed account-search account-show account-send-as account-limit address-list token-list app-password-list ses-resource-list
      account-session-list account-second-factor-show sender-list forward-list shared-list shared-show mailbox-index
      queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,
   ],
@@ -40,7 +40,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     `domain-add domain-set domain-remove domain-recipients-change dkim-rotate dkim-activate dkim-retire dkim-remove
      account-add account-import account-enable account-remove account-rename account-set account-vacation mailbox-quota mailbox-index-update
      address-add address-remove token-revoke app-password-revoke shared-create shared-revoke shared-remove account-offboard
-     account-adopt account-release directory-retire`,
+     account-undelete mailbox-purge-removed account-adopt account-release directory-retire`,
   ],
   [
     'admin observer',
@@ -58,7 +58,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      mailbox-summary mailbox-list mailbox-message mailbox-raw mailbox-import mailbox-import-folders mailbox-export mailbox-owner
      mailbox-sync-state mailbox-sync-link mailbox-sync-origins mailbox-sync-digests mailbox-sync-append mailbox-sync-update
      mailbox-sync-remove mailbox-adopt-uids mailbox-adopt-uidnext mailbox-restore mailbox-restore-account mailbox-restore-folders
-     mailbox-search mailbox-restore-begin mailbox-restore-holding
+     mailbox-search mailbox-restore-begin mailbox-restore-holding mailbox-restore-protection
      mailbox-kept mailbox-kept-totals mailbox-identities mailbox-undelete mailbox-purge-deleted mailbox-verify-step mailbox-repair objects-repair
      spam-train spam-train-folder spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
      store-key-add store-key-keep store-reencrypt objects-claim

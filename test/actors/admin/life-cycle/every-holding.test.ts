@@ -13,7 +13,7 @@ import { ann, bob, call, giveEverything, info, kindsAfter, liveKinds, samples } 
 
 /** Reviewed: they store nothing that belongs to an account, or that could pass to the next owner of a domain. */
 const kindsWithoutHoldings =
-  `backup-schedule certificates cluster directory-review directory-sync fan-out greylist ip-pools object-keys object-owner refusal-log report-archive
+  `backup-schedule certificates cluster directory-review directory-sync fan-out greylist impacts ip-pools object-keys object-owner refusal-log report-archive
   report-outbox spool sts-cache`.split(/\s+/);
 
 void test('every holding has a sample, and every feature with actors has holdings or was reviewed', async () => {
@@ -75,7 +75,7 @@ void test('rename, secure, offboard, removal and restore do to each holding what
 
   await world.json(['account', 'offboard', ann]);
   assert.deepEqual(await live(), kindsAfter('secure', 'offboard'));
-  await call(context, 'account-remove', { address: ann });
+  await call(context, 'account-remove', { address: ann, purge: true });
   const outlasting = kindsAfter('secure', 'offboard', 'remove');
   assert.deepEqual(await live(), outlasting);
 
@@ -97,6 +97,36 @@ void test('rename, secure, offboard, removal and restore do to each holding what
   for (const address of [ann, bob, info]) await call(context, 'account-remove', { address });
   await call(context, 'domain-remove', { domain: 'a.example' });
   assert.deepEqual((await call(context, 'operator-list', {}))[0].domains, []);
+});
+
+void test('an undelete brings back each holding or names it', async (t) => {
+  const world = await adminWorld({}, { shards: 4 });
+  t.after(() => world.stop());
+  const { context } = world;
+  const account = await giveEverything(context);
+  await call(context, 'settings-set', { key: 'mailbox.keepDeleted', value: '1d' });
+  const before = await liveKinds(context, account);
+
+  await call(context, 'account-remove', { address: ann });
+  const { notRestored } = await call(context, 'account-undelete', { address: ann, enable: true });
+
+  const after = await liveKinds(context, account);
+  const ended = (await holdings()).filter(({ kind }) => before.includes(kind) && !after.includes(kind));
+  const named = ended.filter(({ title }) => notRestored.some((line: string) => line.startsWith(title)));
+  assert.deepEqual(
+    named.map(({ kind }) => kind).sort(),
+    'appPasswords delegates domainRoles identityReferences pushSubscriptions rules sesKeys settings spamLessons tokens webhooks'.split(
+      ' ',
+    ),
+  );
+  // The removal reports the mail that it holds.
+  assert.deepEqual(
+    ended
+      .filter((each) => !named.includes(each))
+      .map(({ kind }) => kind)
+      .sort(),
+    ['lockOuts', 'quarantine', 'scheduledMail', 'sessions', 'signInLinks'],
+  );
 });
 
 void test('the printed commands undo an offboarding in a shell, whatever names the user chose', async (t) => {

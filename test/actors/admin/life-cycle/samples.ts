@@ -148,7 +148,11 @@ export const samples: Readonly<Record<string, Sample>> = {
       await ask(context, mailboxes.ref(account.mailboxId), { kind: 'expunge', folderId, uids: [1], keepMs: dayMs });
     },
   },
-  retentionPolicies: { endsAt: 'remove', give: by('retention-set', { address, use: 'trash', deleteAfterMs: dayMs }) },
+  retentionPolicies: {
+    endsAt: 'remove',
+    isRestored: true,
+    give: by('retention-set', { address, use: 'trash', deleteAfterMs: dayMs }),
+  },
   imapMetadata: {
     endsAt: 'remove',
     give: (context, { accountId, mailboxId }) =>

@@ -85,6 +85,15 @@ export async function useAccounts(world: World): Promise<void> {
   await counts(rowsOf(page, 'Accounts'), 50);
   await checkPage(tab, 'accounts');
   equal((await node.admin<{ addresses: unknown[] }>('account-search', { prefix: 'user59' }))?.addresses.length, 0);
+
+  await page.getByRole('button', { name: /^Undelete/ }).click();
+  await checkPage(tab, 'undelete-dialog');
+  await submit(page, 'Undelete', {});
+  await shows(page, 'the account is disabled');
+  await checkPage(tab, 'undelete-result');
+  await button(page, 'Done').click();
+  await counts(rowsOf(page, 'Removed accounts'), 0);
+  await node.admin('account-remove', { address: 'user59@example.org', purge: true });
 }
 
 export async function useAliasDomain({ page, tab }: World): Promise<void> {

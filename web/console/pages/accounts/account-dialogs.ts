@@ -223,7 +223,7 @@ export const removeAlias = (address: string) =>
 export const removeAccount = ({ address, messages }: Account) =>
   askForm({
     title: `Remove ${address}?`,
-    text: `This permanently deletes the account, its aliases and ${formatCount(messages, 'message')}. It cannot be undone.`,
+    text: `This removes the account, its aliases and ${formatCount(messages, 'message')}. Unless an upgrade is under way, you can undelete it under Accounts for at least a day.`,
     submitLabel: 'Remove account',
     isDanger: true,
     fields: { typed: { label: 'Type the address to confirm', input: addressInput } },

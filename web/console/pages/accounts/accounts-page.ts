@@ -17,6 +17,7 @@ import { itemLink, pathOf, rowButton, twoLines } from '../parts.ts';
 import { stateBadge, storageText } from './account-cells.ts';
 import { addAccount, addAlias, editAlias, removeAlias } from './account-dialogs.ts';
 import { AccountPage } from './account-page.ts';
+import { RemovedAccounts } from './removed-accounts.ts';
 
 type Found = Answer<'account-search'>;
 type Row = Found['addresses'][number];
@@ -116,5 +117,6 @@ function AccountList(): VNode<any> {
         ];
       }),
     ),
+    h(RemovedAccounts, { text, onUndeleted: load.reload }),
   );
 }

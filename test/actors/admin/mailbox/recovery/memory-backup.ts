@@ -31,7 +31,7 @@ export async function backUp(world: AdminWorld): Promise<MemoryBackup> {
 export async function restoreFrom(
   world: AdminWorld,
   backup: MemoryBackup,
-  { address = '', isDryRun = false, isSameOwner = false, damaged = 'none' },
+  { address = '', isDryRun = false, isSameOwner = false, damaged = 'none', enables = true },
 ): Promise<string> {
   const summary = { id: 'b', startedMs: backup.startedMs, cluster: { shardCount: backup.shards.length } };
   const readRows = (shard: number) => [
@@ -48,7 +48,7 @@ export async function restoreFrom(
   } as unknown as Cli;
   const { account, state } = await findAccount(cli, reader, address, isSameOwner);
   if (state !== 'recreated') return state;
-  const options = { withoutDefaultFolders: false, isDryRun, showsProgress: false };
+  const options = { withoutDefaultFolders: false, isDryRun, showsProgress: false, enables };
   const outcome = await recreateAccount(cli, reader, account, await readMailbox(reader, account.mailboxId), options);
   return describeAccount(account, outcome, isDryRun).join('\n');
 }

@@ -1,0 +1,166 @@
+/**
+ * Saves in the mailbox what other actors hold for an account that is being removed, and reads it back.
+ *
+ * The rows are those that `mailbox restore` reads from a backup, so the same steps bring them back.
+ */
+import type { ActorRef } from '../../../../runtime/actor/actor.ts';
+import { fallback } from '../../../../runtime/base/errors.ts';
+import { pagesOf } from '../../../../runtime/base/pages.ts';
+import type { StoredRowsProtocol } from '../../../base/stored-rows.ts';
+import { type AccountFacts, accounts, type Credential } from '../../../directory/account/protocol.ts';
+import { type AccountForward, addresses } from '../../../directory/address/protocol.ts';
+import { sharedDirectory } from '../../../directory/shared-directory/protocol.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
+import type { AdminContext } from '../../admin-context.ts';
+import { ask, query } from '../../directory.ts';
+import { type BackedUpRow, parseBatch, type RowRange } from '../../life-cycle/backed-up-rows.ts';
+import type { Account, Holding } from '../../life-cycle/holding.ts';
+import { listHoldings } from '../../life-cycle/walk.ts';
+
+export interface SavedItem {
+  readonly kind: string;
+  readonly title: string;
+  readonly id: string;
+  readonly label: string;
+}
+
+export interface SavedAccount {
+  /** As they were before the removal disabled the account. */
+  readonly facts: AccountFacts;
+  readonly stamp: string;
+  readonly savedMs: number;
+  readonly password: Credential | null;
+  readonly isShared: boolean;
+  readonly isRelayed: boolean;
+  readonly forward: AccountForward | null;
+  readonly aliases: readonly string[];
+  /** The forwards that kept a copy in the mailbox. */
+  readonly keepers: readonly string[];
+  /** By the kind of holding. Null if its rows could not be saved. */
+  readonly batches: Readonly<Record<string, number | null>>;
+  /** The things that the removal ends. */
+  readonly items: readonly SavedItem[];
+}
+
+const accountPart = { name: 'account', batch: 0 } as const;
+const batchRowsMax = 1_000;
+const batchCharactersMax = 128 * 1024;
+const itemsPerHoldingMax = 100;
+
+/** Changes whenever the account is enabled or disabled, or gets a password. */
+export const stampOf = ({ enabled, disabledMs, lockOutEpoch }: AccountFacts): string =>
+  [enabled, disabledMs, lockOutEpoch].join();
+
+export async function readSaved(context: AdminContext, mailboxId: string): Promise<SavedAccount | null> {
+  const bytes = await query(context, mailboxes.ref(mailboxId), { kind: 'savedPart', ...accountPart });
+  return bytes === null ? null : (JSON.parse(Buffer.from(bytes).toString()) as SavedAccount);
+}
+
+/** Returns null if it is lost. */
+export async function readBatch(
+  context: AdminContext,
+  mailboxId: string,
+  name: string,
+  batch: number,
+): Promise<readonly BackedUpRow[] | null> {
+  const bytes = await query(context, mailboxes.ref(mailboxId), { kind: 'savedPart', name, batch });
+  return bytes === null ? null : parseBatch(bytes);
+}
+
+/** Disables the account and saves it. A repetition keeps the first copy, because the interrupted run may have deleted a part. */
+export async function disableAndSave(
+  context: AdminContext,
+  facts: AccountFacts,
+  account: Account,
+  keepers: readonly string[],
+): Promise<void> {
+  const { accountId, mailboxId, address } = account;
+  if ((await readSaved(context, mailboxId))?.stamp === stampOf(facts)) return;
+
+  const ref = accounts.ref(accountId);
+  await ask(context, ref, { kind: 'setEnabled', enabled: false });
+
+  const batches: Record<string, number | null> = {};
+  for (const holding of await context.holdings()) {
+    const count = await saveHolding(context, account, holding).catch(fallback(null, 'rowDamaged', 'storageFull'));
+    if (count !== 0) batches[holding.kind] = count;
+  }
+
+  const credentials: Credential[] = [];
+  for await (const row of storedRows(context, { ...ref, prefix: ['k'] }))
+    credentials.push((JSON.parse(row) as { readonly value: Credential }).value);
+
+  const found = await query(context, addresses.ref(address), { kind: 'resolve' });
+  const forward = found.known && found.target.type === 'mailbox' ? found.target.forward : undefined;
+  const saved: SavedAccount = {
+    facts,
+    stamp: stampOf(await query(context, ref, { kind: 'facts' })),
+    savedMs: context.clock.nowMs(),
+    password: credentials.find(({ kind, isInLdap }) => kind === 'password' && !isInLdap) ?? null,
+    isShared: await query(context, sharedDirectory, { kind: 'has', accountId }),
+    isRelayed: found.known && found.relayAs !== undefined,
+    forward: forward === undefined || forward.isPaused ? null : forward,
+    aliases: account.addresses.slice(1),
+    keepers,
+    batches,
+    items: await endingItems(context, account),
+  };
+  const bytes = new TextEncoder().encode(JSON.stringify(saved));
+  await ask(context, mailboxes.ref(mailboxId), { kind: 'savePart', ...accountPart, bytes });
+}
+
+/** Lists the items that a removal ends and that an undelete may not bring back. */
+export async function endingItems(context: AdminContext, account: Account): Promise<SavedItem[]> {
+  const ending = (await context.holdings()).filter(
+    ({ restore, undelete }) => undelete !== undefined || 'isLeftOut' in restore,
+  );
+  const listed = await listHoldings({ ...context, holdings: () => Promise.resolve(ending) }, account);
+  return listed.flatMap(({ kind, title, items }) =>
+    items.slice(0, itemsPerHoldingMax).map(({ id, label }) => ({ kind, title, id, label })),
+  );
+}
+
+/** Returns the number of batches. */
+async function saveHolding(context: AdminContext, account: Account, holding: Holding): Promise<number> {
+  let batch = 0;
+  let rows: string[] = [];
+  let characters = 0;
+  const flush = async (): Promise<void> => {
+    const kind = batch === 0 ? 'savePart' : 'saveFurtherPart';
+    const bytes = new TextEncoder().encode(`[${rows.join(',')}]`);
+    await ask(context, mailboxes.ref(account.mailboxId), { kind, name: holding.kind, batch: batch++, bytes });
+    rows = [];
+    characters = 0;
+  };
+
+  for await (const row of rowsToSave(context, account, holding)) {
+    rows.push(row);
+    characters += row.length;
+    if (rows.length >= batchRowsMax || characters >= batchCharactersMax) await flush();
+  }
+  if (rows.length > 0) await flush();
+  return batch;
+}
+
+async function* rowsToSave(
+  context: AdminContext,
+  account: Account,
+  { restore, undelete }: Holding,
+): AsyncGenerator<string, void, undefined> {
+  if (typeof undelete === 'object') {
+    for (const value of await undelete.save(context, account)) yield JSON.stringify({ key: [], value });
+  } else if ('rows' in restore && restore.isLeftOut !== true) {
+    for (const range of restore.rows(account)) if (range.kind !== mailboxes.kind) yield* storedRows(context, range);
+  }
+}
+
+async function* storedRows(
+  context: AdminContext,
+  { kind, key, prefix }: RowRange,
+): AsyncGenerator<string, void, undefined> {
+  const ref: ActorRef<StoredRowsProtocol> = { kind, key };
+  const pages = pagesOf((after: BackedUpRow['key'] | null) =>
+    query(context, ref, { kind: 'storedRows', prefix, after }),
+  );
+  for await (const { rows } of pages) yield* rows;
+}

@@ -1,0 +1,65 @@
+/** The endpoints that list, bring back and erase removed accounts. */
+import { z } from 'zod';
+import { parseAddress, parseDomain } from '../../../mail/address.ts';
+import type { RemovedScope } from '../../../user-data/removed-mailboxes/protocol.ts';
+import { byAccount } from '../../access/scope.ts';
+import { adminRow } from '../../admin-context.ts';
+import { eraseRemoved, erasureImpacts, findRemoved, noImpactOn } from './removed-accounts.ts';
+
+const optionalText = z.string().nullable().default(null);
+
+export const accountListRemoved = adminRow({
+  name: 'account-list-removed',
+  permission: 'account.read',
+  summary: 'List the removed accounts that can be undeleted',
+  args: z.strictObject({ domain: optionalText }),
+  access: { scope: 'filtered', domains: ({ domain }) => (domain === null ? [] : [parseDomain(domain)]) },
+  async run(context, { domain }) {
+    return { accounts: await findRemoved(context, { domain: domain === null ? null : parseDomain(domain) }) };
+  },
+});
+
+export const accountUndelete = adminRow({
+  name: 'account-undelete',
+  permission: 'account.write',
+  summary: 'Bring back a removed account or shared mailbox',
+  args: z.strictObject({
+    address: z.string(),
+    mailboxId: optionalText,
+    sameOwner: z.boolean().default(false),
+    enable: z.boolean().default(false),
+  }),
+  access: {
+    ...byAccount,
+    // An operator could add the address with a password of their own.
+    also: [
+      { permission: 'mail.read', when: ({ sameOwner }) => sameOwner },
+      { permission: 'mail.write', when: ({ sameOwner }) => sameOwner },
+    ],
+    notices: ({ address }) => [
+      { address, act: `give ${address}, whose mail you receive, back to its removed account`, isNewAddress: true },
+    ],
+  },
+  impacts: async (context, args) => [noImpactOn(await (await import('./undelete.ts')).chosenRemoval(context, args))],
+  run: async (context, args) => (await import('./undelete.ts')).undeleteAccount(context, args),
+});
+
+const scopeOf = (address: string | null): RemovedScope =>
+  address === null ? {} : { address: parseAddress(address).normalised };
+
+export const mailboxPurgeRemoved = adminRow({
+  name: 'mailbox-purge-removed',
+  /** As for `account-remove`, which can erase at once. */
+  permission: 'account.write',
+  summary: 'Erase the mailboxes of removed accounts',
+  /** Without an address, it covers all. */
+  args: z.strictObject({ address: z.string().nullable() }),
+  access: { scope: 'named', domains: ({ address }) => (address === null ? [] : [parseAddress(address).domain]) },
+  impacts: (context, { address }) => erasureImpacts(context, scopeOf(address)),
+  async run(context, { address }) {
+    const erased = await eraseRemoved(context, scopeOf(address));
+    return { purged: erased.map(({ messages, usedBytes }) => ({ messages, sizeBytes: usedBytes })) };
+  },
+});
+
+export const undeleteAdmin = [accountListRemoved, accountUndelete, mailboxPurgeRemoved];
