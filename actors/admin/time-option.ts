@@ -42,7 +42,7 @@ function parseMoment(text: string, nowMs: number): number | null {
 
   // Daylight saving repeats some times, of which the first counts, and skips others.
   const candidates = [-dayMs, dayMs].map((apartMs) => shownMs - offsetMsOf(zone, shownMs + apartMs)!);
-  return candidates.find((ms) => ms + offsetMsOf(zone, ms)! === shownMs) ?? null;
+  return candidates.find((ms) => offsetMsOf(zone, ms) === shownMs - ms) ?? null;
 }
 
 /** Returns null for an unknown zone. */

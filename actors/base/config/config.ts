@@ -5,6 +5,8 @@ import { gibibyte, kibibyte, mebibyte, milliseconds, sizeBytes } from '../../../
 import type { Listener } from '../../../runtime/config/listeners.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import { type ConfigOf, configPart } from '../../../runtime/config/schema.ts';
+import type { HttpClientConfig } from '../../../runtime/http/config.ts';
+import type { S3Config } from '../../../runtime/objects/s3/config.ts';
 import type { RuntimeConfig } from '../../../runtime/node/config.ts';
 import type { courierConfig } from './courier.ts';
 import type { httpConfig } from './http.ts';
@@ -92,6 +94,8 @@ export const balancerConfig = configPart({
 
 /** All configuration that the worker threads read. */
 export type MailConfig = RuntimeConfig &
+  HttpClientConfig &
+  S3Config &
   ConfigOf<
     [
       typeof smtpConfig,

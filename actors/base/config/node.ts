@@ -30,7 +30,7 @@ export const mailNodeConfig = configPart({
   },
   warnings(config) {
     // `nodeConfig` declares this key.
-    const { hostname } = config as { readonly hostname: string };
+    const { hostname } = config as typeof config & { readonly hostname: string };
     if (hostname.includes('.')) return [];
     return [
       `hostname "${hostname}" is not fully qualified, so other servers may reject mail from this node. Set it to a name such as mail.example.org.`,
