@@ -5,7 +5,7 @@
 import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import { errorData, fallback, OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { type Impact, impactList, isMass, type NoImpact } from '../../operations/impacts/protocol.ts';
-import { warningOf } from '../../operations/impacts/words.ts';
+import { warningOf } from '../../operations/alerts/mail-at-risk.ts';
 import type { AdminContext, ImpactsOf } from '../admin-context.ts';
 import { isFeatureOn } from '../require-feature.ts';
 import { requireForResult } from './authorise.ts';

@@ -8,7 +8,7 @@ import { wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import { impactList, isMass, isSecret, type ListedImpact, listedMax } from '../../operations/impacts/protocol.ts';
-import { fixOf, impactText, warningOf, wayBackOf } from '../../operations/impacts/words.ts';
+import { fixOf, impactText, warningOf, wayBackOf } from '../../operations/alerts/mail-at-risk.ts';
 import { clusterWide } from '../access/access.ts';
 import { holds } from '../access/roles.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';

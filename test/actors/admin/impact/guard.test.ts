@@ -8,7 +8,7 @@ import { adminRow } from '../../../../actors/admin/admin-context.ts';
 import { query } from '../../../../actors/admin/directory.ts';
 import { impactWarnings } from '../../../../actors/admin/impact/impact-admin.ts';
 import { Evaluator } from '../../../../actors/operations/alerts/evaluator.ts';
-import { impactAlerts } from '../../../../actors/operations/impacts/alerts.ts';
+import { impactAlerts } from '../../../../actors/operations/alerts/mail-at-risk.ts';
 import { impactList } from '../../../../actors/operations/impacts/protocol.ts';
 import { hourMs, minuteMs } from '../../../../runtime/base/durations.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
