@@ -13,6 +13,29 @@ const about = {
   firstSteps: ['ringpost quickstart you@example.org', 'ringpost status'],
 };
 
+/** The commands whose first change goes to a guarded endpoint, and that have no dry run of their own. */
+export const previewed: ReadonlySet<string> = new Set([
+  'account set',
+  'address add',
+  'address remove',
+  'address set',
+  'block add',
+  'domain remove',
+  'domain set',
+  'group remove',
+  'group remove-member',
+  'group set',
+  'held reject',
+  'mailbox quota',
+  'quarantine reject',
+  'rule add',
+  'rule remove',
+  'rule set',
+  'shared remove',
+  'sieve activate',
+  'sieve put',
+]);
+
 const declared = Object.entries(merged(featureList.map(({ words = {} }) => words)));
 const nouns = new Map(declared.flatMap(([word, { summary }]) => (summary === undefined ? [] : [[word, summary]])));
 const headings = new Map(
@@ -38,7 +61,22 @@ export const allCommands = (facts: ProgramFacts): Promise<CommandTable> => comma
 
 async function commandsOf(facts: ProgramFacts, isWanted: (feature: Feature) => boolean): Promise<CommandTable> {
   const context = { ...facts, configSchema, features: async () => (await import('./kinds.ts')).features };
-  return tableOf(await collect((feature) => (isWanted(feature) ? feature.commands?.(context) : undefined)));
+  const rows = await collect((feature) => (isWanted(feature) ? feature.commands?.(context) : undefined));
+  return tableOf(rows.map((row) => (previewed.has(row.name) ? withDryRun(row) : row)));
+}
+
+function withDryRun(row: CliRow): CliRow {
+  return {
+    ...row,
+    options: [
+      ...(row.options ?? []),
+      { flags: '--dry-run', summary: 'only show what mail it would destroy or refuse' },
+    ],
+    async run(cli, input) {
+      if (!input.flag('dry-run')) return await row.run(cli, input);
+      await (await import('../actors/admin/impact/dry-run.ts')).dryRun(row, cli, input);
+    },
+  };
 }
 
 /** Sorts commands under the headings of the help. */

@@ -76,7 +76,7 @@ const onlySales = [...ofGroup, `rule add closed --unless-to-group ${sales} --rej
 const rows: readonly Row[] = [
   {
     title: 'a rule without a condition discards all mail, while deleted mail is not kept',
-    before: [addSink, 'set mailbox.keepDeleted none', 'impact dismiss --all'],
+    before: [addSink, 'set mailbox.keepDeleted none --now', 'impact dismiss --all'],
     request: ['rule-add', { name: 'spam', actions: [{ kind: 'redirect', address: sink }] }],
     shows: /"spam" of the server discards all mail\./,
     isListed: true,
