@@ -9,7 +9,7 @@ import { liveRules } from '../../delivery/rules/live-rules.ts';
 import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
 import { type Group, groups, type NewMember } from '../../directory/group/protocol.ts';
 import { type DomainPolicy, localDomains } from '../../directory/local-domain/protocol.ts';
-import { type Address, domainOfAddress, parseAddress } from '../../mail/address.ts';
+import { type Address, domainOfAddress } from '../../mail/address.ts';
 import { type Impact, type NoImpact, undoMs } from '../../operations/impacts/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { addressIn, query, requireDomain } from '../directory.ts';
@@ -93,8 +93,16 @@ export async function impactsOnRules(context: AdminContext, change: Change): Pro
   );
 }
 
-export const removalImpactsOnRules = (context: AdminContext, address: string): Promise<Impacts> =>
-  impactsOnRules(context, { targets: new Map([[parseAddress(address).normalised, null]]) });
+/** Removing an account needs no permission for rules, because its exceptions cover only its own mail. */
+export async function removalImpactsOnRules(context: AdminContext, address: string): Promise<Impacts> {
+  const impacts = await impactsOnRules(context, { targets: new Map([[address, null]]) });
+  return impacts.map((impact) => {
+    if (impact.effect === 'none') return impact;
+
+    const { permission: _waived, ...warning } = impact;
+    return warning;
+  });
+}
 
 /** @param target null removes the address. @param undo as in `Impact` */
 export async function addressImpacts(

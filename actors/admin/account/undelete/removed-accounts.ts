@@ -10,6 +10,7 @@ import {
   removedMailboxes,
   type RemovedScope,
 } from '../../../user-data/removed-mailboxes/protocol.ts';
+import { removalImpactsOnRules } from '../../address/routing-impacts.ts';
 import type { AdminContext } from '../../admin-context.ts';
 import { ask, findEntry, query, settingOf } from '../../directory.ts';
 import { isVisible } from '../../legal-hold/address-owners.ts';
@@ -88,7 +89,7 @@ function impactsOn(mailbox: Pick<Removal, 'address' | 'mailboxId' | 'messages'>,
 export async function removalImpacts(
   context: AdminContext,
   args: { readonly address: string; readonly purge?: boolean | undefined },
-): Promise<Impact[]> {
+): Promise<(Impact | NoImpact)[]> {
   const entry = await findEntry(context, parseAddress(args.address));
   if (entry?.mailboxId == null) return [];
 
@@ -99,7 +100,8 @@ export async function removalImpacts(
   const mailbox = summary.exists
     ? summary
     : (await findRemoved(context, { address })).find((each) => each.mailboxId === mailboxId);
-  return impactsOn({ address, mailboxId, messages: mailbox?.messages ?? 0 }, keepMs);
+  const own = impactsOn({ address, mailboxId, messages: mailbox?.messages ?? 0 }, keepMs);
+  return [...own, ...(await removalImpactsOnRules(context, address))];
 }
 
 export const erasureImpacts = async (context: AdminContext, scope: RemovedScope): Promise<Impact[]> =>

@@ -93,6 +93,13 @@ void test('a discard needs the same permission by every way, and a hidden rule i
   assert.match(await office.run(`account set ${bob} --forward ${sink}`), /"review" of the server discards/);
 });
 
+void test('removing the account of an exception warns, and needs no further permission', async () => {
+  const address = 'boss@example.org';
+  await runAll(`account add ${address}`, `rule add r --unless-to-account ${address} --redirect ${sink}`);
+  const { warnings } = await office.call('account-remove', { address }, operator('domain-admin', ['example.org']));
+  assert.match(warnings.join(), /A rule of the server discards more mail/);
+});
+
 void test('diverted mail is kept where recovering it overrules no other party', async () => {
   const kept = async (): Promise<string[]> => {
     const all: [number, string][] = [];
