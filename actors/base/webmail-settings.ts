@@ -6,7 +6,7 @@ export const webmailSettings: SettingTable = {
   'webmail.enabled': {
     is: choice('true', 'false'),
     byDefault: 'true',
-    does: 'Whether users can read and write mail in a browser at /mail. It also needs jmap.enabled and selfService.enabled.',
+    does: 'Whether users can read and write mail in a browser at /mail. It also needs jmap.enabled and selfService.enabled. Turning it off signs all users out.',
     permission,
   },
   'webmail.directory': {
@@ -19,6 +19,8 @@ export const webmailSettings: SettingTable = {
   },
 };
 
+export const webmailSwitches: readonly string[] = ['webmail.enabled', 'jmap.enabled', 'selfService.enabled'];
+
 /** Returns the key of the setting that turns the webmail off, or null if it is on. */
 export const webmailOffBy = (setting: SettingReader): string | null =>
-  ['webmail.enabled', 'jmap.enabled', 'selfService.enabled'].find((key) => setting(key) === 'false') ?? null;
+  webmailSwitches.find((key) => setting(key) === 'false') ?? null;

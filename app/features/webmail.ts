@@ -6,5 +6,15 @@ export default {
   settingSections: { webmail: { topic: 'people', title: 'Webmail', order: 60 } },
   routes: async ({ core }) => (await import('../../actors/edge/http/web/webmail-app.ts')).webmailApp(core),
   jmapMethods: async () => (await import('../../actors/edge/jmap/webmail/methods.ts')).webmailMethods,
+  async topics() {
+    const { followedQuery } = await import('../topics.ts');
+    const { clusterSettings, webmailClosureTopic } = await import('../../actors/base/settings/protocol.ts');
+    const query = { kind: 'webmailClosure' };
+    return {
+      [webmailClosureTopic]: followedQuery(clusterSettings, query, (outcome) =>
+        outcome.ok ? outcome.answer : undefined,
+      ),
+    };
+  },
   lifeCycle: async () => [(await import('../../actors/admin/account/webmail-holding.ts')).webmailHolding],
 } satisfies Feature;

@@ -40,6 +40,15 @@ export interface WaitingSetting {
   readonly hasStarted: boolean;
 }
 
+/** How often the webmail has been turned off, and when last. That ends the sessions of all accounts. */
+export interface WebmailClosure {
+  readonly count: number;
+  readonly atMs: number;
+}
+
+export const noWebmailClosure: WebmailClosure = { count: 0, atMs: 0 };
+export const webmailClosureTopic = 'webmail closure';
+
 export type SettingsCommand =
   /**
    * `value` null: back to the default. Refused with `unknownSetting` or `badSetting`.
@@ -63,6 +72,7 @@ export type SettingsCommand =
   | { readonly kind: 'addDomain' | 'finishRemoval'; readonly domain: string };
 
 export type SettingsQuery =
+  | { readonly kind: 'webmailClosure' }
   /**
    * All settings as they hold now: key -> text of the value, defaults included; those of a domain only where set.
    * Secrets come only when a `node` asks `withSecrets`; others read `set`, or '' when it is not.
@@ -104,6 +114,7 @@ export interface SettingsAnswers {
   finishRemoval: Record<string, never>;
   isRemovalUnfinished: boolean;
   providerChange: ProviderChange;
+  webmailClosure: WebmailClosure;
   all: Readonly<Record<string, { readonly value: string; readonly isDefault: boolean }>>;
   one: { readonly key: string; readonly value: string; readonly isDefault: boolean };
   patterns: readonly { readonly name: string; readonly does: string }[];

@@ -9,14 +9,17 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { isFuture } from '../../../runtime/base/time-range.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { parseDomain } from '../../mail/address.ts';
+import { webmailSwitches } from '../webmail-settings.ts';
 import {
   noProviderChange,
+  noWebmailClosure,
   type ProviderChange,
   type SettingChange,
   type SettingsAnswers,
   type SettingsCommand,
   type SettingsProtocol,
   type SettingsQuery,
+  type WebmailClosure,
 } from './protocol.ts';
 import type { KnownSetting, SettingCatalogue } from './lookup.ts';
 import {
@@ -35,6 +38,9 @@ const removalKey = (domain: string): readonly string[] => ['r', domain];
 const unfinishedKey = (domain: string): readonly string[] => ['u', domain];
 const historyKey = (number: number): readonly (string | number)[] => ['h', number];
 const providerChangeKey = ['p'];
+const closureKey = ['webmail'];
+
+const closureOf = (view: View): WebmailClosure => view.get<WebmailClosure>(closureKey) ?? noWebmailClosure;
 
 const providerChangeOf = (view: View): ProviderChange =>
   view.get<ProviderChange>(providerChangeKey) ?? noProviderChange;
@@ -157,6 +163,8 @@ const queriesOf = (catalogue: SettingCatalogue): CommandTable<View, SettingsQuer
 
   providerChange: providerChangeOf,
 
+  webmailClosure: closureOf,
+
   waiting: waitingRows,
 
   patterns: () => catalogue.patterns.map(({ name, does }) => ({ name, does })),
@@ -229,6 +237,8 @@ function noteChange(turn: Turn, known: KnownSetting, before: string | null, afte
   // In the same turn, so that no sign-in survives an interrupted change. Older nodes ignore the row.
   if ((key === 'oidc.issuer' || key === 'oidc.clientId') && before !== null && before !== '')
     turn.put(providerChangeKey, { revision: providerChangeOf(turn).revision + 1, atMs: turn.nowMs });
+  if (after === 'false' && webmailSwitches.includes(key))
+    turn.put(closureKey, { count: closureOf(turn).count + 1, atMs: turn.nowMs } satisfies WebmailClosure);
   remember(turn, key, shown(known, before), shown(known, after));
 }
 

@@ -9,6 +9,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { clusterSettings, noProviderChange, type ProviderChange } from '../../base/settings/protocol.ts';
 import type { Credential } from '../account/protocol.ts';
 import { providerLogouts, type ProviderSignIn, type Session, signInOf, type Subject } from '../sign-in/protocol.ts';
+import { hasEndedWithWebmail } from '../sign-in/webmail-closure.ts';
 import type { Identity } from './identity.ts';
 
 /** The credential of a mail connection that logged in with an access token. */
@@ -73,7 +74,9 @@ export async function isSignInValid(core: CoreApi, signIn: ProviderSignIn): Prom
 }
 
 /** Asks nothing for a session that did not begin at the provider. A session of release 0.1.0 has no `provider`. */
-export async function isSessionValid(core: CoreApi, { methods, provider, createdMs }: Session): Promise<boolean> {
+export async function isSessionValid(core: CoreApi, subject: Subject, session: Session): Promise<boolean> {
+  const { methods, provider, createdMs } = session;
+  if (await hasEndedWithWebmail(core, subject, session)) return false;
   if (!methods.includes('oidc')) return true;
   if (provider === undefined) return !(await hasEndedSince(core, null, createdMs));
   return await isSignInValid(core, provider);
@@ -82,7 +85,7 @@ export async function isSessionValid(core: CoreApi, { methods, provider, created
 /** Returns the complete sessions of a subject, without those that the provider has ended. */
 export async function validSessions(core: CoreApi, subject: Subject): Promise<readonly Session[]> {
   const sessions = await core.query(signInOf(subject), { kind: 'sessions' }, options);
-  const areValid = await Promise.all(sessions.map((session) => isSessionValid(core, session)));
+  const areValid = await Promise.all(sessions.map((session) => isSessionValid(core, subject, session)));
   return sessions.filter((_, index) => areValid[index]);
 }
 

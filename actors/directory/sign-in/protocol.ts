@@ -49,6 +49,8 @@ export interface NewSession {
   readonly idleMs: number;
   readonly lifetimeMs: number;
   readonly provider?: ProviderSignIn;
+  /** How often the webmail had been turned off before it began. Version 0.2.0 does not set it. */
+  readonly webmailClosures?: number;
 }
 
 export interface Session extends NewSession {

@@ -59,7 +59,7 @@ export function findLink(view: View, linkHash: string): LinkRow | null {
 }
 
 export function openSession(turn: Turn, fresh: NewSession, stage: Stage, methods: readonly SignInMethod[]): Session {
-  const { secretHash, stamp, clientAddress, userAgent, idleMs, lifetimeMs, provider } = fresh;
+  const { secretHash, stamp, clientAddress, userAgent, idleMs, lifetimeMs, provider, webmailClosures } = fresh;
   const isComplete = stage === 'complete';
   const peers = sessionRows(turn)
     .filter((row) => (row.stage === 'complete') === isComplete)
@@ -75,6 +75,7 @@ export function openSession(turn: Turn, fresh: NewSession, stage: Stage, methods
     idleMs,
     lifetimeMs,
     ...(provider && { provider }),
+    ...(webmailClosures !== undefined && { webmailClosures }),
     stage,
     methods,
     createdMs: turn.nowMs,

@@ -18,6 +18,7 @@ export const messageBytesMin = 256;
 const messagesAlwaysAllowed = 1_000;
 /** Use must fall below this share of the quota before the user is warned again. */
 const warnAgainShare = 0.8;
+const draftMargin = { share: 0.1, bytesMin: 16 * 2 ** 20, bytesMax: 128 * 2 ** 20, messages: 1_000 };
 
 /** @throws {OperationError} `badQuota` */
 export function checkQuota(quotaBytes: number): void {
@@ -28,6 +29,24 @@ export function checkQuota(quotaBytes: number): void {
 export function checkRoom(head: HeadRow, moreBytes: number): void {
   if (!hasRoom(head, moreBytes)) throw overQuota();
   checkMessageCount(head);
+}
+
+/**
+ * JMAP sends only what it has stored. So drafts, which become the sent copies, have a margin beyond the quota.
+ * @throws {OperationError} `overQuota`
+ */
+export function checkRoomForDraft(head: Mutable<HeadRow>, moreBytes: number): void {
+  checkMessageCount({ ...head, messages: head.messages - draftMargin.messages });
+  if (hasRoom(head, moreBytes)) return;
+
+  // A lowered quota or accepted mail can leave a mailbox far beyond its quota.
+  const fromBytes = Math.max(head.quotaBytes, Math.min(head.marginFromBytes || Infinity, head.usedBytes));
+  const marginBytes = Math.min(
+    Math.max(head.quotaBytes * draftMargin.share, draftMargin.bytesMin),
+    draftMargin.bytesMax,
+  );
+  if (head.usedBytes + moreBytes > fromBytes + marginBytes) throw overQuota();
+  head.marginFromBytes = fromBytes;
 }
 
 /** @throws {OperationError} `overQuota` if the quota allows no further message, however small */
@@ -54,6 +73,7 @@ export function tellIfCrossed(turn: Turn, head: Mutable<HeadRow>): void {
   const isFull = head.quotaBytes > 0 && head.usedBytes >= head.quotaBytes;
   if (isFull === head.isFull) return;
   head.isFull = isFull;
+  if (!isFull && head.marginFromBytes !== undefined) head.marginFromBytes = 0;
   for (const { key } of turn.range({ prefix: ['a'], limit: addressesMax })) tellAddress(turn, String(key[1]), isFull);
 }
 

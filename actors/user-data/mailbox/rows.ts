@@ -113,6 +113,8 @@ export interface HeadRow {
   readonly groupId?: string;
   /** The inbox got a warning, and use has not fallen well below its threshold since. Older nodes keep it unchanged. */
   readonly isWarnedOfQuota?: boolean;
+  /** The lowest use at which a draft was saved since the mailbox became full, or else 0. The margin for drafts counts from here. */
+  readonly marginFromBytes?: number;
   /** A timer that forgets old fingerprints is set; the same for tombstones. */
   readonly forgetsFingerprints: boolean;
   readonly forgetsTombstones: boolean;

@@ -11,6 +11,7 @@ import {
   sessionDefaults,
   signInOf,
 } from '../../../directory/sign-in/protocol.ts';
+import { lastWebmailClosure } from '../../../directory/sign-in/webmail-closure.ts';
 import type { AuthRequest } from './context.ts';
 import { writeCookie } from './cookies.ts';
 import { type Current, callerOf, csrfTokenOf, findSession, needsNewPassword } from './session.ts';
@@ -53,6 +54,7 @@ export async function startSession(
     userAgent: (c.req.header('user-agent') ?? '').slice(0, userAgentCharactersMax).replaceAll(/\p{C}/gu, '?'),
     idleMs: stayMs || Number(setting('auth.sessionIdle')),
     lifetimeMs: stayMs || Number(setting('auth.sessionLifetime')),
+    ...(request.realm === 'account' && { webmailClosures: (await lastWebmailClosure(core)).count }),
   });
   if (previous !== null) {
     await core.ask(signInOf(previous.user.subject), { kind: 'revoke', id: previous.session.id }, signInOptions);

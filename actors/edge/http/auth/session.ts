@@ -126,7 +126,7 @@ export async function sessionOfToken(context: SessionContext, realm: Realm, toke
     { kind: 'session', secretHash: hashSecret(token) },
     signInOptions,
   );
-  if (session === null || !(await isSessionValid(core, session))) return null;
+  if (session === null || !(await isSessionValid(core, subject, session))) return null;
   const user = await userOf(context, subject);
   return user?.stamp === session.stamp ? { user, session, token } : null;
 }

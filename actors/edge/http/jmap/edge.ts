@@ -3,6 +3,7 @@ import { minuteMs } from '../../../../runtime/base/durations.ts';
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { SideThreadClient } from '../../../../runtime/threads/side-thread.ts';
 import { LiveSettings } from '../../../base/live-settings.ts';
+import { webmailOffBy } from '../../../base/webmail-settings.ts';
 import { settingsTopic } from '../../../base/settings/protocol.ts';
 import { limits } from '../../jmap/call.ts';
 import {
@@ -139,7 +140,11 @@ export class JmapHttpEdge implements JmapEdge {
         isValid: async ({ login }) => (await login.refresh()) !== null,
         end,
       }),
-      this.context.core.subscribe(settingsTopic, () => void (this.isEnabled || this.#streams.forEach(end))),
+      this.context.core.subscribe(settingsTopic, () => {
+        if (webmailOffBy(this.settings.read) === null) return;
+        for (const stream of this.#streams)
+          if (!this.isEnabled || stream.login.caller.credential.kind === 'session') end(stream);
+      }),
     ];
   }
 }

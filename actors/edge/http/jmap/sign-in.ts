@@ -16,6 +16,7 @@ import { authenticateAccessToken } from '../../listener/bearer-login.ts';
 import { currentCredential } from '../../listener/current-credential.ts';
 import { bearerMechanisms } from '../../listener/sasl-bearer.ts';
 import type { SettingReader } from '../../../base/live-settings.ts';
+import { webmailOffBy } from '../../../base/webmail-settings.ts';
 import { readCookie } from '../auth/cookies.ts';
 import { type Current, needsNewPassword, requireCsrfToken, sessionOfToken, touch } from '../auth/session.ts';
 import type { RouteContext } from '../pages.ts';
@@ -127,7 +128,7 @@ function credentialLogin(context: RouteContext, who: Authenticated, client: Requ
 }
 
 async function usableSession({ node }: RouteContext, setting: SettingReader, token: string): Promise<Current | null> {
-  if (setting('selfService.enabled') === 'false') return null;
+  if (webmailOffBy(setting) !== null) return null;
   const current = await sessionOfToken(node, 'account', token);
   return current?.session.stage === 'complete' ? current : null;
 }

@@ -23,7 +23,7 @@ import {
   summariesPerCommandMax,
   type Uid,
 } from '../protocol.ts';
-import { checkMessageCount, checkRoom } from '../quota.ts';
+import { checkMessageCount, checkRoom, checkRoomForDraft } from '../quota.ts';
 import { noSuchFolder, notPermitted, tooMuchDeletedMail } from '../refusals.ts';
 import { adoptRetention, isKeptFull, keepMessage } from '../retention.ts';
 import { createdModSeqOf, isDeleted, messageKey, type MessageRow } from '../rows.ts';
@@ -113,7 +113,9 @@ export function addEmail(turn: Turn, command: Command<'addEmail'>): MailboxAnswe
   if (folderIds.length > copiesPerEmailMax) throw tooManyCopies();
   for (const folderId of folderIds) requireTarget(access, folderId);
   const flags = normaliseFlags(command.flags);
-  checkRoom(box.head, message.body.sizeBytes);
+  const isOwnDraft = access.grant === null && folderIds.every((id) => box.folder(id).row.specialUse === '\\Drafts');
+  if (isOwnDraft) checkRoomForDraft(box.head, message.body.sizeBytes);
+  else checkRoom(box.head, message.body.sizeBytes);
   const content = { ...contentOf(box, message, new Uint8Array(0), ''), internalDateMs };
   // Joining a hidden thread would tell another account which Message-IDs the hidden folders have.
   const [, threadFolders = []] = turn.get<ThreadCountsRow>(threadCountsKey(content.threadId)) ?? [];

@@ -238,3 +238,27 @@ void test('uploads release their bodies at the bound, after a day, and with the 
   box.ask({ kind: 'purge' });
   assert.deepEqual([box.holds.size, box.timers.size], [0, 0]);
 });
+
+void test('a full mailbox takes drafts and files them as sent, within a margin that does not grow', () => {
+  for (const usedMiB of [1, 40]) {
+    const box = prepare(new MailboxBench());
+    const add = (folder: string, mebibytes: number) => {
+      const mail = sampleMail();
+      const message = { ...mail, body: { ...mail.body, sizeBytes: mebibytes * 2 ** 20 } };
+      const facts = { message, flags: [], internalDateMs: 0, summary: null };
+      return box.ask({ kind: 'addEmail', ...owner, ...facts, folderIds: [box.folder(folder).folderId] }).id;
+    };
+    add('INBOX', usedMiB);
+    box.ask({ kind: 'setQuota', quotaBytes: 2 ** 20 });
+    assert.throws(() => add('Sent', 1), { code: 'overQuota' });
+
+    const sent = [add('Drafts', 8), add('Drafts', 8)];
+    const changes = sent.map((id) => ({ id, folders: { replace: [box.folder('Sent').folderId] } }));
+    assert.deepEqual(box.ask({ kind: 'changeEmails', ...owner, changes }).refusals, [null, null]);
+    assert.throws(() => add('Drafts', 1), { code: 'overQuota' });
+
+    box.ask({ kind: 'changeEmails', ...owner, changes: [{ id: sent[0]!, destroy: true }] });
+    add('Drafts', 8);
+    assert.throws(() => add('Drafts', 1), { code: 'overQuota' });
+  }
+});

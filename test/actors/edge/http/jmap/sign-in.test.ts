@@ -128,6 +128,25 @@ void describe('sign-in to JMAP', () => {
     await browser.ok('sign-out');
   });
 
+  void test('turning the webmail off ends its sessions and streams permanently', async () => {
+    const { address, auth } = await world.addLogin('ended@example.org');
+    const signIn = async () => {
+      const { browser, cookie } = await browserOf(address);
+      return { ...cookie, 'x-csrf-token': browser.csrfToken };
+    };
+    const before = await signIn();
+    const stream = await fetch(`${world.base}/jmap/events?types=*&closeafter=no&ping=0`, { headers: before });
+    assert.equal(stream.status, 200);
+
+    await world.set({ 'webmail.enabled': 'false' });
+    await stream.text();
+    assert.deepEqual(await world.admin.json(['session', 'list', '--account', address]), []);
+    assert.deepEqual([await world.statusWith(await signIn()), await world.statusWith(auth)], [401, 200]);
+
+    await world.set({ 'webmail.enabled': 'true' });
+    assert.deepEqual([await world.statusWith(before), await world.statusWith(await signIn())], [401, 200]);
+  });
+
   void test('CORS is granted to the configured origins, and other pages are refused even with a password', async () => {
     const { auth } = await world.addLogin('cors@example.org');
     const origin = 'https://webmail.example.org';
