@@ -9,6 +9,7 @@ import { seesAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, requireDomain } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
+import { holdRevokedMail, noImpacts } from '../scheduled/revoked-senders.ts';
 import { addressesAtOnceMax, grantHolders, withAliasDomains } from './address-scan.ts';
 
 const senders = z.array(z.string()).max(sendAsMax);
@@ -25,6 +26,7 @@ export const accountSendAs = adminRow({
   summary: 'List, grant or revoke the other addresses that an account may send as',
   args: z.strictObject({ address: z.string(), grant: senders, revoke: senders }),
   auditFields: ['grant', 'revoke'],
+  impacts: noImpacts,
   async run(context, args) {
     const { accountId } = await accountOf(context, args.address);
     const ref = accounts.ref(accountId);
@@ -41,7 +43,8 @@ export const accountSendAs = adminRow({
         fix: `run "ringpost account send-as ${address}" to list its permissions. It may always send as addresses that deliver to it.`,
       });
     }
-    return { address, ...(await ask(context, ref, { kind: 'changeSendAs', grant, revoke })) };
+    const changed = await ask(context, ref, { kind: 'changeSendAs', grant, revoke });
+    return { address, ...changed, ...(await holdRevokedMail(context, { accountId, address }, revoke)) };
   },
 });
 

@@ -1,5 +1,6 @@
-/** `ringpost scheduled list|hold|release|cancel`: the messages that wait for their time. */
+/** `ringpost scheduled list|hold|release|cancel|uncancel`: the messages that wait for their time. */
 import { z } from 'zod';
+import { fallback } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
@@ -14,9 +15,10 @@ import {
   type ScheduledMessage,
   schedulePartitions,
 } from '../../delivery/scheduled-mail/protocol.ts';
+import { type Impact, undoMs } from '../../operations/impacts/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { requireFeature } from '../require-feature.ts';
+import { isFeatureOn, requireFeature } from '../require-feature.ts';
 import { controlMsMax } from '../queue/queue-control.ts';
 import { accountArg, accountArgOf, accountOption, selectAccount, selectedDomains } from '../queue/selected-account.ts';
 
@@ -48,15 +50,22 @@ export const scheduledList = adminRow({
   },
 });
 
+const purgeArg = z.boolean().default(false);
+
+/** An older node erases a message at once. */
+const keepingOf = async (context: AdminContext, purge: boolean): Promise<{ readonly keepMs?: number }> =>
+  (await isFeatureOn(context, '0.3.0')) ? { keepMs: purge ? 0 : undoMs } : {};
+
 export const scheduledCancel = adminRow({
   name: 'scheduled-cancel',
   permission: 'queue.write',
   summary: 'Delete a scheduled message before it is sent',
   access: clusterWide,
-  args: z.strictObject({ id: mailId }),
-  async run(context, { id }) {
+  args: z.strictObject({ id: mailId, purge: purgeArg }),
+  async run(context, { id, purge }) {
     await requireFeature(context, 'sendingAtScale');
-    return await cancelScheduled(id, (ref) => ask(context, ref, { kind: 'cancel', mailId: id }));
+    const command = { kind: 'cancel', mailId: id, ...(await keepingOf(context, purge)) } as const;
+    return await cancelScheduled(id, (ref) => ask(context, ref, command));
   },
 });
 
@@ -64,13 +73,45 @@ const scheduledControl = adminRow({
   name: 'scheduled-control',
   permission: 'queue.write',
   summary: 'Hold, release or cancel the scheduled messages of an account, or count those that would change',
-  args: z.strictObject({ account: accountArg, action: z.enum(scheduleActions), preview: z.boolean() }),
+  args: z.strictObject({ account: accountArg, action: z.enum(scheduleActions), preview: z.boolean(), purge: purgeArg }),
   access: { scope: 'named', domains: selectedDomains },
-  async run(context, { account, action, preview }) {
+  async impacts(context, args) {
+    const { account, action, preview, purge } = args;
+    if (preview || (action !== 'cancel' && action !== 'uncancel')) return [];
     const { accountId } = (await selectAccount(context, account))!;
-    return { action, done: !preview, count: await controlScheduled(context, accountId, action, preview) };
+    const id = `scheduled ${accountId}`;
+    if (action === 'uncancel') return [{ id, effect: 'none' }];
+
+    const count = await controlScheduled(context, accountId, action, true, purge);
+    const { keepMs = 0 } = await keepingOf(context, purge);
+    const impact: Impact = {
+      id,
+      effect: 'destroy',
+      what: `The scheduled mail of ${account} is cancelled.`,
+      counts: { now: count, soon: count },
+      domains: await selectedDomains(args, context),
+      undo: keepMs === 0 ? null : `run "ringpost scheduled uncancel --account ${account}"`,
+    };
+    return count === 0 ? [] : [impact];
+  },
+  async run(context, { account, action, preview, purge }) {
+    const { accountId } = (await selectAccount(context, account))!;
+    const count = await controlScheduled(context, accountId, action, preview, purge);
+    const isBack = action === 'uncancel' && !preview && count > 0;
+    return { action, done: !preview, count, ...(isBack && { warnings: await reviewUncancelled(context, account) }) };
   },
 });
+
+/** Applies the rules that were added while the messages were cancelled. */
+async function reviewUncancelled(context: AdminContext, account: string): Promise<string[]> {
+  const { reviewScheduled } = await import('../../delivery/routing/review-scheduled.ts');
+  const review = reviewScheduled({ ...context, options: { principal: context.principal } });
+  const problems = await review.then(
+    () => [],
+    fallback(['Rules that were added since could not be applied to all of it.']),
+  );
+  return [`The mail is on hold. To send it, run "ringpost scheduled release --account ${account}".`, ...problems];
+}
 
 /** Returns the number of messages that changed, or that would change. @throws {OperationError} `featureOff` */
 export async function controlScheduled(
@@ -78,9 +119,11 @@ export async function controlScheduled(
   accountId: string,
   action: ScheduleAction,
   preview = false,
+  purge = false,
 ): Promise<number> {
-  await requireFeature(context, '0.2.0');
-  const command = { kind: 'control', action, accountId, preview } as const;
+  await requireFeature(context, action === 'uncancel' ? '0.3.0' : '0.2.0');
+  const keeping = action === 'cancel' && (await keepingOf(context, purge));
+  const command = { kind: 'control', action, accountId, preview, ...keeping } as const;
   const answers = await Promise.all(schedulePartitions.map((ref) => ask(context, ref, command, controlMsMax)));
   return answers.reduce((sum, { count }) => sum + count, 0);
 }
@@ -127,13 +170,18 @@ export const scheduledCli: readonly CliRow[] = [
     'Release the held scheduled messages of an account',
     'Each is sent at its time, or now if that has passed.',
   ),
+  controlCli(
+    'uncancel',
+    'Bring back the scheduled messages that an operator has cancelled',
+    'It works for a day. They come back on hold, and "ringpost scheduled release" sends them.',
+  ),
   {
     name: 'scheduled cancel',
     permission: scheduledCancel.permission,
     summary: scheduledCancel.summary,
-    details: 'This cannot be undone, and the sender is not notified.',
+    details: '"ringpost scheduled uncancel" undoes it for a day. The sender is not notified.',
     args: [{ name: '[id]', summary: 'message id, as "ringpost scheduled list" shows it' }],
-    options: controlOptions,
+    options: [...controlOptions, { flags: '--purge', summary: 'erase at once, also what was cancelled before' }],
     examples: [
       'ringpost scheduled cancel 01kd7c2m4x8e5t9q3v6b0n1r2s',
       'ringpost scheduled cancel --account ann@example.org --yes',
@@ -144,7 +192,10 @@ export const scheduledCli: readonly CliRow[] = [
       if ((id === null) === (input.option('account') === null))
         throw wrongUsage('Give either a message id or --account.');
       if (id === null) return runControl(cli, input, 'cancel');
-      const cancelled = await cli.node.call(scheduledCancel, { id: id.toLowerCase() });
+      const cancelled = await cli.node.call(scheduledCancel, {
+        id: id.toLowerCase(),
+        ...(input.flag('purge') && { purge: true }),
+      });
       await cli.print(
         cancelled,
         (row) => `Cancelled ${row.mailId}, which was scheduled for ${formatTime(row.sendAtMs)}.`,
@@ -156,10 +207,11 @@ export const scheduledCli: readonly CliRow[] = [
 async function runControl(cli: Cli, input: Input, action: ScheduleAction): Promise<void> {
   const account = input.option('account');
   if (account === null) throw wrongUsage('Select the messages with --account.');
-  const result = { hold: 'held', release: 'released', cancel: 'cancelled' }[action];
+  const result = { hold: 'held', release: 'released', cancel: 'cancelled', uncancel: 'brought back' }[action];
+  const args = { account, action, ...(action === 'cancel' && input.flag('purge') && { purge: true }) };
   const line = (count: number, verb: string): string =>
     `${formatPlural(count, 'scheduled message', 'scheduled messages')} ${verb} ${result}.`;
-  const planned = await cli.node.call(scheduledControl, { account, action, preview: true });
+  const planned = await cli.node.call(scheduledControl, { ...args, preview: true });
   const isAgreed = async (): Promise<boolean> =>
     !cli.isJson &&
     (await confirm(cli.io, {
@@ -168,7 +220,7 @@ async function runControl(cli: Cli, input: Input, action: ScheduleAction): Promi
       withoutTerminal: 'refuse',
     }));
   const isMeant = planned.count > 0 && (input.flag('yes') || (await isAgreed()));
-  const outcome = isMeant ? await cli.node.call(scheduledControl, { account, action, preview: false }) : planned;
+  const outcome = isMeant ? await cli.node.call(scheduledControl, { ...args, preview: false }) : planned;
   await cli.print(outcome, ({ done, count }) => {
     if (count === 0) return `No scheduled messages match; nothing was ${result}.`;
     if (done) return line(count, count === 1 ? 'was' : 'were');

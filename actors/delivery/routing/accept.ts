@@ -131,6 +131,7 @@ export async function acceptMail(
     : await fullPlan(work, { ruling, named: routed, allowed, kept, isForAll: isScheduled && isCounted }, options);
   const isWaiting = isScheduled || extras?.held?.some(({ cause }) => cause.reason !== 'spam') === true;
   const addressing = isWaiting ? await (await import('./addressing.ts')).addressingOf(work, resolved) : null;
+  const senders = isScheduled ? await (await import('./borrowed-senders.ts')).borrowedSenders(work) : null;
   const { sentCopy, tracked, contentHash, dsn, call } = incoming;
   // Every message passes here, and spreading these objects takes several percent of its CPU time.
   const parcel = {
@@ -148,6 +149,7 @@ export async function acceptMail(
     call,
     extras,
     addressing,
+    senders,
   };
   const reached = ruling === null ? routed : [...routed, ...allowed];
   if (isUnsure) await preserveEarly(work, parcel, reached);

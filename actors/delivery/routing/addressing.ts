@@ -75,7 +75,7 @@ async function holderBehind(asker: Asker, routed: RoutedRecipient): Promise<Hold
 const allKeys = (route: Destinations): string[] => [...destinationKeys(route), ...(route.bypassedMailboxIds ?? [])];
 
 /** An address that does not exist stands for the catch-all or postmaster. */
-async function holderOf(asker: Asker, text: string, isFallback = false): Promise<Holder | null> {
+export async function holderOf(asker: Asker, text: string, isFallback = false): Promise<Holder | null> {
   const address = parseSender(text);
   const found = await new AddressLookup(asker.core, asker.options, null).find(address);
   if (found.kind !== 'target') return null;
@@ -136,7 +136,7 @@ async function routeTo(
   return await routeTo(asker, { ...holder, type: 'group', id: group.groupId }, routed);
 }
 
-async function presentAddress({ core, options }: Asker, holder: Holder): Promise<string | null> {
+export async function presentAddress({ core, options }: Asker, holder: Holder): Promise<string | null> {
   if (holder.type === 'alias') return holder.address;
   if (holder.type === 'group')
     return (await core.query(groups.ref(holder.id), { kind: 'facts' }, options))?.address ?? null;

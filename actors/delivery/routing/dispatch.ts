@@ -28,7 +28,7 @@ import { type IncomingMessage, type Recipient, groupedByMailbox } from '../../ma
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import type { Outgoing, OutgoingMessage } from '../../mail/outgoing.ts';
 import type { PlannedPost } from '../../mail/post.ts';
-import { scheduleOf } from '../scheduled-mail/protocol.ts';
+import { type BorrowedSender, scheduleOf } from '../scheduled-mail/protocol.ts';
 import {
   type Branch,
   type Extras,
@@ -58,6 +58,7 @@ export interface Parcel extends CopiedMail {
   /** `named` are the recipients before any rule, so that a resend reaches the same spool whatever the rules decide then. */
   readonly extras?: (Extras & { readonly named: readonly RoutedRecipient[] }) | undefined;
   readonly addressing?: Addressing | null;
+  readonly senders?: readonly BorrowedSender[] | null;
 }
 
 export interface Taken {
@@ -158,7 +159,13 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
     const spoolKey = spoolFor(parcel).key;
     const held = await core.ask(
       scheduleOf(spoolKey),
-      { kind: 'hold', sendAtMs, spoolKey, accept: accept() } as const,
+      {
+        kind: 'hold',
+        sendAtMs,
+        spoolKey,
+        accept: accept(),
+        ...(parcel.senders?.length ? { senders: parcel.senders } : {}),
+      } as const,
       options,
     );
     // If the node fails between the two commits, the scheduled mail recognises the resend until a day after it is sent.

@@ -6,6 +6,7 @@
  */
 import { hash } from 'node:crypto';
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { Holder } from '../addressees.ts';
 import type { SpoolCommand } from '../spool/protocol.ts';
 import type { WaitingPage, WaitingQuery } from '../waiting-mail.ts';
 import type { Suppression } from '../../tracking/suppression/protocol.ts';
@@ -19,15 +20,30 @@ export interface ScheduledMessage {
   readonly sizeBytes: number;
   /** The account that submitted it. An older leader does not name it. */
   readonly accountId?: string;
-  /** An operator has held it, so it is not sent until it is released. */
+  /** It is not sent until it is released. */
   readonly isHeld?: true;
 }
 
-export const scheduleActions = ['hold', 'release', 'cancel'] as const;
+/** An address that the account must still be allowed to use at the time of sending. It needs the release level 0.3.0. */
+export interface BorrowedSender {
+  readonly address: string;
+  readonly holder: Holder | null;
+}
+
+/** `uncancel` brings cancelled messages back as held. It needs the release level 0.3.0. */
+export const scheduleActions = ['hold', 'release', 'cancel', 'uncancel'] as const;
 export type ScheduleAction = (typeof scheduleActions)[number];
 
 export type ScheduledMailCommand =
-  | { readonly kind: 'hold'; readonly sendAtMs: number; readonly spoolKey: string; readonly accept: SpoolCommand }
+  | {
+      readonly kind: 'hold';
+      readonly sendAtMs: number;
+      readonly spoolKey: string;
+      readonly accept: SpoolCommand;
+      readonly senders?: readonly BorrowedSender[];
+    }
+  /** Holds one message. Needs the release level 0.3.0. */
+  | { readonly kind: 'stop'; readonly mailId: string }
   /** Changes all messages of an account, or counts those that would change. Needs the release level 0.2.0. */
   | {
       readonly kind: 'control';
@@ -36,6 +52,8 @@ export type ScheduledMailCommand =
       readonly preview: boolean;
       /** Marks a `hold` as that of a suspension, and limits a `release` to such holds. Needs the level 0.3.0. */
       readonly isPause?: true;
+      /** How long `cancel` keeps the messages. 0 also erases those that were cancelled before. Needs the level 0.3.0. */
+      readonly keepMs?: number;
       readonly progress?: { readonly after: string; readonly count: number };
     }
   /** Replaces a message that still has this revision, and brings its new bodies. Needs the release level 0.2.0. */
@@ -43,7 +61,7 @@ export type ScheduledMailCommand =
   /** Sends a due message that still has this revision, with other copies if it brings them. Needs the release level 0.3.0. */
   | { readonly kind: 'send'; readonly mailId: string; readonly revision: number; readonly accept?: SpoolCommand }
   /** With `submitter`, only a message of that account is cancelled. */
-  | { readonly kind: 'cancel'; readonly mailId: string; readonly submitter?: string };
+  | { readonly kind: 'cancel'; readonly mailId: string; readonly submitter?: string; readonly keepMs?: number };
 
 /** In the order of sending. */
 export type ScheduledMailQuery = {
@@ -63,9 +81,14 @@ export interface ScheduledMailAnswers {
   /** False if the message has left or changed. */
   revise: boolean;
   send: boolean;
+  stop: boolean;
   /** Counts the messages that name an account, up to `limit`. Needs the release level 0.3.0. */
   addressedTo: number;
-  message: { readonly accept: SpoolCommand; readonly revision: number } | null;
+  message: {
+    readonly accept: SpoolCommand;
+    readonly revision: number;
+    readonly senders?: readonly BorrowedSender[];
+  } | null;
   list: readonly ScheduledMessage[];
   waiting: WaitingPage;
 }

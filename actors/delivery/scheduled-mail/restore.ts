@@ -21,7 +21,7 @@ export const scheduledMailRestore = (accounts: ReadonlyMap<string, RestoredAccou
   compares: [],
   async actor(actor) {
     // The index is built again, in case it has lost rows or names messages that are lost. Checks of the suppression list begin again.
-    for (const name of ['d', 'h', 'c', 'r', 'a', 't'])
+    for (const name of ['d', 'h', 'c', 'r', 'a', 't', 'z'])
       for await (const { key } of actor.rows([name])) actor.delete(key);
     const backlog = new RestoredBacklog();
     for await (const { key, value: stored } of actor.rows<HeldRow>(['m'])) {

@@ -2,7 +2,7 @@
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import { bodiesOfAccept, type SpoolCommand } from '../spool/protocol.ts';
 import type { Suppression } from '../../tracking/suppression/protocol.ts';
-import type { ScheduledMessage } from './protocol.ts';
+import type { BorrowedSender, ScheduledMessage } from './protocol.ts';
 import { submittingAccountOf } from '../../mail/message.ts';
 
 export interface HeldRow {
@@ -17,17 +17,23 @@ export interface HeldRow {
   readonly isPaused?: true;
   /** How often changed rules have replaced `accept`. */
   readonly revision?: number;
+  readonly senders?: readonly BorrowedSender[];
+  /** An operator has cancelled it. It is in no list and no count, and is erased at this time. */
+  readonly keptUntilMs?: number;
 }
 
 export const heldKey = (mailId: string) => ['m', mailId];
 /** Its value is the `ScheduledMessage`. The timer does not read the index of stopped messages. */
-export const dueKey = (row: HeldRow) => [row.isStopped === true ? 'h' : 'd', row.sendAtMs, row.accept.message.mailId];
-/** Replaces the `dueKey` of a message with `addressing` from its time until the command `send`. */
+export const dueKey = (row: HeldRow) =>
+  row.keptUntilMs !== undefined
+    ? ['z', row.keptUntilMs, row.accept.message.mailId]
+    : [row.isStopped === true ? 'h' : 'd', row.sendAtMs, row.accept.message.mailId];
+/** Replaces the `dueKey` of a message with `addressing` or `senders` from its time until the command `send`. */
 export const routingKey = (row: HeldRow) => ['a', row.sendAtMs, row.accept.message.mailId];
 /** One for each account that the message names. */
-export const addresseeKeys = ({ accept: { addressing, message } }: HeldRow): string[][] =>
+export const addresseeKeys = ({ accept: { addressing, message }, keptUntilMs }: HeldRow): string[][] =>
   (addressing?.addressees ?? []).flatMap(({ holder }) =>
-    holder?.type === 'account' ? [['t', holder.id, message.mailId]] : [],
+    holder?.type === 'account' && keptUntilMs === undefined ? [['t', holder.id, message.mailId]] : [],
   );
 /** Present from the time of sending until the suppression list has answered. The `dueKey` is gone meanwhile. */
 export interface CheckRow {
@@ -54,8 +60,8 @@ export const releaseTimer = 'release';
 export const bodiesOf = (accept: SpoolCommand): { readonly body: BodyRef; readonly tag: string }[] =>
   bodiesOfAccept(accept).map((body, at) => ({ body, tag: `${accept.message.mailId} ${at}` }));
 
-export const chargedAccountOf = ({ accept: { message } }: HeldRow): string | null =>
-  message.checkedAtMs === undefined ? null : submittingAccountOf(message.envelope);
+export const chargedAccountOf = ({ accept: { message }, keptUntilMs }: HeldRow): string | null =>
+  message.checkedAtMs === undefined || keptUntilMs !== undefined ? null : submittingAccountOf(message.envelope);
 
 export function summaryOf({
   sendAtMs,

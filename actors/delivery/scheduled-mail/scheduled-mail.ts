@@ -57,7 +57,7 @@ const repeatCheckMs = hourMs;
 const jumpCheckMs = 10_000;
 
 const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> = {
-  hold(turn, { sendAtMs, spoolKey, accept }) {
+  hold(turn, { sendAtMs, spoolKey, accept, senders }) {
     const known = turn.get<string>(knownKey(spoolKey));
     checkFitsSpool(accept);
     if (known !== undefined) {
@@ -70,7 +70,15 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
       return { mailId: known, resend: true };
     }
     const { mailId, envelope, body, header } = accept.message;
-    const row: HeldRow = { sendAtMs, spoolKey, accept, ...(precedesHold(turn, accept) && { isStopped: true }) };
+    const earlier = turn.get<HeldRow>(heldKey(mailId));
+    if (earlier?.keptUntilMs !== undefined) remove(turn, earlier);
+    const row: HeldRow = {
+      sendAtMs,
+      spoolKey,
+      accept,
+      ...(senders && { senders }),
+      ...(precedesHold(turn, accept) && { isStopped: true }),
+    };
     const summary = summaryOf(row);
     enter(turn, row);
     count(turn, row, 1);
@@ -91,16 +99,22 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
     return { mailId, resend: false };
   },
 
-  cancel(turn, { mailId, submitter }) {
-    const row = turn.get<HeldRow>(heldKey(mailId));
+  cancel(turn, { mailId, submitter, keepMs }) {
+    const row = keepMs === 0 ? turn.get<HeldRow>(heldKey(mailId)) : scheduledRow(turn, mailId);
     if (row === undefined || (submitter !== undefined && row.accept.message.envelope.submitter !== submitter))
       return null;
-    cancel(turn, row);
+    cancel(turn, row, keepMs);
     return summaryOf(row);
   },
 
+  stop(turn, { mailId }) {
+    const row = scheduledRow(turn, mailId);
+    if (row !== undefined) setStopped(turn, row, true);
+    return row !== undefined;
+  },
+
   revise(turn, { revision, accept }) {
-    const row = turn.get<HeldRow>(heldKey(accept.message.mailId));
+    const row = scheduledRow(turn, accept.message.mailId);
     if (row === undefined || (row.revision ?? 0) !== revision) return false;
     replace(turn, row, accept);
     return true;
@@ -118,7 +132,7 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
   },
 
   control(turn, command) {
-    const { action, accountId, preview, isPause, progress } = command;
+    const { action, accountId, preview, isPause, keepMs, progress } = command;
     if (!preview && !isPause && action === 'hold') turn.put(stoppedKey(accountId), turn.nowMs);
     if (!preview && !isPause && action === 'release') turn.delete(stoppedKey(accountId));
     const from = progress === undefined ? {} : { from: heldKey(progress.after) };
@@ -133,11 +147,16 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
       const isDone = row.isPaused
         ? isPause && action === 'hold'
         : action === (isHeld ? 'hold' : 'release') || (isPause && isHeld);
-      if (submitter !== accountId || isDone) continue;
+      if (
+        submitter !== accountId ||
+        (row.keptUntilMs === undefined ? isDone || action === 'uncancel' : !reachesCancelled(turn, row, command))
+      )
+        continue;
       reached.count++;
       if (preview) continue;
       recipients += recipientCount;
-      if (action === 'cancel') cancel(turn, row);
+      if (action === 'cancel') cancel(turn, row, keepMs);
+      else if (action === 'uncancel') uncancel(turn, row);
       else setStopped(turn, row, action === 'hold', isPause);
     }
     return rows.length < controlledPerTurnMax
@@ -156,15 +175,17 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
     if (query.kind === 'addressedTo') return view.range({ prefix: ['t', query.accountId], limit: query.limit }).length;
     if (query.kind === 'waiting')
       return waitingPage<HeldRow>(view, 'm', query.after, ({ accept }) => [sentMailOf(accept)]);
-    const row = view.get<HeldRow>(heldKey(query.mailId));
-    return row === undefined ? null : { accept: row.accept, revision: row.revision ?? 0 };
+    const row = scheduledRow(view, query.mailId);
+    return row === undefined
+      ? null
+      : { accept: row.accept, revision: row.revision ?? 0, ...(row.senders && { senders: row.senders }) };
   },
   notice: checked,
   timer(turn, name) {
     if (name === backlogTimer) return reportBacklog(turn, 'scheduled');
     releaseDue(turn);
     forget(turn);
-    const times = ['d', 'r', 'x'].flatMap((index) =>
+    const times = ['d', 'r', 'x', 'z'].flatMap((index) =>
       turn.range({ prefix: [index], limit: 1 }).map(({ key }) => Number(key[1])),
     );
     if (turn.range({ prefix: ['a'], limit: 1 }).length > 0) {
@@ -178,6 +199,18 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
     if (turn.get(wakeKey) !== undefined) wakeAt(turn, 0);
   },
 };
+
+function scheduledRow(view: View, mailId: string): HeldRow | undefined {
+  const row = view.get<HeldRow>(heldKey(mailId));
+  return row?.keptUntilMs === undefined ? row : undefined;
+}
+
+/** A message that its sender has scheduled again does not come back. */
+const reachesCancelled = (
+  view: View,
+  row: HeldRow,
+  command: ScheduledMailCommand & { readonly kind: 'control' },
+): boolean => (command.action === 'uncancel' ? view.get(knownKey(row.spoolKey)) === undefined : command.keepMs === 0);
 
 function list(view: View, { after, limit, isDue }: ScheduledMailQuery): ScheduledMessage[] {
   const rowsMax = Math.min(limit, listedMax);
@@ -194,8 +227,8 @@ function enter(turn: Turn, row: HeldRow): void {
   turn.put(heldKey(row.accept.message.mailId), row);
   turn.put(dueKey(row), summaryOf(row));
   for (const key of addresseeKeys(row)) turn.put(key, null);
-  if (row.isStopped !== true && row.sendAtMs < (turn.get<number>(wakeKey) ?? Number.POSITIVE_INFINITY))
-    wakeAt(turn, row.sendAtMs);
+  const dueMs = row.keptUntilMs ?? (row.isStopped === true ? Infinity : row.sendAtMs);
+  if (dueMs < (turn.get<number>(wakeKey) ?? Infinity)) wakeAt(turn, dueMs);
 }
 
 function replace(turn: Turn, row: HeldRow, accept: SpoolCommand): HeldRow {
@@ -222,12 +255,34 @@ function count(turn: Turn, row: HeldRow, by: 1 | -1): void {
   if (accountId !== null) changeBacklog(turn, accountId, by, row.accept.message.body.sizeBytes);
 }
 
-function cancel(turn: Turn, row: HeldRow): void {
-  remove(turn, row);
+function cancel(turn: Turn, row: HeldRow, keepMs = 0): void {
+  if (row.keptUntilMs !== undefined) return remove(turn, row);
+
+  if (keepMs === 0) remove(turn, row);
+  else {
+    leaveIndexes(turn, row);
+    count(turn, row, -1);
+    enter(turn, { ...row, keptUntilMs: turn.latestMs + keepMs });
+  }
+
   // The sender may schedule the same message again.
   turn.delete(knownKey(row.spoolKey));
   recordChange(turn, row, 'cancelled');
   tellCancelled(turn, row.accept.message);
+}
+
+/** It comes back as held, because its account may have been secured or removed meanwhile. */
+function uncancel(turn: Turn, cancelled: HeldRow): void {
+  const { keptUntilMs: _kept, ...row } = cancelled;
+  const { mailId, envelope } = row.accept.message;
+  turn.delete(dueKey(cancelled));
+  turn.put(knownKey(row.spoolKey), mailId);
+  count(turn, row, 1);
+  setStopped(turn, row, true);
+
+  if (envelope.reportTo === undefined) return;
+  const { mailboxId, id } = envelope.reportTo;
+  turn.tell(mailboxes.ref(mailboxId), { kind: 'reportSubmissions', id, mailId, undoStatus: 'pending' });
 }
 
 function setStopped(turn: Turn, { isPaused: _replaced, ...row }: HeldRow, isStopped: boolean, isPause?: true): void {
@@ -255,7 +310,8 @@ function releaseDue(turn: Turn): void {
       const row = turn.get<HeldRow>(heldKey(String(key[2])))!;
       recipients += summaryOf(row).recipientCount;
       turn.delete(key);
-      if (index === 'd' && row.accept.addressing !== undefined) turn.put(routingKey(row), summaryOf(row));
+      if (index === 'd' && (row.accept.addressing ?? row.senders) !== undefined)
+        turn.put(routingKey(row), summaryOf(row));
       else if (!askSuppressionList(turn, row)) release(turn, row, []);
     }
   }
@@ -296,6 +352,14 @@ function release(turn: Turn, row: HeldRow, entries: readonly Suppression[]): voi
 }
 
 function forget(turn: Turn): void {
+  let recipients = 0;
+  for (const { key } of turn.range({ prefix: ['z'], to: ['z', turn.earliestMs + 1], limit: recipientsPerTurn })) {
+    const row = turn.get<HeldRow>(heldKey(String(key[2])))!;
+    remove(turn, row);
+    recipients += summaryOf(row).recipientCount;
+    if (recipients >= recipientsPerTurn) break;
+  }
+
   for (const { key } of turn.range({ prefix: ['x'], to: ['x', turn.earliestMs + 1], limit: forgottenPerTurnMax })) {
     turn.delete(key);
     turn.delete(knownKey(String(key[2])));

@@ -5,6 +5,7 @@ import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { recipientsOf } from '../../mail/message.ts';
 import type { Work } from '../routing/accept.ts';
 import { presentRoutes } from '../routing/addressing.ts';
+import { holdIfRevoked } from '../routing/borrowed-senders.ts';
 import type { Rerouting } from '../routing/reroute.ts';
 import { branchesOf, type SpoolCommand } from '../spool/protocol.ts';
 import type { ScheduledMailProtocol, ScheduledMessage } from './protocol.ts';
@@ -32,10 +33,13 @@ export async function sendDue(context: Work['context'], partition: Partition): P
 async function send(context: Work['context'], partition: Partition, mailId: string): Promise<void> {
   const { core, options } = context;
   const stored = await core.query(partition, { kind: 'message', mailId } as const, options);
-  const addressing = stored?.accept.addressing;
-  if (stored === null || addressing === undefined) return;
+  if (stored === null) return;
+  const { addressing, message } = stored.accept;
+  if (stored.senders !== undefined && (await holdIfRevoked(context, partition, message, stored.senders))) return;
 
   const command = { kind: 'send', mailId, revision: stored.revision } as const;
+  if (addressing === undefined) return void (await core.ask(partition, command, options));
+
   const routes = await presentRoutes(context, addressing);
   const unchanged = routes.map((route, at) => (route === addressing.addressees[at]!.routed ? route : null));
   if (!unchanged.includes(null) && !isRedirected(stored.accept))

@@ -55,7 +55,7 @@ export interface SubmissionReports {
   readonly id: string;
   /** The message that the report is about. The id of a destroyed record can be used again for another. */
   readonly mailId?: string;
-  readonly undoStatus?: 'final' | 'canceled';
+  readonly undoStatus?: 'pending' | 'final' | 'canceled';
   readonly outcomes?: readonly Outcome[];
   /** Confirms the commit of the message under this id. */
   readonly acceptedAs?: string;

@@ -27,7 +27,7 @@ const cancelMessage = ({ mailId, recipientCount, sendAtMs }: Message) =>
     title: 'Delete this scheduled message?',
     text:
       `It is due on ${formatTime(sendAtMs)}, for ${formatCount(recipientCount, 'recipient')}. ` +
-      'This cannot be undone, and the sender is not notified.',
+      'The sender is not notified. For a day, "ringpost scheduled uncancel" brings it back.',
     submitLabel: 'Delete message',
     isDanger: true,
     fields: {},
