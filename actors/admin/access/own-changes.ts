@@ -72,7 +72,12 @@ export async function announceChange(
   const { mailboxId = account.mailboxId, repeatKey = null } = options;
   const client = mailboxId === account.mailboxId ? caller.clientAddress?.replace(/^::ffff:(?=\d+\.)/i, '') : undefined;
   const origin = `${protocolNames[caller.via] ?? 'web browser'}${client === undefined ? '' : `, from ${client}`}`;
-  const notice = { requester: `someone logged in as ${account.address} (${origin})`, acts, repeatKey };
+  const notice = {
+    requester: `someone logged in as ${account.address} (${origin})`,
+    acts,
+    repeatKey,
+    mayWait: name === 'password',
+  };
   await storeNotice({ core, clock, random, principal: principalOf(account) }, mailboxId, notice);
 }
 

@@ -4,10 +4,14 @@
  * The notice is stored in INBOX before the request runs, and the request fails if it cannot be stored. It goes straight to the
  * mailbox, so no forward, Sieve script, relay host, spam check or quota applies to it.
  */
+import { errorData } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import {
+  accountOfMailbox,
+  composeNotice,
   mailboxesReached,
   type NoticeContext,
+  type NoticeText,
   readableTime,
   storeInInbox,
 } from '../../delivery/routing/server-notice.ts';
@@ -15,6 +19,8 @@ import type { AdminContext } from '../admin-context.ts';
 import { targetOf } from '../directory.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { digest } from '../../mail/fingerprint.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { isFeatureOn } from '../require-feature.ts';
 import type { UserNotice } from './access.ts';
 
 const atOnceMax = 32;
@@ -27,6 +33,8 @@ interface Notice {
   readonly acts: readonly string[];
   /** The mailbox stores one notice for equal keys, requesters and acts, for a day. Null stores each. */
   readonly repeatKey: string | null;
+  /** Lets the request run on a full disk. The notice then arrives once there is space. */
+  readonly mayWait: boolean;
 }
 
 /** Stores one message in each mailbox that now receives the mail of one of the addresses. */
@@ -45,6 +53,7 @@ export async function notifyUsers(context: AdminContext, notices: readonly UserN
       requester: `the operator "${context.caller.name}" of your mail server`,
       acts: [...new Set(each.map(({ act }) => act))],
       repeatKey: each.every(({ isBulk }) => isBulk) ? 'bulk' : null,
+      mayWait: true,
     }),
   );
 }
@@ -61,7 +70,21 @@ export async function storeNotice(context: NoticeContext, mailboxId: string, not
     'This can give another person access to your mail, or let them send mail in your name.',
     'If you did not expect it, contact the administrator of your mail server. The audit log shows the outcome of the request.',
   ];
-  await storeInInbox(context, mailboxId, fingerprint, (to) => ({ subject: `Security notice for ${to}`, lines }));
+  const textFor = (to: string): NoticeText => ({ subject: `Security notice for ${to}`, lines });
+  try {
+    await storeInInbox(context, mailboxId, fingerprint, textFor);
+  } catch (error) {
+    if (!notice.mayWait || errorData(error).code !== 'storageFull' || !(await isFeatureOn(context, '0.3.0')))
+      throw error;
+
+    const account = await accountOfMailbox(context, mailboxId);
+    if (account === null) return;
+
+    const text = new TextDecoder().decode(await composeNotice(context, account.address, textFor(account.address)));
+    const command = { kind: 'deferNotice', text, fingerprint } as const;
+    const { isStored } = await context.core.ask(mailboxes.ref(mailboxId), command, { principal: context.principal });
+    if (!isStored) throw error;
+  }
 }
 
 /** An act can quote an intruder's text, which must not add lines or reorder the others. */

@@ -165,7 +165,8 @@ export const address: ActorKind<AddressProtocol> = {
   kind: 'address',
   rowVersion: 1,
   // Removing an account retargets the aliases that include it, and securing one ends its forward.
-  runsOnFullDisk: (command) => ['release', 'retarget', 'replaceTarget', 'amendMailbox'].includes(command),
+  runsOnFullDisk: (command) =>
+    ['release', 'retarget', 'changeTargets', 'markFiltered', 'replaceTarget', 'amendMailbox'].includes(command),
   indexedRows: {
     t({ target }: TargetRow) {
       // An account knows its primary address, so one without references adds nothing to the index.

@@ -311,7 +311,8 @@ const queries: CommandTable<View, GroupQuery, GroupAnswers> = {
 export const groupKind: ActorKind<GroupProtocol> = {
   kind: groups.kind,
   rowVersion: 1,
-  runsOnFullDisk: (command) => ['forget', 'renameMember', 'unsubscribe', 'remove'].includes(command),
+  runsOnFullDisk: (command) =>
+    ['set', 'provision', 'changeMembers', 'forget', 'renameMember', 'unsubscribe', 'remove'].includes(command),
   indexedRows: {
     f: (group: FactsRow) => [termOf(group.address), ...group.owners, ...mailboxesOf(group)],
     m: ({ address, account }: MemberRow) => [termOf(address), ...(account ? [account.accountId] : [])],

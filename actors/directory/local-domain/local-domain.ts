@@ -148,7 +148,16 @@ export const localDomain: ActorKind<LocalDomainProtocol> = {
   kind: 'local-domain',
   rowVersion: 1,
   runsOnFullDisk: (command) =>
-    ['markPurged', 'setPolicy', 'forget', 'remove', 'removeKey', 'clearRelayRecipients'].includes(command),
+    [
+      'markPurged',
+      'setPolicy',
+      'retype',
+      'forget',
+      'remove',
+      'setKeyState',
+      'removeKey',
+      'clearRelayRecipients',
+    ].includes(command),
   indexedRows: {
     p: ({ postmaster, catchAll, aliasOf }: DomainPolicy) => [
       ...[postmaster, catchAll].flatMap((address) => (address === null ? [] : addressTerms(address))),

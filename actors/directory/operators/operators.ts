@@ -137,7 +137,7 @@ export const operatorsKind: ActorKind<OperatorsProtocol> = {
   kind: 'operators',
   rowVersion: 1,
   // Access must be revocable at any time.
-  runsOnFullDisk: (command) => ['update', 'remove', 'revokeTokens', 'removeRole'].includes(command),
+  runsOnFullDisk: (command) => command !== 'add',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

@@ -141,7 +141,8 @@ const queries: CommandTable<View, Protocol['query'], Protocol['answers']> = {
 export const scimKind: ActorKind<Protocol> = {
   kind: scimResources.kind,
   rowVersion: 1,
-  runsOnFullDisk: (command) => command !== 'save',
+  // A provider deactivates a user, or removes a member, by saving the resource.
+  runsOnFullDisk: () => true,
   isLargeRow: (value) => ((value as Partial<StoredResource> | undefined)?.sizeBytes ?? 0) > 4_096,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),

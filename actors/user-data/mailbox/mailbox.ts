@@ -116,6 +116,7 @@ import { subscribe, subscriptions } from './subscriptions.ts';
 import { syncAppend, syncForget, syncLink, syncLinks, syncOrigins, syncUpdate } from './sync.ts';
 import { transfer } from './transfer.ts';
 import { addUpload, expireUploads, upload, uploadTimer } from './uploads.ts';
+import { announceNotices, deferNotice, forgetNotice, noticeTimer, waitingNotice } from './waiting-notices.ts';
 
 const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   create,
@@ -149,6 +150,8 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   unsubscribe: subscribe,
   setQuota,
   warnOfQuota,
+  deferNotice,
+  forgetNotice,
   addAddress,
   removeAddress,
   setGroup,
@@ -249,6 +252,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   records,
   recordChanges,
   upload,
+  waitingNotice,
   ...emailFolderQueries,
 };
 
@@ -262,6 +266,7 @@ const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
   [markTimer, expireMarks],
   [uploadTimer, expireUploads],
   [prepareTimer, prepareOn],
+  [noticeTimer, announceNotices],
 ]);
 
 export const mailbox: ActorKind<MailboxProtocol> = {
@@ -288,6 +293,11 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'applyRetention',
       'revokeRights',
       'setRights',
+      'linkShare',
+      'unlinkShare',
+      'setGroup',
+      'deferNotice',
+      'removeScript',
       'activateScript',
       'retargetScript',
       'pauseScript',

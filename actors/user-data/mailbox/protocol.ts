@@ -137,6 +137,9 @@ export type MailboxCommand =
     }
   /** Stores the message in INBOX if the mailbox is nearly full and has no warning yet. Needs the level 0.2.0. */
   | { readonly kind: 'warnOfQuota'; readonly message: IncomingMessage }
+  /** Needs the level 0.3.0. */
+  | { readonly kind: 'deferNotice'; readonly text: string; readonly fingerprint: string | null }
+  | { readonly kind: 'forgetNotice'; readonly id: string }
   | { readonly kind: 'setQuota'; readonly quotaBytes: number }
   /** An address that leads here, so that it can be told of a full mailbox. */
   | { readonly kind: 'addAddress' | 'removeAddress'; readonly address: string }
@@ -154,6 +157,7 @@ export type MailboxCommand =
     };
 
 export type MailboxQuery =
+  | { readonly kind: 'waitingNotice' }
   | FolderQuery
   | MessageQuery
   | FeedQuery
@@ -236,6 +240,9 @@ export interface MailboxAnswers
   reportSubmissions: StateChange;
   create: { readonly created: boolean };
   warnOfQuota: { readonly isStored: boolean };
+  deferNotice: { readonly isStored: boolean };
+  forgetNotice: Record<string, never>;
+  waitingNotice: WaitingNotice | null;
   setQuota: Record<string, never>;
   setGroup: Record<string, never>;
   addAddress: Record<string, never>;
@@ -262,3 +269,11 @@ export const updatesTopicOf = (mailboxId: string): string => `row ${mailboxes.ki
 
 /** Returns null in place of the answer if an older node leads the mailbox. Such a cluster has no shares or included scripts. */
 export const nullIfUnsupported: (error: unknown) => null = fallback(null, 'unknownCommand');
+
+/** A message from the server that a full disk has delayed. */
+export interface WaitingNotice {
+  readonly id: string;
+  /** The entire message. */
+  readonly text: string;
+  readonly fingerprint: string;
+}

@@ -1,11 +1,12 @@
 /**
- * Stores a warning in the inbox of a mailbox that is nearly full.
+ * Stores a warning in the inbox of a mailbox that is nearly full, and the notices that have waited for space on the disk.
  *
  * A turn cannot create a body, so the mailbox announces the need and this service writes the message. The mailbox takes it only once.
  * After a failure or a failover, the next delivery announces it again.
  */
 import { runAnnounced } from '../../../runtime/actor/announced-work.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { fallback } from '../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
@@ -42,9 +43,10 @@ export function quotaWarningService(parts: Options): Service {
         kind: mailboxes.kind,
         repeatMsMax: 0,
         async run(mailboxId) {
+          await deliverWaiting(core, parts, mailboxId).catch(fallback(undefined, 'storageFull'));
           if (parts.isSupported()) await warnOfQuota(core, parts, mailboxId);
         },
-        failed: (err, mailboxId) => parts.log.warn({ err, mailboxId }, 'could not store a quota warning'),
+        failed: (err, mailboxId) => parts.log.warn({ err, mailboxId }, 'could not store a quota warning or a notice'),
       });
     },
     stop: async () => unwatch?.(),
@@ -94,4 +96,27 @@ export async function warnOfQuota(
     { kind: 'warnOfQuota', message },
     { ...options, bodies: [{ hash: message.body.hash, bytes }] },
   );
+}
+
+async function deliverWaiting(
+  core: CoreApi,
+  context: Pick<Options, 'clock' | 'random'>,
+  mailboxId: string,
+): Promise<void> {
+  const mailbox = mailboxes.ref(mailboxId);
+  for (;;) {
+    const notice = await core.query(mailbox, { kind: 'waitingNotice' }, options);
+    if (notice === null) return;
+
+    const { id, text, fingerprint } = notice;
+    const bytes = new TextEncoder().encode(text);
+    const message = (await import('../../mail/imported-message.ts')).importedMessage(context, bytes);
+    const recipient = { mailboxId, address: '', prefix: new Uint8Array(0), folder: 'INBOX', fingerprint };
+    await core.ask(
+      mailbox,
+      { kind: 'deliver', message, recipient },
+      { ...options, bodies: [{ hash: message.body.hash, bytes }] },
+    );
+    await core.ask(mailbox, { kind: 'forgetNotice', id }, options);
+  }
 }
