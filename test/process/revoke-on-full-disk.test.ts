@@ -1,9 +1,9 @@
 /** Every way of taking access away works remotely on a full disk, with its audit record. The notices follow once there is space. */
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
-import type { RingpostNode } from '../../drill/harness/process-node.ts';
+import { RingpostNode } from '../../drill/harness/process-node.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { say } from '../actors/admin/admin-world.ts';
@@ -21,11 +21,11 @@ const table: readonly (readonly [give: string | null, take: string])[] = [
   ['shared grant info@ bob@ write --send-as', 'shared grant info@ bob@ read'],
   [null, 'shared revoke info@ bob@'],
   ['account set bob@ --forward bob@outside.test', 'account set bob@ --forward none'],
-  ['address add sales@ ann@ bob@ eve@', 'address set sales@ --remove bob@'],
-  ['address add old@ bob@', 'address remove old@'],
+  ['address add sales@ --to ann@ bob@ eve@', 'address set sales@ --remove bob@'],
+  ['address add old@ --to bob@', 'address remove old@'],
   ['group create team@ ann@ bob@ eve@ --shared-mailbox --owner bob@ eve@', 'group remove-member team@ bob@'],
   [null, 'group set team@ --remove-owner bob@ --posting members'],
-  ['group create club@ bob@ --shared-mailbox', 'group remove club@ --yes'],
+  ['group create club@ bob@ --shared-mailbox', 'group remove club@'],
   [null, 'sieve deactivate bob@'],
   [null, 'account limit bob@ --per-hour 1'],
   [null, 'sender pause bob@'],
@@ -57,7 +57,10 @@ void test('access can be taken away on a full disk', async (t) => {
   let node = await nodeFor(t, { sets });
   const restart = async (...more: string[]): Promise<void> => {
     await node.kill();
-    node = ownedBy(t, await node.restart({ sets: [...sets, ...more] }));
+    const logged = node.log.length;
+    node = ownedBy(t, await RingpostNode.spawn({ ...node.spec, words: ['start'], sets: [...sets, ...more] }));
+    // A full node does not report itself as ready.
+    await until('the node runs', async () => node.log.includes(' is running: ', logged), 120_000, 100);
   };
 
   for (const address of [bob, 'eve@example.org']) await addAccount(node, address);
@@ -84,13 +87,15 @@ void test('access can be taken away on a full disk', async (t) => {
   ])
     match(await imap.ask(command), /^t OK/m);
 
+  await browser.ok('/account/api/password-change', { current: testPassword, password: 'quite another long phrase' });
+
   const failures: string[] = [];
   for (const line of lines) {
     const { status, text, err } = await say([...wordsOf(line), '--url', url], '', false, { RINGPOST_TOKEN: token });
     if (status !== 0 || /storageFull/.test(text + err)) failures.push(`${line}: ${text}${err}`);
   }
   deepEqual(failures, []);
-  equal((await local(node, 'audit --action account-passwd')).length, 1);
+  match(JSON.stringify(await local(node, 'audit --action account-passwd')), /"boss"/);
   deepEqual(await local(node, 'mailbox list bob@'), []);
 
   await restart();

@@ -27,7 +27,10 @@ export const ediscoverySearch = adminRow({
   },
 });
 
-/** A page is a frame for each hit, then one that ends it. After `failure`, the page can be asked for again. */
+/**
+ * A page is a frame for each hit, then one that ends it. Its bytes are `unsearched` in JSON, which can be too large for a head.
+ * After `failure`, the page can be asked for again.
+ */
 export type ExportHead = { readonly hit: Hit } | { readonly end: PageEnd } | { readonly failure: ErrorData };
 
 export const ediscoveryExport = adminRow({
@@ -53,7 +56,11 @@ async function* framesOf(context: AdminContext, found: readonly Found[], end: Pa
       yield encodeFrameHead({ hit } satisfies ExportHead, bytes.length);
       if (bytes.length > 0) yield bytes;
     }
-    yield encodeFrameHead({ end } satisfies ExportHead, 0);
+
+    const { unsearched, ...others } = end;
+    const list = Buffer.from(JSON.stringify(unsearched));
+    yield encodeFrameHead({ end: others } satisfies ExportHead, list.length);
+    yield list;
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     yield encodeFrameHead({ failure: error.data } satisfies ExportHead, 0);

@@ -237,7 +237,11 @@ async function exportPage(cli: Cli, directory: ExportDirectory, cursor: string |
   let end: PageEnd | undefined;
   for await (const { head, bytes } of decodeFrames<ExportHead>(frames)) {
     if ('failure' in head) throw new OperationError(head.failure);
-    if ('end' in head) ({ end } = head);
+    if ('end' in head)
+      end = {
+        ...head.end,
+        ...(bytes.length > 0 && { unsearched: JSON.parse(Buffer.from(bytes).toString()) as Hit[] }),
+      };
     else if (await directory.add(head.hit, bytes)) noteUnreadable(cli, head.hit);
   }
   if (end === undefined) throw nodeWentAway(undefined);

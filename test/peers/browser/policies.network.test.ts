@@ -238,6 +238,14 @@ async function useHoldAndSearch({ page, tab, node }: World): Promise<void> {
   await button(page, 'Add hold').click();
   await submit(page, 'Place hold', { Account: ann, Note: hostile });
   await closed(page);
+  await button(page, 'Add hold').click();
+  await submit(page, 'Place hold', { Account: ann, Name: 'tax', Note: 'Audit 2026' });
+  await counts(rowsOf(page, 'Legal holds'), 2);
+  await checkPage(tab, 'legal-holds');
+  await button(page, `End hold tax of ${ann}`).click();
+  await shows(page, 'It stays under hold-1');
+  await submit(page, 'End hold');
+  await closed(page);
   const subject = `Offer =?utf-8?B?${Buffer.from(hostile).toString('base64')}?=`;
   for (const to of [ann, bea]) assert.match(await receive(node, to, subject), /^250/);
   for (const to of [ann, bea])
@@ -280,12 +288,25 @@ async function useHoldAndSearch({ page, tab, node }: World): Promise<void> {
   await shows(page, 'The result is incomplete');
   assert.equal(tab.errors.splice(0).length, 1);
 
+  assert.match(await receive(node, bea, 'Plans\r\nContent-Type: application/zip'), /^250/);
+  await until('delivery', async () => (await node.cli(['mailbox', 'list', bea])).stdout.includes('Plans'), 60_000);
+  await button(page, 'Search').click();
+  await shows(rowsOf(page, 'Not searched in full'), 'such as an archive');
+  await button(page, 'Download with these messages').click();
+  await shows(page, 'which is also in the export');
+  await checkPage(tab, 'ediscovery-unsearched');
+
   await open(page, 'Legal hold');
   await button(page, `End hold ${ann}`).click();
   await shows(page, 'This permanently deletes 1 message');
   await checkPage(tab, 'legal-hold-end');
   await submit(page, 'End hold');
   await shows(page, `Ended the legal hold hold-1 of ${ann}`);
+  await shows(rowsOf(page, 'Legal holds'), 'Its mail is kept until');
+  await checkPage(tab, 'legal-hold-ended');
+  await button(page, `Delete now ${ann}`).click();
+  await submit(page, 'Delete now');
+  await shows(page, `Deleted the preserved mail of ${ann}`);
 }
 
 async function useAsDomainAdmin(world: World): Promise<void> {

@@ -2,7 +2,7 @@
 import { getDocument } from 'unpdf/pdfjs';
 import { memoryLimitBytes } from '../../../../runtime/base/memory.ts';
 import { pressureCollector } from '../../../../runtime/threads/memory-pressure.ts';
-import { type Gap, UnreadFile } from '../gaps.ts';
+import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
 
 const streamBytesMax = 32 * 2 ** 20;
 /** PDF.js allocates 16 bytes for each character of a line. */
@@ -38,6 +38,8 @@ async function hasEmbeddedContent(document: Awaited<ReturnType<typeof getDocumen
 /** Yields page by page. @throws if the file is damaged, needs a password or expands too far */
 export async function* pdfText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<string> {
   isOverLimit = false;
+  // A scan can carry a stamp or a page number as text. The dictionary of an image is never compressed.
+  const scanCharactersMax = file.length > smallBytesMax && file.includes('/BitsPerComponent') ? 200 : 0;
   const data = new Uint8Array(file.buffer, file.byteOffset, file.length);
   const task = getDocument({ data, verbosity: 0, useWasm: false, useSystemFonts: false, disableFontFace: true });
   try {
@@ -47,7 +49,7 @@ export async function* pdfText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<str
       const { items } = await page.getTextContent();
       if (isOverLimit) throw new RangeError('the file expands too far');
       const lines = items.map((item) => ('str' in item ? item.str + (item.hasEOL ? '\n' : '') : ''));
-      if (lines.every((line) => line.trim() === '')) gaps.add('image');
+      if (lines.join('').trim().length <= scanCharactersMax) gaps.add('image');
       yield `${repairThai(lines.join('')).replace(wrappedWord, '')}\n`;
       page.cleanup();
       collectIfTight();

@@ -2,12 +2,15 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import fc from 'fast-check';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../../drill/harness/wait.ts';
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
+import { bodyHash } from '../../../../runtime/store/body-hash.ts';
 import type { Draft } from '../../../../web/mail/drafts/draft.ts';
 import { send as words } from '../../../../web/mail/words/send.ts';
 import { type JmapUser, jmapUser, jmapWorld, sampleMessage } from '../../../actors/edge/jmap/jmap-world.ts';
 import { coreWith, textsIn } from '../../../actors/edge/jmap/sending/sending-world.ts';
+import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
 import { Device, emailsIn, type Fault } from './device.ts';
 
 const world = await jmapWorld();
@@ -276,12 +279,42 @@ void test('a refusal returns the message with its reason', async () => {
   await expect([], [], ['hello']);
 });
 
-void test('a full mailbox keeps the old version and the new text', async () => {
+void test('a full mailbox sends a message with a file, and keeps the sent copy', async () => {
+  const other = await begin();
+  const { user, device, keeper, expect } = await begin({
+    to: [{ name: null, email: other.user.caller.facts.address }],
+  });
+  await world.admin.json(['mailbox', 'quota', user.caller.facts.address, '1']);
+  keeper.update({ text: 'hello' });
+  keeper.attach(file('offer.png'));
+  await device.settle();
+  keeper.send();
+  await device.settle();
+
+  await other.expect(['hello'], [], []);
+  await expect([], ['hello'], []);
+});
+
+void test('a mailbox beyond its margin keeps the old version and the new text', async () => {
   const { user, device, keeper, expect } = await begin();
   const setQuota = (quota: string) => world.admin.json(['mailbox', 'quota', user.caller.facts.address, quota]);
   keeper.update({ text: 'old' });
   await device.settle();
   await setQuota('1');
+  const { core, principal } = world.admin.context;
+  const bytes = new Uint8Array(16 * 2 ** 20);
+  const body = { hash: bodyHash(bytes), sizeBytes: bytes.length };
+  const { mailboxId } = user.caller.facts;
+  const recipient = sampleRecipient({ mailboxId, folder: 'Junk' });
+  // The margin counts from the first draft in the full mailbox.
+  keeper.update({ subject: 'Full' });
+  await device.settle();
+  await core.ask(
+    mailboxes.ref(mailboxId),
+    { kind: 'deliver', message: { ...sampleMail(), body }, recipient },
+    { principal, bodies: [{ hash: body.hash, bytes }] },
+  );
+
   keeper.update({ text: 'new' });
   assert.equal(await keeper.save(), false);
   assert.deepEqual(keeper.status, { state: 'local', problem: words.notSaved(words.mailboxFull) });
@@ -289,7 +322,7 @@ void test('a full mailbox keeps the old version and the new text', async () => {
   await keeper.save();
   assert.equal(keeper.status.problem, words.notSent(words.mailboxFull));
   await expect([], [], ['old']);
-  await setQuota('1000000');
+  await setQuota('100000000');
   await device.settle();
   assert.deepEqual(keeper.status, { state: 'saved', problem: words.notSentYet });
   keeper.update({ subject: 'Room again' });

@@ -46,7 +46,7 @@ const untilHeld = (office: Office, ...states: boolean[]) =>
 async function erase(office: Office, subject: string): Promise<void> {
   await office.send(ann, subject);
   await office.emptyInbox(ann);
-  await office.run(`mailbox purge-deleted ${ann} --yes`);
+  await office.run(`mailbox purge-deleted ${ann}`);
 }
 
 const revocation = (endpoint: string, create: string, grant: string, revoke: string, says: RegExp): Slip => ({
@@ -69,7 +69,7 @@ const revocation = (endpoint: string, create: string, grant: string, revoke: str
   async check(office) {
     await untilHeld(office);
     assert.deepEqual(await office.subjects(bob), ['Own']);
-    assert.equal((await office.world.json(['queue', 'list'])).length, 1);
+    await until(async () => (await office.world.json(['queue', 'list'])).length === 1);
   },
 });
 
@@ -138,7 +138,7 @@ export default [
   {
     ...revocation(
       'an alias',
-      `address add ${info} ${bob}`,
+      `address add ${info} --to ${bob}`,
       `address set ${info} --add ${ann}`,
       `address set ${info} --remove ${ann}`,
       /./,
