@@ -4,7 +4,7 @@
  */
 import { domainOfAddress } from '../../mail/address.ts';
 import { isBulk, listOf } from '../../mail/tracking.ts';
-import { quarantineOf } from '../held-mail/protocol.ts';
+import { noticeTag, quarantineOf } from '../held-mail/protocol.ts';
 import { heldIn, type SpoolCommand } from '../spool/protocol.ts';
 import { accountsOf } from './accounts.ts';
 import type { Item, Queue } from './queue.ts';
@@ -16,16 +16,22 @@ export function keepUndeliverable({ turn, head, domain }: Queue, { row }: Item, 
   // Without fingerprints, a release is never taken for a resend.
   const recipients = positions.map((position) => ({ ...row.recipients[position]!, fingerprint: null }));
   const isForwarded = recipients.some(({ forwarder }) => forwarder !== undefined);
+  const noticeFor = envelope.submitter === null && envelope.tags[0] === noticeTag ? envelope.tags[1] : undefined;
   // Bulk and list mail has other copies. The server's own reports and notices have the null sender.
   if (isBulk(envelope) || listOf(envelope.tracking?.sender) !== null) return;
-  if (envelope.reversePath === '' && envelope.submitter === null && !isForwarded) return;
+  if (envelope.reversePath === '' && envelope.submitter === null && !isForwarded && noticeFor === undefined) return;
 
   // As in the queue, it belongs to the address that passed it on or sent it. Mail of several domains belongs to none of them.
   const sender = envelope.submitter === null ? '' : envelope.reversePath;
-  const owners = recipients.map(({ via, address }) => (via ?? (sender || address)).toLowerCase());
+  const owners = recipients.map(({ via, address }) => (noticeFor ?? via ?? (sender || address)).toLowerCase());
   const address = new Set(owners.map(domainOfAddress)).size === 1 ? owners[0]! : recipients[0]!.address.toLowerCase();
   const accountId = accountsOf(row).accountIds?.at(-1) ?? null;
-  const cause = { reason: 'undeliverable', isPassedOn: isForwarded || sender === '', accountId } as const;
+  const cause = {
+    reason: 'undeliverable',
+    isPassedOn: noticeFor === undefined && (isForwarded || sender === ''),
+    accountId,
+    ...(noticeFor !== undefined && { isNotice: true as const }),
+  } as const;
 
   const outgoing = { prefix, dsn, smtpUtf8 };
   const accept: SpoolCommand = { kind: 'accept', message, recipients: [], remote: [{ domain, recipients }], outgoing };

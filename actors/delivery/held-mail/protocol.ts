@@ -40,7 +40,12 @@ export type QuarantineCause =
   | { readonly reason: 'spam'; readonly mailboxId: string; readonly score: number }
   | { readonly reason: 'virus'; readonly virus: string }
   /** A queue could not deliver it, and it enters as deleted mail. `isPassedOn`: no user here gets its bounce. Needs the level 0.3.0. */
-  | { readonly reason: 'undeliverable'; readonly isPassedOn: boolean; readonly accountId: string | null }
+  | {
+      readonly reason: 'undeliverable';
+      readonly isPassedOn: boolean;
+      readonly accountId: string | null;
+      readonly isNotice?: true;
+    }
   | {
       readonly reason: 'rule';
       readonly rule: { readonly name: string; readonly domain: string | null };
@@ -262,6 +267,7 @@ export const quarantineScopes = {
   spamOf: (mailboxId: string): string => `spam of ${mailboxId}`,
   /** What the account has sent or forwarded in vain. */
   undeliverableOf: (accountId: string): string => `undeliverable of ${accountId}`,
+  bouncedNotices: 'bounced notices',
   /** The other mail that would reach only this mailbox. */
   withheldFrom: (mailboxId: string): string => `withheld from ${mailboxId}`,
 };
@@ -271,6 +277,9 @@ export const deletedScope = (scope: string): string => `deleted ${scope}`;
 
 export const undeliverableScope = (domain: string): string =>
   deletedScope(quarantineScopes.of(`@${domain}`, 'undeliverable'));
+
+/** The first tag of a notice that has only outside readers. The second is the address that it is for. */
+export const noticeTag = 'notice';
 
 /** Returns how long deleted mail stays. @param setting the value of `mailbox.keepDeleted` */
 export const keepDeletedMsOf = (setting = '0'): number => Math.max(dayMs, Number(setting));

@@ -82,6 +82,7 @@ function waitingScopesOf({ address, quarantine }: HeldMessage): string[] {
   const { cause, mailboxId } = quarantine;
   const all = scopes.map((scope) => quarantineScopes.of(scope, cause.reason));
   if (cause.reason === 'spam') return [...all, quarantineScopes.spamOf(cause.mailboxId)];
+  if (cause.reason === 'undeliverable' && cause.isNotice) return [...all, quarantineScopes.bouncedNotices];
   if (cause.reason === 'undeliverable' && cause.accountId !== null)
     return [...all, quarantineScopes.undeliverableOf(cause.accountId)];
   return mailboxId === null ? all : [...all, quarantineScopes.withheldFrom(mailboxId)];

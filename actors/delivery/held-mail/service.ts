@@ -84,7 +84,7 @@ export function heldMailService({ clock, random, log }: ServiceParts, origins: O
         .map((domain) => ({
           code: 'heldMailUnseen',
           what: `held or quarantined mail of ${domain} will expire, and its notice reaches no person`,
-          cure: `review it, and run "ringpost domain set ${domain} --postmaster ADDRESS" with an address that is read`,
+          cure: `review it; repair the forward that bounces, or run "ringpost domain set ${domain} --postmaster ADDRESS" with an address that is read`,
         })),
     async readings(): Promise<ReadingsOf<typeof heldMailMetrics>> {
       const led = [...announced].filter(isLed);

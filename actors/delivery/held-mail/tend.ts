@@ -15,7 +15,15 @@ import { clusterSettings } from '../../base/settings/protocol.ts';
 import { heldMailSettings } from '../routing/held-bounds.ts';
 import { notifyPeople } from '../routing/notify-people.ts';
 import { quarantineSettings } from '../routing/quarantine.ts';
-import { type DueNotice, type HeldMailProtocol, keepDeletedMsOf, undeliverableScope } from './protocol.ts';
+import {
+  type DueNotice,
+  type HeldMailProtocol,
+  deletedScope,
+  keepDeletedMsOf,
+  listedMax,
+  quarantineScopes,
+  undeliverableScope,
+} from './protocol.ts';
 import { type NoticeContext, readableTime } from '../routing/server-notice.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
@@ -73,6 +81,14 @@ export async function tendHeldMail(
   const gapMs = Number(settings[intervalKey]?.value ?? quarantineSettings[intervalKey].byDefault);
   // Spam must not expire before its digest.
   failures.push(...(await sendDigests(context, partition, Math.min(gapMs, keepMs / 2), wording, untold)));
+
+  const scopes = [deletedScope(quarantineScopes.bouncedNotices)];
+  for (const { address, heldMs } of await core.query(
+    partition,
+    { kind: 'list', scopes, after: null, limit: listedMax },
+    { principal },
+  ))
+    if (Math.abs(context.clock.nowMs() - heldMs) < dayMs) untold.add(domainOfAddress(address));
   reportUntold?.([...untold]);
   if (failures.length > 0) throw failures[0];
 }

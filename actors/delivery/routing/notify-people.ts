@@ -12,6 +12,7 @@ import { nothingWished } from '../../mail/dsn-wishes.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import { importedMessage } from '../../mail/imported-message.ts';
 import { mailboxes, rightsOn } from '../../user-data/mailbox/protocol.ts';
+import { noticeTag } from '../held-mail/protocol.ts';
 import type { RemoteAddress } from './expansion.ts';
 import { RecipientRouter, remoteAddress, routeLimits } from './recipient-router.ts';
 import {
@@ -49,13 +50,16 @@ const outsideMax = 50;
  */
 export async function notifyPeople(context: NoticeContext, address: string, notice: Notice): Promise<boolean> {
   const { mailboxIds, bypassedIds, remote } = await reachOf(context, address, notice);
-  let isRead = remote.size > 0;
+  let isRead = false;
   for (const mailboxId of mailboxIds) isRead ||= await hasReader(context, mailboxId);
-  if (!isRead) return false;
+  if (!isRead && remote.size === 0) return false;
 
   for (const mailboxId of new Set([...mailboxIds, ...bypassedIds]))
     if (mailboxId !== notice.exceptMailboxId) await storeInInbox(context, mailboxId, notice.key, () => notice);
-  for (const target of [...remote.values()].slice(0, outsideMax)) await sendOutside(context, address, target, notice);
+  // Without a reader here, a bounce must raise the alert.
+  const tags = isRead || notice.exceptMailboxId !== undefined ? [] : [noticeTag, address];
+  for (const target of [...remote.values()].slice(0, outsideMax))
+    await sendOutside(context, address, target, notice, tags);
   return true;
 }
 
@@ -152,6 +156,7 @@ async function sendOutside(
   address: string,
   { forwarder: _uncharged, ...target }: RemoteAddress,
   { key, subject, lines, outsideLines = lines }: Notice,
+  tags: readonly string[],
 ): Promise<void> {
   const { submitResolved } = await import('./submit.ts');
   const { core, clock, random, principal } = context;
@@ -166,6 +171,7 @@ async function sendOutside(
     received: null,
     sentCopy: null,
     signs: true,
+    tags,
     contentHash,
     principal,
   };

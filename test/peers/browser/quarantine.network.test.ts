@@ -113,5 +113,11 @@ void test('a user releases spam, and only an admin sees a virus', requiresTool('
   await click('Reject message');
   await tab.page.getByText('No message matches').waitFor();
   await waitFor(`mailbox list ${bea}`, 'Undelivered');
+  await click('Show deleted mail');
+  await tab.page.getByRole('button', { name: /^Undelete/ }).waitFor();
+  await checkPage(tab, 'quarantine-deleted');
+  await tab.page.getByRole('button', { name: /^Erase/ }).click();
+  await tab.page.getByRole('dialog').getByRole('button', { name: 'Erase message' }).click();
+  await tab.page.getByText('No message matches').waitFor();
   assert.deepEqual(tab.errors, []);
 });

@@ -25,8 +25,12 @@ const allQueued = {
 
 const list = (office: Office, line: string): Promise<any[]> => office.world.json(line.split(' '));
 
-async function tend({ context }: Office): Promise<void> {
-  for (const partition of heldPartitions) await tendHeldMail(context, partition);
+/** Returns the domains for which the alert fires. */
+async function tend({ context }: Office): Promise<string[]> {
+  const untold: string[] = [];
+  for (const partition of heldPartitions)
+    await tendHeldMail(context, partition, (domains) => void untold.push(...domains));
+  return untold;
 }
 
 const heldPost = {
@@ -173,5 +177,19 @@ export default [
     preview: (office) => office.run('queue list'),
     shows: /far\.test/,
     slip: (office) => attempt(office, 'inDoubt', { inDoubt: 'drop' }),
+  },
+  {
+    ...heldPost,
+    title: 'the postmaster forwards to a mistyped address',
+    covers: ['timer held-mail'],
+    async preview(office) {
+      await office.run(`account set ${ann} --forward bob@far.test`);
+      await tend(office);
+      await attempt(office, 'failed');
+      await office.settle();
+      return (await tend(office)).join();
+    },
+    shows: /^example\.org$/,
+    slip: (office) => office.pass(14 * dayMs + hourMs).then(() => tend(office)),
   },
 ] satisfies Slip[];
