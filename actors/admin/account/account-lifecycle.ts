@@ -45,6 +45,7 @@ import { runStep } from '../life-cycle/walk.ts';
 import { applyPolicyTo, forgetPolicies } from '../retention/holdings.ts';
 import { addressesNaming, referencesTo, rolesNaming, scanAddresses } from './address-scan.ts';
 import { eraseRemoved, purgeMsMax, removalKeepMs } from './undelete/removed-accounts.ts';
+import { eraseHeldOfAccount } from '../held/removed-owners.ts';
 
 export interface NewAccount {
   readonly address: Address;
@@ -246,6 +247,7 @@ export async function removeAccount(context: AdminContext, text: string, purges 
   await ask(context, addresses.ref(address.normalised), { kind: 'release' });
   const terms = { address: address.normalised, ...(facts.exists && { createdMs: facts.createdMs }) };
   const purge = await ask(context, mailbox, { kind: 'purge', ...terms, ...(keepMs > 0 && { keepMs }) }, purgeMsMax);
+  if (purges) await eraseHeldOfAccount(context, account);
   // An account that was restored from a backup may also have an earlier mailbox.
   if (purges) await eraseRemoved(context, { address: address.normalised }, accountId);
   const removal = keepMs > 0 ? await query(context, mailbox, { kind: 'removal' }) : null;

@@ -38,6 +38,7 @@ import {
   requireEmptyQueue,
 } from './relay-policy.ts';
 import { accountEntries, switchAccounts } from './relayed-accounts.ts';
+import { eraseHeldOfDomain } from '../held/removed-owners.ts';
 
 const policySchema = z.strictObject({
   catchAll: z.string().nullable().optional(),
@@ -166,7 +167,10 @@ export const domainRemove = adminRow({
       // They may be too many for the turn that removes the domain.
       await clearRelayRecipients(context, domain);
     }
-    if (args.purge === true) await eraseRemoved(context, { domain });
+    if (args.purge === true) {
+      await eraseRemoved(context, { domain });
+      await eraseHeldOfDomain(context, domain);
+    }
     const isLimited = context.caller.domains !== null;
     const notes = await runStep(
       context,

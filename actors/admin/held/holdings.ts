@@ -13,6 +13,7 @@ import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { type Account, type AddressMove, type Holding, type Item, listIfOn, runIfOn } from '../life-cycle/holding.ts';
 import { keepsIfOn } from './impacts.ts';
+import { undeleteQuarantined } from './removed-owners.ts';
 
 /** Returns the number of deleted messages. @param scope a normalised address, or `@domain` */
 export async function discardHeldMail(context: AdminContext, scope: string): Promise<number> {
@@ -99,6 +100,7 @@ export const quarantineHolding: Holding = {
     ),
   },
   restore: { unchanged: 'Not restored.' },
+  undelete: undeleteQuarantined,
 };
 
 const ofGroups = { unchanged: 'It belongs to groups, and waits for their owners.' };

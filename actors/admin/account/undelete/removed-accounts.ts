@@ -15,6 +15,7 @@ import type { AdminContext } from '../../admin-context.ts';
 import { ask, findEntry, query, settingOf } from '../../directory.ts';
 import { isVisible } from '../../legal-hold/address-owners.ts';
 import { isFeatureOn } from '../../require-feature.ts';
+import { eraseHeldOfAccount } from '../../held/removed-owners.ts';
 
 /** For a mailbox of a million messages. The client waits for 300 s. */
 export const purgeMsMax = 240_000;
@@ -54,6 +55,7 @@ const findErasable = async (context: AdminContext, scope: RemovedScope): Promise
 /** Erases all that need not be preserved. @param ownerId selects the mailboxes of one account */
 export async function eraseRemoved(context: AdminContext, scope: RemovedScope, ownerId?: string): Promise<Removal[]> {
   const found = (await findErasable(context, scope)).filter(({ accountId }) => (ownerId ?? accountId) === accountId);
+  for (const removal of found) await eraseHeldOfAccount(context, removal);
   await mapBounded(found, mailboxesAtOnceMax, ({ mailboxId }) =>
     ask(context, mailboxes.ref(mailboxId), { kind: 'purge', onlyIfRemoved: true }, purgeMsMax),
   );

@@ -105,3 +105,13 @@ void test('released spam stays in the mailbox if a rule stops its forward', asyn
   await soon(() => count(address), 1);
   assert.deepEqual(await world.queued('banned.test'), []);
 });
+
+void test('quarantined mail returns with its account, and a purge of the account erases it', async () => {
+  const address = await world.account();
+  const id = await spamFor(address);
+  for (const line of [`remove ${address} --yes`, `undelete ${address}`]) await run(`account ${line}`);
+  assert.equal((await run(`quarantine list --address ${address}`))[0].id, id);
+
+  await run(`account remove ${address} --yes --purge`);
+  assert.deepEqual(await run('quarantine list --deleted'), []);
+});
