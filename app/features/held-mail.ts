@@ -1,4 +1,5 @@
 /** Accepted mail that waits for a person to release or reject it: posts to groups, and the quarantine. */
+import type { HttpListener } from '../../actors/base/config/http-listener.ts';
 import type { Feature } from '../feature.ts';
 
 export default {
@@ -37,7 +38,7 @@ export default {
     const { config } = context;
     return heldMailService(context, {
       ownOrigin: ownOriginOf(config),
-      webOrigin: webOriginOf(config.http.listen, config.hostname),
+      webOrigin: webOriginOf(config.http.listen as readonly HttpListener[], config.hostname),
     });
   },
   runsInRehearsal: true,
