@@ -115,6 +115,7 @@ void test(
     await imap(n1, ann, [...expunge('1'), 'STORE 1 +FLAGS (\\Deleted)', 'CLOSE', 'DELETE Old']);
     equal((await listMailbox(n1.life, ann)).length, 1);
     expectDone(await n1.cli(['account', 'remove', users[1]!, '--yes']), 'account remove');
+    match(String((await n1.cli(['mailbox', 'purge-deleted', users[1]!, '--removed'])).stdout), /from 1 mailbox/);
     deepEqual(await problemsOf(n1), ['lowSpace', 'diskFull']);
     match((await n1.cli(['rebuild'])).stderr, /rebuildNeedsReplicas/);
     restore();

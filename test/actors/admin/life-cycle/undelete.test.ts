@@ -7,6 +7,7 @@ import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';
 import { accounts } from '../../../../actors/directory/account/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { deferErasure } from '../../../../actors/user-data/mailbox/removal.ts';
+import { mailboxRestore } from '../../../../actors/user-data/mailbox/restore.ts';
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
 import { onlyInLongRun } from '../../../support/long-run.ts';
 import { until } from '../../../support/smtp-until.ts';
@@ -58,6 +59,18 @@ void test('a removed mailbox is erased when its time is over, and not by an unco
 
   const jumped = { nowMs: 9 * dayMs, latestMs: 9 * dayMs, earliestMs: 0, setTimer() {}, tell() {} };
   assert.ok(deferErasure({ ...jumped, get: () => ({ erasesAtMs: dayMs }) } as any));
+});
+
+void test('a restore of the cluster leaves a week to undelete a mailbox whose time is over', async () => {
+  const rows = new Map([['removal', { erasesAtMs: dayMs }]]);
+  const actor = {
+    nowMs: 30 * dayMs,
+    get: (key: any) => rows.get(key.join()),
+    put: (key: any, row: any) => rows.set(key.join(), row),
+    setTimer() {},
+  };
+  await mailboxRestore(() => undefined, String).actor(actor as any);
+  assert.equal(rows.get('removal')?.erasesAtMs, 37 * dayMs);
 });
 
 void test('each purge erases at once, but that of a new owner spares the removed mailbox', async (t) => {
