@@ -9,7 +9,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { clusterSettings, noProviderChange, type ProviderChange } from '../../base/settings/protocol.ts';
 import type { Credential } from '../account/protocol.ts';
 import { providerLogouts, type ProviderSignIn, type Session, signInOf, type Subject } from '../sign-in/protocol.ts';
-import { hasEndedWithWebmail } from '../sign-in/webmail-closure.ts';
+import { hasEndedWithWebmail } from '../../base/webmail-closure.ts';
 import type { Identity } from './identity.ts';
 
 /** The credential of a mail connection that logged in with an access token. */
@@ -76,7 +76,7 @@ export async function isSignInValid(core: CoreApi, signIn: ProviderSignIn): Prom
 /** Asks nothing for a session that did not begin at the provider. A session of release 0.1.0 has no `provider`. */
 export async function isSessionValid(core: CoreApi, subject: Subject, session: Session): Promise<boolean> {
   const { methods, provider, createdMs } = session;
-  if (await hasEndedWithWebmail(core, subject, session)) return false;
+  if (subject.realm === 'account' && (await hasEndedWithWebmail(core, session))) return false;
   if (!methods.includes('oidc')) return true;
   if (provider === undefined) return !(await hasEndedSince(core, null, createdMs));
   return await isSignInValid(core, provider);

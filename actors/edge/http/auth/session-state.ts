@@ -11,7 +11,7 @@ import {
   sessionDefaults,
   signInOf,
 } from '../../../directory/sign-in/protocol.ts';
-import { lastWebmailClosure } from '../../../directory/sign-in/webmail-closure.ts';
+import { lastWebmailClosure } from '../../../base/webmail-closure.ts';
 import type { AuthRequest } from './context.ts';
 import { writeCookie } from './cookies.ts';
 import { type Current, callerOf, csrfTokenOf, findSession, needsNewPassword } from './session.ts';

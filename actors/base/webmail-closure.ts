@@ -1,13 +1,7 @@
 /** Ends the sessions of accounts when the webmail is turned off. One counter does that for all, and checking it costs no query. */
-import { fallback } from '../../../runtime/base/errors.ts';
-import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import {
-  clusterSettings,
-  noWebmailClosure,
-  type WebmailClosure,
-  webmailClosureTopic,
-} from '../../base/settings/protocol.ts';
-import type { Session, Subject } from './protocol.ts';
+import { fallback } from '../../runtime/base/errors.ts';
+import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import { clusterSettings, noWebmailClosure, type WebmailClosure, webmailClosureTopic } from './settings/protocol.ts';
 
 const options = { principal: { kind: 'node', id: 'sign-in' }, timeoutMs: 15_000 } as const;
 
@@ -24,9 +18,10 @@ export async function lastWebmailClosure(core: CoreApi): Promise<WebmailClosure>
   return published.get(core) ?? (await read().catch(fallback(noWebmailClosure, 'unknownCommand')));
 }
 
-export async function hasEndedWithWebmail(core: CoreApi, { realm }: Subject, session: Session): Promise<boolean> {
-  if (realm !== 'account') return false;
-
+export async function hasEndedWithWebmail(
+  core: CoreApi,
+  session: { readonly createdMs: number; readonly webmailClosures?: number },
+): Promise<boolean> {
   const { count, atMs } = await lastWebmailClosure(core);
   return session.webmailClosures === undefined ? session.createdMs < atMs : session.webmailClosures < count;
 }
