@@ -68,7 +68,7 @@ export class Evaluator {
         const resolvedMs = isOver ? Math.max(nowMs, episode.startedMs) : null;
         episodes.push({ ...episode, summary, fix, updatedMs, resolvedMs });
       }
-      for (const { node, summary, fix, causes = [] } of findings.filter(isNew)) {
+      for (const { node, summary, fix, sinceMs, causes = [] } of findings.filter(isNew)) {
         const timers = (causes.length === 0 ? [''] : causes).map((cause) => `${keyOf({ alert, node })} ${cause}`);
         const forMs = Math.max(...timers.map(lastedMs));
         const found: Alert = {
@@ -79,6 +79,8 @@ export class Evaluator {
           fix,
           startedMs: nowMs - Math.round(forMs),
         };
+        // A later event waits its own time, or its episode would start too early to cover it.
+        if (forMs >= waitMs && sinceMs !== undefined) for (const timer of timers) this.#timers.delete(timer);
         if (forMs < waitMs) pending.push(found);
         else
           episodes.push({

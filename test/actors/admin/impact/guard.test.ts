@@ -103,3 +103,15 @@ void test('each further change fires the alert once more, and a hold is not name
   await office.run('impact dismiss --all');
   assert.deepEqual(await firing(), []);
 });
+
+void test('a change just after the alert has fired adds one alert, not one at each check', async () => {
+  const evaluator = new Evaluator(office.context.clock, office.context.random);
+  let episodes: readonly any[] = [];
+  for (let check = 0; check < 7; check++) {
+    if (check === 0 || check === 2) await change({ id: String(check) });
+    const facts = { impacts: await query(office.context, impactList, { kind: 'list' }), setting: () => minuteMs };
+    episodes = evaluator.evaluate(impactAlerts, facts as any, episodes).episodes;
+    await office.pass(minuteMs);
+  }
+  assert.equal(episodes.length, 2);
+});
