@@ -14,6 +14,7 @@ import {
   type PolicyField,
   policyFields,
   retention,
+  undoDeletion,
 } from '../../operations/retention/protocol.ts';
 import { accountPage, type MailboxOwner } from '../../operations/retention/sweep.ts';
 import {
@@ -25,6 +26,7 @@ import {
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { isFeatureOn, requireFeature } from '../require-feature.ts';
+import { waitLeft } from '../settings/planned-change.ts';
 import { renameGraceMs } from './holdings.ts';
 
 type Times = MailboxPolicy['deleteAfterMs'];
@@ -217,18 +219,20 @@ export async function changeImpacts(
       return change[field] === undefined || change[field] === current ? [] : [{ id, effect: 'none' }];
 
     const waits = !isNow && delayed.includes(field);
-    const start = waits ? 'Starting in a day' : 'From now on';
-    const { value = current } = stored?.earlier?.find((one) => one.use === use && one.field === field) ?? {};
+    const { value = current, untilMs } = stored?.earlier?.find((one) => one.use === use && one.field === field) ?? {};
+    const left = waitLeft(context, waits && change[field] === current ? untilMs : undefined);
+    const start = waits ? `Starting in ${left.text}` : 'From now on';
     const earlier = typeof value === 'number' ? durationInSymbols(value) : (value ?? 'none');
     const setBack = `run "ringpost retention set ${use} --${isAge ? 'delete-after' : 'keep-at-least'} ${earlier}${where}"`;
     if (!isAge) {
       const what = `${start}, deleted ${subject} is preserved for less time.`;
       const counts = countsOf(outlook, outlook.released);
-      return [{ id, effect: 'destroy', what, counts, domains, undo: waits || counts.now === 0 ? setBack : null }];
+      const undo = waits || counts.now === 0 ? setBack : null;
+      return [{ id, effect: 'destroy', what, counts, domains, undo, undoForMs: left.ms }];
     }
 
-    const { now, soon } = outlook.deleted;
-    const lastGoesMs = now === soon ? 0 : Math.min(horizonMs, Math.max(...Object.values(ages)));
+    // After an import, all mail comes due together, and the sweep keeps it for a further day.
+    const isDueLater = outlook.deleted.now === 0 && outlook.isSweeping && outlook.readsLeft >= 0;
     return [
       {
         id,
@@ -236,7 +240,7 @@ export async function changeImpacts(
         what: `${start}, ${subject} is deleted after ${ageText(ages)}.`,
         domains,
         undo: `${setBack}. "ringpost mailbox undelete" brings back deleted mail that is still kept`,
-        undoForMs: Math.max(lastGoesMs, waits ? undoMs : 0) + undoMs,
+        undoForMs: isDueLater ? Math.min(horizonMs, ...Object.values(ages)) + undoMs : left.ms,
       },
     ];
   });
@@ -256,8 +260,7 @@ export async function resumeImpacts(context: AdminContext): Promise<Impact[]> {
   const outlook = await currentOutlook(context, null);
   if (outlook.deleted.soon === 0) return [];
 
-  const undo =
-    'correct the policies that "ringpost retention list" shows, then run "ringpost mailbox undelete --all --since 1d"';
+  const undo = undoDeletion('1d');
   return [{ id: 'retention resume', ...deletion(outlook, {}), what: 'Deletion by age resumes.', domains: [], undo }];
 }
 

@@ -264,7 +264,7 @@ async function previewOutlook(context: AdminContext, args: ChangeArgs) {
     messages: deleted.soon,
     preservedMessages: released.soon,
     isLowerBound,
-    isDelayed: delayed.length > 0,
+    isDelayed: delayed.length > 0 && args.now !== true,
     text: sentences.join(' '),
   };
 }
@@ -279,12 +279,13 @@ export const retentionPreview = adminRow({
     ...changeArgs,
     use: use.nullable().default(null),
     after: previewCursor.nullable().default(null),
+    now,
   }),
   auditFields: ['deleteAfterMs', 'use'],
   async run(context, args) {
     const { page = null, within = null } = args.after ?? {};
     const { scope, owners, next } = await ownersOf(context, args, page);
-    const question = { kind: 'effective', accounts: owners, isAsSet: args.use !== null } as const;
+    const question = { kind: 'effective', accounts: owners, isAsSet: args.use !== null && args.now !== true } as const;
     const current = (await query(context, retention, question)).policies;
     const changed =
       args.use === null

@@ -63,13 +63,13 @@ async function count(cli: Cli, input: Input, args: PreviewArgs): Promise<Counts>
   const total = { messages: 0, sizeBytes: 0, laterMessages: 0, mailboxes: 0, shortenedMinimums: 0 };
   const progress = startProgress(cli.io, cli.clock, 'mailboxes counted', input.flag('progress'));
   let soon: Counts['soon'] = null;
-  for await (const page of pages(cli, retentionPreview, args)) {
+  for await (const page of pages(cli, retentionPreview, { ...args, ...nowOf(input) })) {
     soon ??= page.soon;
     for (const name of Object.keys(total) as (keyof typeof total)[]) total[name] += page[name];
     progress.report(total.mailboxes, null);
   }
   progress.end();
-  return { ...total, soon: soon && { ...soon, isDelayed: soon.isDelayed && !input.flag('now') } };
+  return { ...total, soon };
 }
 
 function countsText({ messages, sizeBytes, laterMessages, mailboxes, shortenedMinimums, soon }: Counts): string {

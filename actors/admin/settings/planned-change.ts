@@ -1,8 +1,13 @@
 /** The settings before and after a change, and the changes that wait for their delay to end. */
-import { durationInSymbols, durationInWords } from '../../../runtime/base/durations.ts';
+import { durationInSymbols, durationInWords, minuteMs } from '../../../runtime/base/durations.ts';
 import { fallback } from '../../../runtime/base/errors.ts';
 import type { SettingReader } from '../../base/live-settings.ts';
-import { clusterSettings, type SettingCatalogue, type WaitingSetting } from '../../base/settings/protocol.ts';
+import {
+  clusterSettings,
+  type SettingCatalogue,
+  settingDelayMs,
+  type WaitingSetting,
+} from '../../base/settings/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 
@@ -14,6 +19,8 @@ export interface PlannedChange {
   /** It shortens how long something is kept. */
   readonly isShorter: boolean;
   readonly isWaiting: boolean;
+  /** Set if this same value is waiting already. */
+  readonly startsMs: number | undefined;
 }
 
 /** The value that stays in force until a change starts. */
@@ -58,7 +65,14 @@ export async function planChange(context: AdminContext, name: string, typed: str
   const before: SettingReader = (one) => (one === waiting?.key ? waiting.from : (all[one]?.value ?? ''));
   const after: SettingReader = (one) => (one === key ? value : before(one));
   const isShorter = catalogue.valueDuringDelay(key, before(key), value, before) !== null;
-  return { key, before, after, isShorter, isWaiting: waiting !== undefined };
+  const startsMs = waiting?.value === (typed === null ? null : value) ? waiting.startsMs : undefined;
+  return { key, before, after, isShorter, isWaiting: waiting !== undefined, startsMs };
+}
+
+/** Returns how long a change waits. Repeating it does not start the day again. */
+export function waitLeft({ clock }: AdminContext, startsMs = Infinity): { readonly ms: number; readonly text: string } {
+  const ms = Math.max(1, Math.round((startsMs - clock.nowMs()) / minuteMs)) * minuteMs;
+  return ms < settingDelayMs ? { ms, text: durationInWords(ms) } : { ms: settingDelayMs, text: 'a day' };
 }
 
 export const valueInWords = (catalogue: SettingCatalogue, key: string, value: string): string =>

@@ -143,9 +143,10 @@ export async function settingImpacts(
 
   const change = await planChange(context, key, value);
   const { before, after } = change;
-  // A repeated request must not replace the way back to the earlier value.
-  const found = after(key) === before(key) && !change.isWaiting ? [] : risks;
-  const impacts = found.map((risk): Impact | NoImpact => {
+  // A repeated request must neither end an entry nor replace its way back.
+  if (after(key) === before(key) && !change.isWaiting) return [];
+
+  const impacts = risks.map((risk): Impact | NoImpact => {
     const [named] = risk.keys;
     const id = `value of ${named}`;
     if (!risk.applies(after, before)) return { id, effect: 'none' };

@@ -20,7 +20,7 @@ import { query } from '../directory.ts';
 import { itemReader } from '../queue/own-entries.ts';
 import { type QueuePage, readPage } from '../queue/queue-pages.ts';
 import { isFeatureOn } from '../require-feature.ts';
-import { type PlannedChange, setBack, valueInWords } from './planned-change.ts';
+import { type PlannedChange, setBack, valueInWords, waitLeft } from './planned-change.ts';
 
 type Counts = NonNullable<Impact['counts']>;
 /** Yields one page for each read, with the time from which each message is kept. */
@@ -152,7 +152,8 @@ export async function shorteningImpact(
   const hasBackups = key.startsWith('backup.') && before('backup.target') + before('backup.second.target') !== '';
   const canWait = await isFeatureOn(context, '0.3.0');
   const waits = canWait && !isNow;
-  const start = waits ? 'after a day' : canWait ? 'at once' : 'at once, because the upgrade is not finished';
+  const left = waitLeft(context, change.startsMs);
+  const start = waits ? `after ${left.text}` : canWait ? 'at once' : 'at once, because the upgrade is not finished';
   const words = (value: string): string => valueInWords(context.settingCatalogue, key, value);
   return {
     id,
@@ -163,5 +164,6 @@ export async function shorteningImpact(
     ...(permission !== undefined && (hasBackups || mayHaveMail(counts)) && { permission }),
     domains: [],
     undo: waits ? setBack(context.settingCatalogue, change) : null,
+    ...(waits && { undoForMs: left.ms }),
   };
 }

@@ -26,7 +26,7 @@ function remove(turn: Turn, digest: string): void {
   turn.clearTimer(digest);
 }
 
-function report(turn: Turn, { impacts }: ReportImpacts): Record<string, never> {
+function report(turn: Turn, { impacts, by = turn.principal.id }: ReportImpacts): Record<string, never> {
   for (const impact of impacts) {
     // Row keys are not encrypted, and an id can contain an address.
     const digest = hash('sha256', impact.id, 'base64url').slice(0, 22);
@@ -35,7 +35,7 @@ function report(turn: Turn, { impacts }: ReportImpacts): Record<string, never> {
 
     const number = (turn.get<number>(counterKey) ?? 0) + 1;
     const untilMs = turn.latestMs + (impact.undoForMs ?? undoMs);
-    const entry: ListedImpact = { ...impact, number, atMs: turn.nowMs, untilMs, by: turn.principal.id };
+    const entry: ListedImpact = { ...impact, number, atMs: turn.nowMs, untilMs, by };
     turn.put(counterKey, number);
     turn.put(entryKey(number), entry);
     turn.put(causeKey(digest), number);

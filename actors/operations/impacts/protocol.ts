@@ -55,6 +55,8 @@ export const isSecret = ({ permission }: Impact): boolean => permission === 'leg
 export interface ReportImpacts {
   readonly kind: 'report';
   readonly impacts: readonly (Impact | NoImpact)[];
+  /** Names the sender of a notice, which has no principal of its own. */
+  readonly by?: string;
 }
 
 export interface ImpactsProtocol {

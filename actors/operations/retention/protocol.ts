@@ -107,7 +107,7 @@ export interface RetentionAnswers {
   status: RetentionStatus;
   scopes: readonly StoredPolicies[];
   list: { readonly policies: readonly StoredPolicies[]; readonly next: string | null };
-  /** `nowMs` is the earliest time that it can be. `isMassRecent`: an unusual mass of deletions has begun within a day. */
+  /** `nowMs` is the earliest time that it can be. `isMassRecent`: an unusual mass has begun, or deletion has resumed, within a day. */
   effective: {
     readonly policies: readonly MailboxPolicy[];
     readonly isPaused: boolean;
@@ -144,6 +144,10 @@ export const outsideTrash = (ages: MailboxPolicy['deleteAfterMs']): MailboxPolic
 
 /** A few messages are never a mass, however small their mailbox is. */
 export const isMostOf = (messages: number, total: number): boolean => messages >= 10 && messages >= total / 2;
+
+/** Completes "To undo it, …". The reason leaves out the mail that users have deleted themselves. */
+export const undoDeletion = (since: string): string =>
+  `correct the policy in "ringpost retention list", then run "ringpost mailbox undelete --all --since ${since} --reason retention"`;
 
 export const domainOf = ({ address }: PolicyAccount): string => address.slice(address.lastIndexOf('@') + 1);
 

@@ -31,6 +31,7 @@ import {
   type Scope,
   type StoredPolicies,
   type SweepCursor,
+  undoDeletion,
 } from './protocol.ts';
 import { type Folders, noPolicy, type Policies, rulesInForce, rulesOf, versionsOf } from './rules.ts';
 
@@ -54,6 +55,7 @@ interface StateRow {
   readonly sweptMs: number | null;
   /** The last unusual mass of deletions. */
   readonly mass?: { readonly sinceMs: number; readonly messages: number };
+  readonly resumedMs?: number;
 }
 
 const stateKey = ['s'];
@@ -80,8 +82,10 @@ const paused = (state: StateRow, reason: PauseReason): StateRow =>
 const hasWork = (state: StateRow): boolean =>
   state.deleting + state.keeping > 0 || state.appliedRevision < state.revision;
 
+const isRecent = (view: View, atMs: number | undefined): boolean =>
+  atMs !== undefined && Math.abs(view.earliestMs - atMs) < undoMs;
 const recentMass = (view: View, { mass }: StateRow): StateRow['mass'] =>
-  mass !== undefined && Math.abs(view.earliestMs - mass.sinceMs) < undoMs ? mass : undefined;
+  isRecent(view, mass?.sinceMs) ? mass : undefined;
 const policiesWith = (folders: Folders, earlier: readonly EarlierValue[]): Policies =>
   earlier.length === 0 ? { folders } : { folders, earlier };
 
@@ -235,7 +239,8 @@ const commands: CommandTable<Turn, RetentionCommand, RetentionAnswers> = {
   resume(turn) {
     const state = stateOf(turn);
     if (state.pausedBy === null) return { wasPaused: false };
-    check(turn, { ...state, revision: nextRevision(turn, state), pausedBy: null, cursor: null, sweptMs: null });
+    const revision = nextRevision(turn, state);
+    check(turn, { ...state, revision, pausedBy: null, resumedMs: turn.earliestMs, cursor: null, sweptMs: null });
     return { wasPaused: true };
   },
   mass(turn, command) {
@@ -243,6 +248,8 @@ const commands: CommandTable<Turn, RetentionCommand, RetentionAnswers> = {
     const { sinceMs, messages: before } = recentMass(turn, state) ?? { sinceMs: turn.earliestMs, messages: 0 };
     const messages = before + command.messages;
     turn.put(stateKey, { ...state, mass: { sinceMs, messages } } satisfies StateRow);
+    // Each report fires the alert again, even after a dismissal, so only a further power of ten is reported.
+    if (recentMass(turn, state) !== undefined && String(messages).length === String(before).length) return {};
 
     const since = `${new Date(sinceMs - minuteMs).toISOString().slice(0, 16)}Z`;
     const impact: Impact = {
@@ -252,9 +259,10 @@ const commands: CommandTable<Turn, RetentionCommand, RetentionAnswers> = {
       counts: { now: messages, soon: messages, isLowerBound: true },
       isSweeping: true,
       domains: [],
-      undo: `correct the policy in "ringpost retention list", then run "ringpost mailbox undelete --all --since ${since}"`,
+      undo: undoDeletion(since),
+      undoForMs: sinceMs + undoMs - turn.earliestMs,
     };
-    turn.tell(impactList, { kind: 'report', impacts: [impact] });
+    turn.tell(impactList, { kind: 'report', impacts: [impact], by: 'retention' });
     return {};
   },
   applied(turn, { revision }) {
@@ -307,7 +315,7 @@ const queries: CommandTable<View, RetentionQuery, RetentionAnswers> = {
       policies,
       isPaused: pausedBy !== null,
       nowMs: view.earliestMs,
-      isMassRecent: recentMass(view, state) !== undefined,
+      isMassRecent: recentMass(view, state) !== undefined || isRecent(view, state.resumedMs),
     };
   },
 };

@@ -145,8 +145,8 @@ function deleteOld(
   const { turn } = box;
   const nowMs = Math.min(senderMs, turn.earliestMs);
   const { found, next } = scan(turn, { policy, after, nowMs, undatedMs, limit: messagesPerTurnMax });
-  const terms = minimumMs === undefined ? undefined : { reason: 'deleted by a retention policy', minimumMs };
-  const isKept = keepMs !== 0 || terms !== undefined;
+  const terms = { reason: 'deleted by a retention policy', ...(minimumMs !== undefined && { minimumMs }) };
+  const isKept = keepMs !== 0 || minimumMs !== undefined;
   if (isKept && found.length > 0) {
     adoptRetention(box, keepMs, keptQuotasMax);
     if (isKeptFull(box.head)) return { deleted: 0, isBlocked: true, next: null };
