@@ -139,6 +139,7 @@ void test('held mail is exported byte for byte, and its space returns when the h
 
   await t.test('the end of the hold', async () => {
     await run(dataDir, 'legal-hold', 'remove', bob, '--yes', '--purge');
+    await run(dataDir, 'mailbox', 'purge-deleted', ann, '--removed');
     await until('no body is left', async () => (await objects()) === 0, 90_000, 100);
   });
   await node.kill();

@@ -101,8 +101,9 @@ for (const [name, args] of Object.entries(commands)) {
     let count = 0;
     reference.core.before = () => count++;
     await reference.run(name, args);
-    // The last command stores the audit record.
-    const [cuts, expected] = [count - 1, await stateOf(reference)];
+    // The last command stores the audit record. Before that, a removal that is complete reports its impact.
+    const cuts = count - (name === 'account-remove' ? 2 : 1);
+    const expected = await stateOf(reference);
     t.diagnostic(`${cuts} points`);
     for (let cut = 0; cut < cuts; cut += isLongRun ? 1 : 7) {
       const world = await start();
