@@ -13,7 +13,7 @@ import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { provideKeyFile } from '../../../runtime/cli/first-store-key.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { saveKeys, setsOf, unsetOf } from '../../../runtime/config/edit-file.ts';
-import { dropFirstSettings } from '../../../runtime/config/first-settings.ts';
+import { dropFirstSettings, readFirstSettings } from '../../../runtime/config/first-settings.ts';
 import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
 import type { ConfigSchema } from '../../../runtime/config/load.ts';
 import { challengeListener } from '../../base/config/production.ts';
@@ -61,7 +61,8 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
   if (password === '') throw emptyPassword();
   const { config } = plan.loaded;
   requireNoUnfinishedRestore(config.data);
-  if (!holdsNode(config.data)) {
+  // A node that `init` has created has its saved settings until it is set up or started.
+  if (!holdsNode(config.data) || readFirstSettings(config.data).length > 0) {
     const { requireNoBackups } = await import('../startup/lost-cluster.ts');
     await requireNoBackups({ config, settings: plan.settings, io: cli.io, tell: (text) => cli.note(text) });
   }

@@ -22,6 +22,7 @@ interface NewCluster {
 }
 
 const names = ['target', 'keyFile', 's3.endpoint', 's3.region', 's3.addressing', 's3.accessKey', 's3.secretKey'];
+const fileKeys = { first: 'backupCredentialsFile', second: 'secondBackupCredentialsFile' } as const;
 const startEmpty = 'To start empty instead, add --set node.startEmpty=true (RINGPOST_NODE_START_EMPTY) for one start.';
 
 /** @throws {OperationError} `restoreNeeded`, `backupTargetUnchecked` */
@@ -37,17 +38,19 @@ export async function requireNoBackups(cluster: NewCluster): Promise<void> {
     const own = Object.fromEntries(
       names.map((name) => [`backup.${name}`, targetSetting((key) => values.get(key), which, name)]),
     );
+    // `start` takes no secret key, and half a pair would hide the credentials of the environment.
+    if (own['backup.s3.secretKey'] === '') own['backup.s3.accessKey'] = '';
     const newest = own['backup.target'] === '' ? undefined : await newestBackup(cluster, which, own);
     if (newest === undefined) continue;
 
     const flags = Object.entries({
-      from: 'target',
-      'key-file': 'keyFile',
-      's3-endpoint': 's3.endpoint',
-      's3-region': 's3.region',
-    })
-      .filter(([, name]) => own[`backup.${name}`] !== '')
-      .map(([flag, name]) => `--${flag} ${shellQuoted(own[`backup.${name}`]!)}`);
+      from: own['backup.target'],
+      'key-file': own['backup.keyFile'],
+      's3-endpoint': own['backup.s3.endpoint'],
+      's3-region': own['backup.s3.region'],
+      's3-addressing': own['backup.s3.addressing'],
+      's3-credentials-file': config.s3[fileKeys[which]],
+    }).flatMap(([flag, value = '']) => (value === '' ? [] : `--${flag} ${shellQuoted(value)}`));
     throw refused('restoreNeeded', {
       problem:
         `${config.data} has no data, but the backup target ${own['backup.target']} holds backups, the newest ${newest}. ` +
@@ -65,7 +68,7 @@ async function newestBackup(
   settings: BackupSettings,
 ): Promise<string | undefined> {
   const target = settings['backup.target']!;
-  const fileKey = which === 'second' ? 'secondBackupCredentialsFile' : 'backupCredentialsFile';
+  const fileKey = fileKeys[which];
   try {
     useProxy(config);
     const options = target.startsWith('s3://')

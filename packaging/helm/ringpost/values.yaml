@@ -75,6 +75,7 @@ shutdown:
 config: {}
 # Initial values of cluster-wide settings, such as "acme.contact: you@example.org". Change them with "ringpost set".
 # With backup.target here, pods that have all lost their volumes wait for a restore instead of starting empty.
+# For S3, that also needs backup.s3.endpoint here, and AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in extraEnv.
 settings: {}
 
 # Runs the pods without a node, for commands such as "ringpost restore".
