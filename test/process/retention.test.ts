@@ -68,11 +68,17 @@ void test('a policy asks, deletes as an expunge, and waits for the operator afte
   assert.match(await run('audit --json'), /"retention-set".*"inbox"/s);
   assert.match(await run(`retention remove inbox --account ${bob}`, 1), /shortens the minimum of 1 mailbox/);
 
-  await run(`backup create --to ${join(files, 'backup')}`);
+  const target = join(files, 'backup');
+  await run(`backup create --to ${target}`);
+  const at = new Date().toISOString();
+  await run('account remove ann@example.org --yes');
+  await run(`backup create --to ${target}`);
   await node.kill();
   dataDir = join(tempDir(t), 'restored');
-  await run(`restore --from ${join(files, 'backup')}`);
-  const restored = ownedBy(t, await RingpostNode.start({ dataDir }));
+  assert.match(await run(`restore --from ${target} --at ${at}`), /ann@example.org: disabled/);
+  // Backups at its initial target do not stop a restored node.
+  const restored = ownedBy(t, await RingpostNode.start({ dataDir, sets: [`backup.target=${target}`] }));
+  await run('account enable ann@example.org');
   const warnings = async (): Promise<string> => JSON.stringify((await nodeStatus(restored))['warnings']);
   await until('the pause is reported', async () => /retentionPaused.*backup/.test(await warnings()), 60_000, 200);
   assert.match(await run('retention list'), /warning: Deletion by age is paused/);

@@ -120,7 +120,13 @@ function protectionLines({ backup, comparedWith, carriedOver, undone }: Outcome)
     ...(comparedWith === null
       ? []
       : [`Access and legal holds were compared with the newer backup ${comparedWith.id}.`]),
-    ...list('Carried over from it (--exact carries nothing over):', carriedOver),
+    ...list('Carried over from it:', carriedOver),
+    ...(carriedOver.length === 0
+      ? []
+      : [
+          'If these are the changes that you want to undo, do not start this node. Restore again into an empty directory with --exact, ' +
+            'and repeat those that were right.',
+        ]),
     ...list('Not carried over, so check these:', undone),
     `Changes after ${formatTime((comparedWith ?? backup).startedMs)} are unknown: a person who was disabled or removed since then can sign in. ` +
       'Repeat such changes, password resets, revocations and legal holds before you open the ports.',

@@ -279,4 +279,6 @@ export interface RestoredAccount {
   readonly address: string;
   /** It has lost some access since the backup. */
   readonly isRestricted: boolean;
+  /** The newer backup lacks it, so it is disabled. */
+  readonly isRemoved: boolean;
 }

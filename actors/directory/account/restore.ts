@@ -29,7 +29,8 @@ export function accountRestore(
           : [...restrict(actor, actor.later, row), ...(await revoke(actor, actor.later, address))];
       for (const change of changes) actor.later?.carriedOver(`${address}: ${change}`);
       owners.set(mailboxId, { accountId: actor.key, address });
-      restored.set(actor.key, { address, isRestricted: changes.length > 0 });
+      const isRemoved = actor.later !== undefined && actor.later.get(accountKey) === undefined;
+      restored.set(actor.key, { address, isRestricted: changes.length > 0, isRemoved });
     },
   };
 }

@@ -19,8 +19,16 @@ export const signInRestore = (accounts: ReadonlyMap<string, RestoredAccount>): A
     if (actor.get(challengeKey) !== undefined) actor.delete(challengeKey);
 
     const [realm, id = ''] = actor.key.split(':');
-    const name = realm === 'operator' ? `Operator with the id ${id}` : accounts.get(id)?.address;
-    if (actor.later !== undefined && name !== undefined) restrict(actor, actor.later, name);
+    const account = accounts.get(id);
+    const name = realm === 'operator' ? `Operator with the id ${id}` : account?.address;
+    // A removed account keeps its factors, like its password, so that enabling it is enough.
+    if (actor.later === undefined || name === undefined || account?.isRemoved === true) return;
+
+    restrict(actor, actor.later, name);
+    if (restrictFactors(actor, actor.later, name)) {
+      const user = realm === 'operator' ? '--operator NAME' : `--account ${name}`;
+      actor.later.carriedOver(`${name}: no second factor works. Run "ringpost second-factor reset ${user}".`);
+    }
   },
 });
 
@@ -31,13 +39,6 @@ function restrict(actor: RestoredActor, later: LaterActor, name: string): void {
     later.carriedOver(`${name}: single sign-on is blocked.`);
   }
 
-  // Unlike a passkey, an authenticator app gives no access without the password.
-  const totp = later.get<TotpRow>(totpKey);
-  if (totp !== undefined && totp.key !== actor.get<TotpRow>(totpKey)?.key) {
-    actor.put(totpKey, totp);
-    later.carriedOver(`${name}: the newer authenticator app is required.`);
-  }
-
   const codes = actor.get<readonly string[]>(recoveryKey);
   const unused = later.get<readonly string[]>(recoveryKey) ?? [];
   if (codes !== undefined)
@@ -45,17 +46,48 @@ function restrict(actor: RestoredActor, later: LaterActor, name: string): void {
       recoveryKey,
       codes.filter((code) => unused.includes(code)),
     );
+}
 
-  const before = actor.get<readonly Passkey[]>(passkeysKey) ?? [];
-  const now = later.get<readonly Passkey[]>(passkeysKey) ?? [];
-  const isIn = (list: readonly Passkey[], { id, rpId }: Passkey): boolean =>
-    list.some((each) => each.id === id && each.rpId === rpId);
-  if (!now.every((each) => isIn(before, each))) later.undone(`${name}: a newer passkey must be added again.`);
-  if (before.every((each) => isIn(now, each))) return;
-  // It then fits no site. Deleting the last factor would make the password sufficient.
-  actor.put(
-    passkeysKey,
-    before.map((each) => (isIn(now, each) ? each : { ...each, rpId: 'revoked.invalid' })),
-  );
-  later.carriedOver(`${name}: a removed passkey is invalid.`);
+/** It fits no site. Without any factor, the password would be sufficient. */
+const unusablePasskey: Omit<Passkey, 'createdMs'> = {
+  id: 'withdrawn000',
+  publicKey: 'none',
+  counter: 0,
+  transports: [],
+  rpId: 'revoked.invalid',
+  label: 'Withdrawn at a restore',
+  lastUsedMs: null,
+};
+
+/** Keeps the factors that both backups have. Returns true if a second factor is required and none is left. */
+function restrictFactors(actor: RestoredActor, later: LaterActor, name: string): boolean {
+  const app = actor.get<TotpRow>(totpKey);
+  const laterApp = later.get<TotpRow>(totpKey);
+  const passkeys = actor.get<readonly Passkey[]>(passkeysKey) ?? [];
+  const laterPasskeys = later.get<readonly Passkey[]>(passkeysKey) ?? [];
+  const kept = passkeys.filter(({ id, rpId }) => laterPasskeys.some((each) => each.id === id && each.rpId === rpId));
+  if (kept.length < laterPasskeys.length) later.undone(`${name}: a newer passkey must be added again.`);
+  if (kept.length < passkeys.length) {
+    actor.put(passkeysKey, kept);
+    later.carriedOver(`${name}: a removed passkey is invalid.`);
+  }
+  if (app !== undefined && app.key === laterApp?.key) return false;
+
+  const hadFactor = app !== undefined || passkeys.length > 0;
+  // A newer app may be an intruder's. It adds no access only where the password was sufficient.
+  if (laterApp !== undefined && !hadFactor) {
+    actor.put(totpKey, laterApp);
+    later.carriedOver(`${name}: the newer authenticator app is required.`);
+    return false;
+  }
+
+  if (laterApp !== undefined) later.undone(`${name}: a newer authenticator app must be added again.`);
+  if (app !== undefined) {
+    actor.delete(totpKey);
+    later.carriedOver(`${name}: a removed authenticator app is invalid.`);
+  }
+  if (kept.length > 0 || (!hadFactor && laterPasskeys.length === 0)) return false;
+
+  actor.put(passkeysKey, [{ ...unusablePasskey, createdMs: actor.nowMs }] satisfies Passkey[]);
+  return true;
 }

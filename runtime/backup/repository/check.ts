@@ -49,8 +49,8 @@ class Check {
   /** The first problem of each object. */
   readonly #problems = new Map<string, string>();
   readonly #objects = new Map<string, ObjectInfo>();
-  /** By body: 1 if it has an intact copy. */
   readonly #visited: VisitedSections = new Map();
+  /** By body: 1 if it has an intact copy. */
   readonly #intact = new Column();
   #doneBytes = 0;
   #totalBytes = 0;

@@ -2,8 +2,9 @@
 import type { ActorKind } from '../../actor/actor.ts';
 import { decodeActorRow } from '../../actor/reader.ts';
 import { shardOf } from '../../actor/shard.ts';
+import { OperationError, problemOf } from '../../base/errors.ts';
 import { below, type KeyPart, keyParts, keyspace, type RowKey, rowKey, statePrefix } from '../../store/keys.ts';
-import type { BackupReader, RowGap } from '../repository/protocol.ts';
+import type { BackupReader, BackupSummary, RowGap } from '../repository/protocol.ts';
 import type { LaterActor, LaterFindings } from './protocol.ts';
 
 export interface LaterBackup extends LaterFindings {
@@ -22,7 +23,35 @@ interface LaterActors {
   remaining(): string[];
 }
 
+/** Says why the comparison may show a withdrawal that never happened. */
+export function doubtsAbout(later: BackupSummary, restored: BackupSummary): string[] {
+  return [
+    later.omitted.length > 0 && 'The newest backup is incomplete, and what it lacks counts as withdrawn.',
+    later.cluster.generation !== restored.cluster.generation &&
+      'The newest backup follows another restore or a promotion. Access that was lost then counts as withdrawn.',
+  ].filter((doubt) => doubt !== false);
+}
+
+/** Returns undefined if the newer backup cannot be read, which may be the very reason to restore an older one. */
 export async function readLaterRows(
+  later: LaterBackup,
+  kind: ActorKind,
+  prefixes: readonly (readonly KeyPart[])[],
+): Promise<LaterActors | undefined> {
+  try {
+    return await readActors(later, kind, prefixes);
+  } catch (error) {
+    // An interruption still ends the restore.
+    later.beforePage();
+    if (!(error instanceof OperationError)) throw error;
+    later.undone(
+      `The newest backup cannot be read, so the changes of the kind "${kind.kind}" are unknown. ${problemOf(error.data)}`,
+    );
+    return undefined;
+  }
+}
+
+async function readActors(
   { reader, beforePage, carriedOver, undone }: LaterBackup,
   kind: ActorKind,
   prefixes: readonly (readonly KeyPart[])[],

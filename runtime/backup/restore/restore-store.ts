@@ -12,6 +12,7 @@ import type { BackupReader, ByteProgress, ObjectDamage } from '../repository/pro
 import { restoreActors } from './actors.ts';
 import { BatchedStore } from './batched-store.ts';
 import { Damage } from './damage.ts';
+import { doubtsAbout } from './later-rows.ts';
 import { load } from './load.ts';
 import { restoreNotices } from './notices.ts';
 import type { Loss, LossWords, QueueCounts, RestoreSteps } from './protocol.ts';
@@ -65,7 +66,7 @@ export async function restoreStore(restore: StoreRestore, parts: RestoreParts): 
   await restoreNotices(common);
   const lag = { elapsedMs: Math.max(0, nowMs - startedMs), generations };
   const carriedOver: string[] = [];
-  const undone: string[] = [];
+  const undone = restore.later === undefined ? [] : doubtsAbout(restore.later.summary, reader.summary);
   const later = restore.later && {
     reader: restore.later,
     beforePage: () => loaded(0),

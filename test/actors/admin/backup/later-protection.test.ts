@@ -5,10 +5,16 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ask, mailboxOf } from '../../../../actors/admin/directory.ts';
-import { blockedUser, signInOf } from '../../../../actors/directory/sign-in/protocol.ts';
+import {
+  blockedUser,
+  type FactorFacts,
+  hasSecondFactor,
+  signInOf,
+} from '../../../../actors/directory/sign-in/protocol.ts';
 import { kinds } from '../../../../app/kinds.ts';
 import { restoreMailStore } from '../../../../app/restore-store.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
 import { MemoryStore } from '../../../../runtime/store/memory-store.ts';
 import * as small from '../../../runtime/backup/restore/restore-world.ts';
 import { engineWorld, shardCount } from '../../../support/engine-world.ts';
@@ -39,7 +45,10 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
     'shared grant ann@ left@ read',
     'shared grant ann@ robbed@ write',
     'group create team@ ann@ gone@',
-    'operator add eve --role admin --without-password',
+    'role add desk --permission account.read,trace.read',
+    'operator add eve --role admin --role desk --without-password',
+    'operator token eve',
+    'account send-as ann@ --grant robbed@',
   );
   const { id } = await backUpTo(world, target);
   const at = new Date().toISOString();
@@ -51,7 +60,10 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
     'account secure robbed@',
     'shared grant ann@ robbed@ none --folder INBOX',
     'legal-hold add ann@ --name falcon',
-    'operator set eve --disable',
+    'operator set eve --disable --role desk',
+    'operator revoke eve --all',
+    'role set desk --revoke trace.read',
+    'account send-as ann@ --revoke robbed@',
   );
   await backUpTo(world, target);
 
@@ -60,6 +72,7 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
   const { text, err } = await restore();
   assert.ok(err.includes(`The last backup before it is ${id}`), err);
   assert.match(text, /left@example.org: disabled[^]*check these:\n.*members again: gone@[^]*are unknown/);
+  assert.match(text, /an empty directory with --exact/);
   assert.deepEqual(JSON.parse((await restore('--exact', '--json')).text).carriedOver, []);
   assert.equal((await restore(`--backup=${id}`)).status, 2);
 
@@ -82,7 +95,11 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
   assert.equal(read('address', 'robbed@example.org', 'resolve').target.forward, undefined);
   assert.doesNotMatch(JSON.stringify(read('mailbox', robbed!.mailboxId, 'filter')), /thief/);
   assert.equal(read('sign-in', signIn.key, 'identity').user, blockedUser);
-  assert.equal(read('operators', 'cluster', 'list')[0].enabled, false);
+  const [eve] = read('operators', 'cluster', 'list');
+  assert.deepEqual([eve.enabled, eve.roles], [false, ['desk']]);
+  assert.deepEqual(small.query(node, 'operators', 'cluster', { kind: 'tokens', operatorId: eve.id }), []);
+  assert.deepEqual(read('operators', 'cluster', 'roles')[0].permissions, ['account.read']);
+  assert.deepEqual(read('account', ann!.accountId, 'facts').sendAs, []);
   assert.equal(read('mailbox', ann!.mailboxId, 'preservation').holds[0].name, 'falcon');
   assert.deepEqual(
     read('mailbox', ann!.mailboxId, 'grants').map(({ folders }: any) => folders),
@@ -111,3 +128,67 @@ void test('the kept mail of an old backup stays for a week after the restore', a
     assert.equal(small.query<any>(world, 'mailbox', 'box', { kind: 'keptTotals' }).messages, expected);
   }
 });
+
+void test('a newer backup that is unreadable or incomplete is named, and does not stop the restore', async () => {
+  const reader = small.readerOf((await small.originalWorld()).store);
+  const readRows = (): never => {
+    throw refused('targetDenied', 'Access is denied.');
+  };
+  for (const [later, expected] of [
+    [{ ...reader, readRows }, /cannot be read.*Access is denied/],
+    [{ ...reader, summary: { ...reader.summary, omitted: ['A row is corrupt.'] } }, /is incomplete/],
+    [
+      { ...reader, summary: { ...reader.summary, cluster: { ...reader.summary.cluster, generation: 2 } } },
+      /another restore/,
+    ],
+  ] as const) {
+    const { carriedOver, undone } = await restoreMailStore({
+      reader,
+      later,
+      store: new MemoryStore(),
+      nowMs: small.startMs,
+    });
+    assert.deepEqual(carriedOver, []);
+    assert.match(undone.join(), expected);
+  }
+});
+
+// A name that begins with "app" is an authenticator app, and any other a passkey. Null: the account was removed.
+for (const [name, before, after, expected] of [
+  ['unchanged factors work', ['app1', 'key1'], ['app1', 'key1'], ['app1', 'key1']],
+  ['a first app is required', [], ['app2'], ['app2']],
+  ['a first passkey keeps the password insufficient', [], ['key2'], []],
+  ['neither a replaced app nor its replacement works', ['app1'], ['app2'], []],
+  ['a newer app is no way around a passkey', ['key1'], ['key1', 'app2'], ['key1']],
+  ['removed factors do not work', ['app1', 'key1', 'key2'], ['key2'], ['key2']],
+  ['a removed account has its factors once it is enabled', ['app1', 'key1'], null, ['app1', 'key1']],
+] as const) {
+  void test(`after a restore, ${name}`, async () => {
+    const world = await small.originalWorld();
+    async function backUpWith(factors: readonly string[]) {
+      const key = factors.find((each) => each.startsWith('app'));
+      await small.ask(world, 'sign-in', 'account:ann', {
+        kind: 'restoreFactors',
+        totp: key === undefined ? null : { key, usedStep: 0, createdMs: Number(key.at(-1)) },
+        passkeys: factors.filter((id) => id !== key).map((id) => ({ id, rpId: 'site' })),
+        recoveryHashes: [],
+      });
+      return small.readerOf(world.store);
+    }
+
+    const reader = await backUpWith(before);
+    if (after === null) await small.ask(world, 'account', 'ann', { kind: 'remove' });
+    const store = new MemoryStore();
+    await restoreMailStore({ reader, later: await backUpWith(after ?? []), store, nowMs: small.startMs });
+    const node = await engineWorld([...kinds.values()], { disk: store.disk, clock: new FakeClock(small.startMs) });
+    await small.pass(node, 1_000);
+
+    const factors = small.query<FactorFacts>(node, 'sign-in', 'account:ann', { kind: 'factors' });
+    const apps = factors.totpCreatedMs === null ? [] : [`app${factors.totpCreatedMs}`];
+    assert.deepEqual([...apps, ...factors.passkeys.flatMap(({ id, rpId }) => (rpId === 'site' ? id : []))], expected);
+    assert.ok(hasSecondFactor(factors));
+
+    await small.ask(node, 'sign-in', 'account:ann', { kind: 'reset' });
+    assert.equal(small.query<any>(node, 'account', 'ann', { kind: 'facts' }).appPasswordsOnly, undefined);
+  });
+}

@@ -188,3 +188,14 @@ void test('a message that a restore has lost leaves the total of its account', a
   schedule.advance(1_000);
   assert.deepEqual(schedule.takeTold().at(-1)?.notice['amount'], { count: 0, bytes: 0 });
 });
+
+void test('a restore holds the mail of an account that has lost access since the backup', async () => {
+  for (const isRestricted of [false, true]) {
+    const schedule = new Schedule();
+    submitAt(schedule, 'mail', schedule.nowMs);
+    const account = { address: 'ann@example.org', isRestricted, isRemoved: false };
+    await scheduledMailRestore(new Map([['ann', account]])).actor(schedule.restoredActor());
+    schedule.advance(dayMs);
+    assert.equal(schedule.query({ kind: 'list', after: null, limit: 9 }).length, Number(isRestricted));
+  }
+});

@@ -394,3 +394,12 @@ void test('a slow prune does not follow each of frequent backups', async () => {
   await world.pass(40 * minuteMs);
   deepEqual([world.jobs, world.problems], [['create', 'prune', 'create', 'create', 'prune'], []]);
 });
+
+void test('while a job runs, a frequent backup is overdue only after an hour', async () => {
+  const world = new ScheduleWorld({ every: '5m' });
+  world.jobMs = 2 * hourMs;
+  await world.pass(hourMs, 5_000);
+  deepEqual(world.problems, []);
+  await world.pass(10 * minuteMs, 5_000);
+  deepEqual(world.problems, ['backupOverdue']);
+});
