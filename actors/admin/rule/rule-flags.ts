@@ -33,6 +33,10 @@ export function oneOf<Value extends string>(flag: string, values: readonly Value
 export const commaSeparated = (words: readonly string[]): string[] =>
   words.flatMap((word) => word.split(',').map((each) => each.trim()));
 
+/** On the command line, a comma is part of a name only after a backslash. */
+const attachmentWords = (text: string): string[] =>
+  attachmentPatterns(text).flatMap((each) => each.split(/(?<!\\),/).flatMap(attachmentPatterns));
+
 export function scoreOf(flag: string, text: string): number {
   if (/^-?\d+(?:\.\d+)?$/.test(text)) return Number(text);
   throw wrongUsage(`--${flag} must be a number such as 6.5, not ${JSON.stringify(text)}.`);
@@ -59,7 +63,7 @@ function listFlag(
   summary: string,
 ): Flag<Condition> {
   // The node splits them too, unless it is of an earlier release.
-  const split = kind === 'attachmentName' ? attachmentPatterns : listedNames;
+  const split = kind === 'attachmentName' ? attachmentWords : listedNames;
   return { name, value, summary, kind, parts: (words) => [{ kind, values: words.flatMap(split) }] };
 }
 

@@ -1,19 +1,18 @@
 /** Splits the lists of a condition as people type them. Each result is read as itself, so a stored rule can be sent back unchanged. */
 
-/** They only decide whether a space or a comma separates endings, or is part of a file name. */
+/** Any other word can also be a complete file name, or a part of one. */
 const commonEndings: ReadonlySet<string> = new Set(
   `7z ace apk arj bat cab chm cmd com cpl csv dll dmg doc docm docx eml exe gif gz hta htm html img iso jar jpeg jpg js jse lnk mp3 mp4
   msi pdf php pif png ppt pptm pptx ps1 py rar reg rtf scr sh svg tar txt vbe vbs wsf xls xlsm xlsx xml zip`.split(
     /\s+/,
   ),
 );
-/** A longer word, such as Makefile, can also be a complete name. */
-const endingCharactersMax = 5;
 
 const isCommon = (word: string): boolean => commonEndings.has(word.toLowerCase());
 const isWord = (text: string): boolean => /^[a-z\d][\w-]*$/i.test(text);
 const isEnding = (text: string): boolean => /^\*?\.[^\s*?.]\S*$/.test(text);
 const isFileName = (text: string): boolean => /^(?!\*?\.).+\.[\w*?]+$/.test(text);
+const isAnyName = (text: string): boolean => /^\*+(?:\.\*+)?$/.test(text);
 
 function atQuotes(text: string): string[] {
   const inner = /^(?:\*?\.)?[[({]([^()[\]{}]*)[\])}]$/.exec(text)?.[1] ?? text;
@@ -48,16 +47,20 @@ export function attachmentPatterns(given: string): string[] {
   const narrow = given.replace(/[０-９Ａ-Ｚａ-ｚ．，；]/g, (fullWidth) => fullWidth.normalize('NFKC'));
   // The name of an attachment is compared without its final dots.
   const text = narrow.trim().replace(/(?<![.\s])[.\s]+$/, '');
+  if (isAnyName(text)) return [narrow.trim()];
   if (/^(?:\.*|or|and)$/.test(text)) return [];
 
   for (const split of [atQuotes, atCommas, atSpaces]) {
     const pieces = split(text);
-    if (pieces[0] !== text) return pieces.flatMap(attachmentPatterns);
+    // `*;*` and `*.{*}` look for those characters in a name.
+    if (pieces[0] !== text && !pieces.some(isAnyName)) return pieces.flatMap(attachmentPatterns);
   }
 
-  if (isWord(text)) return text.length > endingCharactersMax ? [`*.${text}`, text] : [`*.${text}`];
+  if (isWord(text)) return isCommon(text) ? [`*.${text}`] : [`*.${text}`, text];
   if (/^tar\.\w+$/i.test(text)) return [`*.${text}`];
-  return [/^\.[^*?]/.test(text) ? `*${text}` : text];
+  // `.xls*` is an ending, but `.ht*` is the start of a name.
+  const stem = /^\.(\w+)[*?]+$/.exec(text)?.[1] ?? '';
+  return [/^\.[^*?]+$/.test(text) || isCommon(stem) ? `*${text}` : text];
 }
 
 /** Splits a list of addresses, domains or media types. A quoted local part stays intact. */

@@ -17,7 +17,7 @@ void test('endings are read with any prefix, separator and quotes', () => {
       const endings = [...others, 'exe'];
       const text = frame.replace('_', endings.map((each) => quotes.replace('_', prefix + each)).join(separator));
       assert.deepEqual(
-        attachmentPatterns(text),
+        attachmentPatterns(text).filter((each) => !others.some((other) => other === each)),
         endings.map((each) => `*.${each}`),
       );
     },
@@ -47,6 +47,12 @@ void test('file names stay intact', () => {
     '*.Makefile',
     'Makefile',
   ]);
+});
+
+void test('a pattern of an earlier release does not widen, and a short name still matches', () => {
+  for (const pattern of ['*.{*}', '*;*', '*|*', '*"*', '*,*', '[*]', '*.asp;*', '*.', '*.*.', '.ht*', '._*'])
+    assert.deepEqual(attachmentPatterns(pattern), [pattern]);
+  assert.deepEqual(attachmentPatterns('*;*,hosts,.xls*'), ['*;*', '*.hosts', 'hosts', '*.xls*']);
 });
 
 void test('a stored list is read as itself', () => {
