@@ -46,6 +46,7 @@ interface Home {
   /** Absent for the recipient's own mailbox. */
   readonly owner?: string;
   readonly isSender?: true;
+  readonly isForOthers?: true;
 }
 
 /** The outcome of the rules for one recipient. */
@@ -86,14 +87,20 @@ async function homeOfAddress(asker: Asker, address: string): Promise<Home[]> {
   return route.kind === 'taken' && route.mailboxIds.length > 0 ? homeOfMailbox(asker, route.mailboxIds[0]!) : [];
 }
 
-/** Returns the postmaster's mailbox, or that of another account if the postmaster is elsewhere. */
+const isIn = (homes: readonly Home[], domain: string): boolean =>
+  homes.some(({ owner }) => domainOfAddress(owner!) === domain);
+
+const forOthers = (homes: readonly Home[]): Home[] => homes.map((home) => ({ ...home, isForOthers: true }));
+
+/** Returns the postmaster's mailbox. Any account of the domain comes before one that the admins of another domain can read. */
 async function homeOfDomain(asker: Asker, domain: string): Promise<Home[]> {
   const postmaster = await homeOfAddress(asker, `postmaster@${domain}`);
-  if (postmaster.length > 0) return postmaster;
+  if (isIn(postmaster, domain)) return forOthers(postmaster);
 
   const page = { kind: 'addresses', after: null, limit: 200 } as const;
   const { addresses } = await asker.core.query(localDomains.ref(domain), page, asker.options);
-  return homeOfAccount(asker, addresses.find(({ type }) => type === 'account')?.accountId);
+  const own = await homeOfAccount(asker, addresses.find(({ type }) => type === 'account')?.accountId);
+  return forOthers(own.length > 0 ? own : postmaster);
 }
 
 async function homeOfSender(asker: Asker, origin: string): Promise<Home[]> {
@@ -117,9 +124,8 @@ async function afterDiscard(
   const [last] = record?.formerOwners?.toSorted((a, b) => b.untilMs - a.untilMs) ?? [];
   const former = await homeOfAccount(asker, last !== undefined && last.untilMs > sinceMs ? last.accountId : null);
 
-  const isNear = former.some(({ owner }) => domainOfAddress(owner!) === address.domain);
   return [
-    isNear ? former : await homeOfDomain(asker, address.domain),
+    isIn(former, address.domain) ? forOthers(former) : await homeOfDomain(asker, address.domain),
     isSettled ? terms : { ...terms, minimumMs: dayMs },
   ];
 }
@@ -158,16 +164,18 @@ async function keepersOf(asker: Asker, diversion: Diversion, loss: Loss): Promis
   // A redirect has a destination that the recipient did not have.
   const isRedirected = parts.flatMap(destinationKeys).some((key) => !destinationKeys(recipient).includes(key));
   if (keys.length > 0) {
-    const terms = isRedirected
-      ? { reason: 'redirected by a mail rule' }
-      : { reason: 'discarded by a mail policy', minimumMs: dayMs };
+    // The undo of a discard selects by the reason, and must not deliver what a block or a rejection has stopped.
+    const reason =
+      diversion.isOnward && parts.length === 0 ? 'refused for a member of a group' : 'discarded by a mail policy';
+    const terms = isRedirected ? { reason: 'redirected by a mail rule' } : { reason, minimumMs: dayMs };
     return [await homesAfterRules(asker, diversion, loss), { ...terms, isWithheld: true }];
   }
 
   const homes = (recipient.bypassedMailboxIds ?? []).map((mailboxId) => ({ mailboxId }));
   if (homes.length === 0 && !diversion.isOnward) return afterDiscard(asker, diversion, recipient);
   const terms = { ...forwarded, ...(recipient.isDiscarded && { minimumMs: dayMs }) };
-  return [homes, rules.length > 0 ? { ...terms, isWithheld: true } : terms];
+  // A member that discards a post has passed neither the rules nor the block lists.
+  return [homes, rules.length > 0 || parts.length === 0 ? { ...terms, isWithheld: true } : terms];
 }
 
 function lossesOf({ named, ruling }: Diversion, reached: ReadonlySet<string>): Loss[] {
@@ -196,8 +204,12 @@ export async function keptCopies(asker: Asker, diversion: Diversion): Promise<Ke
   const events: Kept['events'][number][] = [];
   for (const [at, [homes, terms]] of keepers.entries()) {
     const { given } = losses[at]!.recipient;
-    for (const { mailboxId, owner, isSender } of keepMs === 0 && terms.minimumMs === undefined ? [] : homes) {
-      if (reached.has(mailboxId) || hidden.has(mailboxId) || hidden.size >= copiesMax) continue;
+    for (const { mailboxId, owner, isSender, isForOthers } of keepMs === 0 && terms.minimumMs === undefined
+      ? []
+      : homes) {
+      const earlier = hidden.get(mailboxId)?.discard;
+      const hasPlace = earlier === undefined ? hidden.size < copiesMax : earlier.isForOthers && !isForOthers;
+      if (reached.has(mailboxId) || !hasPlace) continue;
 
       const folder = isSender ? 'Sent' : isJunk?.(mailboxId) === true ? 'Junk' : 'INBOX';
       const lines = returnPathLine(message.envelope.reversePath) + deliveredToLine(given) + (received?.(given) ?? '');
@@ -206,7 +218,7 @@ export async function keptCopies(asker: Asker, diversion: Diversion): Promise<Ke
         reason: terms.reason === forwarded.reason ? 'forwarded' : 'filtered',
         recipients: [given],
         prefix: headerLines(isSender ? '' : lines),
-        discard: { ...terms, folder, keepMs },
+        discard: { ...terms, ...(isForOthers && { isForOthers }), folder, keepMs },
       });
       events.push({ kind: keptEventKind, detail: { address: owner ?? given, reason: terms.reason } });
     }

@@ -221,9 +221,10 @@ export function keptMessages(view: View, { after, limit }: Query<'keptMessages'>
 }
 
 function listed(view: View, id: KeptId, row: KeptRow): KeptMessage {
-  const { folderName, withFolder, message, reason, isWithheld } = row;
+  const { folderName, withFolder, message, reason, isWithheld, isForOthers } = row;
   const facts = { id, folderName, withFolder, emailId: message.emailId, sizeBytes: sizeOf(message) };
-  if (reason !== undefined) return { ...facts, reason, ...(isWithheld && { isWithheld }) };
+  if (reason !== undefined)
+    return { ...facts, reason, ...(isWithheld && { isWithheld }), ...(isForOthers && { isForOthers }) };
   // Delivered mail has an address, and is no draft wherever it was moved.
   if (withFolder || !isDraft(row) || message.address !== '') return facts;
 

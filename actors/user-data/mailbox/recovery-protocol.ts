@@ -17,6 +17,8 @@ export interface KeptTerms {
   readonly minimumMs?: number;
   /** Hides it from the owner, so that only an operator can recover it. */
   readonly isWithheld?: true;
+  /** The owner is not among its recipients, so an undelete of many mailboxes leaves it out. */
+  readonly isForOthers?: true;
 }
 
 /**
@@ -53,7 +55,7 @@ interface Noted {
   readonly notes?: readonly RecoveryNote[];
 }
 
-export interface KeptMessage extends Partial<Pick<KeptTerms, 'reason' | 'isWithheld'>> {
+export interface KeptMessage extends Partial<Pick<KeptTerms, 'reason' | 'isWithheld' | 'isForOthers'>> {
   readonly id: KeptId;
   readonly folderName: string;
   /** True if it was removed by the deletion of its folder. */

@@ -1,6 +1,7 @@
 /** Runs `ringpost mailbox undelete`: chooses the kept messages that are missing from a mailbox, and brings them back. */
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { sleep } from '../../../../runtime/base/waiting.ts';
+import { commandLine } from '../../../../runtime/cli/advice.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
@@ -79,12 +80,13 @@ async function undeleteMany(run: Run, domain: string | null): Promise<void> {
   progress.end();
 
   const isDryRun = input.flag('dry-run');
-  const changed = results.filter(({ report }) => report.json.restored + report.failures.length > 0);
+  const isChanged = ({ report }: Result): boolean => report.json.restored + report.failures.length > 0;
+  const changed = results.filter(isChanged);
   const restored = changed.reduce((sum, { report }) => sum + report.json.restored, 0);
   const total = `${formatPlural(restored, 'message')} to ${formatPlural(changed.length, 'mailbox', 'mailboxes')}`;
   await cli.print({ isDryRun, restored, mailboxes: results.map(jsonOf), failures }, () =>
     [
-      ...changed.flatMap(linesOf),
+      ...results.flatMap((result) => (isChanged(result) ? linesOf(result) : result.details.warnings.map(warningLine))),
       ...failures.map(({ what, problem }) => safeText(`Not complete: ${what}: ${problem}`)),
       `${isDryRun ? 'Would restore' : 'Restored'} ${total}.`,
       ...skippedLines(results),
@@ -105,7 +107,10 @@ async function undeleteOne(run: Run, address: string, tell: (done: number, share
 
   const inFolder = withinFolder(run, kept, live, homeOf);
   const selected = inFolder.filter((one) => hasWantedCause(input, one));
-  const missing = missingOf(selected, live);
+  const missing = missingOf(
+    selected.filter(({ isForOthers }) => !(run.isWide && isForOthers)),
+    live,
+  );
   const lastVersions = new Map(selected.map((one) => [one.draftKey, one]));
   const isOldDraft = (one: KeptMessage): boolean =>
     one.draftKey !== undefined && (one.isSuperseded ?? lastVersions.get(one.draftKey) !== one);
@@ -132,12 +137,20 @@ async function undeleteOne(run: Run, address: string, tell: (done: number, share
     tell(at + batch.length, (at + batch.length) / chosen.length);
   }
 
+  if (run.isWide && selected.some(({ isForOthers }) => isForOthers)) warnings.add(othersWarning(input, address));
+
   const reasons = [...Map.groupBy(chosen, ({ reason }) => reason)].flatMap(([reason, { length }]) =>
     reason === undefined ? [] : [{ reason, messages: length }],
   );
   const skippedDiscarded = inFolder.filter(isDiscarded).length - selected.filter(isDiscarded).length;
   const skippedDrafts = missing.length - chosen.length;
   return { report, details: { reasons, skippedDiscarded, skippedDrafts, warnings: [...warnings] } };
+}
+
+function othersWarning(input: Input, address: string): string {
+  const reason = input.option('reason');
+  const options = { since: input.option('since')!, discarded: true, ...(reason !== null && { reason }) };
+  return `Skipped the mail that ${address} keeps for other addresses. If that user may read it, run "${commandLine('mailbox undelete', [address], options)}".`;
 }
 
 const isDiscarded = ({ id }: KeptMessage): boolean => id[1] === noFolder;
@@ -170,10 +183,12 @@ function withinFolder(
 
 const jsonOf = ({ report, details }: Result): object => ({ ...report.json, ...details });
 
+const warningLine = (warning: string): string => safeText(`warning: ${warning}`);
+
 const linesOf = ({ report, details: { reasons, warnings } }: Result): string[] => [
   ...report.lines,
   ...reasons.map(({ reason, messages }) => safeText(`  (${formatCount(messages)} ${reason})`)),
-  ...warnings.map((warning) => safeText(`warning: ${warning}`)),
+  ...warnings.map(warningLine),
 ];
 
 function skippedLines(results: readonly Result[]): string[] {
