@@ -40,7 +40,10 @@ export const accountSet = adminRow({
     const changed = forward.targets.length > 0 && {
       forward: await checkedForward(context, holder, forward.targets, forward.keepsCopy),
     };
-    const undo = `run "${commandLine('account set', [address.normalised], { forward: 'none' })}"`;
+    const stored = await targetOf(context, address);
+    const before = stored?.type === 'mailbox' ? stored.forward : undefined;
+    const former = { forward: before?.targets ?? 'none', keep: before?.keepsCopy === true };
+    const undo = `run "${commandLine('account set', [address.normalised], former)}"`;
     return await addressImpacts(context, address, { type: 'mailbox', accountId, mailboxId, primary, ...changed }, undo);
   },
   async run(context, { address: text, savesSent, displayName, forward }) {

@@ -7,7 +7,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { RecipientRouter, routeLimits } from '../../delivery/routing/recipient-router.ts';
 import { liveRules } from '../../delivery/rules/live-rules.ts';
 import { addresses, type AddressTarget } from '../../directory/address/protocol.ts';
-import { type Group, groups, type NewMember } from '../../directory/group/protocol.ts';
+import { type Group, groups } from '../../directory/group/protocol.ts';
 import { type DomainPolicy, localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, domainOfAddress } from '../../mail/address.ts';
 import { type Impact, type NoImpact, undoMs } from '../../operations/impacts/protocol.ts';
@@ -21,7 +21,7 @@ interface Change {
   /** By normalised address. Null removes it. */
   readonly targets?: ReadonlyMap<string, AddressTarget | null>;
   readonly domain?: { readonly name: string; readonly policy: DomainPolicy };
-  readonly group?: Pick<Group, 'id' | 'address'> & { readonly members: readonly NewMember[] };
+  readonly group?: Group;
 }
 
 /** An address whose mail is followed. */
@@ -43,7 +43,7 @@ function withChange(context: AdminContext, { targets, domain, group }: Change): 
     if (target !== undefined && asks(addresses.ref(ref.key), 'resolve'))
       return { known: target !== null, target, full: false };
     if (domain && asks(localDomains.ref(domain.name), 'policy')) return { exists: true, policy: domain.policy };
-    if (group && asks(groups.ref(group.id), 'members')) return { members: group.members, next: null };
+    if (group && asks(groups.ref(group.id), 'facts')) return group;
     return await context.core.query(ref, question, options);
   };
   return { ...context, core: { query: read } as CoreApi };

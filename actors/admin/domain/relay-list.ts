@@ -1,6 +1,7 @@
 /** `ringpost domain recipients`: shows or replaces the recipient list of a relay domain. */
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { badFile, wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readLines, sourceName } from '../../../runtime/cli/lines.ts';
@@ -8,13 +9,16 @@ import { startProgress } from '../../../runtime/cli/progress.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
 import { localDomains, relayListPageMax } from '../../directory/local-domain/protocol.ts';
 import { formatAddress, parseAddress, parseDomain } from '../../mail/address.ts';
+import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query, requireDomain } from '../directory.ts';
 import { isPattern, keyAndValue, type LineProblem, logicalLines } from '../postfix-table.ts';
+import { anyOf } from '../rule/rule-words.ts';
 import { notRelayDomain } from './relay-codes.ts';
 
 const fileBytesMax = 64 * 1024 * 1024;
 const problemsShownMax = 10;
+const readsAtOnce = 16;
 
 const relayListRead = adminRow({
   name: 'domain-recipients',
@@ -34,11 +38,46 @@ const relayListRead = adminRow({
 
 const page = z.array(z.string()).max(relayListPageMax);
 
+const changeArgs = z.strictObject({ domain: z.string(), add: page, remove: page });
+
+/** With a callout, the list only saves the question to the relay host. */
+async function listImpacts(context: AdminContext, args: z.output<typeof changeArgs>): Promise<(Impact | NoImpact)[]> {
+  const domain = parseDomain(args.domain);
+  if ((await requireDomain(context, domain)).relay?.verify !== 'list') return [];
+
+  const id = `recipients ${domain}`;
+  if (args.remove.length === 0) return [{ id, effect: 'none' }];
+
+  const ref = localDomains.ref(domain);
+  const named = args.remove.map((text) => parseAddress(text)).filter((address) => address.domain === domain);
+  const found = await mapBounded(named, readsAtOnce, async ({ local, normalised }) => {
+    const { isListed } = await query(context, ref, { kind: 'relayRecipient', listedAs: [local], verifiedAs: local });
+    return isListed ? [normalised] : [];
+  });
+  const lost = found.flat();
+  if (lost.length === 0) return [];
+
+  const { listed } = await query(context, ref, { kind: 'relayCounts' });
+  const isSweeping = lost.length === relayListPageMax || lost.length > listed / 2;
+  return [
+    {
+      // The short last page of a large removal must not end its entry.
+      id: isSweeping ? id : `some ${id}`,
+      effect: 'refuse',
+      what: `The recipient list of ${domain} no longer accepts mail to ${anyOf(lost)}.`,
+      isSweeping,
+      domains: [domain],
+      undo: `run "ringpost domain recipients ${domain} --file FILE" with the complete list`,
+    },
+  ];
+}
+
 const relayListChange = adminRow({
   name: 'domain-recipients-change',
   permission: 'domain.write',
   summary: 'Show or replace the recipient list of a relay domain',
-  args: z.strictObject({ domain: z.string(), add: page, remove: page }),
+  args: changeArgs,
+  impacts: listImpacts,
   async run(context, args) {
     const domain = await relayDomainOf(context, args.domain);
     const localsOf = (texts: readonly string[]): string[] =>

@@ -37,14 +37,14 @@ export async function memberImpacts(
     address: text,
     add,
     remove,
-  }: { readonly address: string; readonly add: readonly string[]; readonly remove: readonly string[] },
+  }: { readonly address: string; readonly add: readonly string[]; readonly remove: readonly string[] | 'all' },
 ): Impacts {
   const group = await requireGroup(context, text);
   const { address, memberCount } = group;
-  const isEmptied = add.length === 0 && memberCount > 0 && new Set(remove).size >= memberCount;
+  const isEmptied = add.length === 0 && memberCount > 0 && (remove === 'all' || new Set(remove).size >= memberCount);
   if (memberCount > 0 && !isEmptied) return [];
 
-  const ofRules = await impactsOnRules(context, { group: { ...group, members: add.map((one) => ({ address: one })) } });
+  const ofRules = await impactsOnRules(context, { group: { ...group, memberCount: add.length } });
   if (!isEmptied) return ofRules.filter(({ effect }) => effect === 'none');
 
   const what = `The group ${address} has no members, so its mail is held until it expires.`;
@@ -65,11 +65,13 @@ export async function removalImpacts(context: AdminContext, args: { readonly add
   const names = members.filter(({ suspended }) => suspended === undefined).map((member) => member.address);
   const listed =
     names.length === 0 ? '' : `, and add ${names.join(', ')}${next === null ? '' : ' and its other members'}`;
+  const facts = await query(context, groups.ref(target.groupId), { kind: 'facts' });
+  const settings = facts === null ? {} : { posting: facts.posting, others: facts.others, list: facts.list !== null };
   const ofAddress = await addressImpacts(
     context,
     address,
     null,
-    `run "${commandLine('group create', [address.normalised])}"${listed}`,
+    `run "${commandLine('group create', [address.normalised], settings)}"${listed}`,
   );
   return [...ofAddress, ...(await heldPostImpacts(context, address.normalised))];
 }

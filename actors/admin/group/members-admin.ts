@@ -81,6 +81,9 @@ type ImportResult =
   | { readonly address: string; readonly isNew: boolean; readonly staysSuspended: boolean }
   | { readonly problem: string };
 
+const subscribedOf = (entries: readonly { readonly address: string; readonly status: string }[]): string[] =>
+  entries.filter(({ status }) => status !== 'unsubscribed').map((one) => one.address);
+
 export const groupImport = adminRow({
   name: 'group-import',
   permission: 'address.write',
@@ -109,7 +112,7 @@ export const groupImport = adminRow({
           ),
   },
   impacts: async (context, args) =>
-    args.dryRun ? [] : await memberImpacts(context, { ...args, add: args.add.map((one) => one.address) }),
+    args.dryRun ? [] : await memberImpacts(context, { ...args, add: subscribedOf(args.add) }),
   async run(context, args): Promise<{ results: ImportResult[] }> {
     const group = await requireGroup(context, args.address);
     requireLocal(group, 'members');
@@ -215,6 +218,8 @@ function requireSize({ entries, problems }: MemberFile): void {
   });
 }
 
+const fileOf = (text: string): MemberFile => readMemberFile(text.replace(/^\ufeff/, '').split(/\r{0,2}\n|\r/));
+
 export const groupImportCsv = adminRow({
   name: 'group-import-csv',
   permission: 'address.write',
@@ -225,8 +230,15 @@ export const groupImportCsv = adminRow({
     notices: (args, context) =>
       groupNotices(context, args.address, (group) => (args.dryRun ? [] : [`import members into the group ${group}`])),
   },
+  async impacts(context, { address: group, text, replace, dryRun }) {
+    if (dryRun) return [];
+
+    const { entries, problems } = fileOf(text);
+    const remove = replace && entries.length > 0 && problems.length === 0 ? 'all' : [];
+    return await memberImpacts(context, { address: group, add: subscribedOf(entries), remove });
+  },
   async run(context, { text, ...options }) {
-    const file = readMemberFile(text.replace(/^\ufeff/, '').split(/\r{0,2}\n|\r/));
+    const file = fileOf(text);
     return await importMembers((row, args) => row.handle(context, args, new Uint8Array(0)), file, options);
   },
 });

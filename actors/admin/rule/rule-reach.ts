@@ -30,8 +30,8 @@ export async function reachFacts(context: AdminContext, rules: readonly Rule[]):
     const target = await targetOf(context, parseAddress(address));
     if (target?.type !== 'group') return target === null ? [address] : [];
 
-    const { members } = await query(context, groups.ref(target.groupId), { kind: 'members', after: null, limit: 1 });
-    return members.length === 0 ? [address] : [];
+    const group = await query(context, groups.ref(target.groupId), { kind: 'facts' });
+    return (group?.memberCount ?? 0) === 0 ? [address] : [];
   });
   return { vacant: new Set(empty.flat()), messageBytesMax: context.messageBytesMax ?? Infinity, budget: new Budget() };
 }

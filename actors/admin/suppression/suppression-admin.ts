@@ -1,6 +1,7 @@
 /** The admin endpoints of the suppression lists. A caller that is limited to domains reaches only the lists of its own accounts. */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { clusterWide } from '../access/access.ts';
 import { accountDomains } from '../access/scope.ts';
 import { accounts } from '../../directory/account/protocol.ts';
@@ -116,6 +117,16 @@ export const suppressionAdd = adminRow({
       .max(entriesPerCallMax),
   }),
   auditFields: ['reason'],
+  async impacts(context, { sender, entries }) {
+    if (entries.length === 0) return [];
+
+    await listOwner(context, sender);
+    // All batches of an import get the same sentence, so that it is printed once.
+    const only = entries.length === 1 ? suppressedForm(entries[0]!.address) : null;
+    const what = `Mail that is checked against this suppression list is not sent to ${only ?? 'these addresses'}.`;
+    const undo = `run "${commandLine('suppression remove', [only ?? 'ADDRESS'], { sender })}"`;
+    return [{ id: `suppression ${sender}`, effect: 'refuse', what, domains: [], undo }];
+  },
   async run(context, { sender, entries }) {
     await requireFeature(context, 'sendingAtScale');
     const accountId = await listOwner(context, sender);

@@ -1,8 +1,11 @@
 /** The admin API endpoints of `mailbox sync` and of an import that keeps UIDs. All are safe to repeat. */
 import { z } from 'zod';
+import { commandLine } from '../../../../runtime/cli/advice.ts';
+import { clusterSettings } from '../../../base/settings/protocol.ts';
 import { importedMessage } from '../../../mail/imported-message.ts';
 import {
   digestOfBody,
+  keepDeletedKey,
   mailboxes,
   messagesBehind,
   syncItemsMax,
@@ -170,6 +173,16 @@ export const syncRemove = adminRow({
     ids: z.array(originId).max(syncItemsMax),
     expunge: z.strictObject({ folderId, uids: z.array(uidNumber).max(syncItemsMax) }).nullable(),
   }),
+  async impacts(context, { address: text, expunge }) {
+    if (expunge === null) return [];
+
+    const { mailboxId, address: owner } = await mailboxOf(context, text);
+    const keepMs = Number((await query(context, clusterSettings, { kind: 'one', key: keepDeletedKey })).value);
+    // It has no counts, because a request is only one small batch of a run.
+    const what = `The sync deletes the messages of ${owner.normalised} that the source no longer has.`;
+    const undo = keepMs === 0 ? null : `run "${commandLine('mailbox undelete', [owner.normalised], { since: '1d' })}"`;
+    return [{ id: `sync ${mailboxId}`, effect: 'destroy', what, domains: [owner.domain], undo }];
+  },
   async run(context, { address: text, expunge, ...command }) {
     const mailbox = await syncedMailbox(context, text);
     // In this order: after an interruption, the next run still knows that the messages are copies.

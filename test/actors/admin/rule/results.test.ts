@@ -6,6 +6,7 @@ import { mailboxOf, query } from '../../../../actors/admin/directory.ts';
 import { changeRules } from '../../../../actors/admin/rule/rule-admin.ts';
 import { effectOfScript } from '../../../../actors/admin/sieve/script-impacts.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { runPosts } from '../../delivery/fan-out/run-posts.ts';
 import { operator } from '../access/access-world.ts';
 import { ann, bob, type Office, openOffice } from '../impact/slip.ts';
 
@@ -30,6 +31,7 @@ before(async () => {
     `account add ${cy}`,
     `address add ${sink} --discard`,
     'group create empty@example.org',
+    `group create team@example.org ${bob} --posting anyone`,
   );
 });
 afterEach(reset);
@@ -124,15 +126,74 @@ void test('diverted mail is kept where recovering it overrules no other party', 
     [[`${discard} --domain example.org`], bob, cy, `${bob} Sent withheld`],
     [[discard], cy, 'empty@example.org', `${ann} INBOX withheld`],
     [[], cy, sink, `${ann} INBOX withheld`],
+    [
+      [`account set ${bob} --forward ${sink}`, `rule add r --to-account ${bob} --quarantine`],
+      cy,
+      'team@example.org',
+      `${bob} INBOX withheld`,
+    ],
   ];
   for (const [setup, from, to, ...expected] of cases) {
     await runAll(...setup);
     const { length } = await kept();
     await office.send(to, 'order', from);
+    await runPosts(office.context);
     assert.deepEqual((await kept()).slice(length), expected, `${setup.join()} to ${to}`);
     await reset();
   }
   assert.match(await office.run(`trace ${await office.send(sink, 'order')}`), /kept in the mailbox of ann@/);
+});
+
+void test('a postmaster in another domain does not keep the mail of this one', async (t) => {
+  t.after(() => office.run(`domain set example.org --postmaster ${ann}`));
+  await office.run(`domain set example.org --postmaster ${cy}`);
+  assert.match(await office.run(`trace ${await office.send(sink, 'order')}`), /kept in the mailbox of ann@/);
+});
+
+void test('an undelete of all mailboxes gives no account the mail of another address', async () => {
+  await office.run(`rule add r --redirect ${sink}`);
+  await office.send('team@example.org', 'salaries');
+  await office.run(`send --from ${cy} --to team@example.org --to ${ann} --subject both`, 'text');
+  await office.settle();
+
+  const said = await office.run('mailbox undelete --all --since 1d --discarded');
+  assert.deepEqual(
+    (await office.subjects(ann)).filter((subject) => subject !== 'order'),
+    ['both'],
+  );
+
+  await office.run(/other addresses.*"ringpost (.*?)"/.exec(said)![1]!);
+  assert.ok((await office.subjects(ann)).includes('salaries'));
+});
+
+void test('the undo of a discard leaves out the posts that a rule has rejected', async () => {
+  await runAll(
+    `group create both@other.example ${cy} ${bob} --posting anyone`,
+    'rule add r --domain example.org --text rejected --reject No',
+  );
+  await office.send('both@other.example', 'rejected');
+  await runPosts(office.context);
+
+  await office.run(['mailbox', 'undelete', '--all', '--since', '1d', '--discarded', '--reason', 'mail policy']);
+  assert.ok(!(await office.subjects(bob)).includes('rejected'));
+});
+
+void test('a comma separates file names on the command line', async () => {
+  const { conditions } = await office.world.json([
+    'rule',
+    'add',
+    'r',
+    '--attachment-name',
+    'id_rsa, wallet.dat',
+    '--junk',
+  ]);
+  assert.deepEqual(conditions[0].values, ['*.id_rsa', 'id_rsa', 'wallet.dat']);
+});
+
+void test('an undo names the former forward and the former rule for posts', async () => {
+  await office.run(`account set ${bob} --forward ${cy} --keep`);
+  assert.match(await office.run(`account set ${bob} --forward ${sink}`), /--forward cy@other.example --keep"/);
+  assert.match(await office.preview('group-remove', { address: 'team@example.org' }), /--posting anyone/);
 });
 
 void test('a script counts only if it takes every message', () => {

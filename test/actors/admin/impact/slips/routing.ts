@@ -1,5 +1,8 @@
 /** Slips with rules, addresses, forwards, groups, block lists, quotas and filters. */
 import assert from 'node:assert/strict';
+import { startSmtpEdge } from '../../../../../actors/edge/smtp/server.ts';
+import { formatAnswer } from '../../../../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../../../../drill/harness/smtp-client.ts';
 import { runPosts } from '../../../delivery/fan-out/run-posts.ts';
 import { ann, bob, type Office, type Slip } from '../slip.ts';
 
@@ -22,7 +25,7 @@ interface Row extends Pick<Slip, 'title' | 'shows'> {
 }
 
 async function runAll(office: Office, lines: readonly string[]): Promise<void> {
-  for (const line of lines) await office.run(line, 'discard;');
+  for (const line of lines) await office.run(line, line.startsWith('sieve') ? 'discard;' : sales);
 }
 
 async function send(office: Office, to: string): Promise<void> {
@@ -192,7 +195,25 @@ const rows: readonly Row[] = [
   },
 ];
 
-/** These refuse only the mail of other servers, which the office does not have. */
+/** Returns the reply that another server gets for a recipient. */
+async function rcptReply({ context: { core, clock, random, hostname } }: Office, to: string): Promise<string> {
+  const log = { debug() {}, info() {}, warn() {}, error: (_: object, text: string) => assert.fail(text) };
+  const listeners = [{ host: '127.0.0.1', port: 0, tls: 'none' }] as const;
+  const edge = await startSmtpEdge({ core, clock, random, hostname, log, listeners, tls: null });
+  const client = new SmtpClient({ port: edge.addresses[0]!.port });
+  try {
+    await client.hello();
+    const reply = formatAnswer(await client.ask('MAIL FROM:<customer@example.com>'));
+    return reply.startsWith('250') ? formatAnswer(await client.ask(`RCPT TO:<${to}>`)) : reply;
+  } finally {
+    client.hangUp();
+    await edge.stop(0);
+  }
+}
+
+const loadRecipients = 'domain recipients example.org --file -';
+
+/** These refuse only the mail of other servers. */
 const refusingOutsiders: readonly Row[] = [
   {
     title: 'a top-level domain is blocked',
@@ -209,18 +230,74 @@ const refusingOutsiders: readonly Row[] = [
     shows: /not from its members.*--posting anyone/,
     undo: [`group set ${sales} --posting anyone`],
   },
+  {
+    title: 'the recipients of a relay domain are replaced from the wrong file',
+    before: ['domain set example.org --relay-to old.test:25 --relay-verify list', loadRecipients],
+    request: ['domain-recipients-change', { domain: 'example.org', add: ['other@example.org'], remove: [sales] }],
+    to: sales,
+    shows: /no longer accepts.*sales@/,
+    isListed: true,
+    undo: [loadRecipients],
+  },
 ];
 
-export default [
-  ...rows.map(slipOf),
-  ...refusingOutsiders.map(
-    (row): Slip => ({
-      ...slipOf({ ...row, isRefused: true }),
-      ...(row.request[0] === 'block-add' && { covers: ['endpoint block-add', 'endpoint block-remove'] }),
-      async slip(office) {
-        await office.call(...row.request);
-        assert.equal(await listed(office), row.isListed ? 1 : 0);
-      },
-    }),
-  ),
-];
+const outsiderSlipOf = (row: Row): Slip => ({
+  ...slipOf({ ...row, before: ['set inbound.authentication false', ...(row.before ?? [])] }),
+  ...(row.request[0] === 'block-add' && { covers: ['endpoint block-add', 'endpoint block-remove'] }),
+  async slip(office) {
+    await office.call(...row.request);
+    assert.equal(await listed(office), row.isListed ? 1 : 0);
+    assert.match(await rcptReply(office, row.to ?? bob), /^55/);
+  },
+  async check(office) {
+    assert.match(await rcptReply(office, row.to ?? bob), /^250/);
+    assert.equal(await listed(office), 0);
+  },
+});
+
+const importedFile: Slip = {
+  ...slipOf({
+    title: 'a file without a subscribed member replaces the group of an exception',
+    before: onlySales,
+    request: ['group-import-csv', { address: sales, text: `address,status\n${ann},unsubscribed`, replace: true }],
+    shows: /has no members[^]*rejects all mail\./,
+    isRefused: true,
+    isListed: true,
+    undo: [],
+  }),
+  undo: (office) => office.call('group-import-csv', { address: sales, text: bob }),
+};
+
+const customer = 'customer@outside.test';
+
+const suppressed: Slip = {
+  title: 'the wrong address is suppressed',
+  covers: ['endpoint suppression-add'],
+  preview: (office) => office.preview('suppression-add', { entries: [{ address: customer }] }),
+  shows: /not sent to customer@.*suppression remove customer@/,
+  async slip(office) {
+    await office.run(`suppression add ${customer}`);
+    assert.match(await office.run('suppression list'), /customer@/);
+  },
+  undo: (office) => office.run(`suppression remove ${customer} --sender global`),
+  check: async (office) => assert.doesNotMatch(await office.run('suppression list'), /customer@/),
+};
+
+const removal = { address: bob, link: 'inbox', ids: [], expunge: { folderId: 1, uids: [1] } };
+
+const synced: Slip = {
+  title: 'a sync deletes the copies after the source was emptied',
+  covers: ['endpoint mailbox-sync-remove'],
+  arrange: (office) => office.send(bob, 'order'),
+  preview: (office) => office.preview('mailbox-sync-remove', removal),
+  shows: /deletes.*mailbox undelete bob@/,
+  async slip(office) {
+    // The core of the office does not add the setting, as that of a node does.
+    await office.deleteAsClient(bob, { kind: 'expunge', ...removal.expunge });
+    assert.deepEqual(await office.subjects(bob), []);
+  },
+  undo: (office) => office.run(`mailbox undelete ${bob} --since 1d`),
+  check: async (office) => assert.deepEqual(await office.subjects(bob), ['order']),
+};
+
+export default [...rows.map(slipOf), ...refusingOutsiders.map(outsiderSlipOf), importedFile, suppressed, synced];
