@@ -11,6 +11,7 @@ import {
   quarantineReasons,
   quarantineScopes,
   scopesAtOnce,
+  scopesOfMailbox,
 } from '../../delivery/held-mail/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
@@ -117,7 +118,8 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
     scopes.push(...heldScopesOf(address), ...scopesOfAccount(context, account));
     for (const { state: _state, ...owner } of former) {
       add(owner.mailboxId, owner.custodian, owner.isAccountRemoved);
-      if (!owner.isAccountRemoved) scopes.push(...scopesOfAccount(context, await accountAt(context, owner.custodian)));
+      if (owner.isAccountRemoved) scopes.push(...scopesOfMailbox(owner.mailboxId));
+      else scopes.push(...scopesOfAccount(context, await accountAt(context, owner.custodian)));
       owners.push(owner);
     }
     if (account === null) continue;
@@ -146,7 +148,10 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
     });
   }
   const account = chosen.isRemoved ? null : await accountAt(context, chosen.address);
-  return { sources: inOrder(scopesOfAccount(context, account), [chosen]), owners: [] };
+  return {
+    sources: inOrder([...scopesOfAccount(context, account), ...scopesOfMailbox(chosen.key)], [chosen]),
+    owners: [],
+  };
 }
 
 const inOrder = (scopes: readonly string[], found: readonly MailboxSource[]): Source[] =>
@@ -163,7 +168,7 @@ function scopesOfAccount({ caller }: AdminContext, account: Account | null): str
   if (account === null) return [];
   const { mailboxId, address, addresses } = account;
   const own = [address, ...addresses].filter((one) => seesAddress(caller, one));
-  return [...own.flatMap(heldScopesOf), quarantineScopes.spamOf(mailboxId), quarantineScopes.withheldFrom(mailboxId)];
+  return [...own.flatMap(heldScopesOf), ...scopesOfMailbox(mailboxId)];
 }
 
 async function accountAt(context: AdminContext, text: string): Promise<Account | null> {

@@ -9,7 +9,9 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import type { ErrorData } from '../../../runtime/base/errors.ts';
-import { heldPartitions } from '../../delivery/held-mail/protocol.ts';
+import { timeOfId } from '../../../runtime/base/ids.ts';
+import { deletedScope, heldPartitions, type HeldMessage, newestFirst } from '../../delivery/held-mail/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import { mailboxes, type Message, type StoredMessage } from '../../user-data/mailbox/protocol.ts';
 import { allOf, range } from '../../user-data/search/conditions.ts';
 import { type Gap, gapKinds } from '../../user-data/search/gaps.ts';
@@ -17,7 +19,7 @@ import type { Condition } from '../../user-data/search/index-types.ts';
 import { MailboxSearch } from '../../user-data/search/mailbox-search.ts';
 import { parseQuery, type QueryContext } from '../../user-data/search/query-language.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { query } from '../directory.ts';
+import { query, visibleSinceMs } from '../directory.ts';
 import { type Envelope, envelopeTerms, matchingAddresses, withEnvelopes } from './envelope-terms.ts';
 import type { Hit } from './hits.ts';
 import type { HeldSource, MailboxSource, Request, Source } from './sources.ts';
@@ -160,17 +162,26 @@ async function heldStep(
   limit: number,
 ): Promise<Step> {
   const partition = heldPartitions[source.partition]!;
-  const rows = await query(search.context, partition, { kind: 'list', scopes: source.scopes, after, limit });
+  const listed: HeldMessage[] = [];
+  // In this order, a message that is rejected meanwhile is in one of the lists.
+  for (const scopes of [source.scopes, source.scopes.map(deletedScope)])
+    listed.push(...(await query(search.context, partition, { kind: 'list', scopes, after, limit })));
+  const rows = listed.sort(newestFirst).slice(0, limit);
+
   const candidates: Candidate[] = [];
   for (const { id } of rows) {
-    const held = await query(search.context, partition, { kind: 'find', id });
-    if (held?.outcome !== null) continue;
+    const entry = await query(search.context, partition, { kind: 'find', id });
+    const held = entry?.outcome === null ? entry : entry?.kept;
+    if (held === undefined) continue;
     const { mailId, address, body, from, subject, reason } = held;
+    // Deleted mail outlasts the removal of its domain.
+    if (timeOfId(mailId) <= (await visibleSinceMs(search.context, domainOfAddress(address)))) continue;
+
     const header = { from, subject, messageId: null };
     const facts = { mailId, address, body, header, reversePath: held.sender, internalDateMs: held.heldMs };
     const message = { ...looseMessage, ...facts, sizeBytes: body.sizeBytes };
     const recipients = held.quarantine?.recipients ?? [address];
-    const place = { recipients, folderName: '', specialUse: null, deletedMs: null };
+    const place = { recipients, folderName: '', specialUse: null, deletedMs: held.deleted?.atMs ?? null };
     candidates.push({ id: `held ${id}`, custodian: address, state: 'quarantined', reason, message, ...place });
   }
   const last = rows.at(-1);

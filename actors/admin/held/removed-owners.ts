@@ -8,6 +8,7 @@ import {
   listedMax,
   quarantineReasons,
   quarantineScopes,
+  scopesOfMailbox,
 } from '../../delivery/held-mail/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
@@ -16,11 +17,6 @@ import { parkedAddress } from '../life-cycle/references.ts';
 import { isFeatureOn } from '../require-feature.ts';
 
 const undeletedAtOnce = 16;
-
-const scopesOf = (mailboxId: string): string[] => [
-  quarantineScopes.spamOf(mailboxId),
-  quarantineScopes.withheldFrom(mailboxId),
-];
 
 async function erase(context: AdminContext, waiting: readonly string[]): Promise<void> {
   if (!(await isFeatureOn(context, '0.3.0'))) return;
@@ -35,7 +31,7 @@ async function erase(context: AdminContext, waiting: readonly string[]): Promise
 export const eraseHeldOfAccount = (
   context: AdminContext,
   { accountId, mailboxId }: Pick<Account, 'accountId' | 'mailboxId'>,
-): Promise<void> => erase(context, [...scopesOf(mailboxId), quarantineScopes.undeliverableOf(accountId)]);
+): Promise<void> => erase(context, [...scopesOfMailbox(mailboxId), quarantineScopes.undeliverableOf(accountId)]);
 
 export const eraseHeldOfDomain = (context: AdminContext, domain: string): Promise<void> =>
   erase(context, [`@${domain}`, ...quarantineReasons.map((reason) => quarantineScopes.of(`@${domain}`, reason))]);
@@ -47,7 +43,7 @@ export const undeleteQuarantined: UndeleteStep<string> = {
       for (let after: HeldPosition | null | undefined = null; after !== undefined; ) {
         const page: readonly HeldPosition[] = await query(context, ref, {
           kind: 'list',
-          scopes: scopesOf(mailboxId),
+          scopes: scopesOfMailbox(mailboxId),
           after,
           limit: listedMax,
         });

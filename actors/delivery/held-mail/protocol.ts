@@ -272,6 +272,11 @@ export const quarantineScopes = {
   withheldFrom: (mailboxId: string): string => `withheld from ${mailboxId}`,
 };
 
+export const scopesOfMailbox = (mailboxId: string): string[] => [
+  quarantineScopes.spamOf(mailboxId),
+  quarantineScopes.withheldFrom(mailboxId),
+];
+
 /** The list of the deleted mail that was in a scope. */
 export const deletedScope = (scope: string): string => `deleted ${scope}`;
 

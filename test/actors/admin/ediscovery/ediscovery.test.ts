@@ -171,6 +171,25 @@ void test('quarantined mail is found by account and by domain, and stays within 
   assert.deepEqual(await found({}, reviewer(['a.example'])), own);
 });
 
+void test('deleted held mail is found, but not by the next owner of its domain', async () => {
+  const domain = 'sold.example';
+  await local('domain-add', { domain, policy: {} });
+  const box = await newMailbox(`ann@${domain}`);
+  const { address, mailboxId } = box;
+  const id = await quarantineMail(world.admin.context, address, { reason: 'spam', mailboxId, score: 9 });
+  await local('held-reject', { ids: [id] });
+  const found = async (args: object, caller?: Caller) =>
+    (await search(args, caller)).map((hit) => hit.deletedAtMs !== null);
+  assert.deepEqual(await found({}, reviewer([domain])), [true]);
+
+  await box.hold();
+  await local('account-remove', { address });
+  await local('domain-remove', { domain });
+  await local('domain-add', { domain, policy: {} });
+  assert.deepEqual(await found({ addresses: [address] }), [true]);
+  assert.deepEqual(await found({}, reviewer([domain])), []);
+});
+
 void test('no message is missed while its owner moves, deletes and recovers mail between pages', async () => {
   const { context } = world.admin;
   const act = fc.record({ kind: fc.constantFrom('move', 'expunge', 'keep', 'undelete', 'flag'), pick: fc.nat(20) });
