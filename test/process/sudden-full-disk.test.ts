@@ -105,6 +105,15 @@ void test(
     const n1 = cluster.node('n1');
     for (let count = 0; count < 3; count++) match(await send(n1, ann), /^250/);
     await imap(n1, ann, ['CREATE Old', 'SELECT INBOX', 'COPY 1 Old']);
+    expectDone(await n1.cli(['rule', 'add', 'review', '--to', users[1]!, '--quarantine']), 'rule add');
+    const quarantined = async (): Promise<{ id: string }[]> =>
+      JSON.parse(String((await n1.cli(['quarantine', 'list', '--json'])).stdout));
+    await until(
+      'the rule applies',
+      () => send(n1, users[1]!).then(async () => (await quarantined()).length > 0),
+      waitMsMax,
+      100,
+    );
     fill(n1, 0);
     await n1.kill();
     const restore = fill(n1, 0);
@@ -114,6 +123,9 @@ void test(
     await until('the node has started and refuses mail', answers, waitMsMax, 100);
     await imap(n1, ann, [...expunge('1'), 'STORE 1 +FLAGS (\\Deleted)', 'CLOSE', 'DELETE Old']);
     equal((await listMailbox(n1.life, ann)).length, 1);
+    const { id } = (await quarantined())[0]!;
+    expectDone(await n1.cli(['quarantine', 'reject', id]), 'quarantine reject');
+    match(String((await n1.cli(['quarantine', 'purge', id])).stdout), /Erased 1 message/);
     expectDone(await n1.cli(['account', 'remove', users[1]!, '--yes']), 'account remove');
     match(String((await n1.cli(['mailbox', 'purge-deleted', users[1]!, '--removed'])).stdout), /from 1 mailbox/);
     deepEqual(await problemsOf(n1), ['lowSpace', 'diskFull']);

@@ -59,7 +59,7 @@ export const heldUndelete = adminRow({
     },
     also: [{ permission: 'mail.read', when: ({ to }) => to !== null }],
   },
-  impacts: async (context, { ids }) => endedImpacts(await deletedAmong(context, ids)),
+  impacts: async (context, { ids }) => await endedImpacts(context, await deletedAmong(context, ids)),
   async run(context, { ids, to }) {
     const messages = await deletedAmong(context, ids);
     const commands = await Promise.all(messages.map((message) => undeleteOf(context, message, to)));

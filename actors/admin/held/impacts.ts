@@ -1,8 +1,14 @@
 /** What the deletion of held or quarantined mail destroys, whichever request causes it. */
 import { commandLine } from '../../../runtime/cli/advice.ts';
-import { heldMailOf, type HeldMessage, keepDeletedMsOf } from '../../delivery/held-mail/protocol.ts';
+import {
+  deletedScope,
+  heldMailOf,
+  type HeldMessage,
+  keepDeletedMsOf,
+  listedMax,
+} from '../../delivery/held-mail/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
-import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
+import { type Impact, massMessagesMin, type NoImpact } from '../../operations/impacts/protocol.ts';
 import { keepDeletedKey } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query, settingOf } from '../directory.ts';
@@ -15,7 +21,7 @@ export const keepDeletedMs = async (context: AdminContext): Promise<number> =>
 export const keepsIfOn = async (context: AdminContext): Promise<{ readonly keeps?: true }> =>
   (await isFeatureOn(context, '0.3.0')) ? { keeps: true } : {};
 
-/** The cause is named by one message or by its group, so undeleting that message ends the entry. */
+/** The cause is named by one message or by its group. */
 const idOf = (name: string): string => `held mail ${name}`;
 
 const factsOf = (messages: readonly HeldMessage[]): Pick<Impact, 'id' | 'effect' | 'counts' | 'domains'> => ({
@@ -63,8 +69,14 @@ export async function heldPostImpacts(context: AdminContext, address: string): P
 export const purgeImpacts = (messages: readonly HeldMessage[]): Impact[] =>
   messages.length === 0 ? [] : [{ ...factsOf(messages), what: 'Deleted held mail is erased.', undo: null }];
 
-export const endedImpacts = (messages: readonly HeldMessage[]): NoImpact[] =>
-  [...new Set(messages.flatMap(({ id, address }) => [id, address]))].map((name) => ({
-    id: idOf(name),
-    effect: 'none',
-  }));
+/** The entry of a group stays while many of its posts are still deleted. */
+export async function endedImpacts(context: AdminContext, messages: readonly HeldMessage[]): Promise<NoImpact[]> {
+  const names = messages.map(({ id }) => id);
+  const posts = messages.filter(({ quarantine }) => quarantine === undefined);
+  for (const [address, undeleted] of Map.groupBy(posts, (post) => post.address)) {
+    const question = { kind: 'list', scopes: [deletedScope(address)], after: null, limit: listedMax } as const;
+    const deleted = await query(context, heldMailOf(address), question);
+    if (deleted.length - undeleted.length < massMessagesMin) names.push(address);
+  }
+  return names.map((name) => ({ id: idOf(name), effect: 'none' }));
+}

@@ -2,18 +2,19 @@
 import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import { deadLettersAdmin, deadLettersDrop } from '../../../runtime/admin/dead-letters.ts';
 import type { ImpactsOf } from '../admin-context.ts';
+import { isFeatureOn } from '../require-feature.ts';
 
-const impacts: ImpactsOf<{ readonly id: string; readonly purge?: boolean }> = (_, { id, purge }) =>
-  Promise.resolve([
-    {
-      id: `dead letter ${id}`,
-      effect: 'destroy',
-      what: `The dead letter ${id} is discarded, with any message that it carries.`,
-      domains: [],
-      undo: purge === true ? null : `run "ringpost dead-letters retry ${id}"`,
-    },
-  ]);
+const impacts: ImpactsOf<{ readonly id: string; readonly purge?: boolean }> = async (context, { id, purge }) => [
+  {
+    id: `dead letter ${id}`,
+    effect: 'destroy',
+    what: `The dead letter ${id} is discarded, with any message that it carries.`,
+    domains: [],
+    // An older leader erases it at once.
+    undo: purge === true || !(await isFeatureOn(context, '0.3.0')) ? null : `run "ringpost dead-letters retry ${id}"`,
+  },
+];
 
 export const guardedDeadLettersAdmin: readonly AdminRow[] = deadLettersAdmin.map((row) =>
-  row === deadLettersDrop ? { ...row, impacts } : row,
+  row === deadLettersDrop ? { ...row, impacts, isGuarded: true } : row,
 );

@@ -1,17 +1,27 @@
 /** What a change of queue entries destroys, for the command line and the console. */
+import { hourMs } from '../../../runtime/base/durations.ts';
 import { type Impact, massMessagesMin, type NoImpact } from '../../operations/impacts/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
+import { isFeatureOn } from '../require-feature.ts';
 
-/** @param count counts the entries that would change */
+export type Counts = NonNullable<Impact['counts']>;
+
+/**
+ * @param count counts the entries that would change
+ * @param countAll counts those that the same action would change without a selection
+ */
 export async function queueImpacts(
-  { caller }: AdminContext,
+  context: AdminContext,
   action: string,
   route: string | null,
-  count: () => Promise<NonNullable<Impact['counts']>>,
+  count: () => Promise<Counts>,
+  countAll: () => Promise<Counts>,
 ): Promise<(Impact | NoImpact)[]> {
-  const domains = caller.domains ?? [];
+  const domains = context.caller.domains ?? [];
   const id = ['queue', action === 'reroute' ? action : 'drop', ...domains.slice(0, 1)].join(' ');
-  if (action === 'undrop' || (action === 'reroute' && route === null)) return [{ id, effect: 'none' }];
+  const endedBy = async ({ soon }: Counts): Promise<NoImpact[]> =>
+    soon > 0 && (await countAll()).soon - soon < massMessagesMin ? [{ id, effect: 'none' }] : [];
+  if (action === 'undrop' || (action === 'reroute' && route === null)) return await endedBy(await count());
 
   const wordings: Readonly<Record<string, Pick<Impact, 'effect' | 'what' | 'undo'>>> = {
     drop: { effect: 'destroy', what: 'Queued mail is dropped without a bounce.', undo: 'run "ringpost queue undrop"' },
@@ -26,7 +36,12 @@ export async function queueImpacts(
   if (wording === undefined) return [];
 
   const counts = await count();
+  if (counts.soon === 0) return [];
+  if (action === 'purge') return [{ id: `${id} purged`, ...wording, counts, domains }, ...(await endedBy(counts))];
+
   // A small change must not replace the entry of a large one.
   const ownId = counts.soon < massMessagesMin ? `${id} of few` : id;
-  return counts.soon === 0 ? [] : [{ id: ownId, ...wording, counts, domains }];
+  // An older leader keeps dropped mail for only an hour.
+  const isBrief = action === 'drop' && !(await isFeatureOn(context, '0.3.0'));
+  return [{ id: ownId, ...wording, counts, domains, ...(isBrief && { undoForMs: hourMs }) }];
 }

@@ -12,6 +12,7 @@ import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
 import { queueImpacts } from './impacts.ts';
+import { countAll } from './queue-control.ts';
 import { domainsAtOnceMax, itemOf } from './queue-pages.ts';
 
 const keyText = z.string().min(1).max(320).refine(isKeyText, 'must not contain control characters');
@@ -35,15 +36,25 @@ export const queueChange = adminRow({
   auditFields: ['itemId'],
   access: { scope: 'filtered' },
   impacts: (context, { action, entries }) =>
-    queueImpacts(context, action, null, async () => {
-      const view = await DomainView.of(context);
-      const owned = await mapBounded(entries, domainsAtOnceMax, async (place) => {
-        const item = await itemOf(context, place);
-        return item?.droppedUntilMs === null && view.ownsEntry(place.domain, item);
-      });
-      const count = owned.filter(Boolean).length;
-      return { now: count, soon: count };
-    }),
+    queueImpacts(
+      context,
+      action,
+      null,
+      async () => {
+        const view = await DomainView.of(context);
+        const owned = await mapBounded(entries, domainsAtOnceMax, async (place) => {
+          const item = await itemOf(context, place);
+          return (
+            item != null &&
+            (item.droppedUntilMs !== null) === (action === 'undrop') &&
+            view.ownsEntry(place.domain, item)
+          );
+        });
+        const count = owned.filter(Boolean).length;
+        return { now: count, soon: count };
+      },
+      () => countAll(context, action),
+    ),
   async run(context, { action, entries }) {
     const view = await DomainView.of(context);
     const changed = await mapBounded(entries, domainsAtOnceMax, async ({ domain, itemId, staysHeld = false }) => {

@@ -14,7 +14,7 @@ import { formatRouteTarget, parseRouteTarget } from '../../mail/host-port.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask } from '../directory.ts';
 import { requireFeature, requireRouteSupport } from '../require-feature.ts';
-import { queueImpacts } from './impacts.ts';
+import { type Counts, queueImpacts } from './impacts.ts';
 import { ownItemsByQueue } from './own-entries.ts';
 import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
@@ -51,19 +51,32 @@ const queueControl = adminRow({
     const { action, route, preview, after } = args;
     // The first call counts for the later ones too.
     if (preview || after !== null) return [];
-    return await queueImpacts(context, action, route, async () => {
-      let count = 0;
-      let next: string | null = null;
-      for (let pages = 0; pages === 0 || (next !== null && pages < countedPagesMax); pages++) {
-        const page: ControlPage = await controlPage(context, { ...args, preview: true, after: next });
-        count += page.domains.reduce((sum, each) => sum + each.count, 0);
-        next = page.next;
-      }
-      return { now: count, soon: count, isLowerBound: next !== null };
-    });
+    return await queueImpacts(
+      context,
+      action,
+      route,
+      () => countSelected(context, args),
+      () => countAll(context, action),
+    );
   },
   run: controlPage,
 });
+
+async function countSelected(context: AdminContext, args: z.output<typeof controlArgs>): Promise<Counts> {
+  let count = 0;
+  let next: string | null = null;
+  for (let pages = 0; pages === 0 || (next !== null && pages < countedPagesMax); pages++) {
+    const page: ControlPage = await controlPage(context, { ...args, preview: true, after: next });
+    count += page.domains.reduce((sum, each) => sum + each.count, 0);
+    next = page.next;
+  }
+  return { now: count, soon: count, isLowerBound: next !== null };
+}
+
+export function countAll(context: AdminContext, action: QueueAction): Promise<Counts> {
+  const selection = { domain: null, id: null, sender: null, olderThanMs: null, state: null };
+  return countSelected(context, controlArgs.parse({ ...selection, action, route: null, preview: true, after: null }));
+}
 
 interface ControlPage extends Pick<Outcome, 'domains' | 'unplaced'> {
   readonly next: string | null;

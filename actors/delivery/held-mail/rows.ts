@@ -47,9 +47,15 @@ export const usageKey = (scope: string, pool?: Pool) => (pool === undefined ? ['
 export const noticeKey = (address: string) => ['n', address];
 
 /** Each has the bound of deleted mail to itself, so that spam and bounces displace nothing else. */
-export const deletedPools: readonly string[] = [...pools, 'posts', 'undeliverable'];
-export const deletedPoolOf = ({ quarantine, reason }: HeldMessage): string =>
-  quarantine === undefined ? 'posts' : reason === 'undeliverable' ? reason : poolOf(quarantine);
+export const deletedPools: readonly string[] = [...pools, 'posts', 'undeliverable', 'passedOn'];
+
+export function deletedPoolOf({ quarantine }: HeldMessage): string {
+  if (quarantine === undefined) return 'posts';
+  if (quarantine.cause.reason !== 'undeliverable') return poolOf(quarantine);
+  // A user can cause any number of bounces, and mail that was passed on often has no other copy.
+  return quarantine.cause.isPassedOn ? 'passedOn' : 'undeliverable';
+}
+
 export const deletedUsageKey = (scope: string) => usageKey(deletedScope(scope));
 const erasureKey = (message: HeldMessage, deletedMs: number) => ['x', deletedPoolOf(message), deletedMs, message.id];
 
@@ -81,7 +87,9 @@ function waitingScopesOf({ address, quarantine }: HeldMessage): string[] {
   if (quarantine === undefined) return scopes;
   const { cause, mailboxId } = quarantine;
   const all = scopes.map((scope) => quarantineScopes.of(scope, cause.reason));
-  if (cause.reason === 'spam') return [...all, quarantineScopes.spamOf(cause.mailboxId)];
+  // An undelete can give spam to another mailbox. It must then outlast a purge of the first.
+  if (cause.reason === 'spam' && (mailboxId ?? cause.mailboxId) === cause.mailboxId)
+    return [...all, quarantineScopes.spamOf(cause.mailboxId)];
   if (cause.reason === 'undeliverable' && cause.isNotice) return [...all, quarantineScopes.bouncedNotices];
   if (cause.reason === 'undeliverable' && cause.accountId !== null)
     return [...all, quarantineScopes.undeliverableOf(cause.accountId)];

@@ -15,8 +15,10 @@ import { kinds } from '../../../app/kinds.ts';
 import { MailboxSearch } from '../../../actors/user-data/search/mailbox-search.ts';
 import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
 import { type ActorSearch, searchActors } from '../../../runtime/actor/actor-search.ts';
+import { deadLetterEntry } from '../../../runtime/actor/dead-letters.ts';
 import { eventsOf, findSubjects } from '../../../runtime/actor/history.ts';
 import { undeliveredNotices } from '../../../runtime/actor/outbox.ts';
+import { shardOf } from '../../../runtime/actor/shard.ts';
 import { searchTerms } from '../../../runtime/actor/term-search.ts';
 import type { EventListener } from '../../../runtime/actor/watchers.ts';
 import { type Clock, systemClock } from '../../../runtime/base/clock.ts';
@@ -251,6 +253,15 @@ async function realCore(
     },
     undeliveredNotices: () => undeliveredNotices(store, [...Array(shardCount).keys()], clock, 10_000),
     noticesUnderWay: () => engine.stats.noticesUnderWay,
+    retryDeadLetter: ({ shard, index }: any) => engine.retryDeadLetter(shard, index),
+    dropDeadLetter: ({ shard, index, keepMs }: any) => engine.dropDeadLetter(shard, index, keepMs),
+    // Only tests have this one. It returns the id.
+    addDeadLetter(notice: any) {
+      const shard = shardOf(notice.kind, notice.key, shardCount);
+      const time = { entryMs: clock.nowMs(), nowMs: clock.nowMs() };
+      core.log.append(shard, deadLetterEntry(shard, 1, time, notice, refused('testDied', 'it failed').data));
+      return `${shard}.1`;
+    },
     // No node of this world has a log store.
     [logsApi.searchCluster.name]: () => [],
     ...inspections,

@@ -1,10 +1,11 @@
 /** Held, quarantined and queued mail. */
 import assert from 'node:assert/strict';
-import { accountOf, ask } from '../../../../../actors/admin/directory.ts';
+import { accountOf, ask, query } from '../../../../../actors/admin/directory.ts';
 import { policyOf } from '../../../../../actors/delivery/delivery-domain/policy.ts';
 import { deliveryDomains } from '../../../../../actors/delivery/delivery-domain/protocol.ts';
-import { heldPartitions } from '../../../../../actors/delivery/held-mail/protocol.ts';
+import { heldMailWith, heldPartitions } from '../../../../../actors/delivery/held-mail/protocol.ts';
 import { tendHeldMail } from '../../../../../actors/delivery/held-mail/tend.ts';
+import { spools } from '../../../../../actors/delivery/spool/protocol.ts';
 import { dayMs, hourMs } from '../../../../../runtime/base/durations.ts';
 import { runPosts } from '../../../delivery/fan-out/run-posts.ts';
 import { quarantineMail } from '../../held/quarantine-mail.ts';
@@ -136,6 +137,7 @@ export default [
       await office.run(`account add ${bob}`);
       await assert.rejects(office.call('held-undelete', { ids: [id] }), { code: 'heldOwnerRemoved' });
       await office.run(`quarantine undelete ${id} --to ${bob}`);
+      await office.run(`mailbox purge-deleted ${bob} --removed`);
       await office.run(`quarantine release ${id}`);
     },
     check: async (office) => assert.deepEqual(await office.subjects(bob), ['Offer']),
@@ -191,5 +193,78 @@ export default [
     },
     shows: /^example\.org$/,
     slip: (office) => office.pass(14 * dayMs + hourMs).then(() => tend(office)),
+  },
+  {
+    ...heldPost,
+    title: 'a purge erases at once, and only the deleted posts that it names',
+    covers: ['endpoint held-purge', 'endpoint held-undelete'],
+    async preview(office, id) {
+      await office.send(sales, 'Spam');
+      await runPosts(office.context);
+      const [spam] = await list(office, 'held list');
+      await office.run(`held reject ${spam.id}`);
+      return await office.preview('held-purge', { ids: [id, spam.id] });
+    },
+    shows: /is erased.*1 message/s,
+    async slip(office, id) {
+      for (const line of [`purge ${id}`, 'purge --all', `reject ${id}`]) await office.run(`held ${line}`);
+    },
+    undo: async (office) => assert.match(await office.run('held undelete --all'), /Undeleted 1 message/),
+  },
+  {
+    ...forwarded,
+    title: 'a purge of the queue erases only dropped mail',
+    covers: ['endpoint queue-control', 'command queue purge'],
+    async preview(office) {
+      await office.send('x@purged.test', 'Spam');
+      await office.run('queue drop --domain purged.test --yes');
+      return await office.preview('queue-control', { ...allQueued, action: 'purge' });
+    },
+    shows: /is erased.*1 message/s,
+    slip: (office) => office.run('queue purge --all --yes'),
+    undo: (office) => office.call('queue-control', { ...allQueued, action: 'undrop' }),
+  },
+  {
+    title: 'a dead letter with the only copy of a message is dropped twice',
+    covers: ['endpoint dead-letters-drop'],
+    async arrange(office) {
+      const { context } = office;
+      const id = await quarantineMail(context, bob, { reason: 'virus', virus: 'Test' });
+      const { accept } = (await query(context, heldMailWith(id), { kind: 'parcel', id }))!;
+      const notice = { kind: spools.kind, key: id, notice: accept, bodies: [accept.message.body], trace: null };
+      const letter = await context.core.inspect('addDeadLetter', notice);
+      for (const verb of ['reject', 'purge']) await office.run(`quarantine ${verb} ${id}`);
+      return letter;
+    },
+    preview: (office, id) => office.preview('dead-letters-drop', { id }),
+    shows: /dead-letters retry/,
+    slip: (office, id) => office.run(`dead-letters drop ${id}`).then(() => office.run(`dead-letters drop ${id}`)),
+    undo: (office, id) => office.run(`dead-letters retry ${id}`),
+    check: async (office) => assert.deepEqual(await office.subjects(bob), ['Offer']),
+  },
+  {
+    title: 'a large drop and a removed group stay listed until most of their mail is back',
+    covers: ['endpoint queue-control', 'endpoint held-undelete'],
+    async arrange(office) {
+      await office.run(createSales);
+      const message = { from: 'customer@outside.test', to: [sales, 'x@far.test'], subject: 'Order' };
+      await Promise.all(Array.from({ length: 101 }, () => office.call('send', message, undefined, 'text')));
+      await office.send('x@one.test', 'Order');
+      await runPosts(office.context);
+    },
+    preview: (office) => office.preview('group-remove', { address: sales }),
+    shows: /101 messages/,
+    slip: (office) => office.run('queue drop --all --yes').then(() => office.call('group-remove', { address: sales })),
+    async undo(office) {
+      await office.run(createSales);
+      await office.run(`held undelete ${(await list(office, 'held list --deleted'))[0].id} --to ${sales}`);
+      await office.run('queue undrop --domain one.test --yes');
+      const listed = await office.run('impact list');
+      assert.deepEqual([/is dropped/.test(listed), /are held for/.test(listed)], [true, true]);
+
+      await office.run(`held undelete --all --address ${sales} --to ${sales}`);
+      await office.run('queue undrop --domain far.test --yes');
+    },
+    check: async (office) => assert.doesNotMatch(await office.run('impact list'), /is dropped|are held for/),
   },
 ] satisfies Slip[];
