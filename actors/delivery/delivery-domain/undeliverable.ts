@@ -16,10 +16,12 @@ export function keepUndeliverable({ turn, head, domain }: Queue, { row }: Item, 
   // Without fingerprints, a release is never taken for a resend.
   const recipients = positions.map((position) => ({ ...row.recipients[position]!, fingerprint: null }));
   const isForwarded = recipients.some(({ forwarder }) => forwarder !== undefined);
-  const noticeFor = envelope.submitter === null && envelope.tags[0] === noticeTag ? envelope.tags[1] : undefined;
+  // A redirect or a post also has no submitter, but keeps the tags that its sender chose.
+  const isOfServer = envelope.reversePath === '' && envelope.submitter === null && !isForwarded;
+  const noticeFor = isOfServer && envelope.tags[0] === noticeTag ? envelope.tags[1] : undefined;
   // Bulk and list mail has other copies. The server's own reports and notices have the null sender.
   if (isBulk(envelope) || listOf(envelope.tracking?.sender) !== null) return;
-  if (envelope.reversePath === '' && envelope.submitter === null && !isForwarded && noticeFor === undefined) return;
+  if (isOfServer && noticeFor === undefined) return;
 
   // As in the queue, it belongs to the address that passed it on or sent it. Mail of several domains belongs to none of them.
   const sender = envelope.submitter === null ? '' : envelope.reversePath;

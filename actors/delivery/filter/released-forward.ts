@@ -1,11 +1,13 @@
 /**
- * Plans the forward of an account for spam that a person has released. The edge withheld it (`routing/spam-forwards.ts`).
+ * Plans the forward of an account, and the copies for the outside members of an alias, for spam that a person has released. The edge
+ * withheld them (`routing/spam-forwards.ts`).
  *
  * Each target becomes a redirect, so the rules, block lists and sending limits apply. If one fails, the mailbox keeps the message.
  */
 import { parseSender } from '../../mail/address.ts';
 import { type FilterPlan, keeping, type Onward } from '../../mail/filter-plan.ts';
 import type { Recipient } from '../../mail/message.ts';
+import { destinationKeys } from '../addressees.ts';
 import { AddressLookup } from '../routing/lookup.ts';
 import { destinationCount } from '../routing/recipient-router.ts';
 import type { FilteredMail, FilterRun } from './filtered-mail.ts';
@@ -29,14 +31,21 @@ export async function withForward(
 
   const redirects: Onward[] = [];
   const problems: string[] = [];
-  for (const address of forward == null || forward.isPaused ? [] : forward.targets) {
+  const reached = [mailboxId, ...served];
+  const sendTo = async (address: string, except: readonly string[] = []): Promise<void> => {
     try {
-      const send = await prepareRedirect(run, arrival, arrival, address, [mailboxId, ...served]);
+      const send = await prepareRedirect(run, arrival, arrival, address, [...reached, ...except]);
+      reached.push(...destinationKeys(send.routed));
       if (destinationCount(send.routed) > 0) redirects.push(await planSend(run, arrival, send, [mailboxId]));
     } catch (error) {
       problems.push(`forward to ${address}: ${reasonOf(error)}`);
     }
-  }
+  };
+  for (const address of forward == null || forward.isPaused ? [] : forward.targets) await sendTo(address);
+  const isBypassed = forward?.keepsCopy === false && redirects.length + problems.length > 0;
+
+  const others = await besideOutsideMembers(run, copy);
+  if (others !== null) await sendTo(copy.address, others);
   if (redirects.length + problems.length === 0) return (await withPlans(run, [copy], shared))[0]!;
 
   const extended = <Plan extends FilterPlan>(plan: Plan): Plan => ({
@@ -48,7 +57,7 @@ export async function withForward(
   });
   // A group or a quarantine may hold the message until it expires.
   const mayWait = redirects.some(({ post, spooled }) => post !== undefined || spooled?.isStopped === true);
-  if (forward?.keepsCopy === false && !mayWait) {
+  if (isBypassed && !mayWait) {
     const { isFiltered: _bypassed, ...bare } = copy;
     return { ...bare, filter: extended({ ...keeping, stores: [] }) };
   }
@@ -59,4 +68,15 @@ export async function withForward(
     filter: extended(filter),
     ...(filterIfDuplicate && { filterIfDuplicate: extended(filterIfDuplicate) }),
   };
+}
+
+/** Returns the other destinations of the copy's address, or null if it has no outside members or no longer leads to the mailbox. */
+async function besideOutsideMembers(run: FilterRun, { address, mailboxId }: Recipient): Promise<string[] | null> {
+  const route = await run.router.route(parseSender(address));
+  if (route.kind !== 'taken' || ![...route.mailboxIds, ...(route.bypassedMailboxIds ?? [])].includes(mailboxId))
+    return null;
+
+  // Each account that forwards has a copy of its own to release.
+  const remote = route.remote.filter(({ forwarder, isRelayed }) => forwarder !== undefined || isRelayed === true);
+  return remote.length === route.remote.length ? null : destinationKeys({ ...route, remote });
 }

@@ -123,16 +123,17 @@ export function release(
 
 /** Returns true if the sender gets a DSN. Only an account does, because any other sender may be forged. */
 export function drop(turn: Turn, row: QuarantinedRow, outcome: HeldOutcome, by: string, note: string | null): boolean {
-  const { isRestored, verifiedSender } = row.message;
+  const { isRestored, verifiedSender, reason } = row.message;
   const text =
     outcome === 'rejected'
       ? `an administrator deleted the message from the quarantine${note === null ? '' : `: ${note}`}`
       : 'the message was quarantined, and was not released';
-  // The lost cluster may have released a restored message.
-  if (!isRestored) tellNotReleased(turn, row.parcel.accept, text);
+  // The lost cluster may have released a restored message. A queue has already reported an undeliverable one.
+  const isReported = !isRestored && reason !== 'undeliverable';
+  if (isReported) tellNotReleased(turn, row.parcel.accept, text);
   if (outcome === 'rejected') record(turn, row, 'reviewRejected', { by });
   else record(turn, row, 'reviewExpired', outcome === 'discarded' ? { reason: 'removed' } : {});
-  return !isRestored && verifiedSender !== null;
+  return isReported && verifiedSender !== null;
 }
 
 function record(

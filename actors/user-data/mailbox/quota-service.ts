@@ -6,6 +6,7 @@
  */
 import { runAnnounced } from '../../../runtime/actor/announced-work.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
 import { fallback } from '../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
@@ -86,8 +87,10 @@ export async function warnOfQuota(
     headers: { 'Auto-Submitted': 'auto-generated' },
     attachments: [],
   };
+  // The key decides the Message-ID, and some providers hide a message with a known one.
+  const key = `quota ${mailboxId} ${Math.floor(atMs / dayMs)}`;
   // First, because the mailbox stops asking once it has its own copy.
-  const notice = { key: `quota ${mailboxId}`, subject: parts.subject, lines, exceptMailboxId: mailboxId };
+  const notice = { key, subject: parts.subject, lines, exceptMailboxId: mailboxId };
   await context.forward({ ...context, ...options, core }, address, notice);
   const bytes = await compose(parts, `${id}@${domain}`, { id, atMs });
   const message = importedMessage(context, bytes);

@@ -2,10 +2,13 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { keepUndeliverable } from '../../../../actors/delivery/delivery-domain/undeliverable.ts';
 import { heldPartitions } from '../../../../actors/delivery/held-mail/protocol.ts';
+import { deletedPoolOf } from '../../../../actors/delivery/held-mail/rows.ts';
 import { tendHeldMail } from '../../../../actors/delivery/held-mail/tend.ts';
 import { notifyPeople } from '../../../../actors/delivery/routing/notify-people.ts';
 import { warnOfQuota } from '../../../../actors/user-data/mailbox/quota-service.ts';
+import { sampleMail } from '../../../support/mail-samples.ts';
 import { FilterWorld, soon } from '../../delivery/filter/filter-world.ts';
 import { quarantineMail } from './quarantine-mail.ts';
 
@@ -21,8 +24,13 @@ const run = (line: string): Promise<any> => world.admin.json(line.split(' '));
 const count = async (address: string): Promise<number> => (await world.messages(address)).length;
 const notify = (address: string): Promise<boolean> =>
   notifyPeople(world.admin.context, address, { key: address, subject: 'Notice', lines: ['Text'] });
-const spamFor = async (address: string): Promise<string> =>
-  quarantineMail(world.admin.context, address, { reason: 'spam', mailboxId: await world.mailboxId(address), score: 9 });
+const spamFor = async (address: string, alias = address): Promise<string> =>
+  quarantineMail(
+    world.admin.context,
+    address,
+    { reason: 'spam', mailboxId: await world.mailboxId(address), score: 9 },
+    { alias },
+  );
 
 async function forwarding(to: string): Promise<string> {
   const address = await world.account();
@@ -55,6 +63,16 @@ void test('a notice passes a closed group, forwards, a loop, a full mailbox and 
   await run('rule remove chain');
   await world.put(last, 'redirect "x@quota.test";');
   const { context } = world.admin;
+  const keys = new Set<string>();
+  const fail = (_context: unknown, _address: string, { key }: { key: string }): Promise<never> => {
+    keys.add(key);
+    return Promise.reject(new Error('down'));
+  };
+  for (const ms of [0, Date.now()]) {
+    const clock = { ...context.clock, nowMs: () => ms };
+    await assert.rejects(warnOfQuota(context.core, { ...context, clock, forward: fail }, await world.mailboxId(last)));
+  }
+  assert.equal(keys.size, 2, 'a later warning has another Message-ID');
   await warnOfQuota(context.core, { ...context, forward: notifyPeople }, await world.mailboxId(last));
   assert.deepEqual([await count(last), await world.queued('quota.test')], [3, ['x@quota.test']]);
 });
@@ -114,4 +132,53 @@ void test('quarantined mail returns with its account, and a purge of the account
 
   await run(`account remove ${address} --yes --purge`);
   assert.deepEqual(await run('quarantine list --deleted'), []);
+});
+
+void test('released spam reaches the outside members of an alias, but only from a present member', async () => {
+  const alias = 'both@example.org';
+  const member = await world.account();
+  const former = await world.account();
+  const colleague = await world.account();
+  await run(`address add ${alias} --to ${member} ${colleague} ${await forwarding('own@alias.test')} x@alias.test`);
+
+  for (const address of [former, member]) {
+    await run(`quarantine release ${await spamFor(address, alias)}`);
+    await soon(() => count(address), 1);
+  }
+  await soon(() => world.admin.context.core.inspect('noticesUnderWay'), 0);
+  assert.deepEqual([await world.queued('alias.test'), await count(colleague)], [['x@alias.test'], 0]);
+});
+
+void test('undeliverable mail does not bounce again, and that of users has a bound of its own', async () => {
+  const address = await world.account();
+  const ids: string[] = [];
+  for (const isPassedOn of [false, true]) {
+    const cause = { reason: 'undeliverable', isPassedOn, accountId: null } as const;
+    ids.push(await quarantineMail(world.admin.context, address, cause, { outsideTo: 'x@far.test' }));
+  }
+  assert.equal(new Set((await run(`quarantine list --deleted --address ${address}`)).map(deletedPoolOf)).size, 2);
+
+  await run(`quarantine undelete ${ids[0]}`);
+  assert.match(JSON.stringify(await run(`quarantine reject ${ids[0]}`)), /"isSenderNotified":false/);
+});
+
+void test('a purge of a domain erases its deleted mail', async () => {
+  for (const line of ['domain add gone.example', 'account add a@gone.example']) await run(line);
+  const cause = { reason: 'undeliverable', isPassedOn: true, accountId: null } as const;
+  await quarantineMail(world.admin.context, 'a@gone.example', cause, { outsideTo: 'x@far.test' });
+  await spamFor('a@gone.example');
+
+  for (const line of ['account remove a@gone.example --yes', 'domain remove gone.example --purge']) await run(line);
+  assert.doesNotMatch(JSON.stringify(await run('quarantine list --deleted')), /gone\.example/);
+});
+
+void test('the tags of a sender do not file undeliverable mail under another domain', () => {
+  const mail = sampleMail();
+  const envelope = { ...mail.envelope, submitter: null, tags: ['notice', 'x@other.example'] };
+  const row = { message: { ...mail, envelope }, recipients: [{ address: 'x@far.test', via: 'ann@example.org' }] };
+  const filed: string[] = [];
+  const turn = { tell: (_ref: unknown, { address }: any) => filed.push(address) };
+
+  keepUndeliverable({ turn, head: { policy: { keepsUndeliverable: true } } } as any, { row } as any, [0]);
+  assert.deepEqual(filed, ['ann@example.org']);
 });

@@ -20,7 +20,11 @@ export async function quarantineMail(
   context: AdminContext,
   address: string,
   cause: QuarantineCause,
-  { subject = 'Offer', outsideTo }: { readonly subject?: string; readonly outsideTo?: string } = {},
+  {
+    subject = 'Offer',
+    outsideTo,
+    alias,
+  }: { readonly subject?: string; readonly alias?: string; readonly outsideTo?: string } = {},
 ): Promise<string> {
   const { core, clock, random, principal } = context;
   const { mailboxId, accountId } = await accountOf(context, address);
@@ -35,7 +39,7 @@ export async function quarantineMail(
   const prefix = encode('X-Spam-Status: Yes, score=9.0\r\n\ttests=A=9.0\r\nX-Spam-Flag: YES\r\nReceived: by x\r\n');
   const destinations =
     outsideTo === undefined
-      ? { recipients: [{ mailboxId, address, prefix, folder: 'INBOX', fingerprint: null }] }
+      ? { recipients: [{ mailboxId, address: alias ?? address, prefix, folder: 'INBOX', fingerprint: null }] }
       : {
           recipients: [],
           remote: [
