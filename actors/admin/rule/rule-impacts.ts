@@ -1,4 +1,5 @@
 /** Compares the mail that the rules discard or refuse before and after a change, whether of a rule or of something that it names. */
+import { dayMs } from '../../../runtime/base/durations.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { commandLine } from '../../../runtime/cli/advice.ts';
 import { routeOfRule } from '../../delivery/routing/rule-routes.ts';
@@ -86,19 +87,21 @@ function effectOf({ rule, verb, limits, exceptions }: Loss): string {
   return `${verb} ${allMailOf(rule)}${selected}${exceptions.length === 0 ? '' : ', apart from its exceptions'}`;
 }
 
-function undoOf({ rule: { name, domain }, verb }: Loss): string {
+function undoOf({ rule: { name, domain }, verb }: Loss, nowMs: number): string {
   const switchOff = commandLine('rule set', [name], { ...(domain !== null && { domain }), mode: 'off' });
   if (verb === 'rejects') return `run "${switchOff}"`;
   if (verb === 'quarantines') return `run "${switchOff}", and release the mail from the quarantine`;
 
   const mailboxes = domain === null ? { all: true } : { domain };
   const reason = verb === 'discards' ? 'mail policy' : 'mail rule';
-  const undelete = commandLine('mailbox undelete', [], { ...mailboxes, since: '1d', discarded: true, reason });
+  // The advice may be read days later. The day before covers an earlier version of the rule.
+  const since = `${new Date(nowMs - dayMs).toISOString().slice(0, 16)}Z`;
+  const undelete = commandLine('mailbox undelete', [], { ...mailboxes, since, discarded: true, reason });
   return `run "${switchOff}", then "${undelete}"`;
 }
 
 /** Returns null unless more mail is lost than before. A rule that rejects selected mail is ordinary. */
-function impactOf({ caller }: AdminContext, id: string, loss: Loss, before: Loss | undefined): Impact | null {
+function impactOf({ caller, clock }: AdminContext, id: string, loss: Loss, before: Loss | undefined): Impact | null {
   const { rule, verb, isSweeping, exceptions } = loss;
   const isNew = (isSweeping || verb === 'discards') && (before === undefined || effectOf(before) !== effectOf(loss));
   const hasFewer = exceptions.length < (before?.exceptions.length ?? 0);
@@ -117,7 +120,9 @@ function impactOf({ caller }: AdminContext, id: string, loss: Loss, before: Loss
     isSweeping,
     ...(isNew && { permission: redirectOf(rule) === undefined ? 'rule.write' : 'mail.read' }),
     domains: rule.domain === null ? [] : [rule.domain],
-    undo: isVisible ? undoOf(loss) : 'revert that change, or have an operator of the server check "ringpost rule list"',
+    undo: isVisible
+      ? undoOf(loss, clock.nowMs())
+      : 'revert that change, or have an operator of the server check "ringpost rule list"',
   };
 }
 

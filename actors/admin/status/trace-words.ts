@@ -50,7 +50,7 @@ export function describe(event: TraceEvent, checks: Detail | undefined): string 
   }
   if (kind === ruleEventKind) return ruleWords(detail);
   if (kind === keptEventKind)
-    return `${detail['reason']}, and kept in the mailbox of ${detail['address']} for "mailbox undelete --discarded"`;
+    return `${detail['reason']}, and kept in the mailbox of ${detail['address']} for "ringpost mailbox undelete ${detail['address']} --discarded"`;
   if (kind === 'ruleFailed') return `${ruleNameOf(detail)} could not ${detail['action']}: its address leads nowhere`;
   if (actor === deliveryDomains.kind) return outboundWords[kind]?.(key);
   if (actor === 'log') return undefined;

@@ -1,10 +1,31 @@
 /** Slips whose way back is the mail that mailboxes keep. */
 import assert from 'node:assert/strict';
+import { dayMs } from '../../../../../runtime/base/durations.ts';
 import { ann, bob, type Slip } from '../slip.ts';
 
 const archive = 6;
+const discardAll = { name: 'spam', actions: [{ kind: 'redirect', address: 'null@example.org' }] };
 
 export default [
+  {
+    title: 'a rule discards all mail, and its advice is typed after the weekend',
+    covers: ['endpoint rule-add'],
+    arrange: (office) => office.run('address add null@example.org --discard'),
+    preview: (office) => office.preview('rule-add', discardAll),
+    shows: /mailbox undelete/,
+    async slip(office) {
+      await office.call('rule-add', discardAll);
+      await office.send(ann, 'Order');
+    },
+    async undo(office) {
+      const advice = /mailbox undelete [^"]+/.exec(await office.run('impact list'))![0];
+      await office.pass(3 * dayMs);
+      // The command line has the real clock, so a duration would pass unnoticed.
+      assert.match(advice, /--since '?\d{4}-/);
+      await office.run(advice.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", '')));
+    },
+    check: async (office) => assert.deepEqual(await office.subjects(ann), ['Order']),
+  },
   {
     title: 'a script discards all mail',
     covers: ['endpoint sieve-put'],
