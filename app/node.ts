@@ -101,7 +101,7 @@ export async function composeMailNode(given: NodeParts): Promise<ComposedNode<Se
       withLessons(
         withRetention(target, {
           settings: () => latestSettings,
-          isSupported: () => member().hasFeature('keepDeleted'),
+          isSupported: (feature) => member().hasFeature(feature),
         }),
         () => isOn(member().cluster.membership.map, 'spamLearning'),
       ),

@@ -1,5 +1,5 @@
 /** Names the mailboxes and messages that the findings of `ringpost store verify` affect, and how to get them back. */
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import { type CheckResult, checkResultOf, restoreAll } from '../../../runtime/admin/store/verify-result.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { ScrubReport } from '../../../runtime/store/scrub/api.ts';
@@ -17,7 +17,7 @@ export interface Affected {
   readonly addresses: readonly string[];
   readonly folder: string | null;
   readonly uid: number | null;
-  /** True for a message that is deleted and kept for `mailbox.keepDeleted`. */
+  /** True for a message that is deleted and kept for `mailbox.keepDeleted`, or that has left its folder since the check. */
   readonly isDeleted: boolean;
 }
 
@@ -50,7 +50,23 @@ export async function lookUpOwners(
 ): Promise<(owner: Owner) => Affected> {
   const ids = [...new Set(owners.flatMap((owner) => mailboxIdOf(owner) ?? []))];
   const names = new Map(await mapBounded(ids, lookupsAtOnce, async (id) => [id, await namesOf(context, id)] as const));
-  return (owner) => affectedOf(owner, names.get(mailboxIdOf(owner) ?? ''));
+  const named = (owner: Owner): Affected => affectedOf(owner, names.get(mailboxIdOf(owner) ?? ''));
+
+  const idOf = ({ key, tag }: Owner): string => `${key} ${tag}`;
+  const gone = new Set(
+    await mapBounded(owners, lookupsAtOnce, async (owner) => ((await hasLeft(context, owner)) ? idOf(owner) : null)),
+  );
+  return (owner) => ({ ...named(owner), ...(gone.has(idOf(owner)) && { isDeleted: true }) });
+}
+
+/** A kept message may still have the tag that it had in its folder. */
+async function hasLeft(context: AdminContext, owner: Owner): Promise<boolean> {
+  const mailboxId = mailboxIdOf(owner);
+  const place = /^(\d+):(\d+)$/.exec(owner.tag ?? '');
+  if (mailboxId === null || place === null) return false;
+
+  const asked = { kind: 'message', folderId: Number(place[1]), uid: Number(place[2]) } as const;
+  return await query(context, mailboxes.ref(mailboxId), asked).then((message) => message === null, fallback(false));
 }
 
 export function describeAffected({ shard, kind, key, addresses, folder, uid, isDeleted }: Affected): string {
@@ -58,7 +74,7 @@ export function describeAffected({ shard, kind, key, addresses, folder, uid, isD
   return [
     `${kind} ${addresses.length > 0 ? addresses.join(', ') : key}`,
     ...(folder === null ? [] : [`folder ${folder}`]),
-    ...(uid === null ? [] : [`UID ${uid}${isDeleted ? ' (deleted, and kept for undelete)' : ''}`]),
+    ...(uid === null ? [] : [`UID ${uid}${isDeleted ? ' (deleted from that folder)' : ''}`]),
   ].join(', ');
 }
 

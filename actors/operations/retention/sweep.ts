@@ -225,10 +225,13 @@ async function announceMass(sweeper: Sweeper, owner: MailboxOwner): Promise<bool
   const { policies, isPaused } = await policiesOf(sweeper, [owner]);
   if (isPaused || !(await isUnusualMass(sweeper, owner, policies[0]!))) return false;
 
-  const isOn = await clusterPort.requireFeature.call(core, '0.3.0').then(() => true, fallback(false, 'featureOff'));
+  const isOn = await isUpgraded(sweeper);
   if (isOn) await core.ask(retention, { kind: 'mass', messages: 0 }, { principal });
   return isOn;
 }
+
+const isUpgraded = ({ core }: Sweeper): Promise<boolean> =>
+  clusterPort.requireFeature.call(core, '0.3.0').then(() => true, fallback(false, 'featureOff'));
 
 async function deleteOld(
   sweeper: Sweeper,
@@ -246,6 +249,7 @@ async function deleteOld(
       const keeping = {
         keepMs: Number(settings[keepDeletedKey]!.value),
         keptQuotasMax: Number(settings[keptQuotasKey]!.value),
+        ...((await isUpgraded(sweeper)) && { keepsTags: true as const }),
       };
       const { policies, isPaused, nowMs, isMassRecent } = await policiesOf(sweeper, [owner]);
       const floor = (isMass || isMassRecent === true) && { minimumMs: undoMs };

@@ -18,7 +18,7 @@ import type { AgeCursor, ApplyRetention, MailboxPolicy, OldMailQuery, PolicyAnsw
 import { correctedMs, currentUseOf } from './policy.ts';
 import { adoptMinimums } from './preserved.ts';
 import type { FolderId, Uid } from './protocol.ts';
-import { adoptRetention, isKeptFull, keepMessage } from './retention.ts';
+import { adoptRetention, isKeptFull, removeAndKeep } from './retention.ts';
 import { folderKey, type FolderRow, type HeadRow, headKey, messageKey, type MessageRow, sizeOf } from './rows.ts';
 
 /** Each may have 100 folders above it. */
@@ -139,16 +139,17 @@ export function applyRetention(turn: Turn, command: ApplyRetention): PolicyAnswe
 function deleteOld(
   box: OpenMailbox,
   policy: MailboxPolicy,
-  { after, nowMs: senderMs, keepMs, keptQuotasMax, minimumMs }: NonNullable<ApplyRetention['deletion']>,
+  deletion: NonNullable<ApplyRetention['deletion']>,
   undatedMs: number,
 ): PolicyAnswers['applyRetention'] {
   const { turn } = box;
+  const { after, nowMs: senderMs, keepMs, minimumMs } = deletion;
   const nowMs = Math.min(senderMs, turn.earliestMs);
   const { found, next } = scan(turn, { policy, after, nowMs, undatedMs, limit: messagesPerTurnMax });
   const terms = { reason: 'deleted by a retention policy', ...(minimumMs !== undefined && { minimumMs }) };
   const isKept = keepMs !== 0 || minimumMs !== undefined;
   if (isKept && found.length > 0) {
-    adoptRetention(box, keepMs, keptQuotasMax);
+    adoptRetention(box, deletion);
     if (isKeptFull(box.head)) return { deleted: 0, isBlocked: true, next: null };
   }
   let deleted = 0;
@@ -160,8 +161,8 @@ function deleteOld(
       box.changed(folder);
       return 0;
     }
-    removeMessage(box, folder, uid, message);
-    if (isKept) keepMessage(box, folder, fullNameOf(turn, folder.row), uid, message, terms);
+    if (isKept) removeAndKeep(box, folder, fullNameOf(turn, folder.row), uid, message, terms);
+    else removeMessage(box, folder, uid, message);
     deleted++;
     return rowBytes(message);
   });

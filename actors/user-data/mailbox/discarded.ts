@@ -46,7 +46,7 @@ export function keepDiscarded(
   if (keepMs + minimumMs === 0 || isCanaryMailbox(turn.key) || knownDelivery(box, fingerprint) !== null) return;
 
   // The message may have waited since the setting was read, so it must not shorten the time of other mail.
-  adoptRetention(box, Math.max(keepMs, head.keepDeletedMs ?? 0));
+  adoptRetention(box, { keepMs: Math.max(keepMs, head.keepDeletedMs ?? 0) });
 
   const bytesMax = Math.max(boundBytesMin, head.quotaBytes || assumedQuotaBytes) * Math.max(1, boundPeriods(head));
   // Everyday discards leave room for those that an operator may have to undo.

@@ -40,6 +40,7 @@ export type EmailFolderCommand = { readonly viewer: Viewer; readonly ifInState: 
       readonly folderId: FolderId;
       readonly keepMs?: number;
       readonly keptQuotasMax?: number;
+      readonly keepsTags?: true;
     }
 );
 

@@ -173,6 +173,7 @@ export type EmailCommand =
       readonly changes: readonly EmailChange[];
       readonly keepMs?: number;
       readonly keptQuotasMax?: number;
+      readonly keepsTags?: true;
     }
   /** Stores summaries, and records that the emails up to `upTo` have been visited. */
   | {

@@ -7,7 +7,7 @@ import { openMailbox } from './open-mailbox.ts';
 import { preservesMail } from './preserved.ts';
 import type { FolderId, MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
 import { tooMuchDeletedMail } from './refusals.ts';
-import { adoptRetention, isKeptFull, keepMessage } from './retention.ts';
+import { adoptRetention, isKeptFull, removeAndKeep } from './retention.ts';
 import { deletedKey, isDeleted, type MessageRow, messageKey } from './rows.ts';
 
 export function expunge(
@@ -17,7 +17,7 @@ export function expunge(
   const { folderId, keepMs = 0 } = command;
   const box = openMailbox(turn);
   const folder = box.folder(folderId);
-  if (keepMs !== 0) adoptRetention(box, keepMs, command.keptQuotasMax);
+  if (keepMs !== 0) adoptRetention(box, command);
   const keptFrom = keepMs === 0 ? null : fullNameOf(turn, folder.row);
   const progress = command.progress ?? { at: 0, removed: [] };
   const flagged = command.uids === null ? flaggedUids(turn, folderId, progress.at) : null;
@@ -27,8 +27,8 @@ export function expunge(
     const message = turn.get<MessageRow>(messageKey(folderId, uid));
     if (message === undefined || (command.onlyDeleted && !isDeleted(message))) return 0;
     if (keptFrom !== null && progress.removed.length === 0 && isKeptFull(box.head)) throw tooMuchDeletedMail();
-    removeMessage(box, folder, uid, message);
-    if (keptFrom !== null) keepMessage(box, folder, keptFrom, uid, message);
+    if (keptFrom !== null) removeAndKeep(box, folder, keptFrom, uid, message);
+    else removeMessage(box, folder, uid, message);
     progress.removed.push(uid);
     return rowBytes(message);
   };

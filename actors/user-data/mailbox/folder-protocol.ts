@@ -30,6 +30,7 @@ export type FolderCommand =
       readonly folderId: FolderId;
       readonly keepMs?: number;
       readonly keptQuotasMax?: number;
+      readonly keepsTags?: true;
     }
   /** By name, whether there is such a folder or not (RFC 9051 §6.3.7). */
   | { readonly kind: 'subscribe' | 'unsubscribe'; readonly name: string }

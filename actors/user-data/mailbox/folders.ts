@@ -25,7 +25,7 @@ import {
   tooManyFolders,
   tooMuchDeletedMail,
 } from './refusals.ts';
-import { adoptRetention, isKeptFull, keepMessage } from './retention.ts';
+import { adoptRetention, isKeptFull, removeAndKeep } from './retention.ts';
 import { forgetRights, grants, inheritRights } from './rights.ts';
 import { folderNameKey, inboxId, type MessageRow, rootId, sweepKey, type SweepRow } from './rows.ts';
 
@@ -138,10 +138,8 @@ export function finishMove(box: OpenMailbox, folder: OpenFolder, depth: number):
   touchAll(box, levels.slice(1).flat());
 }
 
-export function deleteFolder(
-  turn: Turn,
-  { folderId, keepMs = 0, keptQuotasMax }: Command<'deleteFolder'>,
-): Record<string, never> {
+export function deleteFolder(turn: Turn, command: Command<'deleteFolder'>): Record<string, never> {
+  const { folderId, keepMs = 0 } = command;
   const box = openMailbox(turn);
   const folder = box.folder(folderId);
   if (folderId === inboxId) throw inboxStays();
@@ -161,7 +159,7 @@ export function deleteFolder(
     folder.row.isGone = true;
     notePlacement(box, folder);
     box.changed(folder);
-    if (keepMs !== 0) adoptRetention(box, keepMs, keptQuotasMax);
+    if (keepMs !== 0) adoptRetention(box, command);
     if (keepMs !== 0 && isKeptFull(box.head)) throw tooMuchDeletedMail();
     // The name is stored now, because the parent folders may be deleted before the sweep ends.
     turn.put(sweepKey(folderId), (keepMs === 0 || fullNameOf(turn, folder.row)) satisfies SweepRow);
@@ -181,8 +179,8 @@ export function sweep(turn: Turn): void {
   const rows = turn.range<MessageRow>({ prefix: ['m', folderId], limit: messagesPerTurnMax });
   runBulk(turn, 0, folder === null ? 0 : rows.length, (i) => {
     const { key, value } = rows[i] as (typeof rows)[number];
-    removeMessage(box, folder as OpenFolder, Number(key[2]), value);
-    if (next.value !== true) keepMessage(box, folder as OpenFolder, next.value, Number(key[2]), value);
+    if (next.value !== true) removeAndKeep(box, folder as OpenFolder, next.value, Number(key[2]), value);
+    else removeMessage(box, folder as OpenFolder, Number(key[2]), value);
     return rowBytes(value);
   });
   if (folder === null || folder.row.messages === 0) {

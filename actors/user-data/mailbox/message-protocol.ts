@@ -89,6 +89,7 @@ export type MessageCommand =
       readonly emailId: string;
       readonly keepMs?: number;
       readonly keptQuotasMax?: number;
+      readonly keepsTags?: true;
     }
   | {
       readonly kind: 'setFlags';
@@ -125,10 +126,10 @@ export type MessageCommand =
       readonly uids: readonly Uid[] | null;
       /** Of `uids`, only those that have \Deleted at that moment: IMAP's UID EXPUNGE (RFC 9051 §6.4.9). */
       readonly onlyDeleted?: boolean;
-      /** Keeps the messages for this long. The sending node adds it (`retention-target.ts`). */
+      /** These three are those of `Keeping`. */
       readonly keepMs?: number;
-      /** The setting `mailbox.keepDeletedQuotas`, added with `keepMs`. Refused with `tooMuchDeletedMail` at that bound. */
       readonly keptQuotasMax?: number;
+      readonly keepsTags?: true;
       readonly progress?: Progress & { readonly removed: Uid[] };
     };
 

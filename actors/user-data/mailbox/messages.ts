@@ -105,6 +105,7 @@ export function moveMessage(
 ): Uid {
   const newUid = nextOwnUid(to.row);
   leaveFolder(box, from, uid, message, [to]);
+  box.turn.releaseBody(message.body.hash, bodyTag(from.id, uid));
   enterFolder(box, to, flags === message.flags ? message : { ...message, flags }, newUid, createdModSeqOf(message));
   return newUid;
 }
@@ -186,6 +187,13 @@ export function removeMessage(
 ): void {
   leaveFolder(box, folder, uid, message, movedTo);
   unindexThread(box.turn, message);
+  box.turn.releaseBody(message.body.hash, bodyTag(folder.id, uid));
+}
+
+/** Like `removeMessage`, but the caller takes over the body reference. */
+export function detachMessage(box: OpenMailbox, folder: OpenFolder, uid: Uid, message: MessageRow): void {
+  leaveFolder(box, folder, uid, message, undefined);
+  unindexThread(box.turn, message);
 }
 
 function leaveFolder(
@@ -202,7 +210,6 @@ function leaveFolder(
   if (isDeleted(message)) turn.delete(deletedKey(folder.id, uid));
   const emailId = box.emails?.remove(folder.id, uid, message) ?? message.emailId;
   folder.row.highestModSeq = rememberTombstone(box, folder.id, uid, message, emailId);
-  turn.releaseBody(message.body.hash, bodyTag(folder.id, uid));
   count(box, folder, message, -1);
   box.changed(folder);
 }

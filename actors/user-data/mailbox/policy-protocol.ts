@@ -26,6 +26,7 @@ export interface ApplyRetention {
     readonly nowMs: number;
     readonly keepMs: number;
     readonly keptQuotasMax: number;
+    readonly keepsTags?: true;
     /** Keeps the mail this long even if `keepMs` is shorter. It needs the level 0.3.0. */
     readonly minimumMs?: number;
   };

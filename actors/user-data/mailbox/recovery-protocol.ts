@@ -21,6 +21,16 @@ export interface KeptTerms {
   readonly isForOthers?: true;
 }
 
+/** What the sending node adds to a deletion (`retention-target.ts`). */
+export interface Keeping {
+  /** Keeps the messages for this long. */
+  readonly keepMs?: number;
+  /** The setting `mailbox.keepDeletedQuotas`. The deletion is refused with `tooMuchDeletedMail` at that bound. */
+  readonly keptQuotasMax?: number;
+  /** Leaves the body references in place. It needs the level 0.3.0, because an older leader would never release them. */
+  readonly keepsTags?: true;
+}
+
 /**
  * Hands a discarded message to a mailbox, which keeps it as deleted mail: once for each `mailId`, without a filter, a forward, a
  * report or any use of the quota. `mailbox undelete --discarded` delivers it.

@@ -89,7 +89,7 @@ export async function rebuildMailbox(actor: RestoredActor, owner: MailboxOwner |
   }
   for await (const { key, value } of actor.rows<KeptRow>(['k'])) {
     // These messages were deleted, so their loss is not reported.
-    if (!actor.keepBody(value.message.body, keptTag(keptIdOf(key)))) actor.delete(key);
+    if (!actor.keepBody(value.message.body, keptTag(keptIdOf(key), value))) actor.delete(key);
     else box.addKept(keptIdOf(key), value);
   }
   for await (const { key, value } of actor.rows<UploadRow>(['u'])) {
@@ -166,6 +166,10 @@ class Rebuild {
 
   addKept([, folderId, uid]: KeptId, { countedBytes = 0 }: KeptRow): void {
     this.#actor.setTimer(retentionTimer, this.#actor.nowMs);
+    // A new message must not get its body tag.
+    const folder = this.#folders.get(folderId);
+    if (folder !== undefined) folder.uidNext = Math.max(folder.uidNext, uid + 1);
+    this.#head.nextFolderId = Math.max(this.#head.nextFolderId, folderId + 1);
     if (folderId !== noFolder) return;
 
     this.#head.discards = Math.max(this.#head.discards ?? 0, uid);

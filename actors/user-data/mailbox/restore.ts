@@ -68,7 +68,7 @@ export function mailboxRestore(
       if (key[0] === 'm') return { hash: row.body.hash, tag: bodyTag(Number(key[1]), Number(key[2])) };
       if (key[0] === 'p' && key[1] === 'm') return { hash: row.message.body.hash, tag: preservedTag(String(key[2])) };
       if (key[0] === 'u') return { hash: row.body.hash, tag: uploadTag(key) };
-      return key[0] === 'k' ? { hash: row.message.body.hash, tag: keptTag(keptIdOf(key)) } : null;
+      return key[0] === 'k' ? { hash: row.message.body.hash, tag: keptTag(keptIdOf(key), row) } : null;
     },
 
     lostNotice(notice: MailboxNotice & { readonly kind: 'deliver' | 'preserve' }) {

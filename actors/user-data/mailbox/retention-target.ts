@@ -10,7 +10,7 @@ export interface RetentionSources {
   /** The latest settings, or null until this node has read them. */
   readonly settings: () => Settings | null;
   /** False while an older node may lead a mailbox. It would never release the bodies of kept messages. */
-  readonly isSupported: () => boolean;
+  readonly isSupported: (feature: 'keepDeleted' | '0.3.0') => boolean;
 }
 
 const deletions: ReadonlySet<string> = new Set<MailboxCommand['kind']>([
@@ -28,14 +28,15 @@ export function withRetention(target: CoreTarget, { settings, isSupported }: Ret
     const keepMs = Number(current[keepDeletedKey]?.value ?? 0);
     const quotas = current[keptQuotasKey];
     const bound = quotas === undefined ? {} : { keptQuotasMax: Number(quotas.value) };
-    const command = keepMs === 0 ? request.command : { ...request.command, keepMs, ...bound };
+    const tags = isSupported('0.3.0') && { keepsTags: true };
+    const command = keepMs === 0 ? request.command : { ...request.command, keepMs, ...bound, ...tags };
     target.ask({ ...request, command }, settle);
   };
   return {
     ...target,
     ask(request, settle) {
       const isDeletion = request.kind === mailboxes.kind && deletions.has(request.command.kind);
-      if (!isDeletion || !isSupported()) return target.ask(request, settle);
+      if (!isDeletion || !isSupported('keepDeleted')) return target.ask(request, settle);
       const current = settings();
       if (current !== null) return send(request, settle, current);
       // Assuming the default just after a start would permanently delete mail that must be kept.

@@ -11,9 +11,11 @@
 import { Continue, type Turn, type View } from '../../../runtime/actor/actor.ts';
 import { rowsAsked, rowsRemovedPerTurnMax } from './bulk.ts';
 import { forgetFolders } from './kept-folders.ts';
+import { detachMessage, removeMessage } from './messages.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox } from './open-mailbox.ts';
 import { preserveKept } from './preserved.ts';
 import {
+  type Keeping,
   type KeptId,
   type KeptTerms,
   type MailboxAnswers,
@@ -43,6 +45,8 @@ type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
 export const retentionTimer = 'retention';
 const boundPeriodMs = 30 * dayMs;
+/** A POP3 client passes many times a small quota through its mailbox. A multiple below the default is taken literally. */
+const boundFloor = { bytes: 5 * 2 ** 30, quotasMin: 10 };
 const openDraftsMax = 3;
 
 /** Takes the place of the quota in the bounds of a mailbox that has none. */
@@ -53,7 +57,8 @@ export const boundPeriods = ({ keepDeletedMs = 0 }: HeadRow): number => Math.cei
 /** A deletion that starts below the bound completes, so the kept mail can exceed it by the content of the mailbox. */
 export function isKeptFull(head: HeadRow): boolean {
   const { hasKept, keptBytes = 0, keptQuotasMax = 0, quotaBytes, peakBytes = assumedQuotaBytes } = head;
-  const bytesMax = (quotaBytes || peakBytes) * keptQuotasMax * boundPeriods(head);
+  const floorBytes = keptQuotasMax >= boundFloor.quotasMin ? boundFloor.bytes : 0;
+  const bytesMax = Math.max(floorBytes, (quotaBytes || peakBytes) * keptQuotasMax) * boundPeriods(head);
   return hasKept === true && bytesMax > 0 && keptBytes >= bytesMax;
 }
 
@@ -61,20 +66,21 @@ const counterOf = ([, folderId]: KeptId): 'discardedBytes' | 'keptBytes' =>
   folderId === noFolder ? 'discardedBytes' : 'keptBytes';
 
 /** Records the retention time that a command brought. Leaves `save` to the caller. */
-export function adoptRetention(box: OpenMailbox, keepMs: number, keptQuotasMax?: number): void {
+export function adoptRetention(box: OpenMailbox, { keepMs = 0, keptQuotasMax, keepsTags }: Keeping): void {
   if (!Number.isSafeInteger(keepMs) || keepMs < 0) throw badRetention();
   if (keptQuotasMax !== undefined) box.head.keptQuotasMax = keptQuotasMax;
+  if (keepsTags === true) box.head.keepsTags = true;
   if (box.head.keepDeletedMs === keepMs) return;
   box.head.keepDeletedMs = keepMs;
   if (box.head.hasKept === true) box.turn.setTimer(retentionTimer, box.turn.nowMs);
 }
 
 /**
- * Keeps a message that is removed from its folder in this turn.
+ * Removes a message from its folder, and keeps it.
  * @param folderName the full name
  * @param terms for a deletion by the server
  */
-export function keepMessage(
+export function removeAndKeep(
   box: OpenMailbox,
   folder: OpenFolder,
   folderName: string,
@@ -83,7 +89,11 @@ export function keepMessage(
   terms?: KeptTerms,
 ): void {
   const { turn, head, emails } = box;
-  if ((head.keepDeletedMs ?? 0) + (terms?.minimumMs ?? 0) === 0) return;
+  if ((head.keepDeletedMs ?? 0) + (terms?.minimumMs ?? 0) === 0) return removeMessage(box, folder, uid, message);
+
+  // A new reference costs every replica two writes, and is refused if the body is lost.
+  if (head.keepsTags === true) detachMessage(box, folder, uid, message);
+  else removeMessage(box, folder, uid, message);
 
   const { specialUse, isGone: withFolder } = folder.row;
   // As in the quota, the copies of an email count once.
@@ -91,6 +101,7 @@ export function keepMessage(
   if (head.usedBytes > (head.peakBytes ?? assumedQuotaBytes)) head.peakBytes = head.usedBytes;
 
   const row: Mutable<KeptRow> = { folderName, specialUse, withFolder, countedBytes, message, ...terms };
+  if (head.keepsTags === true) row.hasBodyTag = true;
   if (specialUse === '\\Drafts' && hasNewerVersion(turn, folder, uid, message)) row.isReplaced = true;
   putKept(box, [turn.latestMs, folder.id, uid], row);
 }
@@ -112,7 +123,7 @@ export function putKept({ turn, head }: OpenMailbox, id: KeptId, row: KeptRow): 
 
   head[counterOf(id)] = (head[counterOf(id)] ?? 0) + (row.countedBytes ?? 0);
   turn.put(keptKey(id), row);
-  turn.holdBody(row.message.body, keptTag(id));
+  if (row.hasBodyTag !== true) turn.holdBody(row.message.body, keptTag(id, row));
 }
 
 /** Drops a kept message. Leaves `save` to the caller. @param isRecovered true if it has returned to a folder */
@@ -120,7 +131,7 @@ export function removeKept(box: OpenMailbox, id: KeptId, row: KeptRow, isRecover
   const { turn, head } = box;
   if (!isRecovered) preserveKept(box, id[1], row);
   turn.delete(keptKey(id));
-  turn.releaseBody(row.message.body.hash, keptTag(id));
+  turn.releaseBody(row.message.body.hash, keptTag(id, row));
   head[counterOf(id)] = Math.max(0, (head[counterOf(id)] ?? 0) - (row.countedBytes ?? 0));
 }
 
@@ -128,7 +139,7 @@ export function removeKept(box: OpenMailbox, id: KeptId, row: KeptRow, isRecover
 export function setRetention(turn: Turn, { keepMs }: Command<'setRetention'>): Record<string, never> {
   const box = findMailbox(turn);
   if (box?.head.keepDeletedMs === undefined) return {};
-  adoptRetention(box, keepMs);
+  adoptRetention(box, { keepMs });
   box.save();
   return {};
 }

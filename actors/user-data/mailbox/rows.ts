@@ -93,7 +93,9 @@ export function messageKeyOfTag(tag: string): Key | null {
   const match = /^(\d+):(\d+)$/.exec(tag);
   return match === null ? null : messageKey(Number(match[1]), Number(match[2]));
 }
-export const keptTag = ([, folderId, uid]: KeptId): string => `kept ${folderId}:${uid}`;
+/** A folder id never has a UID twice, so a kept message and a live one cannot share a tag. */
+export const keptTag = ([, folderId, uid]: KeptId, { hasBodyTag }: KeptRow): string =>
+  hasBodyTag === true ? bodyTag(folderId, uid) : `kept ${folderId}:${uid}`;
 
 /** One a mailbox; its being there is the mailbox's. */
 export interface HeadRow {
@@ -136,6 +138,8 @@ export interface HeadRow {
   readonly keepDeletedMs?: number;
   /** The latest value of `mailbox.keepDeletedQuotas` that this mailbox received. */
   readonly keptQuotasMax?: number;
+  /** Set once a deletion has brought `Keeping.keepsTags`. */
+  readonly keepsTags?: true;
   /** The sum of `KeptRow.countedBytes` of deleted mail. It is valid only with `hasKept`. */
   readonly keptBytes?: number;
   /** The same for discarded mail. */
@@ -248,6 +252,8 @@ export interface KeptRow extends Partial<KeptTerms> {
   readonly withFolder: boolean;
   /** Set for a draft if a newer one had its subject. Some clients give each version a new Message-ID. */
   readonly isReplaced?: true;
+  /** Set if its body reference is still the one that it had in the folder. */
+  readonly hasBodyTag?: true;
   /** Its share of the bound. Absent in the rows of earlier releases, which do not count. */
   readonly countedBytes?: number;
   readonly message: MessageRow;

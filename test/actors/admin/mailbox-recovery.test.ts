@@ -7,10 +7,12 @@ import { mailboxOf, query } from '../../../actors/admin/directory.ts';
 import { missingMessages } from '../../../actors/admin/mailbox/recovery/missing-messages.ts';
 import { mailboxRestoreAccount } from '../../../actors/admin/mailbox/recovery/restore-admin.ts';
 import { parseSince } from '../../../actors/admin/mailbox/recovery/undelete.ts';
+import { lookUpOwners } from '../../../actors/admin/store/verify-result.ts';
 import { type MailboxCommand, mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../drill/harness/wait.ts';
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
+import { BodyTracker } from '../../../runtime/store/bodies.ts';
 import { sampleMail } from '../../support/mail-samples.ts';
 import { adminWorld } from './admin-world.ts';
 
@@ -52,6 +54,18 @@ void test('undelete restores the last copy of what is gone, and skips what was m
   assert.deepEqual(await world.listed(), ['Archive 1 m1']);
   for (const expected of [2, 0]) assert.equal((await world.json(['mailbox', 'undelete', ann])).restored, expected);
   assert.deepEqual(await world.listed(), ['INBOX 4 m3', 'Archive 1 m1', 'Trash 2 m2']);
+});
+
+void test('a message whose body is lost can be deleted, and a check then names it as deleted', async (t) => {
+  const world = await annsWorld(t);
+  t.mock.method(BodyTracker.prototype, 'isExpected', () => false);
+  await assert.rejects(world.expunge(inbox, [1]), { code: 'bodyNotHere' });
+  await world.command({ kind: 'expunge', folderId: inbox, uids: [1], keepMs: dayMs, keepsTags: true });
+
+  const key = (await mailboxOf(world.context, ann)).mailboxId;
+  const owners = ['1:1', '1:2'].map((tag) => ({ shard: 0, kind: mailboxes.kind, key, tag }));
+  const affected = owners.map(await lookUpOwners(world.context, owners));
+  assert.deepEqual([await world.kept(), ...affected.map(({ isDeleted }) => isDeleted)], [1, true, false]);
 });
 
 void test('undelete reports a full quota, and finishes when it is raised', async (t) => {

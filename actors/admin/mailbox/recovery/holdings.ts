@@ -11,7 +11,7 @@ export const deletedMailHolding: Holding = {
   title: 'Deleted messages',
   group: 'data',
   bound:
-    'The quota times mailbox.keepDeletedQuotas (10), for each 30 days of mailbox.keepDeleted. Further deletions are refused. ' +
+    'The quota times mailbox.keepDeletedQuotas (10), by default at least 5 GiB, for each 30 days of mailbox.keepDeleted. Further deletions are refused. ' +
     'Without a quota, the largest size of the mailbox counts, and at least 10 GiB. Discarded mail has a bound of its own. ' +
     'Removed UIDs are remembered for 30 days or 2 million changes.',
   async list(context, { mailboxId }) {

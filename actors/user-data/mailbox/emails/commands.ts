@@ -25,7 +25,7 @@ import {
 } from '../protocol.ts';
 import { checkMessageCount, checkRoom, checkRoomForDraft } from '../quota.ts';
 import { noSuchFolder, notPermitted, tooMuchDeletedMail } from '../refusals.ts';
-import { adoptRetention, isKeptFull, keepMessage } from '../retention.ts';
+import { adoptRetention, isKeptFull, removeAndKeep } from '../retention.ts';
 import { createdModSeqOf, isDeleted, messageKey, type MessageRow } from '../rows.ts';
 import { type Access, accessOf, stateMismatch } from './access.ts';
 import { mergedFlags, readEmailRow } from './queries.ts';
@@ -154,7 +154,7 @@ export function changeEmails(turn: Turn, command: Command<'changeEmails'> & MayT
   const oldState = access.emailsState;
   const box = openMailbox(turn);
   const changing = { box, access, keepMs, teaches };
-  if (keepMs !== 0 && changes.some((change) => 'destroy' in change)) adoptRetention(box, keepMs, command.keptQuotasMax);
+  if (keepMs !== 0 && changes.some((change) => 'destroy' in change)) adoptRetention(box, command);
   const refusals: (EmailRefusal | null)[] = [];
   const done = new Set<string>();
   let [messages, bytes] = [0, 0];
@@ -210,8 +210,8 @@ function planDestroy({ box, access, keepMs }: Changing, copies: readonly OpenCop
   if (keeps && isKeptFull(box.head)) throw tooMuchDeletedMail();
   return () => {
     for (const { folder, uid, message } of copies.filter((copy) => mayRemove(access, copy))) {
-      removeMessage(box, folder, uid, message);
-      if (keeps) keepMessage(box, folder, fullNameOf(box.turn, folder.row), uid, message);
+      if (keeps) removeAndKeep(box, folder, fullNameOf(box.turn, folder.row), uid, message);
+      else removeMessage(box, folder, uid, message);
     }
   };
 }

@@ -53,6 +53,13 @@ void test('expiry, undelete, a purge and higher limits each allow deletions agai
   }
 });
 
+void test('by default, a small quota allows 5 GiB of deleted mail', () => {
+  const box = boxAtBound();
+  changeHead(box, { keptBytes: 5 * 2 ** 30 - 1 });
+  addAndDelete(box, { keptQuotasMax: 10 });
+  assert.throws(() => addAndDelete(box, { keptQuotasMax: 10 }), refusal);
+});
+
 void test('steady deletion below the bound is never refused', () => {
   const box = new MailboxBench({ quotaBytes: 2_000 });
   for (let count = 0; count < 20; count++) {

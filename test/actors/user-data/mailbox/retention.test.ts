@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rowsRemovedPerTurnMax } from '../../../../actors/user-data/mailbox/bulk.ts';
+import { mailboxRestore } from '../../../../actors/user-data/mailbox/restore.ts';
 import { withRetention } from '../../../../actors/user-data/mailbox/retention-target.ts';
 import type { CommandRequest, Outcome } from '../../../../runtime/actor/request.ts';
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
@@ -86,13 +87,17 @@ void test('a message that does not fit into the quota stays kept', () => {
 
 void test('a node adds the retention time to deletions only when all nodes support it, and never guesses it', () => {
   const on = { 'mailbox.keepDeleted': { value: '5000', isDefault: false } };
+  const features = ['keepDeleted'];
   const sent = (kind: string, known: typeof on | null, isSupported: boolean, read?: Outcome): unknown => {
     let result: unknown;
     const target: Pick<CoreTarget, 'ask' | 'query'> = {
       ask: ({ command }) => void (result = command),
       query: (_, settle) => settle(read!),
     };
-    const wrapped = withRetention(target as CoreTarget, { settings: () => known, isSupported: () => isSupported });
+    const wrapped = withRetention(target as CoreTarget, {
+      settings: () => known,
+      isSupported: (feature) => isSupported && features.includes(feature),
+    });
     wrapped.ask({ kind: 'mailbox', command: { kind } } as CommandRequest, (outcome) => void (result = outcome));
     return result;
   };
@@ -105,6 +110,34 @@ void test('a node adds the retention time to deletions only when all nodes suppo
   assert.deepEqual(sent('expunge', null, true, { ok: true, answer: on }), { kind: 'expunge', keepMs: 5000 });
   const failure = { ok: false, error: { code: 'noLeader', text: '', transient: true } } as const;
   assert.equal(sent('expunge', null, true, failure), failure);
+
+  features.push('0.3.0');
+  assert.deepEqual(sent('expunge', on, true), { kind: 'expunge', keepMs: 5000, keepsTags: true });
+});
+
+void test('after the upgrade, a deletion needs no new body reference, and both kinds of reference end', () => {
+  const endings: ((box: MailboxBench) => unknown)[] = [
+    (box) => box.advance(dayMs),
+    (box) => box.ask({ kind: 'purgeKept' }),
+    (box) => box.ask({ kind: 'purge' }),
+    (box) => kept(box).map(({ id }) => box.ask({ kind: 'undelete', id, into: null })),
+  ];
+  for (const end of endings) {
+    const box = boxWithKept(1);
+    box.deliver({ folder: 'Trash' });
+    box.ask({ kind: 'deleteFolder', folderId: box.folder('Trash').folderId, keepMs: dayMs, keepsTags: true });
+    box.ask({ kind: 'expunge', folderId: inbox, uids: [box.deliver()], keepMs: dayMs, keepsTags: true });
+    box.advance(hourMs);
+
+    const tags = ['1:2', '4:1', 'kept 1:1'];
+    const restored = box
+      .rows<never>('k')
+      .map(({ key, value }) => mailboxRestore(() => undefined).bodyOf!(key, value)!.tag);
+    assert.deepEqual([[...box.holds.keys()].sort(), restored.sort()], [tags, tags]);
+
+    end(box);
+    assert.equal(box.holds.size, box.rows('m').length);
+  }
 });
 
 for (const byMs of [365 * dayMs, -365 * dayMs]) {
