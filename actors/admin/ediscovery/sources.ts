@@ -16,9 +16,10 @@ import {
 import { accounts } from '../../directory/account/protocol.ts';
 import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import { legalHolds, listedMailboxes } from '../../user-data/legal-holds/protocol.ts';
-import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { mailboxes, type Removal } from '../../user-data/mailbox/protocol.ts';
 import type { Access } from '../access/access.ts';
 import { accountDomains, seesAddress } from '../access/scope.ts';
+import { findRemoved } from '../account/undelete/removed-accounts.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { noSuchAccount, noSuchDomain } from '../codes.ts';
 import { domainEntries, domainPolicy, domainsOf, query, targetOf, visibleSinceMs } from '../directory.ts';
@@ -69,6 +70,8 @@ export interface MailboxSource {
   readonly key: string;
   readonly address: string;
   readonly isRemoved: boolean;
+  /** Set for a removed mailbox that is kept only for an undelete. */
+  readonly isUnpreserved?: true;
 }
 
 export interface HeldSource {
@@ -98,6 +101,8 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
   const found = new Map<string, MailboxSource>();
   const add = (key: string, address: string, isRemoved: boolean): void =>
     void found.set(key, { kind: 'mailbox', key, address, isRemoved });
+  const addKept = ({ mailboxId: key, address }: Removal): void =>
+    void found.set(key, found.get(key) ?? { kind: 'mailbox', key, address, isRemoved: true, isUnpreserved: true });
   const isEverything = isAll && context.caller.domains === null;
   const scopes = (isEverything ? [allHeldMail] : domains.map((domain) => `@${domain}`)).flatMap(heldScopesOf);
   const unknown = new Set<string>();
@@ -114,7 +119,10 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
   const owners: AddressOwner[] = [];
   for (const [address, account] of current) {
     const former = await formerOwners(context, listed, address, account?.mailboxId);
-    if (account === null && former.length === 0) unknown.add(address);
+    const kept = (await findRemoved(context, { address })).filter(({ mailboxId }) =>
+      [account, ...former].every((each) => each?.mailboxId !== mailboxId),
+    );
+    if (account === null && former.length + kept.length === 0) unknown.add(address);
     scopes.push(...heldScopesOf(address), ...scopesOfAccount(context, account));
     for (const { state: _state, ...owner } of former) {
       add(owner.mailboxId, owner.custodian, owner.isAccountRemoved);
@@ -122,10 +130,15 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
       else scopes.push(...scopesOfAccount(context, await accountAt(context, owner.custodian)));
       owners.push(owner);
     }
+    for (const removal of kept.toReversed()) {
+      const { mailboxId, removedMs: untilMs } = removal;
+      addKept(removal);
+      owners.push({ address, mailboxId, custodian: address, isAccountRemoved: true, createdMs: null, untilMs });
+    }
     if (account === null) continue;
     const { mailboxId, address: custodian, createdMs } = account;
     add(mailboxId, custodian, false);
-    if (former.length > 0)
+    if (former.length + kept.length > 0)
       owners.push({ address, mailboxId, custodian, isAccountRemoved: false, createdMs, untilMs: null });
   }
   for (const { mailboxId, address, removedMs: listedMs } of listed) {
@@ -137,6 +150,12 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
     if (removedMs == null || removedMs <= (await visibleSinceMs(context, domain))) continue;
     add(mailboxId, address, true);
     unknown.delete(domain);
+  }
+  for (const domain of isAll ? [null] : named) {
+    for (const removal of await findRemoved(context, { domain })) {
+      addKept(removal);
+      unknown.delete(domainOfAddress(removal.address));
+    }
   }
   for (const name of unknown) throw name.includes('@') ? noSuchAccount(name) : noSuchDomain(name);
   if (request.mailboxId === null) return { sources: inOrder(scopes, [...found.values()]), owners };

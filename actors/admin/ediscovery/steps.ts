@@ -95,9 +95,10 @@ export async function step(search: Search, source: Source, at: Position | null, 
         terms.some((term) => matchingAddresses(term, envelopeOf(each)).length > 0),
     );
     // A removed mailbox has its folders until it is erased.
-    const candidates = source.isRemoved
-      ? open.map((each): Candidate => ({ ...each, state: 'preserved', reason: 'deleted' }))
-      : open;
+    const removed: Pick<Candidate, 'state' | 'reason'> = source.isUnpreserved
+      ? { state: 'deleted' }
+      : { state: 'preserved', reason: 'deleted' };
+    const candidates = source.isRemoved ? open.map((each): Candidate => ({ ...each, ...removed })) : open;
     const found = await scan(search, source, candidates);
     return { found, next: next === null ? { phase: 'preserved', after: '' } : { phase: 'stored', ...next, indexed } };
   }

@@ -378,6 +378,22 @@ void test('the held mail of a removed domain is found, but not by the next owner
   assert.deepEqual(await search({}, reviewer(['c.example'])), []);
 });
 
+void test('a removed account without a hold is searched until it is erased', async () => {
+  const box = await newMailbox();
+  const { address } = box;
+  await box.add(mail('leaver'));
+  await local('account-remove', { address });
+  const matching = 'subject:leaver';
+  for (const scope of [{}, { domains: ['a.example'] }, { addresses: [address] }])
+    assert.deepEqual(lines(await search({ matching, ...scope })), ['leaver deleted INBOX']);
+  assert.deepEqual(await search({ matching }, reviewer(['b.example'])), []);
+
+  await newMailbox(address);
+  assert.equal((await local('ediscovery-search', { addresses: [address], cursor: null })).owners.length, 2);
+  await local('mailbox-purge-removed', { address });
+  assert.deepEqual(await search({ matching }), []);
+});
+
 void test('each use is audited with its whole query and scope, and its further pages share a record', async () => {
   const box = await newMailbox();
   for (const subject of ['one', 'two', 'three']) await box.add(mail(subject));
