@@ -42,6 +42,7 @@ import type { AdminContext } from '../admin-context.ts';
 import { type RelayMark, relayMarkOf, relayMarkOfNew } from '../domain/relayed-accounts.ts';
 import { followAddress, parkedAddress, refuseIfParked } from '../life-cycle/references.ts';
 import { runStep } from '../life-cycle/walk.ts';
+import { isFeatureOn } from '../require-feature.ts';
 import { applyPolicyTo, forgetPolicies } from '../retention/holdings.ts';
 import { addressesNaming, referencesTo, rolesNaming, scanAddresses } from './address-scan.ts';
 import { eraseRemoved, purgeMsMax, removalKeepMs } from './undelete/removed-accounts.ts';
@@ -178,6 +179,11 @@ async function refuseUnlessUnfinished(context: AdminContext, account: NewAccount
   if ((await targetOf(context, address)) !== null) throw accountExists(address.normalised);
   const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
   if (facts.exists && !facts.enabled && !keepsOldMail) throw removalUnfinished(address.normalised);
+  if (!facts.exists || keepsOldMail || !(await isFeatureOn(context, '0.3.0'))) return;
+
+  // An undelete enables the account just before it claims the address.
+  if ((await query(context, mailboxes.ref(facts.mailboxId), { kind: 'removal' })) !== null)
+    throw leftOverAccount(address.normalised);
 }
 
 export interface RemovedAccount {

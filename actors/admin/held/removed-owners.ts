@@ -33,6 +33,9 @@ export const eraseHeldOfAccount = (
   { accountId, mailboxId }: Pick<Account, 'accountId' | 'mailboxId'>,
 ): Promise<void> => erase(context, [...scopesOfMailbox(mailboxId), quarantineScopes.undeliverableOf(accountId)]);
 
+export const eraseHeldOfMailbox = (context: AdminContext, mailboxId: string): Promise<void> =>
+  erase(context, scopesOf(mailboxId));
+
 export const eraseHeldOfDomain = (context: AdminContext, domain: string): Promise<void> =>
   erase(context, [`@${domain}`, ...quarantineReasons.map((reason) => quarantineScopes.of(`@${domain}`, reason))]);
 

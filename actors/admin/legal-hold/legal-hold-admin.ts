@@ -1,6 +1,6 @@
 /** The endpoints that place, list and end legal holds, and what the life cycle of an account does to a hold. */
 import { z } from 'zod';
-import { errorData, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { errorData, fallback, refused, tryLater } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
@@ -318,7 +318,8 @@ async function placeFormerHolds(
 ): Promise<void> {
   for (const { name, note, by } of await holdsOfRemoved(context, accountId)) {
     const place = { kind: 'placeHold', address, note, by, ...(name !== givenName(1) && { name }) } as const;
-    await ask(context, mailboxes.ref(mailboxId), place);
+    // A mailbox that is being undeleted refuses it if its own holds have ended.
+    await ask(context, mailboxes.ref(mailboxId), place).catch(fallback(null, 'noSuchMailbox'));
   }
 }
 

@@ -14,8 +14,12 @@ const queries: CommandTable<View, LegalHoldsQuery, LegalHoldsAnswers> = {
   list: (view, { after }) =>
     view.range<ListedMailbox>({ prefix: ['e'], from: entryKey(after), limit: pageMax }).map(({ value }) => value),
   entry: (view, { mailboxId }) => view.get<ListedMailbox>(entryKey(mailboxId)) ?? null,
-  // Concurrent commands can pass the limit by a few.
-  held: (view) => view.range({ prefix: ['h'], limit: holdsMax + 1_000 }).map(({ key }) => String(key[1])),
+  held(view) {
+    // Concurrent commands, undeletes and restores can pass `holdsMax`.
+    const limit = holdsMax + 1_000;
+    const ids = view.range({ prefix: ['h'], limit }).map(({ key }) => String(key[1]));
+    return ids.length < limit ? ids : [...ids, anyMailbox];
+  },
   largestBytes: (view) => Number(view.range({ prefix: ['s'], reverse: true, limit: 1 })[0]?.key[1] ?? 0),
 };
 

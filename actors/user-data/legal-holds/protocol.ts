@@ -29,7 +29,7 @@ const listedBytesMin = 64 * 1024 * 1024;
 export const isPreserving = ({ hold, removedMs, sizeBytes }: Omit<Preservation, 'minimumsMs'>): boolean =>
   hold !== null || removedMs !== null || sizeBytes >= listedBytesMin;
 
-/** Of mailboxes. While a minimum retention exists, it includes `anyMailbox`. */
+/** Of mailboxes. While a minimum retention exists or the list is incomplete, it includes `anyMailbox`. */
 export type HeldIds = readonly string[];
 
 export type LegalHoldsQuery =

@@ -2,6 +2,7 @@
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { pagesOf } from '../../../../runtime/base/pages.ts';
 import { commandLine } from '../../../../runtime/cli/advice.ts';
+import { accounts } from '../../../directory/account/protocol.ts';
 import { parseAddress } from '../../../mail/address.ts';
 import { type Impact, type NoImpact, undoMs } from '../../../operations/impacts/protocol.ts';
 import { keepDeletedKey, mailboxes, type Removal } from '../../../user-data/mailbox/protocol.ts';
@@ -15,7 +16,7 @@ import type { AdminContext } from '../../admin-context.ts';
 import { ask, findEntry, query, settingOf } from '../../directory.ts';
 import { isVisible } from '../../legal-hold/address-owners.ts';
 import { isFeatureOn } from '../../require-feature.ts';
-import { eraseHeldOfAccount } from '../../held/removed-owners.ts';
+import { eraseHeldOfAccount, eraseHeldOfMailbox } from '../../held/removed-owners.ts';
 
 /** For a mailbox of a million messages. The client waits for 300 s. */
 export const purgeMsMax = 240_000;
@@ -55,7 +56,12 @@ const findErasable = async (context: AdminContext, scope: RemovedScope): Promise
 /** Erases all that need not be preserved. @param ownerId selects the mailboxes of one account */
 export async function eraseRemoved(context: AdminContext, scope: RemovedScope, ownerId?: string): Promise<Removal[]> {
   const found = (await findErasable(context, scope)).filter(({ accountId }) => (ownerId ?? accountId) === accountId);
-  for (const removal of found) await eraseHeldOfAccount(context, removal);
+  for (const removal of found) {
+    // A restore brings the account back under its id, with another mailbox.
+    const { exists } = await query(context, accounts.ref(removal.accountId), { kind: 'facts' });
+    await (exists ? eraseHeldOfMailbox(context, removal.mailboxId) : eraseHeldOfAccount(context, removal));
+  }
+
   await mapBounded(found, mailboxesAtOnceMax, ({ mailboxId }) =>
     ask(context, mailboxes.ref(mailboxId), { kind: 'purge', onlyIfRemoved: true }, purgeMsMax),
   );

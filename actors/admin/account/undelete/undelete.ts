@@ -4,6 +4,7 @@ import { formatPlural, formatTime } from '../../../../runtime/cli/units.ts';
 import { accounts } from '../../../directory/account/protocol.ts';
 import { parseAddress } from '../../../mail/address.ts';
 import { mailboxes, type Removal } from '../../../user-data/mailbox/protocol.ts';
+import { DomainView } from '../../access/domain-view.ts';
 import { holds } from '../../access/roles.ts';
 import { seesAddress } from '../../access/scope.ts';
 import type { AdminContext } from '../../admin-context.ts';
@@ -76,10 +77,12 @@ export async function undeleteAccount(context: AdminContext, request: Request): 
 
   const saved = await readSaved(context, mailboxId);
   if (target === null || target.mailboxId === mailboxId) {
+    // The caller of the removal may have seen other domains, and `invoke` masks no answer to `sameOwner`.
+    const view = await DomainView.of(context);
     const notRestored = target === null ? await reviveAccount(context, removal, saved, request.enable) : [];
     await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address: current });
     await ask(context, mailboxes.ref(mailboxId), { kind: 'forgetRemoval' });
-    return { address: current, isMerged: false, messages, remaining: 0, notRestored };
+    return { address: current, isMerged: false, messages, remaining: 0, notRestored: view.masked(notRestored) };
   }
 
   // The flag needs the permissions for mail, and the answer can name folders.

@@ -260,6 +260,10 @@ export function describeAccount(account: BackedUpAccount, outcome: AccountOutcom
       'It is disabled, because its user may have left or its password may have been stolen since the backup.',
       `To allow logins, run "ringpost account enable ${address}". After a break-in, run "ringpost account secure ${address}" first.`,
     );
+  } else if (passwordHash !== null) {
+    lines.push(
+      `${isDryRun ? 'It could' : 'It can'} log in again at once with that password. If its user has left, run "ringpost account disable ${address}".`,
+    );
   }
   if (outcome.forward !== undefined) lines.push(describeForward(address, outcome.forward));
   lines.push(...(outcome.leftOut ?? []));

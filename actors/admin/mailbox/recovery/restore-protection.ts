@@ -20,7 +20,6 @@ export async function readProtection(
   cli: Cli,
   { address, accountId, mailboxId }: BackedUpAccount,
   folders: ReadonlyMap<FolderId, BackedUpFolder>,
-  isPersonal: boolean,
 ): Promise<RestoreProtection> {
   // A folder that only arriving mail needs has a negative id.
   const folderIds = [...folders.keys()].filter((id) => id > 0);
@@ -43,10 +42,12 @@ export async function readProtection(
       const backedUp = folders.get(folderId)!.protection;
       if (now?.isSupported !== true && backedUp.rights?.length !== 0)
         warnings.add(`The rights on single folders may not be restored until every node is upgraded. ${check}`);
-      // Its owner may have hidden it between the backup and its deletion.
-      if (now?.isShared === true && isPersonal && latest.get(folderId) === null && !now.isRemoved)
+      // It may have been hidden between the backup and its deletion.
+      if (now?.isShared === true && latest.get(folderId) === null) {
+        warnings.add(`To share a folder that returns hidden: ringpost shared grant ${address} USER read --folder NAME`);
         return { protection: { ...backedUp, rights: null } };
-      if (now?.isSupported === true && now.isShared && latest.get(folderId) == null)
+      }
+      if (now?.isSupported === true && now.isShared && folderId > 0 && latest.get(folderId) === undefined)
         warnings.add(
           `A folder that was hidden from another account only after the backup is no longer hidden. ${check}`,
         );

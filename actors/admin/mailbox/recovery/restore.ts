@@ -24,7 +24,6 @@ import {
   readMailbox,
   readMessages,
   type StoredMessage,
-  wasShared,
 } from './backed-up-mailbox.ts';
 import {
   foldedName,
@@ -82,7 +81,7 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
   );
   let live: LiveMailbox = state === 'recreated' ? { folders: [], messages: [] } : await readLiveMailbox(cli, address);
   const selected = selectFolders(backedUp, pairFolders(backedUp, live, isSameMailbox), only);
-  const protection = await readProtection(cli, account, selected, !(await wasShared(reader, account.accountId)));
+  const protection = await readProtection(cli, account, selected);
   let outcome = untouchedAccount(state);
   if (state === 'replaced') {
     const terms = {

@@ -3,14 +3,19 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
+import { undeleteAccount } from '../../../../actors/admin/account/undelete/undelete.ts';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';
+import { readProtection } from '../../../../actors/admin/mailbox/recovery/restore-protection.ts';
 import { accounts } from '../../../../actors/directory/account/protocol.ts';
+import { legalHoldsKind } from '../../../../actors/user-data/legal-holds/legal-holds.ts';
+import { anyMailbox } from '../../../../actors/user-data/legal-holds/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { deferErasure } from '../../../../actors/user-data/mailbox/removal.ts';
 import { mailboxRestore } from '../../../../actors/user-data/mailbox/restore.ts';
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
 import { onlyInLongRun } from '../../../support/long-run.ts';
 import { until } from '../../../support/smtp-until.ts';
+import { quarantineMail } from '../held/quarantine-mail.ts';
 import { ann, bob, openOffice } from '../impact/slip.ts';
 import { backUp, restoreFrom } from '../mailbox/recovery/memory-backup.ts';
 
@@ -136,7 +141,8 @@ void test('a restore enables only an account that was in use with that password 
     const backup = await backUp(world);
     await run(`account ${verb} ann@`, 'account remove ann@');
     await pass(waitMs);
-    await restoreFrom(world, backup, { address: ann, enables: false });
+    const said = await restoreFrom(world, backup, { address: ann, enables: false });
+    assert.equal(/can log in again[^]*account disable/.test(said), state === 'active');
     assert.equal((await waysOfAnn())[0], state);
   }
 });
@@ -202,6 +208,92 @@ void test('the minimum of a removed domain still preserves deleted mail after th
 
   const state = await query(context, mailbox, { kind: 'preservation' });
   assert.deepEqual([state?.messages, state?.removedMs], [1, null]);
+});
+
+void test('a domain admin that undeletes learns of no other domain and of no hold', async (t) => {
+  const { run, call, context, mailboxId } = await open(t);
+  await run('domain add x.example', 'group create board@x.example ann@', 'address add a@x.example --to ann@');
+  await ask(context, mailboxes.ref(mailboxId), { kind: 'placeHold', address: ann, note: '', by: 'test' });
+  await run('account remove ann@');
+
+  const caller = { ...localCaller, kind: 'operator', name: 'dora', domains: ['example.org'] } as const;
+  const answer = await call(
+    'account-undelete',
+    { address: ann, sameOwner: true },
+    { ...caller, permissions: ['account.write', 'mail.read', 'mail.write'] },
+  );
+  assert.doesNotMatch(JSON.stringify(answer), /x\.example|hold/i);
+});
+
+void test('a new owner does not get the mailbox of an undelete that stopped just before its claim', async (t) => {
+  const { run, context, world, subjects } = await open(t);
+  await run('account remove ann@');
+  const dying = (ref: any, command: any, options: any) =>
+    command.kind === 'claim' ? Promise.reject(new Error('killed')) : context.core.ask(ref, command, options);
+  const core = new Proxy(context.core, { get: (real, name) => (name === 'ask' ? dying : Reflect.get(real, name)) });
+  const request = { address: ann, mailboxId: null, sameOwner: false, enable: true };
+  await assert.rejects(undeleteAccount({ ...context, core }, request), /killed/);
+
+  assert.match((await world.cli(['account', 'add', ann])).err, /interrupted/);
+  await run('account undelete ann@ --enable');
+  assert.deepEqual(await subjects(ann), ['order']);
+});
+
+void test('the purge of a removed mailbox spares the undeliverable mail of the restored account', async (t) => {
+  const { run, context, world } = await open(t);
+  const backup = await backUp(world);
+  await run('account remove ann@');
+  await restoreFrom(world, backup, { address: ann });
+  const { accountId } = await accountOf(context, ann);
+  await quarantineMail(
+    context,
+    ann,
+    { reason: 'undeliverable', accountId, isPassedOn: false },
+    { outsideTo: 'x@far.test' },
+  );
+  const count = async () => (await world.json(['quarantine', 'list', '--deleted', '--reason', 'undeliverable'])).length;
+  assert.equal(await count(), 1);
+
+  await run('mailbox purge-deleted ann@ --removed');
+  assert.equal(await count(), 1);
+  await run('account remove ann@', 'mailbox purge-deleted ann@ --removed');
+  assert.equal(await count(), 0);
+});
+
+void test('a hold on an earlier mailbox of the account does not stop its undelete', async (t) => {
+  const { run, context, world, mailboxId } = await open(t);
+  const backup = await backUp(world);
+  await ask(context, mailboxes.ref(mailboxId), { kind: 'placeHold', address: ann, note: '', by: 'test' });
+  await run('account remove ann@', 'mailbox purge-deleted ann@ --removed');
+  await restoreFrom(world, backup, { address: ann });
+  await ask(context, mailboxes.ref((await accountOf(context, ann)).mailboxId), { kind: 'endHold' });
+
+  assert.match(await run('account remove ann@', 'account undelete ann@'), /Undeleted/);
+});
+
+void test('every account counts as held if undeletes bring back more holds than one answer has', () => {
+  const view = { range: ({ limit }: any) => Array.from({ length: limit }, (_, at) => ({ key: ['h', at] })) };
+  assert.ok((legalHoldsKind.query(view as any, { kind: 'held' }) as readonly string[]).includes(anyMailbox));
+});
+
+void test('a folder of a shared mailbox whose last rights are unknown is restored hidden', async (t) => {
+  const { run, call, context, rightsOf } = await open(t);
+  const address = 'box@example.org';
+  await run('shared create box@', 'shared grant box@ bob@ read');
+  const cli: any = { node: { call: ({ name }: any, args: object) => call(name, args) } };
+  const account: any = { ...(await accountOf(context, address)), address };
+  const protection = await readProtection(
+    cli,
+    account,
+    new Map<number, any>([[99, { protection: { rights: [], uses: [] } }]]),
+  );
+  const folder = { name: 'Pay', specialUse: null, isSubscribed: true, ...protection.of(99) };
+  await call('mailbox-restore-folders', { address, folders: [folder] });
+
+  assert.equal(await rightsOf(bob, address, 'Pay'), '');
+  const advice = /ringpost (shared grant .*)/.exec([...protection.warnings].join('\n'))![1]!;
+  await run(advice.replace('USER', bob).replace('NAME', 'Pay'));
+  assert.match(await rightsOf(bob, address, 'Pay'), /r/);
 });
 
 void test('a removal and an undelete can be interrupted after any step', onlyInLongRun, async (t) => {

@@ -19,7 +19,7 @@ export default [
   {
     ...ofAnn,
     title: 'the wrong account is removed',
-    covers: ['endpoint account-remove', 'timer mailbox'],
+    covers: ['endpoint account-remove', 'endpoint account-undelete', 'timer mailbox'],
     async slip(office) {
       await runAll(office, 'set mailbox.keepDeleted none', `account remove ${ann}`);
       assert.match(await office.run('impact list'), /ann@/);
@@ -63,5 +63,20 @@ export default [
     slip: (office) => runAll(office, `account remove ${ann}`, `account remove ${bob}`, 'domain remove example.org'),
     undo: (office) =>
       runAll(office, 'domain add example.org', 'account undelete --domain example.org --same-owner --enable'),
+  },
+  {
+    ...ofAnn,
+    title: 'the purge of a removed account shows what it erases, and spares the others',
+    covers: ['endpoint mailbox-purge-removed'],
+    async arrange(office) {
+      for (const address of [ann, bob]) {
+        await office.send(address, 'order');
+        await office.run(`account remove ${address}`);
+      }
+    },
+    preview: (office) => office.preview('mailbox-purge-removed', { address: bob }),
+    shows: /mailbox of bob@example.org is erased/,
+    slip: (office) => office.run(`mailbox purge-deleted ${bob} --removed`),
+    undo: (office) => office.run(`account undelete ${ann}`),
   },
 ] satisfies Slip[];
