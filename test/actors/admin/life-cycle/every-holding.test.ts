@@ -125,7 +125,7 @@ void test('an undelete brings back each holding or names it', async (t) => {
       .filter((each) => !named.includes(each))
       .map(({ kind }) => kind)
       .sort(),
-    ['lockOuts', 'quarantine', 'scheduledMail', 'sessions', 'signInLinks'],
+    ['lockOuts', 'scheduledMail', 'sessions', 'signInLinks'],
   );
 });
 
