@@ -91,7 +91,9 @@ export async function warnOfQuota(
   const key = `quota ${mailboxId} ${Math.floor(atMs / dayMs)}`;
   // First, because the mailbox stops asking once it has its own copy.
   const notice = { key, subject: parts.subject, lines, exceptMailboxId: mailboxId };
-  await context.forward({ ...context, ...options, core }, address, notice);
+  const forward = (): Promise<unknown> => context.forward({ ...context, ...options, core }, address, notice);
+  const [forwarded] = await Promise.allSettled([forward()]);
+
   const bytes = await compose(parts, `${id}@${domain}`, { id, atMs });
   const message = importedMessage(context, bytes);
   await core.ask(
@@ -99,6 +101,7 @@ export async function warnOfQuota(
     { kind: 'warnOfQuota', message },
     { ...options, bodies: [{ hash: message.body.hash, bytes }] },
   );
+  if (forwarded.status === 'rejected') await forward();
 }
 
 async function deliverWaiting(

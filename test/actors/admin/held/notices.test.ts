@@ -72,6 +72,7 @@ void test('a notice passes a closed group, forwards, a loop, a full mailbox and 
     const clock = { ...context.clock, nowMs: () => ms };
     await assert.rejects(warnOfQuota(context.core, { ...context, clock, forward: fail }, await world.mailboxId(last)));
   }
+  assert.equal(await count(last), 3, 'the own copy does not wait for the forward');
   assert.equal(keys.size, 2, 'a later warning has another Message-ID');
   await warnOfQuota(context.core, { ...context, forward: notifyPeople }, await world.mailboxId(last));
   assert.deepEqual([await count(last), await world.queued('quota.test')], [3, ['x@quota.test']]);
