@@ -139,5 +139,6 @@ export const deadLettersCli: readonly CliRow[] = [
     },
   },
   actingCli('retry', deadLettersRetry, 'retried.'),
-  actingCli('drop', deadLettersDrop, 'dropped.'),
+  // An application can guard the endpoint.
+  actingCli('drop', { ...deadLettersDrop, isGuarded: true }, 'dropped.'),
 ];

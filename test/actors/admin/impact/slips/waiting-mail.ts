@@ -238,7 +238,10 @@ export default [
     },
     preview: (office, id) => office.preview('dead-letters-drop', { id }),
     shows: /dead-letters retry/,
-    slip: (office, id) => office.run(`dead-letters drop ${id}`).then(() => office.run(`dead-letters drop ${id}`)),
+    async slip(office, id) {
+      assert.match(await office.run(`dead-letters drop ${id}`), /warning: .*dead-letters retry/);
+      await office.run(`dead-letters drop ${id}`);
+    },
     undo: (office, id) => office.run(`dead-letters retry ${id}`),
     check: async (office) => assert.deepEqual(await office.subjects(bob), ['Offer']),
   },
