@@ -1,5 +1,5 @@
 /** Every way of taking access away works remotely on a full disk, with its audit record. The notices follow once there is space. */
-import { deepEqual, match } from 'node:assert/strict';
+import { deepEqual, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
@@ -70,6 +70,21 @@ void test('access can be taken away on a full disk', async (t) => {
   const lines: string[] = [];
   for (const [give, take] of table) lines.push(give === null ? take : take.replace('ID', (await local(node, give)).id));
 
+  const scim = async (method: string, path: string, body?: object): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${node.httpPort}/scim/v2/${path}`, {
+      method,
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/scim+json' },
+      ...(body && { body: JSON.stringify(body) }),
+    });
+    const text = await response.text();
+    ok(response.ok, `${method} ${path}: ${text}`);
+    return text && JSON.parse(text).id;
+  };
+  const ids: string[] = [];
+  for (const userName of wordsOf('off@ gone@ moved@ stays@')) ids.push(await scim('POST', 'Users', { userName }));
+  const members = ids.map((value) => ({ value }));
+  const vault = await scim('POST', 'Groups', { displayName: 'vault@example.org', members });
+
   await restart('store.freeBytesMin=1000GB');
   const url = `http://127.0.0.1:${node.httpPort}`;
   match((await node.cli(wordsOf('account add new@'))).stderr, /storageFull/);
@@ -88,6 +103,13 @@ void test('access can be taken away on a full disk', async (t) => {
     match(await imap.ask(command), /^t OK/m);
 
   await browser.ok('/account/api/password-change', { current: testPassword, password: 'quite another long phrase' });
+
+  await scim('PATCH', `Users/${ids[0]}`, { Operations: [{ op: 'replace', path: 'active', value: false }] });
+  await scim('DELETE', `Users/${ids[1]}`);
+  await scim('PATCH', `Groups/${vault}`, { Operations: [{ op: 'remove', path: `members[value eq "${ids[2]}"]` }] });
+  match(String(expectDone(await node.cli(['account', 'list']), 'list')), /gone@.*disabled[^]*off@.*disabled/);
+  deepEqual((await local(node, 'group show vault@')).memberCount, 1);
+  await scim('DELETE', `Groups/${vault}`);
 
   const failures: string[] = [];
   for (const line of lines) {

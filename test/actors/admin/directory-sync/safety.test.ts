@@ -12,6 +12,8 @@ import { accounts } from '../../../../actors/directory/account/protocol.ts';
 import type { Listed } from '../../../../actors/directory/ldap/listing.ts';
 import type { Person } from '../../../../actors/directory/provisioned/protocol.ts';
 import type { RunResult } from '../../../../actors/operations/directory-sync/protocol.ts';
+import { kinds } from '../../../../app/kinds.ts';
+import { OperationError } from '../../../../runtime/base/errors.ts';
 import { adminWorld } from '../admin-world.ts';
 
 const at = (name: string): string => (name.includes('@') ? name : `${name}@x.example`);
@@ -44,7 +46,10 @@ void test('the LDAP sync', async (t) => {
   await run('account add boss@x.example');
   await run('domain add alias.example --alias-of x.example');
   const released: string[] = [];
+  let isFull = false;
   const askAndNote = (ref: any, command: any, options: any) => {
+    if (isFull && (options.bodies?.length > 0 || kinds.get(ref.kind)!.runsOnFullDisk?.(command.kind) !== true))
+      return Promise.reject(new OperationError({ code: 'storageFull', transient: true, text: command.kind }));
     if (command.kind === 'release') released.push(ref.key);
     return world.context.core.ask(ref, command, options);
   };
@@ -173,6 +178,19 @@ void test('the LDAP sync', async (t) => {
     assert.equal(await sizeOf('team'), 2);
     await sync([], { confirm: 2 });
     assert.equal(await sizeOf('team'), 0);
+  });
+
+  await t.test('takes access away on a full disk, although it cannot add a person', async () => {
+    const ids = ['gone', 'off', 'moved', 'stays'];
+    await sync([...ids.map((id) => person(id)), group('vault', ids)]);
+    await run('account set gone@x.example --forward gone@outside.test');
+
+    isFull = true;
+    const off = person('off', [], { isEnabled: false, quotaBytes: 2 ** 30 });
+    await sync(['gone', off, person('late'), group('vault', ['stays', 'late'])]).finally(() => (isFull = false));
+    const states = [(await factsOf('gone')).managed?.state, (await factsOf('off')).managed?.state];
+    assert.deepEqual([...states, await sizeOf('vault')], ['gone', 'disabled', 1]);
+    await assert.rejects(factsOf('late'));
   });
 
   await t.test('stops before it disables many people or removes their aliases', async () => {

@@ -131,6 +131,22 @@ void test('held mail outlasts its time and a restore, and is sent once after its
   assert.deepEqual([schedule.rows().length, schedule.holds.size], [0, 0]);
 });
 
+void test('cancelled mail keeps its body through a restore, is never sent, and is erased after its time', async () => {
+  const schedule = new Schedule();
+  for (const [mailId, keepMs] of Object.entries({ erased: hourMs, back: dayMs })) {
+    schedule.hold(mailId, hourMs / 2);
+    schedule.ask({ kind: 'cancel', mailId, keepMs });
+  }
+  await scheduledMailRestore(new Map()).actor(schedule.restoredActor());
+  assert.deepEqual([schedule.releasedAfter(2 * hourMs), schedule.holds.size], [[], 1]);
+
+  schedule.ask({ kind: 'control', action: 'uncancel', accountId: 'ann', preview: false });
+  assert.deepEqual(schedule.releasedAfter(2 * dayMs), []);
+  schedule.ask({ kind: 'control', action: 'release', accountId: 'ann', preview: false });
+  assert.deepEqual(schedule.releasedAfter(2 * dayMs), ['back']);
+  assert.deepEqual([schedule.rows().length, schedule.holds.size], [0, 0]);
+});
+
 void test('the total of an account is reported in batches, and falls when mail is cancelled or sent', () => {
   const schedule = new Schedule();
   const sample = sampleMail();

@@ -121,6 +121,27 @@ export default [
       assert.deepEqual(await office.subjects(bob), ['Again', 'One', 'Two']);
     },
   },
+  {
+    title: 'renames, a forward and a full mailbox hold no scheduled mail',
+    covers: [],
+    async arrange(office) {
+      await office.run(`account add ${info}`);
+      await office.run(`account send-as ${ann} --grant ${info}`);
+      await office.run(`address add sales@example.org --to ${ann}`);
+      for (const name of ['ANN', 'ann+x', 'info', 'sales']) await schedule(office, `${name}@example.org`, name);
+      await office.send(ann, 'Filler');
+    },
+    preview: (office) => office.run(`scheduled list --account ${ann}`),
+    shows: /waiting/,
+    async slip(office) {
+      await office.run(`mailbox quota ${ann} 100B`);
+      await office.run(`account set ${ann} --forward ann@outside.test`);
+      for (const address of [ann, info]) await office.run(`account rename ${address} new.${address}`);
+      await office.run(`address remove ${info}`);
+    },
+    undo: (office) => untilHeld(office),
+    check: async (office) => assert.deepEqual(await office.subjects(bob), ['ANN', 'ann+x', 'info', 'sales']),
+  },
   revocation(
     'account-send-as',
     `account add ${info}`,
