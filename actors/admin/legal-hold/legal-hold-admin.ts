@@ -155,7 +155,8 @@ export const legalHoldAdd = adminRow({
       });
     });
 
-    const otherHolds = holdsOf(before).filter((each) => each.name !== name);
+    const after = await currentState(context, mailboxId);
+    const otherHolds = holdsOf(after ?? before).filter((each) => each.name !== name);
     const isFurther = args.name === null && !isNew && !hasHold(before, name);
     const warnings = isFurther ? ['This is a further hold. To change the note of a hold instead, give its name.'] : [];
     return { address, mailboxId, isNew, name, otherHolds, warnings };
@@ -213,11 +214,12 @@ async function heldMailbox(context: AdminContext, args: Removal): Promise<Listed
   return theOnly(asked, held);
 }
 
-/** Without a name, it returns the only hold, or else the latest one that was placed without a name. */
-function chosenHold({ endedHold: _ended, ...state }: ListedMailbox, name: string | null): NamedHold {
+/** Without a name, it returns the only hold, or else all that were placed without one, which version 0.2.0 took for one hold. */
+function chosenHolds({ endedHold, ...state }: ListedMailbox, { name, purge }: Removal): NamedHold[] {
   const all = holdsOf(state);
-  const chosen = all.findLast((hold) => (name === null ? all.length === 1 || hasGivenName(hold) : hold.name === name));
-  if (chosen !== undefined) return chosen;
+  const chosen = all.filter((hold) => (name === null ? all.length === 1 || hasGivenName(hold) : hold.name === name));
+  // A purge has no way back, so it ends only one.
+  if (chosen.length === 1 || (chosen.length > 1 && (!purge || endedHold !== undefined))) return chosen;
 
   if (name === null) {
     throw refused('ambiguousHold', {
@@ -234,8 +236,8 @@ function chosenHold({ endedHold: _ended, ...state }: ListedMailbox, name: string
 /** @param pagesMax bounds the count of the mail that goes */
 async function planEnd(context: AdminContext, args: Removal, pagesMax = Infinity) {
   const state = await heldMailbox(context, args);
-  const hold = chosenHold(state, args.name);
-  const otherHolds = holdsOf(state).filter(({ name }) => name !== hold.name);
+  const endedHolds = chosenHolds(state, args);
+  const otherHolds = holdsOf(state).filter(({ name }) => !endedHolds.some((hold) => hold.name === name));
   const isUpgraded = await isFeatureOn(context, '0.3.0');
 
   const mailbox = mailboxes.ref(state.mailboxId);
@@ -249,7 +251,7 @@ async function planEnd(context: AdminContext, args: Removal, pagesMax = Infinity
   }
 
   const keepMs = isUpgraded && !args.purge ? undoMs : 0;
-  return { state, hold, otherHolds, isUpgraded, keepMs, deleted, isLowerBound: after !== null };
+  return { state, endedHolds, otherHolds, isUpgraded, keepMs, deleted, isLowerBound: after !== null };
 }
 
 export const legalHoldRemove = adminRow({
@@ -260,7 +262,7 @@ export const legalHoldRemove = adminRow({
   access,
   async impacts(context, args) {
     if (args.dryRun) return [];
-    const { state, keepMs, deleted, isLowerBound } = await planEnd(context, args, previewPagesMax);
+    const { state, endedHolds, keepMs, deleted, isLowerBound } = await planEnd(context, args, previewPagesMax);
     const { address, mailboxId, removedMs } = state;
     if (deleted.messages === 0 && !isLowerBound) return [];
 
@@ -269,7 +271,7 @@ export const legalHoldRemove = adminRow({
       effect: 'destroy',
       what: `The end of the last legal hold on ${address} deletes its preserved mail.`,
       counts: { now: keepMs === 0 ? deleted.messages : 0, soon: deleted.messages, isLowerBound },
-      isSweeping: removedMs !== null,
+      isSweeping: removedMs !== null || endedHolds.length > 1,
       permission: 'legalHold.write',
       domains: [domainOfAddress(address)],
       undo: keepMs === 0 ? null : `run "ringpost legal-hold add ${address} --mailbox ${mailboxId}"`,
@@ -277,21 +279,25 @@ export const legalHoldRemove = adminRow({
     return [impact];
   },
   async run(context, args) {
-    const { state, hold, otherHolds, isUpgraded, keepMs, deleted } = await planEnd(context, args);
+    const { state, endedHolds, otherHolds, isUpgraded, keepMs, deleted } = await planEnd(context, args);
     const { mailboxId, address, removedMs, messages } = state;
+    const names = endedHolds.map(({ name }) => name);
     if (!args.dryRun) {
       if (isUpgraded && keepMs === 0 && otherHolds.length === 0)
         await ask(context, mailboxes.ref(mailboxId), { kind: 'purge', onlyIfRemoved: true }, purgeMsMax);
-      await ask(context, mailboxes.ref(mailboxId), { kind: 'endHold', ...(isUpgraded && { name: hold.name, keepMs }) });
-      await awaitReport(context, mailboxId, (entry) => !hasHold(entry, hold.name));
+      await ask(context, mailboxes.ref(mailboxId), { kind: 'endHold', ...(isUpgraded && { names, keepMs }) });
+      await awaitReport(context, mailboxId, (entry) => !names.some((name) => hasHold(entry, name)));
     }
 
     const isLast = otherHolds.length === 0;
     const retainedMessages = isLast ? Math.max(0, messages - deleted.messages) : 0;
     const keptUntilMs = isLast && keepMs > 0 ? context.clock.nowMs() + keepMs : null;
-    const warnings = isLast || args.name !== null ? [] : [`${address} has several holds, and only ${hold.name} ends.`];
+    const isUnclear = args.name === null && holdsOf(state).length > 1;
+    const warnings = isUnclear
+      ? [`${address} has several holds. This ends ${describeHolds(endedHolds)}. To choose one, use --name.`]
+      : [];
     const effect = { deleted, retainedMessages, keptUntilMs, warnings };
-    return { address, mailboxId, removedMs, dryRun: args.dryRun, hold, otherHolds, ...effect };
+    return { address, mailboxId, removedMs, dryRun: args.dryRun, endedHolds, otherHolds, ...effect };
   },
 });
 

@@ -1,4 +1,4 @@
-/** `ringpost legal-hold add|list|remove`. */
+/** `ringpost legal-hold add|list|remove`. A node of version 0.2.0 rejects `name` and `purge`, and its answers name no holds. */
 import { refused } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -6,6 +6,7 @@ import { commandFor } from '../../../runtime/cli/endpoint-calls.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { confirm } from '../../../runtime/cli/io.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { holdsOf } from '../../user-data/legal-holds/protocol.ts';
 import type { NamedHold } from '../../user-data/mailbox/protocol.ts';
 import { describeHolds, legalHoldAdd, legalHoldList, legalHoldRemove } from './legal-hold-admin.ts';
 
@@ -18,7 +19,7 @@ const mailbox = { flags: '--mailbox <id>', summary: 'choose among accounts that 
 const namedBy = (input: Input) => ({
   address: input.argument('address'),
   mailboxId: input.option('mailbox'),
-  name: input.option('name'),
+  ...(input.option('name') !== null && { name: input.option('name') }),
 });
 const dayOf = (ms: number | null | undefined): string => (ms == null ? '-' : formatTime(ms).slice(0, 10));
 
@@ -38,13 +39,13 @@ const add: CliRow = commandFor(legalHoldAdd, {
   request: (input) => ({ ...namedBy(input), note: input.option('note') }),
   text: ({ address: held, isNew, name, otherHolds }) =>
     safeText(
-      otherHolds.length === 0
-        ? `${held} is ${isNew ? 'now' : 'already'} under a legal hold. Its name is ${name}.`
+      !otherHolds?.length
+        ? `${held} is ${isNew ? 'now' : 'already'} under a legal hold.${name ? ` Its name is ${name}.` : ''}`
         : `${held} is under the legal hold ${name}, and also under ${describeHolds(otherHolds)}.`,
     ),
 });
 
-function notesOf(holds: readonly NamedHold[], keptUntilMs: number | null): string {
+function notesOf(holds: readonly NamedHold[], keptUntilMs: number | null = null): string {
   if (holds.length > 0) return holds.map(({ name, note }) => (note === '' ? name : `${name}: ${note}`)).join('; ');
   return keptUntilMs === null ? '(minimum retention)' : `(ended; kept until ${formatTime(keptUntilMs)})`;
 }
@@ -70,7 +71,7 @@ const list: CliRow = {
         { title: 'PRESERVED', align: 'right', cell: ({ messages }) => formatCount(messages) },
         { title: 'SIZE', align: 'right', cell: ({ sizeBytes }) => formatSize(sizeBytes) },
         { title: 'MAILBOX', cell: ({ mailboxId }) => mailboxId },
-        { title: 'NOTE', cell: ({ holds, keptUntilMs }) => safeText(notesOf(holds, keptUntilMs)) },
+        { title: 'NOTE', cell: (each) => safeText(notesOf(holdsOf(each), each.keptUntilMs)) },
       ],
       empty: 'No account is under a legal hold.',
     }),
@@ -79,11 +80,14 @@ const list: CliRow = {
 interface Effect {
   readonly deleted: { readonly messages: number; readonly sizeBytes: number };
   readonly retainedMessages: number;
-  readonly otherHolds: readonly NamedHold[];
-  readonly keptUntilMs: number | null;
+  readonly endedHolds?: readonly NamedHold[];
+  readonly otherHolds?: readonly NamedHold[];
+  readonly keptUntilMs?: number | null;
 }
 
-function effectOf({ deleted, retainedMessages, otherHolds, keptUntilMs }: Effect): string {
+const endedText = ({ endedHolds = [] }: Effect): string => `hold ${describeHolds(endedHolds)}`.trimEnd();
+
+function effectOf({ deleted, retainedMessages, otherHolds = [], keptUntilMs = null }: Effect): string {
   if (otherHolds.length > 0) return `deletes nothing. The account stays under ${describeHolds(otherHolds)}.`;
 
   const what = `${formatPlural(deleted.messages, 'preserved message')} (${formatSize(deleted.sizeBytes)})`;
@@ -101,7 +105,7 @@ const remove: CliRow = {
     '"ringpost legal-hold add" undoes it. To keep a copy, run "ringpost ediscovery export".',
   args: [address],
   options: [
-    { flags: '--name <name>', summary: 'the hold (default: the only one, or the latest placed without a name)' },
+    { flags: '--name <name>', summary: 'the hold (default: the only one, or all placed without a name)' },
     mailbox,
     { flags: '--purge', summary: 'delete the preserved mail at once, also after the hold has ended' },
     { flags: '--dry-run', summary: 'only show what would be deleted' },
@@ -110,10 +114,10 @@ const remove: CliRow = {
   examples: ['ringpost legal-hold remove ann@example.org'],
   needs: 'node',
   async run(cli, input) {
-    let named = { ...namedBy(input), purge: input.flag('purge') };
+    let named = { ...namedBy(input), ...(input.flag('purge') && { purge: true }) };
     if (input.flag('dry-run') || !input.flag('yes')) {
       const plan = await cli.node.call(legalHoldRemove, { ...named, dryRun: true });
-      const effect = safeText(`Ending the hold ${describeHolds([plan.hold])} on ${plan.address} ${effectOf(plan)}`);
+      const effect = safeText(`Ending the ${endedText(plan)} on ${plan.address} ${effectOf(plan)}`);
       if (input.flag('dry-run')) return await cli.print(plan, () => effect);
       const question = `${effect} Type the address to confirm:`;
       if (!(await confirm(cli.io, { question, word: named.address, withoutTerminal: 'refuse' }))) {
@@ -122,11 +126,15 @@ const remove: CliRow = {
           fix: 'type the address at the prompt, or use --yes.',
         });
       }
-      named = { ...named, mailboxId: plan.mailboxId, name: plan.hold.name };
+      named = {
+        ...named,
+        mailboxId: plan.mailboxId,
+        ...(plan.endedHolds?.length === 1 && { name: plan.endedHolds[0]!.name }),
+      };
     }
     const answer = await cli.node.call(legalHoldRemove, named);
     await cli.print(answer, (done) =>
-      safeText(`The hold ${describeHolds([done.hold])} on ${done.address} has ended, which ${effectOf(done)}`),
+      safeText(`The ${endedText(done)} on ${done.address} has ended, which ${effectOf(done)}`),
     );
   },
 };

@@ -199,6 +199,8 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
       if (input.flag('dry-run')) return await preview(cli, catalogue, args);
 
       const answer = await cli.node.call(settingsSet, args);
+      // A node of version 0.2.0 leaves these to the command line.
+      for (const warning of typingWarnings(catalogue, answer.key, value)) cli.node.warnings.add(warning);
       await cli.print(answer, ({ key, before, after, changed }) =>
         changed
           ? `${key} = ${said(catalogue, key, after)} (before: ${said(catalogue, key, before)})`

@@ -36,7 +36,8 @@ export function placeHold(turn: Turn, command: Command<'placeHold'>): MailboxAns
     return note ? hold.note === note : endedHold !== undefined || hasGivenName(hold);
   };
   const known = holdsOf(beforeEnd).find(isMeant);
-  const holds = holdsOf(state);
+  // A request without a name and a note brings back all the holds that have just ended.
+  const holds = holdsOf(name === null && !note ? beforeEnd : state);
   const base = known ?? { name: name ?? freeName(holds), note: note ?? '', by, sinceMs: turn.nowMs };
   const placed = name === null ? base : { ...base, note: note ?? base.note };
 
@@ -50,11 +51,11 @@ export function placeHold(turn: Turn, command: Command<'placeHold'>): MailboxAns
 
   turn.put(headKey, { ...box.head, isHeld: true } satisfies HeadRow);
   save(turn, withHolds({ ...state, address }, at < 0 ? [...holds, placed] : holds.with(at, placed)), true);
-  return { isNew: holds.length === 0, ...(command.name !== undefined && { name: placed.name }) };
+  return { isNew: holdsOf(state).length === 0, ...(command.name !== undefined && { name: placed.name }) };
 }
 
 /** It reports even without a hold, which corrects a list that a restore has left ahead of the mailbox. */
-export function endHold(turn: Turn, { name, keepMs = 0 }: Command<'endHold'>): MailboxAnswers['endHold'] {
+export function endHold(turn: Turn, { names, keepMs = 0 }: Command<'endHold'>): MailboxAnswers['endHold'] {
   const head = turn.get<HeadRow>(headKey);
   if (head === undefined) {
     turn.tell(legalHolds, { kind: 'report', mailboxId: turn.key, entry: null });
@@ -62,7 +63,7 @@ export function endHold(turn: Turn, { name, keepMs = 0 }: Command<'endHold'>): M
   }
 
   const state = stateOf(turn, head);
-  const others = holdsOf(state).filter((hold) => name !== undefined && hold.name !== name);
+  const others = holdsOf(state).filter(({ name }) => names?.includes(name) === false);
   if (others.length > 0) save(turn, withHolds(state, others), true);
   else if (keepMs === 0 || state.hold === null) stopHolding(turn, head, { ...state, releasesFromMs: 0 });
   else {

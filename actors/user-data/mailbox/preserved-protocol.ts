@@ -107,8 +107,8 @@ export type PreservedCommand =
     }
   /** Lists the mailbox, so that its old address still finds it. */
   | { readonly kind: 'noteRename'; readonly from: string; readonly to: string; readonly createdMs: number }
-  /** Ends one hold or all. `keepMs` after the last, what no minimum covers is deleted. Both fields need the level 0.3.0. */
-  | { readonly kind: 'endHold'; readonly name?: string; readonly keepMs?: number }
+  /** Ends these holds, or all. `keepMs` after the last, what no minimum covers is deleted. Both fields need the level 0.3.0. */
+  | { readonly kind: 'endHold'; readonly names?: readonly string[]; readonly keepMs?: number }
   /** Replaces all minimums, also for the mail that is already preserved. Writes nothing if they are the same. */
   | { readonly kind: 'setMinimums'; readonly minimumsMs: MinimumsMs };
 

@@ -1,5 +1,5 @@
 /** Runs `ringpost mailbox undelete`: chooses the kept messages that are missing from a mailbox, and brings them back. */
-import { OperationError, refused } from '../../../../runtime/base/errors.ts';
+import { fallback, OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { sleep } from '../../../../runtime/base/waiting.ts';
 import { commandLine } from '../../../../runtime/cli/advice.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
@@ -123,8 +123,12 @@ async function undeleteOne(run: Run, address: string, tell: (done: number, share
     const batch = chosen.slice(at, at + undeleteBatchMax);
     const folders = batch.map((one) => into ?? homeOf(one));
     const send = async (): Promise<RecoveryOutcome[]> => {
-      const args = { address, into, ids: batch.map(({ id }) => id), withWarnings: true };
-      return (await cli.node.call(mailboxUndelete, args)).map((outcome, i) => {
+      const args = { address, into, ids: batch.map(({ id }) => id) };
+      // A node of version 0.2.0 rejects `withWarnings`.
+      const answer = await cli.node
+        .call(mailboxUndelete, { ...args, withWarnings: true })
+        .catch(fallback(null, 'badArguments'));
+      return (answer ?? (await cli.node.call(mailboxUndelete, args))).map((outcome, i) => {
         if (typeof outcome === 'string' || !('warnings' in outcome)) return outcome;
         for (const warning of outcome.warnings) warnings.add(warning);
         folders[i] = outcome.divertedTo ?? folders[i]!;

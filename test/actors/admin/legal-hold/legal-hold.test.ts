@@ -48,8 +48,9 @@ void test('legal holds', async (t) => {
     await admin.json(['legal-hold', 'add', ann, '--name', 'falcon']);
     assert.deepEqual(await notes(), ['hold-1 17', 'hold-2 42', 'tax 51', 'falcon ']);
 
-    assert.equal((await call('legal-hold-remove', { address: ann, purge: true })).warnings.length, 1);
     await admin.json(['legal-hold', 'remove', ann, '--name', 'hold-1', '--yes']);
+    assert.deepEqual(await notes(), ['hold-2 42', 'tax 51', 'falcon ']);
+    assert.equal((await call('legal-hold-remove', { address: ann, purge: true })).warnings.length, 1);
     for (const [name, code] of [
       [null, 'ambiguousHold'],
       ['hold-1', 'noSuchHold'],
@@ -62,6 +63,20 @@ void test('legal holds', async (t) => {
     await call('legal-hold-remove', { address: ann });
     await call('legal-hold-add', { address: ann });
     assert.deepEqual((await listed())[0], before);
+  });
+
+  await t.test('a script that knows no names ends all its holds, and one command brings them back', async () => {
+    const holds = async () => (await listed()).find(({ address }) => address === bob).holds;
+    for (const note of ['A', 'B']) await call('legal-hold-add', { address: bob, note });
+    const before = await holds();
+    assert.match((await admin.cli(['legal-hold', 'remove', bob, '--yes', '--purge'])).err, /ambiguousHold/);
+
+    const { err } = await admin.cli(['legal-hold', 'remove', bob, '--yes']);
+    assert.deepEqual(await holds(), []);
+    assert.match(err, /\(A\).*\(B\).*--name/);
+
+    await call('legal-hold-add', { address: bob });
+    assert.deepEqual(await holds(), before);
   });
 
   await t.test('a domain admin learns nothing, and a limited operator reaches only their domain', async () => {

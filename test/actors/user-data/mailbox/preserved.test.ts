@@ -80,7 +80,7 @@ void test('mail is preserved for a day after the last hold, whatever an unconfir
     ['jump', 1],
   ] as const) {
     const box = held();
-    box.ask({ kind: 'endHold', name: 'hold-1', keepMs: dayMs });
+    box.ask({ kind: 'endHold', names: ['hold-1'], keepMs: dayMs });
     box.deliver();
     expunge(box);
     box.advance(dayMs / 2);
