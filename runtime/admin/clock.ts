@@ -13,13 +13,15 @@ const clockStatus = adminRow({
   run: ({ core }) => clockPort.status.call(core),
 });
 
-const clockConfirm = adminRow({
+const confirmation = adminRow({
   name: 'clock-confirm',
   permission: 'clock.write',
   summary: 'Confirm that the clock of this node is right after a jump or a long stop',
   args: z.strictObject({}),
   run: ({ core }) => clockPort.confirm.call(core),
 });
+
+export const clockConfirm: typeof confirmation = { ...confirmation, isGuarded: true };
 
 export const clockAdmin = [clockStatus, clockConfirm];
 

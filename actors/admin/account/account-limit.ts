@@ -15,7 +15,10 @@ import {
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { accountOf, ask, query } from '../directory.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { requireFeature } from '../require-feature.ts';
+
+const ordinaryLimitMin = 10;
 
 /** Null returns to the setting of the cluster. */
 const limit = z.int().min(0).max(recipientsMax).nullable().optional();
@@ -25,6 +28,24 @@ const accountLimit = adminRow({
   permission: 'limit.write',
   summary: 'Show or change the sending limits of an account',
   args: z.strictObject({ address: z.string(), perHour: limit, perDay: limit, resets: z.boolean().optional() }),
+  async impacts(context, { address: text, perHour, perDay }) {
+    const given = { hour: perHour ?? 0, day: perDay ?? 0 };
+    const tight = periods.filter((period) => given[period] > 0 && given[period] < ordinaryLimitMin);
+    if (tight.length === 0) return [];
+
+    const { accountId, address } = await accountOf(context, text);
+    const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
+    const earlier = (period: Period): number | string => (facts.sendLimits?.[period] ?? 'default') || 'none';
+    return tight
+      .filter((period) => given[period] !== earlier(period))
+      .map((period) => ({
+        id: `limit ${accountId} ${period}`,
+        effect: 'refuse',
+        what: `With a limit of ${given[period]} per ${period}, ${address.normalised} is soon unable to send.`,
+        domains: [address.domain],
+        undo: `run "${commandLine('account limit', [address.normalised])} --per-${period} ${earlier(period)}"`,
+      }));
+  },
   async run(context, { address: text, perHour, perDay, resets }) {
     await requireFeature(context, 'accountLimits');
     const { accountId, address } = await accountOf(context, text);

@@ -10,7 +10,7 @@ import { type DkimKeyFacts, type DkimKeyState, localDomains } from '../../direct
 import { parseDomain } from '../../mail/address.ts';
 import { ask, query, requireDomain } from '../directory.ts';
 import { dkimRecord, leftUntilMs, zoneLine } from '../dns/dns-records.ts';
-import { type AdminContext, adminRow } from '../admin-context.ts';
+import { type AdminContext, adminRow, type ImpactsOf } from '../admin-context.ts';
 
 const domainArgs = z.strictObject({ domain: z.string() });
 const keyArgs = z.strictObject({ domain: z.string(), selector: z.string() });
@@ -62,6 +62,17 @@ export const dkimRotate = adminRow({
   },
 });
 
+const retireImpacts: ImpactsOf<z.output<typeof keyArgs>> = async (context, args) => {
+  const domain = await knownDomain(context, args.domain);
+  const retiring = await selectorsOf(context, domain, args.selector);
+  const active = (await keysOf(context, domain)).filter(({ state }) => state === 'active');
+  if (active.length === 0 || active.some(({ selector }) => !retiring.includes(selector))) return [];
+
+  const what = `Other servers may refuse unsigned mail from ${domain}.`;
+  const undo = `run "ringpost dkim activate ${domain} ${args.selector}"`;
+  return [{ id: `dkim ${domain}`, effect: 'refuse', what, domains: [domain], undo }];
+};
+
 const stateRow = (name: 'dkim-activate' | 'dkim-retire', state: DkimKeyState, summary: string) =>
   adminRow({
     name,
@@ -69,6 +80,7 @@ const stateRow = (name: 'dkim-activate' | 'dkim-retire', state: DkimKeyState, su
     summary,
     args: keyArgs,
     auditFields: ['selector'],
+    ...(state === 'retired' && { impacts: retireImpacts }),
     async run(context, args) {
       const domain = await knownDomain(context, args.domain);
       const changed: string[] = [];

@@ -54,6 +54,25 @@ export const domainAdd = adminRow({
   summary: 'Add a domain and accept mail for it',
   args: z.strictObject({ domain: z.string(), policy: policySchema }),
   auditFields: ['catchAll', 'postmaster', 'detailSeparator', 'aliasOf', 'relayTo', 'relayVerify', 'newAccounts'],
+  async impacts(context, { domain: text, policy }) {
+    const domain = parseDomain(text);
+    if (policy.relayTo != null || (await domainPolicy(context, domain)) !== null) return [];
+
+    // A queue shows that another server has been receiving its mail. The list starts just before its name.
+    const { queueDomains } = await import('../queue/queue-pages.ts');
+    if (!(await queueDomains(context, domain.slice(0, -1), 100)).includes(domain)) return [];
+
+    const what = `Mail to ${domain} has gone to another server. It now stays here, and is refused unless its address exists here.`;
+    return [
+      {
+        id: `new domain ${domain}`,
+        effect: 'refuse',
+        what,
+        domains: [domain],
+        undo: `run "ringpost domain remove ${domain}"`,
+      },
+    ];
+  },
   run: (context, { domain, policy }) => addDomain(context, domain, policy),
 });
 

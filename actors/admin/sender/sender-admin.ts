@@ -11,6 +11,7 @@ import { eventJson } from '../../tracking/client/event-json.ts';
 import { type SenderName, senders, type SenderState } from '../../tracking/senders/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query } from '../directory.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { requireFeature } from '../require-feature.ts';
 
 const pageMax = 500;
@@ -47,6 +48,12 @@ export const senderPause = adminRow({
   summary: 'Refuse new tracked mail from a sender',
   args: z.strictObject({ sender: senderText }),
   access: clusterWide,
+  async impacts(context, args) {
+    const { sender, account } = await senderOf(context, args.sender);
+    const what = `New tracked mail from ${account ?? sender} is refused.`;
+    const undo = `run "${commandLine('sender resume', [account ?? sender])}"`;
+    return [{ id: `sender ${sender}`, effect: 'refuse', what, domains: [], undo }];
+  },
   async run(context, args) {
     const name = await senderOf(context, args.sender);
     const { changed } = await ask(context, senders, { kind: 'pause', ...name });

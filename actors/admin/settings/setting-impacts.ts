@@ -2,7 +2,7 @@
  * What a change of a setting would destroy or refuse. A risk is a property of the resulting settings, so it is found whichever of its
  * keys changes last. Ordinary values have none.
  */
-import { hourMs } from '../../../runtime/base/durations.ts';
+import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
 import type { SettingReader } from '../../base/live-settings.ts';
 import { dnsListsOf } from '../../inbound/inspect/client/dns-list.ts';
 import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
@@ -48,6 +48,25 @@ const replaced = (key: string, result: string): Risk => ({
   result,
 });
 
+/** For a default that is stricter than the value that the operator had chosen. */
+const becomes = (key: string, value: string, result: string): Risk => ({
+  keys: [key],
+  applies: (after, before) => after(key) === value && before(key) !== value,
+  result,
+});
+
+/** For a list that loses an entry. */
+const shrinks = (key: string, result: string): Risk => ({
+  keys: [key],
+  applies(after, before) {
+    const kept = new Set(['', ...after(key).split(' ')]);
+    return before(key)
+      .split(' ')
+      .some((entry) => !kept.has(entry));
+  },
+  result,
+});
+
 /** @param value null for any value but none */
 const onlyWith = (key: string, value: string | null, risk: Risk): Risk => ({
   ...risk,
@@ -57,17 +76,21 @@ const onlyWith = (key: string, value: string | null, risk: Risk): Risk => ({
 });
 
 const sweeping = (risk: Risk): Risk => ({ ...risk, isSweeping: true });
+const destroying = (risk: Risk): Risk => ({ ...risk, effect: 'destroy' });
 const enforced = (risk: Risk): Risk => onlyWith('inbound.enforce', 'true', risk);
 
 function scannerRisks(addressKey: string): Risk[] {
   const [name] = addressKey.split('.');
   return [
     replaced(addressKey, 'all incoming mail is deferred unless a scanner answers there'),
+    becomes(`${name}.onFailure`, 'defer', 'all incoming mail is deferred while the scanner is down'),
     sweeping(below(`${name}.timeout`, 1_000, 'many scans fail, and their mail is deferred')),
   ].map((risk) => onlyWith(addressKey, null, onlyWith(`${name}.onFailure`, 'defer', risk)));
 }
 
 const sendingRefused = 'ordinary users are soon unable to send';
+const queueSlow = 'outgoing mail can pile up until it bounces';
+const noBackups = 'scheduled backups stop there, so newer mail cannot be restored from them';
 const heldDeferred = 'mail that would be held is soon deferred';
 
 const fixedRisks: readonly Risk[] = [
@@ -114,7 +137,47 @@ const fixedRisks: readonly Risk[] = [
   ...['relay', 'relay.user', 'relay.password'].map((key) =>
     onlyWith('relay', null, replaced(key, 'queued and new mail waits or bounces unless the relay accepts it')),
   ),
-  ...['endpoint', 'region', 'accessKeyId', 'secretAccessKey'].map((name) =>
+  onlyWith('relay', null, {
+    keys: ['relay.tls'],
+    applies: (after) =>
+      after('relay.tls') === 'implicit'
+        ? /:(25|587)$/.test(after('relay'))
+        : after('relay.tls') === 'none' && after('relay').endsWith(':587'),
+    result: 'outgoing mail waits or bounces if the relay expects STARTTLS, as is usual on its port',
+  }),
+  equal('queue.ipVersions', 'ipv6', 'mail to the many servers without IPv6 cannot be delivered'),
+  below('queue.perMinute', 5, queueSlow),
+  {
+    keys: ['queue.retry'],
+    applies: (after) => Number.parseInt(after('queue.retry'), 10) >= dayMs,
+    result: 'deferred mail gets few attempts or none before it bounces',
+  },
+  replaced('queue.source', 'mail leaves from other addresses, and may bounce unless SPF and reverse DNS name them'),
+  equal('forward.srs', 'false', 'forwarded mail fails SPF, so its destination may refuse it'),
+  shrinks('forward.srsSecret', 'the bounces of mail that was forwarded earlier are refused'),
+  shrinks('bounces.secret', 'the bounces of earlier tracked mail are no longer recognised'),
+  enforced(becomes('inbound.ownDomainPolicy', 'reject', 'unauthenticated mail from your own domains is refused')),
+  ...['allowClients', 'allowSenders', 'trustedArcSealers'].map((name) =>
+    enforced(shrinks(`inbound.${name}`, 'mail that a removed entry has exempted from checks may be refused')),
+  ),
+  onlyWith('clamav.address', null, becomes('clamav.onOversize', 'refuse', 'mail above clamav.sizeMax is refused')),
+  equal(
+    'mtaSts.mode',
+    'enforce',
+    'senders deliver only to MX hosts with a valid certificate, and remember that for mtaSts.maxAge',
+  ),
+  equal('copies.durability', 'regions', 'new mail is deferred while only one region can store it'),
+  destroying(equal('quarantine.spam', 'true', 'wanted mail that is taken for spam expires unless it is released')),
+  ...['backup', 'backup.second'].flatMap((name) => [
+    destroying(becomes(`${name}.target`, '', noBackups)),
+    onlyWith(`${name}.target`, null, destroying(becomes(`${name}.every`, '0', noBackups))),
+  ]),
+  onlyWith(
+    'objects.url',
+    null,
+    replaced('objects.addressing', 'mail in object storage is unreadable unless the service supports that'),
+  ),
+  ...['endpoint', 'region', 'accessKeyId', 'secretAccessKey', 'sessionToken'].map((name) =>
     replaced(`objects.${name}`, 'mail in object storage is unreadable unless this reaches the same bucket'),
   ),
 ];
@@ -123,7 +186,10 @@ function risksOf(key: string): readonly Risk[] {
   if (key.startsWith('routes.'))
     return [replaced(key, 'queued and new mail goes to another server, which may refuse it')];
   if (key.endsWith('.inDoubt'))
-    return [{ ...equal(key, 'drop', 'mail whose final reply is lost is not sent again'), effect: 'destroy' }];
+    return [destroying(equal(key, 'drop', 'mail whose final reply is lost is not sent again'))];
+  if (/^domains\..+\.tls$/.test(key))
+    return [equal(key, 'required', 'mail to that domain waits and then bounces unless its certificate is valid')];
+  if (/^(domains|providers)\..+\.perMinute$/.test(key)) return [below(key, 2, queueSlow)];
   return fixedRisks.filter(({ keys }) => keys.includes(key));
 }
 

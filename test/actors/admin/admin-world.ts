@@ -31,6 +31,7 @@ import type { CliIo } from '../../../runtime/cli/io.ts';
 import { nodeRows } from '../../../runtime/cli/node-rows.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
 import { openLoneCore } from '../../support/lone-log.ts';
+import { clockPort } from '../../../runtime/node/clock-status.ts';
 import { openCore } from '../../../runtime/node/core.ts';
 import { logsApi } from '../../../runtime/observe/logs/api.ts';
 import { readBody } from '../../../runtime/store/body-rows.ts';
@@ -262,6 +263,8 @@ async function realCore(
       core.log.append(shard, deadLetterEntry(shard, 1, time, notice, refused('testDied', 'it failed').data));
       return `${shard}.1`;
     },
+    [clockPort.status.name]: () => ({ nowMs: clock.nowMs(), machineAheadMs: 0, jump: core.time.jump }),
+    [clockPort.confirm.name]: () => ({ nowMs: clock.nowMs(), machineAheadMs: 0, jump: core.time.confirm() }),
     // No node of this world has a log store.
     [logsApi.searchCluster.name]: () => [],
     ...inspections,

@@ -7,7 +7,7 @@ import { ask, mailboxOf, query } from '../../../../actors/admin/directory.ts';
 import { clusterSettings } from '../../../../actors/base/settings/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { withRetention } from '../../../../actors/user-data/mailbox/retention-target.ts';
-import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
+import { checkedClock, type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { allEndpoints } from '../../../support/endpoints.ts';
 import { until } from '../../../support/smtp-until.ts';
 import { adminWorld } from '../admin-world.ts';
@@ -70,7 +70,9 @@ export type Office = Awaited<ReturnType<typeof openOffice>>;
 /** The domain example.org with Ann and Bob. Deleted mail is kept as on a new cluster. */
 export async function openOffice() {
   const clock = skippingClock();
-  const world = await adminWorld({}, { clock, shards: 4 });
+  let aheadMs = 0;
+  const machine: Clock = { ...clock, nowMs: () => clock.nowMs() + aheadMs };
+  const world = await adminWorld({}, { clock: checkedClock(machine), shards: 4 });
   const { context } = world;
   const office = {
     world,
@@ -120,6 +122,12 @@ export async function openOffice() {
     },
 
     settle: () => until(async () => (await context.core.inspect('noticesUnderWay')) === 0),
+
+    /** Makes the wall clock wrong by that much, and lets the node notice it. */
+    async setClockAhead(ms: number): Promise<void> {
+      aheadMs = ms;
+      await office.pass(1_000);
+    },
 
     /** Lets time pass, and the timers of the actors fire. Background jobs, such as the retention sweep, do not run. */
     async pass(ms: number): Promise<void> {

@@ -113,11 +113,13 @@ export default [
     },
     async undo(office) {
       await untilHeld(office);
+      await until(async () => (await office.subjects(bob)).length > 0);
       assert.deepEqual(await office.subjects(bob), ['Again']);
       for (const action of ['uncancel', 'release']) assert.match(await control(office, action), /^2 scheduled/);
     },
     async check(office) {
       await untilHeld(office);
+      await until(async () => (await office.subjects(bob)).length >= 3);
       assert.deepEqual(await office.subjects(bob), ['Again', 'One', 'Two']);
     },
   },

@@ -87,11 +87,38 @@ const refusing: Readonly<Record<string, readonly [string, string]>> = {
   'relay.user': ['office', 'ofice'],
   'relay.password': ['right', 'wrong'],
   'routes.partner.test': ['mx.partner.test:25', 'partner.test:25'],
+  'relay.tls': ['required', 'implicit'],
+  'queue.ipVersions': ['ipv4', 'ipv6'],
+  'queue.perMinute': ['600', '1'],
+  'queue.retry': ['5m 1h', '5d'],
+  'queue.source': ['main', 'mian'],
+  'domains.partner.test.tls': ['opportunistic', 'required'],
+  'domains.partner.test.inDoubt': ['hold', 'drop'],
+  'domains.partner.test.perMinute': ['10', '1'],
+  'providers.partner.test.perMinute': ['10', '1'],
+  'forward.srs': ['true', 'false'],
+  'forward.srsSecret': ['a'.repeat(32), 'b'.repeat(32)],
+  'bounces.secret': ['a'.repeat(32), 'b'.repeat(32)],
+  'inbound.ownDomainPolicy': ['quarantine', 'reject'],
+  'inbound.allowClients': ['192.0.2.7', '192.0.2.8'],
+  'inbound.allowSenders': ['partner.test', 'other.test'],
+  'inbound.trustedArcSealers': ['lists.test', 'none'],
+  'mtaSts.mode': ['testing', 'enforce'],
+  'quarantine.spam': ['false', 'true'],
+  'backup.target': ['/backups/first', 'none'],
+  'backup.every': ['2d', 'none'],
+  'backup.second.target': ['/backups/second', 'none'],
+  'backup.second.every': ['2d', 'none'],
+  'objects.addressing': ['path', 'virtual'],
+  'objects.sessionToken': ['right', 'wrong'],
   'objects.endpoint': ['https://s3.test', 'https://s4.test'],
   'objects.region': ['eu-west-1', 'eu-west-2'],
   'objects.accessKeyId': ['right', 'other'],
   'objects.secretAccessKey': ['right', 'wrong'],
 };
+
+const switches = ['inbound.enforce', 'greylist.enabled'];
+const strictByDefault = ['clamav.onFailure', 'rspamd.onFailure', 'milter.onFailure', 'clamav.onOversize'];
 
 export default [
   {
@@ -163,21 +190,29 @@ export default [
   },
   {
     title: 'values that refuse ordinary mail',
-    covers: settings([...Object.keys(refusing), 'inbound.enforce', 'greylist.enabled']),
+    covers: settings([...Object.keys(refusing), ...switches, ...strictByDefault, 'copies.durability']),
     async arrange(office) {
-      for (const key of ['inbound.enforce', 'greylist.enabled']) await office.run(['set', key, 'true']);
+      for (const key of switches) await office.run(['set', key, 'true']);
       for (const [key, [value]] of Object.entries(refusing))
         assert.deepEqual((await office.call('settings-set', { key, value })).warnings, []);
+      await office.run('set objects.url s3://bucket/mail');
     },
     async preview(office) {
       const texts: string[] = [];
       for (const [key, [, value]] of Object.entries(refusing))
         texts.push((await office.preview('settings-set', { key, value })) || `nothing for ${key}`);
+      // Only a cluster can set it.
+      assert.match(await office.preview('settings-set', { key: 'copies.durability', value: 'regions' }), /deferred/);
       assert.doesNotMatch(texts.join('\n'), /nothing for|\bwrong\b/);
       return texts.join('\n');
     },
     shows: /spam\.rejectScore at 1, much wanted mail is refused.*"ringpost set spam\.rejectScore 15"/,
     async slip(office) {
+      for (const key of strictByDefault) {
+        assert.doesNotMatch(await office.run(`set ${key} accept`), /To undo/);
+        assert.match(await office.run(`set ${key} --default`), /To undo it.* accept"/);
+      }
+
       for (const line of ['inbound.enforce false', 'spam.rejectScore 1', 'inbound.enforce true'])
         await office.run(`set ${line}`);
       assert.equal(await listed(office), 1);

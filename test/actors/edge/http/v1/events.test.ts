@@ -41,6 +41,9 @@ void test('an operator pauses and resumes a sender', async () => {
   assert.deepEqual(await admin.json(['sender', 'pause', 'App@example.org']), {
     sender: 'app@example.org',
     changed: true,
+    warnings: [
+      'New tracked mail from app@example.org is refused. To undo it, run "ringpost sender resume app@example.org".',
+    ],
   });
   const body = { from: 'app@example.org', to: ['bob@example.org'], subject: 'x', text: 'hi' };
   const refusal = await world.call('POST', '/v1/messages', {
