@@ -20,6 +20,7 @@ export const previewed: ReadonlySet<string> = new Set([
   'address remove',
   'address set',
   'block add',
+  'clock confirm',
   'domain remove',
   'domain set',
   'group remove',

@@ -24,7 +24,7 @@ void test('each dry run shows the impact, and sends no command', async (t) => {
   const { mailboxId } = await mailboxOf(office.context, ann);
   const id = await quarantineMail(office.context, ann, { reason: 'spam', mailboxId, score: 9 }, { subject: 'Offer' });
 
-  const harmless = ['domain remove example.com', `address add new@example.org --to ${ann}`];
+  const harmless = ['clock confirm', 'domain remove example.com', `address add new@example.org --to ${ann}`];
   const lines = [
     ...harmless,
     `account set ${ann} --forward null@example.org`,

@@ -1,7 +1,7 @@
 /** Mail for an archive whose address leads nowhere or whose server refuses it, on the real engine. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deliveryDomain } from '../../../../actors/delivery/delivery-domain/delivery-domain.ts';
+import { kinds } from '../../../../app/kinds.ts';
 import { minuteMs, QueueBench, to } from '../../../support/queue-bench.ts';
 import { FilterWorld, soon } from '../filter/filter-world.ts';
 
@@ -33,7 +33,7 @@ for (const outcome of ['failed', 'deferred'] as const)
     const world = await FilterWorld.open();
     t.after(() => world.admin.stop());
     await world.admin.json('rule add journal --archive vault@far.example'.split(' '));
-    const notices = t.mock.method(deliveryDomain, 'notice');
+    const notices = t.mock.method(kinds.get('delivery-domain')!, 'notice');
     await world.send([await world.account()]);
     await soon(() => world.queued('far.example'), ['vault@far.example']);
     const notice = notices.mock.calls[0]!.arguments[1];

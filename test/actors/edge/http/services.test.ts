@@ -20,6 +20,7 @@ void test('whoami on the socket lists the endpoints of all features', async (t) 
     tablesUrl,
     hostname: 'mail.example.org',
     listeners: [],
+    limits: {},
     adminNetworks: [],
     dnsServers: [],
     alerts: { dataPath: '' },
