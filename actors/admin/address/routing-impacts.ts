@@ -2,7 +2,7 @@
  * Works out which mail a change of addresses, groups or a domain would discard or refuse. It runs the router of a delivery on the
  * directory as it is and as it would be, so the result does not depend on the command.
  */
-import type { ActorRef, AskOptions, Protocol } from '../../../runtime/actor/actor.ts';
+import type { ActorRef, AskOptions } from '../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { RecipientRouter, routeLimits } from '../../delivery/routing/recipient-router.ts';
 import { liveRules } from '../../delivery/rules/live-rules.ts';
@@ -36,7 +36,7 @@ interface Probe {
 
 /** Returns a context that can only read, and that sees the change. */
 function withChange(context: AdminContext, { targets, domain, group }: Change): AdminContext {
-  const read = async (ref: ActorRef<Protocol>, question: { kind: string }, options: AskOptions): Promise<unknown> => {
+  const read = async (ref: ActorRef, question: { kind: string }, options: AskOptions): Promise<unknown> => {
     const asks = (other: { kind: string; key: string }, kind: string): boolean =>
       ref.kind === other.kind && ref.key === other.key && question.kind === kind;
     const target = targets?.get(ref.key);

@@ -84,8 +84,10 @@ async function newestBackup(
 
     const problem = `Cannot check whether ${target} holds the backups of a lost cluster. ${problemOf(error.data)}`;
     // A new cluster often gets its secret key only once it runs.
-    if (error.code === 's3NotConfigured')
-      return void tell(`warning: ${problem} The check needs the endpoint, and s3.${fileKey} or AWS_* variables.`);
+    if (error.code === 's3NotConfigured') {
+      tell(`warning: ${problem} The check needs the endpoint, and s3.${fileKey} or AWS_* variables.`);
+      return undefined;
+    }
     throw tryLater('backupTargetUnchecked', {
       problem,
       fix: `make the target readable, and start again. ${startEmpty}`,

@@ -16,7 +16,7 @@ import { keepDeletedKey, mailboxes, type Removal } from '../../../user-data/mail
 import { seesDomain } from '../../access/scope.ts';
 import type { AdminContext } from '../../admin-context.ts';
 import { leftOverAccount } from '../../codes.ts';
-import { ask, domainPolicy, domainRemovals, query, settingOf } from '../../directory.ts';
+import { ask, domainPolicy, domainRemovals, settingOf } from '../../directory.ts';
 import type { BackedUpRow } from '../../life-cycle/backed-up-rows.ts';
 import { groupTitles, type Holding } from '../../life-cycle/holding.ts';
 import { withAddresses } from '../../life-cycle/walk.ts';

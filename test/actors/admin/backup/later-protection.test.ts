@@ -80,9 +80,11 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
   const reader = await repository.read(id);
   const later = await repository.read(null);
   const store = new MemoryStore();
-  await restoreMailStore({ reader, later, store, nowMs: Date.now() }).finally(() =>
-    Promise.all([reader.close(), later.close()]),
-  );
+  try {
+    await restoreMailStore({ reader, later, store, nowMs: Date.now() });
+  } finally {
+    await Promise.all([reader.close(), later.close()]);
+  }
   const node = await engineWorld([...kinds.values()], { disk: store.disk, clock: new FakeClock(Date.now()) });
   await small.pass(node, 1_000);
 

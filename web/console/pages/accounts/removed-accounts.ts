@@ -54,7 +54,7 @@ async function undelete({ address, mailboxId, messages }: Row): Promise<void> {
   });
   if (notRestored === null) return;
 
-  await showDialog<void>((close) =>
+  await showDialog((close) =>
     h(
       Dialog,
       { title: `Undeleted ${address}`, isWide: true, onClose: () => close() },
