@@ -90,18 +90,18 @@ void test('a shared mailbox counts only while it has an enabled reader, and a fo
 });
 
 void test('a notice that reaches no person is reported, and is sent once there is one', async () => {
-  for (const line of ['domain add lone.example', 'account add a@lone.example', 'account disable a@lone.example'])
+  for (const line of ['domain add unread.example', 'account add a@unread.example', 'account disable a@unread.example'])
     await run(line);
-  await quarantineMail(world.admin.context, 'a@lone.example', {
+  await quarantineMail(world.admin.context, 'a@unread.example', {
     reason: 'rule',
     rule: { name: 'r', domain: null },
     isSpam: true,
   });
-  assert.deepEqual(await tend(), ['lone.example']);
+  assert.deepEqual(await tend(), ['unread.example']);
 
-  await run('domain set lone.example --postmaster boss@lone.test');
+  await run('domain set unread.example --postmaster boss@unread.test');
   assert.deepEqual(await tend(), []);
-  const text = (await world.sent('lone.test', 1))[0]!.text.replaceAll('=\r\n', '');
+  const text = (await world.sent('unread.test', 1))[0]!.text.replaceAll('=\r\n', '');
   assert.match(text, /https:\/\/mx\.example\.org\/console\/quarantine[^]*deleted on \w+, \d+ \w+ \d+ at \d\d:\d\d UTC/);
 });
 
