@@ -153,7 +153,7 @@ async function removesOldMail(t: TestContext, node: RingpostNode, clocks: WrongC
   await run(node, `group create ${group} ${ann} --owner ${ann} --posting owners --others moderate`);
   await run(node, 'set mailbox.keepDeleted none --now');
   await run(node, 'set heldMail.retention 1d --now');
-  await run(node, 'retention set inbox --delete-after 1d');
+  await run(node, 'retention set inbox --delete-after 1d --now');
   await sendToAll('old');
 
   const advance = await clockOf(node, clocks);

@@ -39,7 +39,7 @@ void test('a policy asks, deletes as an expunge, and waits for the operator afte
   for (const subject of ['one', 'two'])
     await run(`send --from ann@example.org --to ${bob} --subject ${subject}`, 0, 'Hello');
   await until('the mail has arrived', async () => (await listMailbox(node, bob)).length === 2, 60_000);
-  await run('retention set inbox --delete-after 1d --domain example.org');
+  await run('retention set inbox --delete-after 1d --domain example.org --now');
   await run(`retention set inbox --delete-after never --keep-at-least 1y --account ${bob}`);
   assert.match(await run('retention set inbox --delete-after 6m', 2), /from 1 day to 100 years/);
 
@@ -47,7 +47,7 @@ void test('a policy asks, deletes as an expunge, and waits for the operator afte
   renameSync(join(files, 'next'), join(files, 'offset'));
   await until('the jump is seen', async () => JSON.parse(await run('clock status --json')).jump !== null, 60_000, 500);
   await run('clock confirm');
-  const change = `retention set inbox --delete-after none --account ${bob}`;
+  const change = `retention set inbox --delete-after none --account ${bob} --now`;
   assert.match(await run(`${change} --dry-run`), /deletes 2 messages/);
   assert.match(await run(change, 1), /deletes 2 messages.*notConfirmed/s);
   assert.match(await run(change, 1, 'yes\n'), /notConfirmed/);

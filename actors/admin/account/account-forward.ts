@@ -5,6 +5,7 @@
  * changed last, because `account list` shows its copy: an interrupted change is not listed, and repeating it finishes it.
  */
 import { refused } from '../../../runtime/base/errors.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { type AccountForward, addresses, onwardTargets } from '../../directory/address/protocol.ts';
 import { type Address, parseSender } from '../../mail/address.ts';
@@ -80,3 +81,6 @@ async function leadsBack(lookup: AddressLookup, start: Address, mailboxId: strin
   }
   return false;
 }
+
+export const undeleteForwarded = (address: string): string =>
+  commandLine('mailbox undelete', [address], { discarded: true, reason: 'forwarded' });

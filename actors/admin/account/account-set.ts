@@ -1,16 +1,19 @@
 /** `ringpost account set`: the options of an account. */
 import { z } from 'zod';
+import { fallback } from '../../../runtime/base/errors.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import { commandLine } from '../../../runtime/cli/advice.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import type { AccountForward } from '../../directory/address/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { addressImpacts } from '../address/routing-impacts.ts';
-import { adminRow } from '../admin-context.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, targetOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
-import { checkedForward, setAccountForward } from './account-forward.ts';
+import { checkedForward, setAccountForward, undeleteForwarded } from './account-forward.ts';
 
 export const displayNameText = z
   .string()
@@ -25,6 +28,21 @@ const changes = z.strictObject({
   /** No targets end the forward. */
   forward: z.strictObject({ targets: z.array(z.string()).max(100), keepsCopy: z.boolean() }).optional(),
 });
+
+const keptReadMax = 500;
+const keptWaitMs = 2_000;
+
+/** It is only a hint, so it does not wait for a mailbox that is unavailable. */
+async function mayKeepForwarded(context: AdminContext, mailboxId: string): Promise<boolean> {
+  const { forwarded } = await import('../../delivery/routing/kept-copies.ts');
+  const asked = query(context, mailboxes.ref(mailboxId), {
+    kind: 'keptMessages',
+    after: [0, 0, 0],
+    limit: keptReadMax,
+  });
+  const kept = (await waitAtMost(context.clock, keptWaitMs, asked.catch(fallback(null))))?.messages ?? [];
+  return kept.length === keptReadMax || kept.some(({ reason }) => reason === forwarded.reason);
+}
 
 export const accountSet = adminRow({
   name: 'account-set',
@@ -47,7 +65,7 @@ export const accountSet = adminRow({
     return await addressImpacts(context, address, { type: 'mailbox', accountId, mailboxId, primary, ...changed }, undo);
   },
   async run(context, { address: text, savesSent, displayName, forward }) {
-    const { accountId, address } = await accountOf(context, text);
+    const { accountId, mailboxId, address } = await accountOf(context, text);
     const ref = accounts.ref(accountId);
     if (displayName !== undefined) {
       await requireFeature(context, 'accountChanges');
@@ -58,11 +76,14 @@ export const accountSet = adminRow({
     if (displayName !== undefined) await ask(context, ref, { kind: 'setDisplayName', displayName });
     if (savesSent !== undefined) await ask(context, ref, { kind: 'setSavesSent', savesSent });
     const [facts, target] = await Promise.all([query(context, ref, { kind: 'facts' }), targetOf(context, address)]);
+    const hasKept = forward?.targets.length === 0 && (await mayKeepForwarded(context, mailboxId));
+    const hint = `To bring back the mail that was forwarded without a copy, run "${undeleteForwarded(address.normalised)}".`;
     return {
       address: address.normalised,
       savesSent: facts.savesSent,
       displayName: facts.displayName,
       forward: (target?.type === 'mailbox' ? target.forward : null) ?? null,
+      ...(hasKept && { warnings: [hint] }),
     };
   },
 });

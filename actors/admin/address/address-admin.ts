@@ -188,7 +188,10 @@ export const addressSet = adminRow({
     const unwanted = remove.map((one) => parseSender(one).normalised);
     const targets = [...listed.targets.filter((one) => !unwanted.includes(parseSender(one).normalised)), ...add];
     const target: AddressTarget = stored?.type === 'forward' ? { ...stored, targets } : { type: 'alias', targets };
-    return await addressImpacts(context, address, target, `add ${remove.join(', ')} again with "ringpost address set"`);
+    const added = add.filter((one) => !listed.targets.includes(parseSender(one).normalised));
+    const reverse = { add: remove.length > 0 && remove, remove: added.length > 0 && added };
+    const undo = `run "${commandLine('address set', [address.normalised], reverse)}"`;
+    return await addressImpacts(context, address, target, undo);
   },
   async run(context, args) {
     const address = parseAddress(args.address);
@@ -316,8 +319,14 @@ export const addressRemove = adminRow({
     const { type, targets, keptBy } = await listedAddress(context, address.normalised);
     if (type === 'account' || type === 'group') return [];
 
-    const former = [...targets, ...(keptBy === null ? [] : [keptBy])].join(', ');
-    return await addressImpacts(context, address, null, `add it again for ${former} with "ringpost address add"`);
+    const former = {
+      to: type === 'alias' && targets,
+      forward: type === 'forward' && targets,
+      keep: keptBy ?? false,
+      discard: type === 'discard',
+    };
+    const undo = `run "${commandLine('address add', [address.normalised], former)}"`;
+    return await addressImpacts(context, address, null, undo);
   },
   async run(context, args) {
     const address = parseAddress(args.address);

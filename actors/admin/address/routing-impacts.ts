@@ -74,7 +74,9 @@ async function probed(
       what: `Mail to ${label} is ${isDiscarded ? 'accepted and discarded' : 'refused'}.`,
       isSweeping: sweeping.includes(effect),
       domains: [address.domain],
-      undo: isDiscarded ? `${undo}. "ringpost trace" shows where each message is kept for a day or more` : undo,
+      undo: isDiscarded
+        ? `${undo}. "ringpost trace --to ${address.domain}" finds each message, whose trace shows where it is kept for a day or more`
+        : undo,
     },
   ];
 }

@@ -8,7 +8,7 @@ import { sourcesOf } from '../../../runtime/cli/node-rows.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { isInstalledData, startCommandFor } from '../../../runtime/config/installation.ts';
 import { inMemoryWarning } from '../../../runtime/store/file-system.ts';
-import { chosenBackupId, readBackup } from './chosen-backup.ts';
+import { chosenBackupId, readBackup, timeOf } from './chosen-backup.ts';
 import { restoreIncomplete } from './codes.ts';
 import { interruptible } from './interruption.ts';
 import { contentsOf, damageLines, withProgress } from './restore-report.ts';
@@ -143,7 +143,7 @@ function describe(outcome: Outcome, place: string): string {
     `Release them with: ringpost queue release --all --yes ${place}`,
   ];
   const common = [
-    `Restored ${outcome.lost.length === 0 ? '' : 'the intact part of '}backup ${backup.id} of ${formatTime(backup.startedMs)} (${contentsOf(backup)}).`,
+    `Restored ${outcome.lost.length === 0 ? '' : 'the intact part of '}backup ${backup.id} of ${formatTime(timeOf(backup))} (${contentsOf(backup)}).`,
     ...damageLines(outcome.damaged, outcome.lost),
     `${node} is the first node of generation ${generation} of cluster ${clusterId}.`,
     `Data directory: ${dataDirectory}`,

@@ -15,7 +15,7 @@ export type Listing = Awaited<ReturnType<Repository['list']>>;
 
 const fix = 'choose a backup from "ringpost backup list", and pass its ID with --backup.';
 
-const timeOf = ({ cutMs, startedMs }: BackupSummary): number => cutMs ?? startedMs;
+export const timeOf = ({ cutMs, startedMs }: BackupSummary): number => cutMs ?? startedMs;
 const named = (backup: BackupSummary): string => `${backup.id} of ${formatTime(timeOf(backup))}`;
 
 /** Returns the last backup that contains nothing from after `atMs`. It never guesses. @throws {OperationError} */

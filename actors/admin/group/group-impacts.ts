@@ -48,7 +48,7 @@ export async function memberImpacts(
   if (!isEmptied) return ofRules.filter(({ effect }) => effect === 'none');
 
   const what = `The group ${address} has no members, so its mail is held until it expires.`;
-  const undo = 'add the members again, and run "ringpost held release"';
+  const undo = `add the members again, and run "ringpost held release ID" for each post in "${commandLine('held list', [], { address })}"`;
   return [{ id: `members ${group.id}`, effect: 'refuse', what, domains: [domainOfAddress(address)], undo }, ...ofRules];
 }
 
@@ -63,15 +63,16 @@ export async function removalImpacts(context: AdminContext, args: { readonly add
     limit: membersShownMax,
   });
   const names = members.filter(({ suspended }) => suspended === undefined).map((member) => member.address);
-  const listed =
-    names.length === 0 ? '' : `, and add ${names.join(', ')}${next === null ? '' : ' and its other members'}`;
   const facts = await query(context, groups.ref(target.groupId), { kind: 'facts' });
-  const settings = facts === null ? {} : { posting: facts.posting, others: facts.others, list: facts.list !== null };
+  const settings =
+    facts === null
+      ? {}
+      : { name: facts.name || false, posting: facts.posting, others: facts.others, list: facts.list !== null };
   const ofAddress = await addressImpacts(
     context,
     address,
     null,
-    `run "${commandLine('group create', [address.normalised], settings)}"${listed}`,
+    `run "${commandLine('group create', [address.normalised, ...names], settings)}"${next === null ? '' : ', and add its other members'}`,
   );
   return [...ofAddress, ...(await heldPostImpacts(context, address.normalised))];
 }

@@ -41,7 +41,7 @@ export async function rejectionImpacts(context: AdminContext, messages: readonly
   const undo =
     messages.length === 1
       ? `run "ringpost ${word} undelete ${first.id}"`
-      : `run "ringpost ${word} list --deleted" and "ringpost ${word} undelete"`;
+      : `run "ringpost ${word} list --deleted", and "ringpost ${word} undelete ID" for each message`;
   return [
     { ...factsOf(messages), what: 'Rejected mail is deleted without delivery.', ...(await wayBack(context, undo)) },
   ];

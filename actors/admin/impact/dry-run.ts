@@ -10,6 +10,12 @@ interface Change {
   readonly args: unknown;
 }
 
+const nothingFound = [
+  'Nothing was changed. The check found no stored mail that this deletes, and no address that loses all of its new mail.',
+  'Not checked: whether a forward, an alias or a redirect leads to the right person, and which messages a condition or a block matches.',
+  'To try a rule or a script on a message, see "ringpost rule test --help" and "ringpost sieve test --help".',
+].join('\n');
+
 /** The command waits forever for the answer to that request, so that no handler of errors lets it go on. */
 function firstChange(row: CliRow, cli: Cli, input: Input): Promise<Change | null> {
   return new Promise((resolve, reject) => {
@@ -29,8 +35,6 @@ export async function dryRun(row: CliRow, cli: Cli, input: Input): Promise<void>
   const answer = await cli.node.call(impactPreview, { endpoint: change.endpoint.name, args: change.args });
   const lines = answer.impacts.map(({ text }) => `  ${safeText(text)}`);
   await cli.print(answer, () =>
-    lines.length === 0
-      ? 'Nothing was changed. No mail was found that this would destroy or refuse.'
-      : ['Nothing was changed. Without --dry-run:', ...lines].join('\n'),
+    lines.length === 0 ? nothingFound : ['Nothing was changed. Without --dry-run:', ...lines].join('\n'),
   );
 }

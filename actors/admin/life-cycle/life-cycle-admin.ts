@@ -5,7 +5,7 @@ import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { hasPassword, isShared } from '../access/rules/accounts.ts';
 import { accountDomains, byAccount } from '../access/scope.ts';
 import { accountEnable, chosenPassword, requireOwnPasswordChange } from '../account/account-admin.ts';
-import { setAccountForward } from '../account/account-forward.ts';
+import { setAccountForward, undeleteForwarded } from '../account/account-forward.ts';
 import { passwordCredential } from '../account/account-lifecycle.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query } from '../directory.ts';
@@ -213,7 +213,8 @@ async function handOver(context: AdminContext, lockdown: Lockdown, address: stri
     sharedGrant.handle(context, { address, user, rights: 'read' }, noUpload),
   );
   const forward = { kind: 'handOverNewMail', title: 'New mail', label: user, effect: 'Forward it to them.' };
-  await lockdown.change({ ...forward, undo: commandLine('account set', [address], { forward: 'none' }) }, () =>
+  const end = commandLine('account set', [address], { forward: 'none' });
+  await lockdown.change({ ...forward, undo: keepsCopy ? end : `${end} && ${undeleteForwarded(address)}` }, () =>
     setAccountForward(context, address, [user], keepsCopy).catch((error: unknown) => {
       if (errorData(error).code !== 'aliasLoop') throw error;
       // The colleague forwards to this account.

@@ -21,7 +21,7 @@ import {
   safeJson,
   warnOfMissing,
 } from './search-options.ts';
-import { type SearchedAccount, searchedAccount } from './searched-account.ts';
+import { type SearchedAccount, searchedAccount, withOwners } from './searched-account.ts';
 import { findVisibleLines } from './visible-lines.ts';
 
 interface FoundMail {
@@ -52,7 +52,10 @@ const traceSearch = adminRow({
   permission: 'trace.read',
   summary: 'Find messages by sender, recipient, time and outcome',
   args: searchArgs,
-  run: (context, args): Promise<FoundMail> => findMail(context, args),
+  async run(context, args): Promise<FoundMail> {
+    const found = await findMail(context, args);
+    return { ...found, hits: await withOwners(context, found.hits) };
+  },
 });
 
 export const mailSearchAdmin = [traceSearch];
@@ -194,7 +197,9 @@ const columns: readonly Column<LogRecord>[] = [
   {
     title: 'DETAIL',
     // The code is 0 when no server replied.
-    cell: (hit) => detailFields.flatMap((name) => (hit[name] ? [textOf(hit, name)] : [])).join(' '),
+    cell: (hit) =>
+      detailFields.flatMap((name) => (hit[name] ? [textOf(hit, name)] : [])).join(' ') +
+      (hit['storedFor'] ? ` of ${textOf(hit, 'storedFor')}` : ''),
   },
 ];
 

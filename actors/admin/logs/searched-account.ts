@@ -1,6 +1,8 @@
-/** Finds the account that a search for mail names, so that the search covers all its addresses. */
-import { OperationError } from '../../../runtime/base/errors.ts';
+/** Finds the account that a search for mail names, so that it covers all its addresses, and the accounts that got the mail. */
+import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import { waitAtMost } from '../../../runtime/base/waiting.ts';
+import type { LogRecord } from '../../../runtime/observe/logs/record.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { accountDomains, seesAddress, seesDomain } from '../access/scope.ts';
@@ -13,6 +15,7 @@ export interface SearchedAccount {
 }
 
 const addressesMax = 50;
+const ownersMax = 100;
 /** A search of the logs must work without a quorum. It then takes the address literally. */
 const lookupMsMax = 2_000;
 
@@ -37,4 +40,28 @@ async function lookUp(context: AdminContext, text: string): Promise<SearchedAcco
   const { mailboxId } = target;
   const { addresses = [] } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true });
   return { mailboxId, addresses: [address.normalised, ...addresses.slice(0, addressesMax)] };
+}
+
+export async function ownerOf(context: AdminContext, mailboxId: string): Promise<string | undefined> {
+  const { accountId } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+  const facts = accountId === null ? null : await query(context, accounts.ref(accountId), { kind: 'facts' });
+  return facts?.exists ? facts.address : undefined;
+}
+
+/** Adds `storedFor` to each delivery that an alias, a forward or a rule has led to an account with another address. */
+export async function withOwners(context: AdminContext, hits: readonly LogRecord[]): Promise<LogRecord[]> {
+  const ids = hits.map(({ event, mailboxId }) =>
+    event === 'delivered' && typeof mailboxId === 'string' ? mailboxId : null,
+  );
+  const newest = [...new Set(ids.filter((id) => id !== null).reverse())].slice(0, ownersMax);
+  const owners = new Map<unknown, string | undefined>();
+  const lookups = newest.map(async (id) => owners.set(id, await ownerOf(context, id).catch(fallback(undefined))));
+  await waitAtMost(context.clock, lookupMsMax, Promise.all(lookups));
+
+  return hits.map((hit, at) => {
+    const owner = owners.get(ids[at]);
+    return owner === undefined || owner === hit['to'] || !seesAddress(context.caller, owner)
+      ? hit
+      : { ...hit, storedFor: owner };
+  });
 }

@@ -1,10 +1,30 @@
 /** What a change of queue entries destroys, for the command line and the console. */
-import { hourMs } from '../../../runtime/base/durations.ts';
+import { durationInSymbols, hourMs } from '../../../runtime/base/durations.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { type Impact, massMessagesMin, type NoImpact } from '../../operations/impacts/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { isFeatureOn } from '../require-feature.ts';
+import type { QueueSelection } from './queue-pages.ts';
 
 export type Counts = NonNullable<Impact['counts']>;
+
+/** Leaves out the state, which does not last. */
+function optionsOf({
+  domain,
+  id,
+  sender,
+  account,
+  olderThanMs,
+}: Partial<QueueSelection>): Record<string, string | boolean> {
+  const options = {
+    domain: domain ?? false,
+    id: id ?? false,
+    sender: sender === '' ? '<>' : (sender ?? false),
+    account: account ?? false,
+    older: olderThanMs ? durationInSymbols(olderThanMs) : false,
+  };
+  return { ...options, all: Object.values(options).every((value) => value === false) };
+}
 
 /**
  * @param count counts the entries that would change
@@ -12,8 +32,7 @@ export type Counts = NonNullable<Impact['counts']>;
  */
 export async function queueImpacts(
   context: AdminContext,
-  action: string,
-  route: string | null,
+  { action, route, ...selection }: Partial<QueueSelection> & { readonly action: string; readonly route: string | null },
   count: () => Promise<Counts>,
   countAll: () => Promise<Counts>,
 ): Promise<(Impact | NoImpact)[]> {
@@ -23,13 +42,18 @@ export async function queueImpacts(
     soon > 0 && (await countAll()).soon - soon < massMessagesMin ? [{ id, effect: 'none' }] : [];
   if (action === 'undrop' || (action === 'reroute' && route === null)) return await endedBy(await count());
 
+  const options = optionsOf(selection);
   const wordings: Readonly<Record<string, Pick<Impact, 'effect' | 'what' | 'undo'>>> = {
-    drop: { effect: 'destroy', what: 'Queued mail is dropped without a bounce.', undo: 'run "ringpost queue undrop"' },
+    drop: {
+      effect: 'destroy',
+      what: 'Queued mail is dropped without a bounce.',
+      undo: `run "${commandLine('queue undrop', [], options)}"`,
+    },
     purge: { effect: 'destroy', what: 'Dropped mail is erased.', undo: null },
     reroute: {
       effect: 'refuse',
       what: `Queued mail goes to ${route}, and bounces if that server rejects it.`,
-      undo: 'run "ringpost queue reroute --to none", and "ringpost quarantine undelete" for what has bounced',
+      undo: `run "${commandLine('queue reroute', [], { ...options, to: 'none' })}", and "ringpost quarantine undelete --all --reason undeliverable" for what has bounced`,
     },
   };
   const wording = wordings[action];

@@ -38,8 +38,7 @@ export const queueChange = adminRow({
   impacts: (context, { action, entries }) =>
     queueImpacts(
       context,
-      action,
-      null,
+      { action, route: null, id: entries.length === 1 ? entries[0]!.itemId : null },
       async () => {
         const view = await DomainView.of(context);
         const owned = await mapBounded(entries, domainsAtOnceMax, async (place) => {

@@ -48,13 +48,12 @@ const queueControl = adminRow({
   args: controlArgs,
   auditFields: ['route'],
   async impacts(context, args) {
-    const { action, route, preview, after } = args;
+    const { action, preview, after } = args;
     // The first call counts for the later ones too.
     if (preview || after !== null) return [];
     return await queueImpacts(
       context,
-      action,
-      route,
+      args,
       () => countSelected(context, args),
       () => countAll(context, action),
     );
@@ -194,8 +193,7 @@ interface Wording {
   readonly example: string;
 }
 
-const undoHint =
-  'To undo this, run "ringpost queue undrop" before the time that "ringpost queue list --dropped" shows.';
+const undoHint = '"ringpost queue list --dropped" shows all dropped mail, and until when it can be restored.';
 
 const wordings: Readonly<Record<QueueAction, Wording>> = {
   retry: {
@@ -218,7 +216,7 @@ const wordings: Readonly<Record<QueueAction, Wording>> = {
   },
   drop: {
     summary: 'Remove messages from the queue without delivery or a bounce',
-    details: undoHint,
+    details: 'To undo this, run "ringpost queue undrop" before the time that "ringpost queue list --dropped" shows.',
     result: 'dropped',
     example: '--older 2d --domain example.com',
   },

@@ -4,6 +4,7 @@
  */
 import { durationInSymbols, durationInWords } from '../../../runtime/base/durations.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { horizonMs, type Impact, massMessagesMin, type NoImpact, undoMs } from '../../operations/impacts/protocol.ts';
 import {
   domainOf,
@@ -46,6 +47,8 @@ interface Outlook {
   readonly released: Counts;
   /** Most of the mail of some mailbox goes. */
   isSweeping: boolean;
+  /** Also true for a mailbox that is too small for `isSweeping`. */
+  emptiesMailbox: boolean;
   /** Negative if the counts are lower bounds. */
   readsLeft: number;
 }
@@ -106,8 +109,11 @@ async function countMailbox(
 
   if (hasShorterMinimum) await add(outlook.released, released, policy.minimumsMs);
   const soon = await add(outlook.deleted, old, policy.deleteAfterMs);
-  if (soon > 0 && !isEmpty(outsideTrash(policy.deleteAfterMs)))
-    outlook.isSweeping ||= isMostOf(soon, (await query(context, mailbox, { kind: 'summary' })).messages);
+  if (soon === 0 || outlook.isSweeping || isEmpty(outsideTrash(policy.deleteAfterMs))) return;
+
+  const { messages } = await query(context, mailbox, { kind: 'summary' });
+  outlook.isSweeping = isMostOf(soon, messages);
+  outlook.emptiesMailbox ||= soon >= messages;
 }
 
 /** @param whose these mailboxes, those of a domain, or all for null */
@@ -120,6 +126,7 @@ async function outlookOf(
     deleted: { now: 0, soon: 0 },
     released: { now: 0, soon: 0 },
     isSweeping: false,
+    emptiesMailbox: false,
     readsLeft: readsMax,
   };
   let page: Awaited<ReturnType<typeof accountPage>> | undefined;
@@ -189,7 +196,8 @@ export async function assessChange(
   const whose = owner === null ? domain : [owner];
   const outlook = await outlookOf(context, hasShorterAge || hasShorterMinimum ? whose : [], compare);
 
-  const takesMuch = outlook.isSweeping || outlook.deleted.soon >= massMessagesMin || outlook.readsLeft < 0;
+  const takesMuch =
+    outlook.isSweeping || outlook.emptiesMailbox || outlook.deleted.soon >= massMessagesMin || outlook.readsLeft < 0;
   const waits = { deleteAfterMs: hasShorterAge && takesMuch, keepAtLeastMs: hasShorterMinimum };
   const delayed = (await isFeatureOn(context, '0.3.0')) ? policyFields.filter((field) => waits[field]) : [];
   return { policy, hasShorterMinimum, outlook, delayed };
@@ -209,6 +217,13 @@ export async function changeImpacts(
   const domains = scope === null ? [] : ['domain' in scope ? scope.domain : domainOf(scope)];
   const subject = `${use === 'all' ? 'mail' : `mail in ${use}`} of ${owner?.address ?? domains[0] ?? 'all accounts'}`;
   const where = owner !== null ? ` --account ${owner.address}` : scope === null ? '' : ` --domain ${domains[0]}`;
+  const wide = { all: scope === null, domain: owner === null && (domains[0] ?? false) };
+  const since = `${new Date(context.clock.nowMs()).toISOString().slice(0, 16)}Z`;
+  const undelete = commandLine('mailbox undelete', owner === null ? [] : [owner.address], {
+    ...wide,
+    since,
+    reason: 'retention',
+  });
 
   return policyFields.flatMap((field): (Impact | NoImpact)[] => {
     const id = `retention ${field} ${use} ${owner?.accountId ?? domains[0] ?? ''}`;
@@ -237,9 +252,10 @@ export async function changeImpacts(
       {
         id,
         ...deletion(outlook, ages),
+        isSweeping: outlook.isSweeping || outlook.emptiesMailbox,
         what: `${start}, ${subject} is deleted after ${ageText(ages)}.`,
         domains,
-        undo: `${setBack}. "ringpost mailbox undelete" brings back deleted mail that is still kept`,
+        undo: `${setBack}. "${undelete}" brings back deleted mail that is still kept`,
         undoForMs: isDueLater ? Math.min(horizonMs, ...Object.values(ages)) + undoMs : left.ms,
       },
     ];

@@ -7,7 +7,6 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { accountDomains, seesDomain } from '../access/scope.ts';
 import { EventView } from '../access/visible-events.ts';
-import { accounts } from '../../directory/account/protocol.ts';
 import { mailboxBehind, onwardTargets } from '../../directory/address/protocol.ts';
 import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
@@ -17,7 +16,7 @@ import { postEventKinds } from '../../mail/post-events.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { loggedTraces } from '../logs/logged-traces.ts';
 import { findMail, isMailSearch, mailSearchOptions, searchMail } from '../logs/mail-search.ts';
-import { searchedAccount } from '../logs/searched-account.ts';
+import { ownerOf, searchedAccount } from '../logs/searched-account.ts';
 import { noTrace } from '../codes.ts';
 import { domainPolicy, mainAddressOf, query, targetOf } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
@@ -249,12 +248,6 @@ async function explained(context: AdminContext, view: EventView, one: MessageTra
     return description === undefined ? named : { ...named, description };
   });
   return { ...one, events };
-}
-
-async function ownerOf(context: AdminContext, mailboxId: string): Promise<string | undefined> {
-  const { accountId } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
-  const facts = accountId === null ? null : await query(context, accounts.ref(accountId), { kind: 'facts' });
-  return facts?.exists ? facts.address : undefined;
 }
 
 async function relayHostsOf(context: AdminContext, events: readonly InspectedEvent[]): Promise<[string, string][]> {

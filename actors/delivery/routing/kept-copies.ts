@@ -64,7 +64,7 @@ const readsAtOnce = 16;
 const recentMs = 30 * dayMs;
 /** For the archive reports, quarantines and events of the same turn. */
 const spareNotices = 100;
-const forwarded: KeptTerms = { reason: 'forwarded without a copy' };
+export const forwarded: KeptTerms = { reason: 'forwarded without a copy' };
 
 export const mayBeKept = ({ isDiscarded, bypassedMailboxIds }: RoutedRecipient): boolean =>
   isDiscarded === true || (bypassedMailboxIds?.length ?? 0) > 0;

@@ -234,7 +234,7 @@ void describe('queue: changing', () => {
   void test('a drop can be undone, and says how', async () => {
     const [row] = await world.json(['queue', 'list']);
     const dropped = await world.cli(['queue', 'drop', '--id', row.id, '--yes']);
-    assert.match(dropped.text, /^1 entry was dropped \(a\.example 1\)\.\n.*ringpost queue undrop/);
+    assert.match(dropped.text, /^1 entry was dropped \(a\.example 1\)\.\n.*ringpost queue list --dropped/);
     assert.equal((await world.json(['queue', 'list'])).length, 2);
     const [gone] = await world.json(['queue', 'list', '--dropped']);
     assert.equal(gone.id, row.id);

@@ -51,6 +51,14 @@ void describe('searches', () => {
   });
   after(() => world.stop());
 
+  void test('a delivery names the account that got it, but not to the admin of another domain', async () => {
+    await local('address-add', newAlias('jobs@alpha.example', 'zed@zebra.example'));
+    await send('jobs@alpha.example', 'a@applicant.test', 'a@applicant.test');
+    assert.match((await world.admin.cli(['trace', '--to', 'jobs@alpha.example'])).text, /INBOX of zed@zebra.example/);
+    const seen = await world.call(alpha, 'trace-search', { to: 'jobs@alpha.example', limit: 50 });
+    assert.doesNotMatch(JSON.stringify(seen), /zed@/);
+  });
+
   void test('the From that a person saw finds the message, also as the argument', async () => {
     const id = await send(ann, 'Acme Billing <billing@acme.test>');
     for (const from of ['billing@acme.test', 'acme.test', 'acme bill', 'bounce@em.outside.test']) {

@@ -12,7 +12,7 @@ import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural, formatTime, safeText } from '../../../../runtime/cli/units.ts';
 import type { Folder, FolderId } from '../../../user-data/mailbox/protocol.ts';
 import { sizeOf } from '../../../user-data/mailbox/rows.ts';
-import { chosenBackupId, readBackup } from '../../backup/chosen-backup.ts';
+import { chosenBackupId, readBackup, timeOf } from '../../backup/chosen-backup.ts';
 import { openTarget } from '../../backup/target-options.ts';
 import { encodeFrameHead } from '../message-frames.ts';
 import { withArrivingMail } from './arriving-mail.ts';
@@ -136,13 +136,16 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
   await restoreMessages(job, missing, input.flag('progress'));
   const repaired = live.messages.length === 0 ? 0 : await repairMessages(job, input.flag('progress'));
 
-  const { id, startedMs } = reader.summary;
+  const { id } = reader.summary;
   const warnings = [...protection.warnings];
   for (const warning of warnings) cli.note(`warning: ${safeText(warning)}`);
   await cli.print({ ...report.json, backup: id, account: outcome, foldersCreated, repaired, warnings }, () => {
     const verb = isDryRun ? 'Would create' : 'Created';
     const created = safeText(`${verb} ${formatPlural(foldersCreated.length, 'folder')}: ${foldersCreated.join(', ')}`);
-    const lines = [`Backup ${id} of ${formatTime(startedMs)}.`, ...(foldersCreated.length > 0 ? [created] : [])];
+    const lines = [
+      `Backup ${id} of ${formatTime(timeOf(reader.summary))}.`,
+      ...(foldersCreated.length > 0 ? [created] : []),
+    ];
     const repairs = `${isDryRun ? 'Would repair' : 'Repaired'} ${formatPlural(repaired, 'message')} whose object was missing or corrupt.`;
     return [...lines, ...report.lines, ...(repaired > 0 ? [repairs] : [])].join('\n');
   });

@@ -4,6 +4,7 @@ import { ask, mailboxOf } from '../../../../actors/admin/directory.ts';
 import { impactList } from '../../../../actors/operations/impacts/protocol.ts';
 import { previewed } from '../../../../app/commands.ts';
 import { quarantineMail } from '../held/quarantine-mail.ts';
+import { assertCompleteAdvice } from './advice.ts';
 import { ann, bob, openOffice } from './slip.ts';
 
 void test('each dry run shows the impact, and sends no command', async (t) => {
@@ -51,7 +52,12 @@ void test('each dry run shows the impact, and sends no command', async (t) => {
   office.world.failAfterAsks(0);
   for (const line of lines) {
     const said = await office.run(`${line} --dry-run`, 'discard;');
-    assert.match(said, harmless.includes(line) ? /No mail was found/ : /Without --dry-run:\n.*To undo it/, line);
+    assert.match(
+      said,
+      harmless.includes(line) ? /Not checked: .*\n.*rule test/ : /Without --dry-run:\n.*To undo it/,
+      line,
+    );
   }
+  await assertCompleteAdvice(office.said);
   await assert.rejects(ask(office.context, impactList, { kind: 'report', impacts: [] }), { code: 'testDied' });
 });

@@ -8,6 +8,7 @@ import { hourMs } from '../../../../runtime/base/durations.ts';
 import { commandTable } from '../../../support/command-table.ts';
 import { allEndpoints } from '../../../support/endpoints.ts';
 import { settingNames } from '../../../support/tables.ts';
+import { assertCompleteAdvice } from './advice.ts';
 import { namesWithoutRow, testedElsewhere } from './without-row.ts';
 import { openOffice, type Slip } from './slip.ts';
 
@@ -54,7 +55,9 @@ for (const row of slips) {
     assert.match(await row.preview(office, state), row.shows);
     await row.slip(office, state);
     await office.pass(hourMs);
+    await office.call('impact-list', {});
     await row.undo(office, state);
     await row.check(office, state);
+    await assertCompleteAdvice(office.said, office.context.clock);
   });
 }

@@ -74,16 +74,28 @@ export async function openOffice() {
   const machine: Clock = { ...clock, nowMs: () => clock.nowMs() + aheadMs };
   const world = await adminWorld({}, { clock: checkedClock(machine), shards: 4 });
   const { context } = world;
+  const said: string[] = [];
   const office = {
     world,
     context,
-    call: (name: string, args: object, caller: Caller = localCaller, upload = ''): Promise<any> =>
-      invoke(allEndpoints.find((row) => row.name === name)!, caller, context, args, Buffer.from(upload)),
+    /** The outputs, warnings and previews so far. */
+    said,
+
+    async call(name: string, args: object, caller: Caller = localCaller, upload = ''): Promise<any> {
+      const endpoint = allEndpoints.find((row) => row.name === name)!;
+      const answer: any = await invoke(endpoint, caller, context, args, Buffer.from(upload));
+      said.push(
+        ...(answer?.warnings ?? []),
+        ...(answer?.impacts ?? []).map(({ wayBack, text }: any) => wayBack ?? text),
+      );
+      return answer;
+    },
 
     /** Runs a command that must succeed, and returns both of its outputs. */
     async run(line: string | readonly string[], input = ''): Promise<string> {
       const { status, text, err } = await world.cli(typeof line === 'string' ? line.split(' ') : line, input);
       assert.equal(status, 0, `${String(line)}: ${err}`);
+      said.push(text, err);
       return text + err;
     },
 

@@ -1,4 +1,4 @@
-/** The deadlines and the advice of settings and retention stay true when a command is repeated or a sweep goes on. */
+/** Deadlines and advice are true, also when a command is repeated or a sweep goes on. */
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
@@ -7,6 +7,7 @@ import { clusterSettings } from '../../../../actors/base/settings/protocol.ts';
 import { retention } from '../../../../actors/operations/retention/protocol.ts';
 import { sweep } from '../../../../actors/operations/retention/sweep.ts';
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
+import { assertCompleteAdvice, commandsIn, wordsOf } from './advice.ts';
 import { ann, bob, type Office, openOffice } from './slip.ts';
 
 const listed = async (office: Office): Promise<any[]> => (await office.call('impact-list', {})).impacts;
@@ -71,4 +72,42 @@ void test('a mass keeps its entry from mailbox to mailbox, and its deadline when
 
   const { by, counts, untilMs } = await entryAfter(800);
   assert.deepEqual([by, counts.now, untilMs < first.untilMs + hourMs], ['retention', 1000, true]);
+});
+
+void test('the check of advice finds a missing argument and a missing selection', async () => {
+  for (const command of ['held release', 'queue undrop'])
+    await assert.rejects(assertCompleteAdvice([`To undo it, run "ringpost ${command}".`]), { code: 'ERR_ASSERTION' });
+});
+
+void test('the printed commands undo a drop, the removal of a group and a hand-over', async (t) => {
+  const office = await officeWith(t, 0);
+  const undoOf = async (line: string): Promise<string[]> => wordsOf(commandsIn(await office.run(line)).at(-1)!);
+  const id = await office.send('one@far.test', 'offer', ann);
+  await office.send('two@other.test', 'spam', bob);
+  await office.run('queue drop --domain other.test --yes');
+  for (const selection of ['--domain far.test', `--id ${id}`, `--sender ${ann}`])
+    assert.match(
+      await office.run([...(await undoOf(`queue drop ${selection} --yes`)), '--yes']),
+      /^1 entry was restored/,
+    );
+
+  await office.run(wordsOf(`group create all@example.org @example.org ${bob} --name 'All of us'`));
+  assert.match(await office.run(await undoOf('group remove all@example.org')), /All of us.*Members +2/s);
+
+  const steps = await office.run(`account offboard ${ann} --hand-to ${bob} --yes`);
+  const [, end, undelete] = /Undo: ringpost (.*) && ringpost (.*)/.exec(steps)!;
+  await office.send(ann, 'meanwhile');
+  assert.deepEqual(commandsIn(await office.run(end!)), [undelete]);
+  await office.run(undelete!);
+  assert.ok((await office.subjects(ann)).includes('meanwhile'));
+  assert.deepEqual(commandsIn(await office.run(end!)), []);
+});
+
+void test('an age that empties a small mailbox waits and is listed, and a removal counts its mail once', async (t) => {
+  const office = await officeWith(t, 4);
+  await office.pass(2 * dayMs);
+  assert.match(await office.run(`retention set all --delete-after 1d --account ${ann} --yes`), /Starting in/);
+  await sweep({ ...office.context, isRunning: () => true, deleted() {}, failed() {} });
+  assert.deepEqual([(await listed(office)).length, (await office.subjects(ann)).length], [1, 4]);
+  assert.match(await office.run(`account remove ${ann} --yes`), /This concerns 4 messages\. /);
 });
