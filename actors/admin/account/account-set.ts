@@ -9,7 +9,6 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import type { AccountForward } from '../../directory/address/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { addressImpacts } from '../address/routing-impacts.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, targetOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
@@ -62,6 +61,7 @@ export const accountSet = adminRow({
     const before = stored?.type === 'mailbox' ? stored.forward : undefined;
     const former = { forward: before?.targets ?? 'none', keep: before?.keepsCopy === true };
     const undo = `run "${commandLine('account set', [address.normalised], former)}"`;
+    const { addressImpacts } = await import('../address/routing-impacts.ts');
     return await addressImpacts(context, address, { type: 'mailbox', accountId, mailboxId, primary, ...changed }, undo);
   },
   async run(context, { address: text, savesSent, displayName, forward }) {

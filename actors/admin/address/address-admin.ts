@@ -37,7 +37,6 @@ import { followAddress, parkedAddress, refuseIfParked } from '../life-cycle/refe
 import { listInherited } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
 import { isDeliverable } from './deliverable.ts';
-import { addressImpacts } from './routing-impacts.ts';
 
 /** A longer list needs a group. */
 export const targetsMax = 100;
@@ -73,6 +72,7 @@ export const addressAdd = adminRow({
     if ((await targetOf(context, address)) !== null) return [];
 
     const { target } = await checkedTarget(context, address, args);
+    const { addressImpacts } = await import('./routing-impacts.ts');
     return await addressImpacts(
       context,
       address,
@@ -191,6 +191,7 @@ export const addressSet = adminRow({
     const added = add.filter((one) => !listed.targets.includes(parseSender(one).normalised));
     const reverse = { add: remove.length > 0 && remove, remove: added.length > 0 && added };
     const undo = `run "${commandLine('address set', [address.normalised], reverse)}"`;
+    const { addressImpacts } = await import('./routing-impacts.ts');
     return await addressImpacts(context, address, target, undo);
   },
   async run(context, args) {
@@ -326,6 +327,7 @@ export const addressRemove = adminRow({
       discard: type === 'discard',
     };
     const undo = `run "${commandLine('address add', [address.normalised], former)}"`;
+    const { addressImpacts } = await import('./routing-impacts.ts');
     return await addressImpacts(context, address, null, undo);
   },
   async run(context, args) {

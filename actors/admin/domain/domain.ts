@@ -24,7 +24,6 @@ import { revokeDomainGrants } from '../account/account-send-as.ts';
 import { eraseRemoved, erasureImpacts } from '../account/undelete/removed-accounts.ts';
 import { runStep, withNotes } from '../life-cycle/walk.ts';
 import { isDeliverable } from '../address/deliverable.ts';
-import { domainImpacts } from '../address/routing-impacts.ts';
 import { accountSwitch, accountSwitchCli } from './account-switch.ts';
 import { aliasPolicyOf, copySeparator, requireNoAliasDomains } from './alias-domains.ts';
 import { domainShow, domainShowCli } from './domain-show.ts';
@@ -129,6 +128,7 @@ export const domainSet = adminRow({
   auditFields: ['catchAll', 'postmaster', 'detailSeparator', 'aliasOf', 'relayTo', 'relayVerify', 'newAccounts'],
   async impacts(context, args) {
     const domain = parseDomain(args.domain);
+    const { domainImpacts } = await import('../address/routing-impacts.ts');
     return await domainImpacts(context, domain, await policyChange(context, domain, args.policy));
   },
   async run(context, args) {

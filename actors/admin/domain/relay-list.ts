@@ -13,7 +13,6 @@ import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query, requireDomain } from '../directory.ts';
 import { isPattern, keyAndValue, type LineProblem, logicalLines } from '../postfix-table.ts';
-import { anyOf } from '../rule/rule-words.ts';
 import { notRelayDomain } from './relay-codes.ts';
 
 const fileBytesMax = 64 * 1024 * 1024;
@@ -58,6 +57,7 @@ async function listImpacts(context: AdminContext, args: z.output<typeof changeAr
   if (lost.length === 0) return [];
 
   const { listed } = await query(context, ref, { kind: 'relayCounts' });
+  const { anyOf } = await import('../rule/rule-words.ts');
   const isSweeping = lost.length === relayListPageMax || lost.length > listed / 2;
   return [
     {

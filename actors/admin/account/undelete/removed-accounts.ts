@@ -11,7 +11,6 @@ import {
   removedMailboxes,
   type RemovedScope,
 } from '../../../user-data/removed-mailboxes/protocol.ts';
-import { removalImpactsOnRules } from '../../address/routing-impacts.ts';
 import type { AdminContext } from '../../admin-context.ts';
 import { ask, findEntry, query, settingOf } from '../../directory.ts';
 import { isVisible } from '../../legal-hold/address-owners.ts';
@@ -109,6 +108,7 @@ export async function removalImpacts(
     ? summary
     : (await findRemoved(context, { address })).find((each) => each.mailboxId === mailboxId);
   const own = impactsOn({ address, mailboxId, messages: mailbox?.messages ?? 0 }, keepMs);
+  const { removalImpactsOnRules } = await import('../../address/routing-impacts.ts');
   return [...own, ...(await removalImpactsOnRules(context, address))];
 }
 
