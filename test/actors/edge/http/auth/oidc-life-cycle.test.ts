@@ -162,10 +162,11 @@ void test('a session that an older node has opened ends only with a later change
   const { world } = await oidcWorld(t, {});
   const opened = (): any => ({ methods: ['oidc'], createdMs: world.core.clock.nowMs() });
   const before = opened();
-  assert.equal(await isSessionValid(world.core, before), true);
+  const subject = { realm: 'operator', id: 'ann' } as const;
+  assert.equal(await isSessionValid(world.core, subject, before), true);
   world.set({ 'oidc.clientId': 'b' });
   world.advance(1_000);
-  const areValid = [before, opened()].map((session) => isSessionValid(world.core, session));
+  const areValid = [before, opened()].map((session) => isSessionValid(world.core, subject, session));
   assert.deepEqual(await Promise.all(areValid), [false, true]);
 });
 
