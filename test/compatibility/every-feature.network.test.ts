@@ -209,11 +209,8 @@ async function readEveryFeature(t: TestContext, release: Release, appFolder: str
     for (const [folder, { messages }] of Object.entries(mailbox)) {
       // A restore gives all messages one higher MODSEQ, so that clients read them again.
       const modseq = restored[folder]?.messages[0]?.modseq;
-      // Ann is the postmaster, whom a restored cluster reminds of the quarantine.
-      const isReminder = ({ uid, subject }: (typeof messages)[number]): boolean =>
-        subject === 'Mail of example.org waits in the quarantine' && !messages.some((message) => message.uid === uid);
       assert.deepEqual(
-        restored[folder]?.messages.filter((message) => !isReminder(message)),
+        restored[folder]?.messages,
         messages.map((message) => ({ ...message, modseq })),
       );
       assert.ok(messages.every((message) => Number(message.modseq) < Number(modseq)));

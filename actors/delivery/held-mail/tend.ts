@@ -117,7 +117,8 @@ async function remindPostmaster(context: NoticeContext, due: DueNotice, wording:
     ...expiryLines('One of the messages', due),
   ];
   return await notifyPeople(context, `postmaster${address}`, {
-    key: `quarantine ${digest([subject, today(context)])}`,
+    // Earlier releases use the same key, so an upgrade does not repeat the notice of the day.
+    key: `quarantine ${digest([address, today(context), ...(isExpiring ? ['expiring'] : [])])}`,
     subject,
     lines,
   });
