@@ -34,7 +34,7 @@ export const eraseHeldOfAccount = (
 ): Promise<void> => erase(context, [...scopesOfMailbox(mailboxId), quarantineScopes.undeliverableOf(accountId)]);
 
 export const eraseHeldOfMailbox = (context: AdminContext, mailboxId: string): Promise<void> =>
-  erase(context, scopesOf(mailboxId));
+  erase(context, scopesOfMailbox(mailboxId));
 
 export const eraseHeldOfDomain = (context: AdminContext, domain: string): Promise<void> =>
   erase(context, [`@${domain}`, ...quarantineReasons.map((reason) => quarantineScopes.of(`@${domain}`, reason))]);
