@@ -9,6 +9,7 @@ import type { Address, BodyPart, Message } from '../data/objects.ts';
 import { type Draft, randomId } from '../drafts/draft.ts';
 import { addressText } from '../format.ts';
 import { sanitiseForQuote } from '../html/sanitise.ts';
+import { sheetStyles } from '../html/sheet-styles.ts';
 import { textOfPart } from '../html/text.ts';
 import { isPicture } from '../read/files.ts';
 import { words } from '../words.ts';
@@ -25,34 +26,6 @@ const keptProperty =
 const mayBeNegative = /(?:^|[\s(,])-[\d.]|(?:calc|min|max|clamp)\(/;
 /** It clips what overflows the quote. */
 const clip = 'overflow:auto';
-const rulesMax = 2_000;
-const inlinedCharactersMax = 2_000_000;
-
-const specificityOf = (selector: string): number =>
-  [/#/g, /[.[:]/g, /(?:^|[\s>+])[a-z]/gi].reduce((sum, part) => sum * 100 + (selector.match(part)?.length ?? 0), 0);
-
-/** The declarations that the sheet gives each element, weakest first. Media rules are left out. */
-function sheetStyles(root: HTMLElement): Map<Element, string> {
-  const sheet = new CSSStyleSheet();
-  sheet.replaceSync(root.querySelector('style')?.textContent ?? '');
-  const rules = [...sheet.cssRules]
-    .filter((rule) => rule instanceof CSSStyleRule)
-    // Such selectors can be slow, and do not split at commas.
-    .filter(({ selectorText }) => !/[(~]/.test(selectorText))
-    .flatMap(({ selectorText, style }) => selectorText.split(',').map((selector) => ({ selector, css: style.cssText })))
-    .slice(0, rulesMax)
-    .sort((a, b) => specificityOf(a.selector) - specificityOf(b.selector));
-  const styles = new Map<Element, string>();
-  let left = inlinedCharactersMax;
-  for (const { selector, css } of rules) {
-    if (!CSS.supports(`selector(${selector})`)) continue;
-    for (const element of root.querySelectorAll(selector)) {
-      if ((left -= css.length + 1) < 0) return styles;
-      styles.set(element, (styles.get(element) ?? '') + css);
-    }
-  }
-  return styles;
-}
 
 /** Returns the sanitised body as a div of an inert document. */
 function confined(html: string): HTMLElement {
