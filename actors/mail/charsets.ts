@@ -48,6 +48,10 @@ export function decoderFor(label: string): Decode | null {
 export const decodeText = (bytes: Uint8Array, label: string | null): string =>
   ((label === null ? null : decoderFor(label)) ?? unlabelledText)(bytes);
 
+/** Decodes text in a code page of Windows, such as 1251. */
+export const codePageText = (bytes: Uint8Array, codePage: number): string =>
+  isAscii(bytes) && !bytes.includes(0x1b) ? bufferOf(bytes).toString('latin1') : decodeText(bytes, `cp${codePage}`);
+
 /** True if the charset is unknown, or the bytes are not valid in it. @param text what `decodeText` has returned for them */
 export function isMisencoded(bytes: Uint8Array, label: string | null, text: string): boolean {
   const decode = label === null ? unlabelledText : decoderFor(label);

@@ -3,7 +3,7 @@
  *
  * Nothing here throws. Callers bound the bytes that they pass. HTML is left as it is.
  */
-import { decodeText } from '../charsets.ts';
+import { bufferOf, decodeText } from '../charsets.ts';
 import { decodeFieldBytes } from '../encoded-words.ts';
 import { contentDecoder } from './content-decoder.ts';
 import { extendedValueText, parameterOf } from './parameters.ts';
@@ -25,13 +25,24 @@ export const hasText = ({ type, message }: Part): boolean =>
   type === 'text' || (type === 'message' && message === null);
 
 /** Decodes a part that `hasText`. @param content as it stands in the message */
-export function partText(content: Uint8Array, { type, subtype, encoding, parameters }: Part): string {
+export function partText(content: Uint8Array, part: Part): string {
+  const { type, subtype, encoding } = part;
   const decoder = contentDecoder(encoding);
   const bytes = decoder === null ? content : joined(decoder.write(content), decoder.end());
   // Reports and the header that a bounce returns consist of fields, which may be folded and have encoded words.
   if ((type === 'message' || subtype === 'rfc822-headers') && bytes.length <= fieldsBytesMax) return headerText(bytes);
-  return decodeText(bytes, parameterOf(parameters, 'charset'));
+  return contentText(bytes, part);
 }
+
+/** Decodes the charset of a part. @param bytes without the transfer encoding */
+export const contentText = (bytes: Uint8Array, { subtype, parameters }: Pick<Part, 'subtype' | 'parameters'>): string =>
+  documentText(bytes, parameterOf(parameters, 'charset'), subtype === 'html');
+
+export const documentText = (bytes: Uint8Array, label: string | null, isHtml: boolean): string =>
+  decodeText(bytes, label ?? (isHtml ? metaCharset(bytes) : null));
+
+const metaCharset = (bytes: Uint8Array): string | null =>
+  /<meta\s[^<>]{0,200}?charset\s*=[\s"']*([\w.:-]+)/i.exec(bufferOf(bytes).toString('latin1', 0, 8_192))?.[1] ?? null;
 
 /** Decoding this many bytes of encoded words takes some tens of milliseconds. */
 const fieldsBytesMax = 64 * 1024;

@@ -1,0 +1,168 @@
+/**
+ * Converts `winmail.dat` into a MIME entity: its body, pictures, files, attached messages and meeting.
+ *
+ * It never throws. Attached messages nest at most 5 deep, and `filesMax` bounds the parts of all of them together.
+ */
+import { bufferOf } from '../../charsets.ts';
+import type { EmailAddress } from '../../header-forms.ts';
+import { foldedFieldOf, formatAddresses, formatText, formatZonedDate } from '../../header-writer.ts';
+import { documentText } from '../text.ts';
+import type { Entity } from '../write-entity.ts';
+import { expandRtf } from './compressed-rtf.ts';
+import { type ContainedFile, entityBytes, fileLeaf, filesMax, grouped, textLeaf } from './entities.ts';
+import { readRtf } from './rtf.ts';
+import { ids, newAllowance, type Properties, readTnef, type TnefMessage } from './tnef-reader.ts';
+
+export interface UnpackedTnef {
+  readonly entity: Uint8Array;
+  /** If false, the entity may lack something, so the container must stay available as a file. */
+  readonly isComplete: boolean;
+}
+
+/** Returns null if the bytes are not TNEF, or too damaged to give anything. */
+export function unpackTnef(bytes: Uint8Array): UnpackedTnef | null {
+  const converter = new Converter();
+  const message = readTnef(bufferOf(bytes), converter.allowance);
+  if (message === null) return null;
+
+  const parts = converter.partsOf(message, 0);
+  const { isComplete } = converter;
+  return parts.length === 0 && !isComplete ? null : { entity: entityBytes(grouped('mixed', parts)), isComplete };
+}
+
+const depthMax = 5;
+/** The texts, multiparts and meeting of an attached message. */
+const partsPerMessage = 6;
+/** Expanded, for all messages together. */
+const rtfBytesMax = 16 * 1024 * 1024;
+
+interface Body {
+  readonly plain: string | null;
+  readonly html: string | null;
+  readonly files: readonly ContainedFile[];
+}
+
+class Converter {
+  readonly allowance = newAllowance();
+  isComplete = true;
+  #filesLeft = filesMax;
+  #rtfBytesLeft = rtfBytesMax;
+
+  partsOf(message: TnefMessage, depth: number): readonly Entity[] {
+    if (!message.isComplete) this.isComplete = false;
+    const { plain, html, files: bodyFiles } = this.#bodyOf(message);
+    const files = [
+      ...message.attachments.flatMap((attachment) => (this.#takeRoom() && this.#fileOf(attachment, depth)) || []),
+      ...bodyFiles.filter(() => this.#takeRoom()),
+    ];
+
+    // The view decides which of these the HTML really shows.
+    const isRelated = ({ cid, location }: ContainedFile): boolean => html !== null && Boolean(cid ?? location);
+    const versions = plain === null ? [] : [textLeaf('plain', plain)];
+    if (html !== null)
+      versions.push(grouped('related', [textLeaf('html', html), ...files.filter(isRelated).map(fileLeaf)]));
+
+    return [
+      ...(versions.length === 0 ? [] : [grouped('alternative', versions)]),
+      ...files.filter((file) => !isRelated(file)).map(fileLeaf),
+    ];
+  }
+
+  #takeRoom(): boolean {
+    if (this.#filesLeft-- > 0) return true;
+    this.isComplete = false;
+    return false;
+  }
+
+  #bodyOf({ properties, codePage }: TnefMessage): Body {
+    const plain = properties.text(ids.plainBody, Infinity);
+    const html = htmlOf(properties);
+    const compressed = properties.bytes(ids.rtfBody);
+    if (html !== null || compressed === null) return { plain, html, files: [] };
+
+    const bytes = expandRtf(compressed, this.#rtfBytesLeft);
+    const rtf = bytes === null ? null : readRtf(bytes, codePage);
+    this.#rtfBytesLeft -= bytes?.length ?? 0;
+    if (!rtf?.isComplete) this.isComplete = false;
+    if (bytes === null || rtf === null) return { plain, html, files: [] };
+
+    const text = rtf.text.trim() === '' ? null : rtf.text;
+    if (rtf.isHtml) return { plain, html: text, files: [] };
+
+    const files: ContainedFile[] = rtf.pictures.map((picture) => ({ ...picture, name: null }));
+    if (rtf.hasObjects) files.push({ bytes, name: 'message.rtf', type: 'application/rtf' });
+    // The plain body may be shortened, or limited to one code page.
+    return { plain: rtf.isComplete ? (text ?? plain) : (plain ?? text), html, files };
+  }
+
+  #fileOf(attachment: Properties, depth: number): ContainedFile | null {
+    const bytes = attachment.bytes(ids.data);
+    const name =
+      attachment.text(ids.fileName) ?? attachment.text(ids.shortFileName) ?? attachment.text(ids.displayName);
+    if (bytes === null) {
+      this.isComplete = false;
+      return null;
+    }
+
+    const message = attachment.is(ids.data, 'object') && depth < depthMax ? readTnef(bytes, this.allowance) : null;
+    if (message !== null) {
+      this.#filesLeft -= partsPerMessage;
+      const entity = grouped('mixed', this.partsOf(message, depth + 1));
+      const header = headerOf(message, name) + entity.header;
+      return { bytes: entityBytes({ ...entity, header }), name: null, type: 'message/rfc822' };
+    }
+
+    return {
+      bytes,
+      name,
+      type: attachment.text(ids.mediaType),
+      cid: attachment.text(ids.contentId),
+      location: attachment.text(ids.contentLocation),
+    };
+  }
+}
+
+function htmlOf(properties: Properties): string | null {
+  if (!properties.is(ids.htmlBody, 'binary')) return properties.text(ids.htmlBody, Infinity);
+
+  const codePage = properties.number(ids.htmlCodePage);
+  const html = documentText(properties.bytes(ids.htmlBody)!, codePage === null ? null : `cp${codePage}`, true);
+  return /[^\s\0]/.test(html) ? html.replace(/\0$/, '') : null;
+}
+
+/** Exchange's own addresses, such as `/O=EXAMPLE/CN=ANN`, are left out. */
+function personOf(properties: Properties, nameId: number, ...addressIds: number[]): EmailAddress | null {
+  const name = properties.text(nameId);
+  const email = addressIds.map((id) => properties.text(id)).find((text) => /^[^\0- @]+@[^\0- @]+$/.test(text ?? ''));
+  return name === null && !email ? null : { name, email: email ?? '' };
+}
+
+const authorOf = ({ properties }: TnefMessage): EmailAddress | null =>
+  personOf(properties, ids.authorName, ids.authorSmtpAddress, ids.authorAddress) ??
+  personOf(properties, ids.senderName, ids.senderSmtpAddress, ids.senderAddress);
+
+const recipientsOf = ({ recipients }: TnefMessage, field: 'to' | 'cc'): readonly EmailAddress[] =>
+  recipients
+    .filter((recipient) => ((recipient.number(ids.recipientType) ?? 1) & 3) === (field === 'to' ? 1 : 2))
+    .flatMap((recipient) => personOf(recipient, ids.displayName, ids.smtpAddress, ids.address) ?? []);
+
+/** Several such fields still fit into the header that the structure reader takes. */
+const fieldCharactersMax = 64 * 1024;
+
+function headerOf(message: TnefMessage, title: string | null): string {
+  const { properties } = message;
+  const author = authorOf(message);
+  const sentAt = properties.time(ids.sentAt);
+  const fields = {
+    From: author && formatAddresses([author]),
+    To: formatAddresses(recipientsOf(message, 'to')),
+    Cc: formatAddresses(recipientsOf(message, 'cc')),
+    Subject: formatText(properties.text(ids.subject) ?? title ?? ''),
+    Date: sentAt && formatZonedDate(sentAt.toISOString()),
+    'Message-ID': properties.text(ids.messageId),
+    'MIME-Version': '1.0',
+  };
+  return Object.entries(fields)
+    .map(([name, value]) => (value && foldedFieldOf(name, value.slice(0, fieldCharactersMax))) ?? '')
+    .join('');
+}
