@@ -1,10 +1,12 @@
 /** Decides the sender, the recipients, the subject and the threading of a reply or a forward. */
+import type { Origin } from '../../../actors/edge/jmap/webmail/origin.ts';
+import type { AddressKind } from '../../../actors/edge/jmap/webmail/sender-addresses.ts';
 import type { Address, Identity, Message } from '../data/objects.ts';
 import { addressKey, withoutRepeats } from './addresses.ts';
 
 export interface Sender {
   readonly identity: Identity;
-  /** It differs from the identity's address for a plus address, and for an identity of a whole domain. */
+  /** It differs from the identity's address for a plus address, a catch-all, an alias domain and an identity of a whole domain. */
   readonly from: Address;
 }
 
@@ -15,71 +17,171 @@ export const senderAs = (identity: Identity, email = identity.email): Sender => 
   from: { name: identity.name || null, email },
 });
 
+/** The message that is answered. */
+export interface Original extends Message {
+  readonly 'ringpost:origin'?: Origin | null;
+  readonly 'header:Mail-Followup-To:asAddresses'?: readonly Address[] | null;
+  readonly isInSent?: boolean;
+  /** The server's answer by address key, if it was asked. Null for an address that the user may not send as. */
+  readonly kinds?: ReadonlyMap<string, AddressKind | null>;
+}
+
+type Mailbox = Pick<Address, 'email'>;
+
+const askedAddressesMax = 100;
+
+const namedIn = ({ to, cc, bcc }: Message): Address[] => [to, cc, bcc].flatMap((each) => each ?? []);
+const envelopeOf = (message: Original, field: 'deliveredTo' | 'claimedTo'): Mailbox[] =>
+  (message['ringpost:origin']?.[field] ?? []).map((email) => ({ email }));
+const isAmong = (address: Mailbox, list: readonly Mailbox[]): boolean =>
+  list.some((each) => addressKey(each) === addressKey(address));
+const isOfKind = ({ kinds }: Original, address: Mailbox, ...wanted: AddressKind[]): boolean =>
+  wanted.some((kind) => kinds?.get(addressKey(address)) === kind);
+
 /** An identity of a whole domain does not count: its addresses are also those of colleagues. */
-function identityOf(address: Address, identities: readonly Identity[]): Identity | undefined {
-  const find = (key: string): Identity | undefined => identities.find((each) => addressKey(each) === key);
+function identityOf(address: Mailbox, identities: readonly Identity[]): Identity | undefined {
+  const find = (key: string): Identity | undefined =>
+    identities.find((each) => addressKey(each) === key && !isWildcard(each));
   return find(addressKey(address)) ?? find(addressKey(address).replace(/^([^+@]+)\+[\w.+=-]*@/, '$1@'));
 }
 
-function ownAmong(addresses: readonly Address[], identities: readonly Identity[]): Sender | undefined {
-  for (const address of addresses) {
-    const identity = identityOf(address, identities);
-    if (identity)
-      return senderAs(identity, addressKey(address) === addressKey(identity) ? identity.email : address.email);
-  }
-  return undefined;
+const wildcardOf = (address: Mailbox, identities: readonly Identity[]): Identity | undefined =>
+  identities.find((each) => addressKey(each) === addressKey(address).replace(/^.*@/, '*@'));
+
+/** The addresses for `kinds`. There are none for the usual message, which another person has sent to one identity. */
+export function addressesToAsk(message: Original, identities: readonly Identity[]): string[] {
+  const delivered = envelopeOf(message, 'deliveredTo');
+  const authors = (message.from ?? []).filter((each) => delivered.length === 0 || identityOf(each, identities));
+  const all = [delivered, envelopeOf(message, 'claimedTo'), authors, message.replyTo ?? [], namedIn(message)].flat();
+  const keys = [...new Set(all.map(addressKey))].filter((key) => key.length <= 320);
+  return keys.length === 1 && isAmong({ email: keys[0]! }, identities) ? [] : keys.slice(0, askedAddressesMax);
 }
 
-/** A message from one of the user's identities to another, such as from a manager to her deputy, counts as received. */
-function ownAuthor({ from, to }: Message, identities: readonly Identity[]): Sender | undefined {
-  const author = ownAmong(from ?? [], identities);
-  const isToOther = to?.some((each) => (identityOf(each, identities) ?? author?.identity) !== author?.identity);
-  return isToOther ? undefined : author;
+/** Returns undefined unless the address has an identity, or leads to the user's mailbox. */
+function senderAt(message: Original, address: Mailbox, identities: readonly Identity[]): Sender | undefined {
+  const identity = identityOf(address, identities);
+  if (identity !== undefined) {
+    // A send-as right does not cover plus addresses.
+    const isRefused = message.kinds?.get(addressKey(address)) === null;
+    return senderAs(identity, isRefused || isAmong(address, [identity]) ? identity.email : address.email);
+  }
+  if (!isOfKind(message, address, 'own', 'shared')) return undefined;
+
+  // In an alias domain, the same local part is the same mailbox.
+  const localPart = (each: Mailbox): string => addressKey(each).split(/[+@]/, 1)[0]!;
+  const namesake = identities.find((each) => localPart(each) === localPart(address));
+  return senderAs(wildcardOf(address, identities) ?? namesake ?? identities[0]!, address.email);
+}
+
+/** Whether mail to the address would reach only the user. */
+const isSelf = (message: Original, address: Mailbox, identities: readonly Identity[]): boolean =>
+  senderAt(message, address, identities) !== undefined && !isOfKind(message, address, 'shared', 'colleague', 'group');
+
+/** Returns undefined for a received message, although its From may be one of the user's addresses. */
+function ownAuthor(message: Original, identities: readonly Identity[]): Sender | undefined {
+  const author = message.from?.map((each) => senderAt(message, each, identities)).find(Boolean);
+  if (author === undefined || message.isInSent) return author;
+
+  const isDelivered = envelopeOf(message, 'deliveredTo').length + envelopeOf(message, 'claimedTo').length > 0;
+  const hasArrived = isDelivered || namedIn(message).some((each) => isSelf(message, each, identities));
+  // A contact form names the customer in Reply-To.
+  const isForCustomer = message.replyTo?.some(
+    (each) => !senderAt(message, each, identities) && !isAmong(each, author.identity.replyTo ?? []),
+  );
+  if (hasArrived && (isForCustomer || !isSelf(message, author.from, identities))) return undefined;
+
+  // A manager writes to her deputy, who may send as her.
+  const isToOther = message.to?.some((each) => (identityOf(each, identities) ?? author.identity) !== author.identity);
+  return isToOther && !isOfKind(message, author.from, 'own') ? undefined : author;
+}
+
+/** The addresses at which the message may have reached the user, most likely first. */
+function receivingAddresses(message: Original, identities: readonly Identity[]): Mailbox[] {
+  const delivered = envelopeOf(message, 'deliveredTo');
+  const claimed = envelopeOf(message, 'claimedTo');
+  const named = namedIn(message);
+  const mayLeadHere = (each: Mailbox): boolean => !isOfKind(message, each, 'colleague');
+  const hasIdentity = (each: Mailbox): boolean => identityOf(each, identities) !== undefined;
+  const listed = named.filter(hasIdentity).filter(mayLeadHere);
+  if (delivered.length === 0) return [...listed, ...[...named, ...claimed].filter(mayLeadHere), ...named];
+  if (message.kinds === undefined) return [...listed, ...delivered];
+
+  // A message to several of the user's addresses is stored once, for any of them.
+  if (delivered.some((each) => isAmong(each, named)))
+    return [...listed.filter((each) => isOfKind(message, each, 'own')), ...delivered, ...listed];
+
+  // A group, another server and a gateway replace the envelope recipient. Otherwise the sender's fields do not count.
+  const isToPrimary = isAmong(delivered[0]!, identities.slice(0, 1));
+  return [
+    ...listed.filter((each) => isToPrimary || isOfKind(message, each, 'group', 'outside')),
+    ...claimed.filter((each) => isOfKind(message, each, 'outside')),
+    ...delivered,
+  ];
+}
+
+/** Prefers the alias at which the message reached the shared mailbox. */
+function sharedSender(message: Original, identities: readonly Identity[], email: string): Sender | undefined {
+  const alias = envelopeOf(message, 'deliveredTo').findLast((each) => isOfKind(message, each, 'colleague'));
+  const address = alias ?? { email };
+  const identity =
+    identityOf(address, identities) ?? identityOf({ email }, identities) ?? wildcardOf(address, identities);
+  return identity && senderAs(identity, address.email);
 }
 
 /**
- * Returns undefined if the message does not name the user.
+ * Returns undefined if the message has no address that the user may send as.
+ * @param identities with the primary one first
  * @param sharedAddress the address of the shared mailbox that holds the message
  */
 export function senderFor(
-  message: Message,
+  message: Original,
   identities: readonly Identity[],
   sharedAddress?: string,
 ): Sender | undefined {
-  if (sharedAddress !== undefined) {
-    const domain = `*${sharedAddress.slice(sharedAddress.lastIndexOf('@'))}`;
-    const identity = ownAmong(
-      [
-        { name: null, email: sharedAddress },
-        { name: null, email: domain },
-      ],
-      identities,
-    )?.identity;
-    if (identity) return senderAs(identity, sharedAddress);
+  const shared = sharedAddress === undefined ? undefined : sharedSender(message, identities, sharedAddress);
+  if (shared !== undefined) return shared;
+
+  const delivered = envelopeOf(message, 'deliveredTo').at(-1);
+  const isFromProven = delivered === undefined || message['ringpost:origin']?.sender === 'account';
+  const author = isFromProven ? ownAuthor(message, identities) : undefined;
+  if (author !== undefined) return author;
+
+  for (const address of receivingAddresses(message, identities)) {
+    const sender = senderAt(message, address, identities);
+    if (sender !== undefined) return sender;
   }
-  const recipients = [message.to, message.cc, message.bcc].flatMap((each) => each ?? []);
-  return ownAuthor(message, identities) ?? ownAmong(recipients, identities);
+
+  // Without the server's answer, an address that has led to the mailbox is taken to do so still.
+  const isAssumed = message.kinds === undefined && sharedAddress === undefined && delivered?.email.includes('@');
+  return isAssumed && identities[0] ? senderAs(identities[0], delivered!.email) : undefined;
 }
 
 export function replyRecipients(
-  message: Message & { readonly 'header:Mail-Followup-To:asAddresses'?: readonly Address[] | null },
+  message: Original,
   isToAll: boolean,
   identities: readonly Identity[],
   from: Address,
 ): Record<'to' | 'cc' | 'bcc', Address[]> {
+  const filled = (addresses: readonly Address[] | null | undefined): Address[] =>
+    withoutRepeats(addresses ?? []).filter(({ email }) => email !== '');
   const others = (addresses: readonly Address[] | null | undefined, taken: readonly Address[] = []): Address[] => {
     const keys = new Set([from, ...taken].map(addressKey));
-    return withoutRepeats(addresses ?? []).filter(
-      (each) => each.email !== '' && !keys.has(addressKey(each)) && !identityOf(each, identities),
-    );
+    return filled(addresses).filter((each) => !keys.has(addressKey(each)) && !isSelf(message, each, identities));
   };
-  const author = withoutRepeats((message.replyTo?.length ? message.replyTo : message.from) ?? []);
   const isOwn = ownAuthor(message, identities) !== undefined;
   const followUp = isToAll && !isOwn ? others(message['header:Mail-Followup-To:asAddresses']) : [];
   if (followUp.length > 0) return { to: followUp, cc: [], bcc: [] };
-  const first = isOwn ? others(message.to) : [];
-  const to = first.length > 0 ? first : author;
+
+  const choices = [
+    ...(isOwn ? [others(message.to), others(message.cc)] : []),
+    others(message.replyTo),
+    others(message.from),
+    filled(message.replyTo),
+    filled(message.from),
+  ];
+  const to = choices.find((each) => each.length > 0) ?? [];
   if (!isToAll) return { to, cc: [], bcc: [] };
+
   const cc = others([...(message.to ?? []), ...(message.cc ?? [])], to);
   return { to, cc, bcc: isOwn ? others(message.bcc, [...to, ...cc]) : [] };
 }

@@ -7,13 +7,23 @@ import type { Identity, Message } from '../data/objects.ts';
 import { type Attachment, type Draft, type DraftKeeper, newDraft, randomId } from '../drafts/draft.ts';
 import { keepDraft, openDraft } from '../drafts/keepers.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';
+import { isIn } from '../read/content.ts';
 import { words } from '../words.ts';
 import { withoutRepeats } from './addresses.ts';
 import { htmlOfText, signatureHtml, textOfNodes, withDashes } from './convert.ts';
 import { parseMailto } from './mailto.ts';
 import type { Start } from './open.ts';
 import { quoteOf } from './quote.ts';
-import { referencesFor, replyRecipients, type Sender, senderAs, senderFor, subjectWith } from './reply.ts';
+import {
+  addressesToAsk,
+  type Original,
+  referencesFor,
+  replyRecipients,
+  type Sender,
+  senderAs,
+  senderFor,
+  subjectWith,
+} from './reply.ts';
 
 export function signatureText(identity: Identity | undefined): string {
   const text = identity?.textSignature.trim() || textOfNodes(sanitiseForEditor(identity?.htmlSignature ?? '')).trim();
@@ -69,7 +79,19 @@ async function withoutBcc({ accountId, blobId }: Message): Promise<BlobPart[]> {
   return [...kept, bytes.subarray(at)];
 }
 
-async function answer(kind: Extract<Start, { message: unknown }>['kind'], message: Message): Promise<DraftKeeper> {
+async function originalOf(message: Message): Promise<Original> {
+  const email = store.email(message.accountId, message.id ?? '');
+  const original = { ...message, isInSent: email !== undefined && isIn(email, 'sent') && !isIn(email, 'inbox') };
+  const addresses = addressesToAsk(message, store.identities);
+  if (addresses.length === 0) return original;
+
+  const query = ['SenderAddress/query', { accountId: store.ownId, addresses }] as const;
+  // A reply can be written without a network.
+  const [result] = await jmap([query], { retries: 0, timeoutMs: 5_000 }).catch(() => []);
+  return result ? { ...original, kinds: new Map(addresses.map((key, at) => [key, result.kinds[at]])) } : original;
+}
+
+async function answer(kind: Extract<Start, { message: unknown }>['kind'], message: Original): Promise<DraftKeeper> {
   const { accountId, id: emailId } = message;
   const shared = store.accounts.find(({ id, isOwn }) => id === accountId && !isOwn);
   const sender = senderFor(message, store.identities, shared?.name) ?? usualSender();
@@ -125,6 +147,6 @@ export async function keeperFor(start: Start): Promise<DraftKeeper | null> {
     case 'resume':
       return keepDraft(start.draft);
     default:
-      return await answer(start.kind, await start.message);
+      return await answer(start.kind, await originalOf(await start.message));
   }
 }

@@ -8,6 +8,7 @@ import { queryDeleted, recoverDeleted } from './deleted.ts';
 import { originMethods } from './origin-methods.ts';
 import { queryPeople } from './people.ts';
 import { getPreferences, setPreferences } from './preferences.ts';
+import { querySenderAddresses } from './sender-addresses.ts';
 import { settingsOf } from './settings.ts';
 
 const whileOn = (run: Method['run']): Method => ({
@@ -23,6 +24,7 @@ export const webmailMethods: MethodTable = {
   'Preferences/get': whileOn(getPreferences),
   'Preferences/set': whileOn(setPreferences),
   'Person/query': whileOn(queryPeople),
+  'SenderAddress/query': whileOn(querySenderAddresses),
   'DeletedEmail/query': whileOn(queryDeleted),
   'DeletedEmail/set': whileOn(recoverDeleted),
   ...Object.fromEntries(Object.entries(originMethods).map(([name, { run }]) => [name, whileOn(run)])),

@@ -39,6 +39,10 @@ export interface Origin {
     | 'unknown';
   /** The last hop. Null unless the message came by SMTP. */
   readonly hop: { readonly name: string; readonly address: string; readonly tls: string | null } | null;
+  /** The envelope recipient, after those of the local redirects that led to it. */
+  readonly deliveredTo: readonly string[];
+  /** The envelope recipients that other servers have noted. The sender can forge them. */
+  readonly claimedTo: readonly string[];
   readonly checks: readonly Check[];
   readonly spam: {
     readonly isSpam: boolean;
@@ -85,6 +89,17 @@ const lastValue = (fields: readonly RawField[], name: string): string =>
 const valuesOf = (fields: readonly RawField[], name: string): string[] =>
   fields.flatMap(({ lowerName, value }) => (lowerName === name ? value : []));
 
+/** Postfix and Fastmail write the address before alias expansion into a field of its own, so those fields come first. */
+const recipientFields = ['x-original-to', 'x-delivered-to', 'envelope-to', 'x-envelope-to', 'delivered-to'];
+const recipientsMax = 10;
+
+/** Each hop writes its field above the others, so the oldest is the last. */
+const recipientsIn = (fields: readonly RawField[], name: string): string[] =>
+  valuesOf(fields, name)
+    .slice(0, recipientsMax)
+    .reverse()
+    .flatMap((value) => headerForms.Addresses(value.slice(0, 1_000)).map(({ email }) => email));
+
 export async function readOrigin(message: OpenMessage): Promise<Origin> {
   const prefix = Buffer.from(message.prefix);
   const own = rawFields(prefix);
@@ -109,6 +124,8 @@ export async function readOrigin(message: OpenMessage): Promise<Origin> {
     sender,
     // The device of a colleague is not shown.
     hop: name === undefined || protocol.endsWith('A') ? null : { name, address, tls },
+    deliveredTo: recipientsIn(own, 'delivered-to'),
+    claimedTo: recipientFields.flatMap((field) => recipientsIn(all.slice(own.length), field)).slice(0, recipientsMax),
     checks,
     spam,
     junk: junkCauseOf(lastValue(own, junkField), checks, spam),

@@ -171,6 +171,7 @@ function callsWith(ids: Ids, accountId: string, other: string): Record<string, o
   add('Preferences/get', {});
   add('Preferences/set', {});
   add('Person/query', { text: 'top' }, { text: 'top@example.com' });
+  add('SenderAddress/query', { addresses: ['ann@example.org'] });
   add('DeletedEmail/query', {}, { text: secret }, { areDrafts: true });
   add('DeletedEmail/set', { recover: [ids.deleted] });
   add('Delivery/get', { emailId: ids.email }, { emailId: shared.email });
