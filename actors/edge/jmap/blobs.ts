@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { hashBody } from '../../../runtime/store/body-hash.ts';
 import { joined } from '../../mail/complete-header.ts';
-import { leavesOf } from '../../mail/mime/body-lists.ts';
+import { openContainers, type OpenedMessage, partIdsOf } from '../../mail/mime/open-containers.ts';
 import {
   noBytes,
   type OpenMessage,
@@ -57,10 +57,10 @@ const commitMs = 30_000;
 
 export const emailBlobId = (emailId: string): string => `G${emailId}`;
 
-/** @param partId the position among the parts with content, from 1 */
+/** @param partId see `partIdsOf` */
 export const partBlobId = (messageBlobId: string, partId: string): string => `P${partId}_${messageBlobId}`;
 
-const nestedParts = new RegExp(`^(?:P\\d+_){${partLevelsMax}}`);
+const nestedParts = new RegExp(`^(?:P[\\d-]+_){${partLevelsMax}}`);
 
 /** False if the blob is nested so deeply that its parts would have no ids. */
 export const mayHaveParts = (blobId: string): boolean => !nestedParts.test(blobId);
@@ -116,10 +116,12 @@ export async function findBlob(call: Call, account: Account, blobId: string): Pr
 }
 
 async function findPart(call: Call, account: Account, blobId: string): Promise<OpenBlob | null> {
-  const [, partId, outerId] = /^P([1-9]\d{0,3})_(.+)$/.exec(blobId) ?? [];
+  const [, partId = '', outerId] = /^P([1-9]\d{0,3}(?:-\d+)*)_(.+)$/.exec(blobId) ?? [];
   if (outerId === undefined || !mayHaveParts(outerId)) return null;
-  const outer = await (await findBlob(call, account, outerId))?.message();
-  const part = outer && leavesOf(outer.root)[Number(partId) - 1];
+  const outer = partId.includes('-')
+    ? await findUnpacked(call, account, outerId)
+    : await (await findBlob(call, account, outerId))?.message();
+  const part = outer && [...partIdsOf(outer)].find(([, id]) => id === partId)?.[0];
   if (outer === undefined || part === undefined) return null;
   await call.pause();
   const blob = blobOf(call, part.contentTo - part.contentFrom, () => readContent(outer, part));
@@ -127,6 +129,22 @@ async function findPart(call: Call, account: Account, blobId: string): Promise<O
   return inner === null
     ? blob
     : { ...blob, message: () => Promise.resolve({ ...inner, prefix: noBytes, read: outer.read }) };
+}
+
+/** The message that a call has unpacked last. A forward names each of its files. */
+const lastUnpacked = new WeakMap<Call, { readonly key: string; readonly message: OpenedMessage }>();
+
+async function findUnpacked(call: Call, account: Account, blobId: string): Promise<OpenedMessage | undefined> {
+  const key = `${account.id} ${blobId}`;
+  const last = lastUnpacked.get(call);
+  if (last?.key === key) return last.message;
+
+  const stored = await (await findBlob(call, account, blobId))?.message();
+  if (stored === undefined) return undefined;
+
+  const message = await openContainers(stored, { isShallow: true, reserve: (bytes) => call.reserve(bytes) });
+  lastUnpacked.set(call, { key, message });
+  return message;
 }
 
 function blobOf(call: Call, sizeBytes: number, read: () => Promise<Uint8Array>): OpenBlob {

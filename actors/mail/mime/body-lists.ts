@@ -1,5 +1,5 @@
 /** Decides which parts of a message a client shows as its body, and which as attachments (RFC 8621 §4.1.4). */
-import { decodedText, printable } from '../header-forms.ts';
+import { decodedText, headerForms, printable } from '../header-forms.ts';
 import { extendedValueText, parameterOf } from './parameters.ts';
 import type { Parameters, Part } from './structure.ts';
 import { hasText, parameterTexts } from './text.ts';
@@ -16,6 +16,17 @@ export function fileNameOf({ disposition, parameters }: Part): string | null {
     return extended === null ? decodedText(parameterOf(list, name) ?? '') : printable(extendedValueText(extended));
   };
   return textOf(disposition?.parameters ?? [], 'filename') || textOf(parameters, 'name') || null;
+}
+
+/** Returns a Content-ID without its brackets. */
+export const contentIdOf = (id: string | null): string | null =>
+  id ? (headerForms.URLs(id)?.[0] ?? headerForms.Raw(id)) : null;
+
+/** RFC 2387 §3.2. Some senders put the pictures first without naming a start. */
+export function relatedRootOf({ parameters, parts }: Part): Part {
+  const start = contentIdOf(parameterOf(parameters, 'start'));
+  const texts = parts.filter(({ type }) => type === 'text' || type === 'multipart');
+  return texts.find(({ id }) => start !== null && contentIdOf(id) === start) ?? texts[0] ?? parts[0]!;
 }
 
 /** True for a part that a mail client offers as a file. Signatures and the images that HTML embeds do not count. */
@@ -50,7 +61,8 @@ function addBodies(parts: readonly Part[], multipart: string, isInAlternative: b
   for (const [at, part] of parts.entries()) {
     const { type, subtype } = part;
     if (type === 'multipart') {
-      addBodies(part.parts, subtype, isInAlternative || subtype === 'alternative', { ...bodies });
+      const inner = subtype === 'related' ? [...new Set([relatedRootOf(part), ...part.parts])] : part.parts;
+      addBodies(inner, subtype, isInAlternative || subtype === 'alternative', { ...bodies });
       continue;
     }
     const text = type === 'text' && (subtype === 'plain' || subtype === 'html') ? subtype : null;

@@ -110,6 +110,29 @@ function readTag(html: string, from: number, attributes: Set<string> | null): nu
   return -1;
 }
 
+const pictureSourcesMax = 5_000;
+const attribute = /([^\s=/>]+)(?:\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s>]*)))?/g;
+
+/** The URLs of the images and backgrounds outside comments, scripts and style sheets. */
+export function pictureSources(html: string): ReadonlySet<string> {
+  const opening = /<!--|<(img|body|table|t[rdh]|script|style|title)(?=[\s/>])/gi;
+  const sources = new Set<string>();
+  for (let tag = opening.exec(html); tag !== null && sources.size < pictureSourcesMax; tag = opening.exec(html)) {
+    const name = tag[1]?.toLowerCase() ?? tag[0];
+    const from = opening.lastIndex;
+    const hiddenEnd = hiddenEnds.get(name);
+    opening.lastIndex = hiddenEnd === undefined ? endOfTag(html, from) : after(html, hiddenEnd, from - 2);
+    if (hiddenEnd !== undefined) continue;
+
+    for (const [, key = '', ...values] of html.slice(from, opening.lastIndex).matchAll(attribute)) {
+      if (key.toLowerCase() !== (name === 'img' ? 'src' : 'background')) continue;
+      sources.add(withoutReferences(values.join(''), 'decodeHTMLAttribute').trim());
+      break;
+    }
+  }
+  return sources;
+}
+
 let entities: typeof Entities | undefined;
 
 const characterData = (source: string): string => withoutReferences(source.replace(/[\r\n]+/g, ' '));

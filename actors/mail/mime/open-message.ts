@@ -69,7 +69,7 @@ export async function isMessage({ root, read }: OpenMessage): Promise<boolean> {
 }
 
 /** Returns the content without its transfer encoding, if that is a known one. @param to where to stop reading */
-export async function readContent(message: OpenMessage, part: Part, to: number = part.contentTo): Promise<Uint8Array> {
+export async function readContent(message: MessageParts, part: Part, to: number = part.contentTo): Promise<Uint8Array> {
   if (!isEncoded(part.encoding)) return await message.read(part.contentFrom, to);
   const pieces: Uint8Array[] = [];
   await decode(message, part, to, (piece) => pieces.push(piece));
@@ -77,7 +77,7 @@ export async function readContent(message: OpenMessage, part: Part, to: number =
 }
 
 /** Returns the length of `readContent`. */
-export async function readContentSize(message: OpenMessage, part: Part): Promise<number> {
+export async function readContentSize(message: MessageParts, part: Part): Promise<number> {
   const encodedBytes = part.contentTo - part.contentFrom;
   if (!isEncoded(part.encoding)) return encodedBytes;
   const isLarge = part.encoding === 'base64' && encodedBytes > smallBodyBytesMax;
@@ -88,7 +88,12 @@ export async function readContentSize(message: OpenMessage, part: Part): Promise
   return sizeBytes;
 }
 
-async function decode({ read }: OpenMessage, part: Part, to: number, take: (piece: Uint8Array) => void): Promise<void> {
+async function decode(
+  { read }: MessageParts,
+  part: Part,
+  to: number,
+  take: (piece: Uint8Array) => void,
+): Promise<void> {
   const decoder = contentDecoder(part.encoding)!;
   const starts: number[] = [];
   for (let at = part.contentFrom; at < to; at += sliceBytes) starts.push(at);
@@ -101,7 +106,7 @@ async function decode({ read }: OpenMessage, part: Part, to: number, take: (piec
  * Calculates the size from both ends of the content, so that opening a message does not read its attachments. Null unless the
  * lines at both ends have one length, and the bytes between them fill such lines exactly.
  */
-async function regularBase64Size({ read }: OpenMessage, { contentFrom, contentTo }: Part): Promise<number | null> {
+async function regularBase64Size({ read }: MessageParts, { contentFrom, contentTo }: Part): Promise<number | null> {
   const sample = async (from: number, to: number): Promise<string> =>
     Buffer.from(await read(from, to)).toString('latin1');
   const head = await sample(contentFrom, contentFrom + sampleBytes);

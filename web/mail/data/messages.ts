@@ -1,9 +1,10 @@
 /** Reads the headers and bodies of messages. They never change, so the latest ones are kept in memory. */
 import { ApiError } from '../../common/api.ts';
+import { isRasterType } from '../html/urls.ts';
 import { words } from '../words.ts';
-import { jmap } from './jmap.ts';
+import { jmap, type Options } from './jmap.ts';
 import { messageGone } from './threads.ts';
-import type { Email, Message } from './objects.ts';
+import type { BodyPart, Email, Message, MessageView } from './objects.ts';
 
 const messageProperties = [
   ...['blobId', 'from', 'sender', 'replyTo', 'to', 'cc', 'bcc', 'subject', 'sentAt'],
@@ -14,7 +15,18 @@ const messageProperties = [
 ];
 
 const bodyArguments = {
-  bodyProperties: ['partId', 'blobId', 'size', 'name', 'type', 'disposition', 'cid', 'charset', 'header:Content-Type'],
+  bodyProperties: [
+    'partId',
+    'blobId',
+    'size',
+    'name',
+    'type',
+    'disposition',
+    'cid',
+    'location',
+    'charset',
+    'header:Content-Type',
+  ],
   fetchTextBodyValues: true,
   fetchHTMLBodyValues: true,
   maxBodyValueBytes: 1024 * 1024,
@@ -74,8 +86,50 @@ async function readInBatch(accountId: string, id: string): Promise<Message> {
 
 async function read(accountId: string, ids: readonly string[]): Promise<Message[]> {
   const args = { accountId, ids, properties: messageProperties, ...bodyArguments };
-  const [{ list }] = await jmap([['Email/get', args]], { retries: 2 });
+  const { list } = await callWithView('Email/get', args, { retries: 2 });
   return list.map((message: Message) => ({ ...message, accountId }));
+}
+
+/** Returns the result of the call, in which each email has a `view`. */
+export async function callWithView(
+  method: 'Email/get' | 'Email/parse',
+  args: { readonly properties: readonly string[]; readonly [name: string]: unknown },
+  options: Options = {},
+): Promise<any> {
+  const call = (...more: string[]) => jmap([[method, { ...args, properties: [...args.properties, ...more] }]], options);
+  const [result] = await call('ringpost:view').catch((error: unknown) => {
+    // A node of release 0.2.0 does not know the property.
+    if (error instanceof ApiError && error.code === 'invalidArguments')
+      return call('textBody', 'htmlBody', 'attachments');
+    throw error;
+  });
+
+  for (const email of result.list ?? Object.values(result.parsed ?? {}))
+    email.view = email['ringpost:view'] ?? viewOfLists(email);
+  return result;
+}
+
+type BodyLists = Record<'textBody' | 'htmlBody' | 'attachments', readonly BodyPart[]> & Pick<Message, 'bodyValues'>;
+
+function viewOfLists({ textBody, htmlBody, attachments, bodyValues }: BodyLists): MessageView {
+  const isText = ({ type }: BodyPart): boolean => type.startsWith('text/');
+  const body = htmlBody.filter(isText);
+  const plain = textBody.filter(isText);
+  const html = body.map(({ type, partId }) => (type === 'text/html' ? bodyValues?.[partId!]?.value : '')).join('');
+
+  const media = htmlBody.filter((part) => !isText(part));
+  const others = [...new Map([...media, ...attachments].map((part) => [part.blobId, part])).values()];
+  const cids = new Set(Array.from(html.matchAll(/(?:src|background)=["']?cid:([^\s"'>]+)/gi), (match) => match[1]));
+  const inline = others.filter(({ type, cid }) => isRasterType(type) && cids.has(cid ?? ''));
+  const files = others.filter((part) => !inline.includes(part));
+  return {
+    body,
+    plain: plain.some(({ partId }, at) => partId !== body[at]?.partId) ? plain : null,
+    inline,
+    files,
+    calendar: files.find(({ type }) => type === 'text/calendar' || type === 'application/ics') ?? null,
+    isSigned: false,
+  };
 }
 
 export function prefetchMessages(emails: readonly Email[]): void {
@@ -87,7 +141,7 @@ export function prefetchMessages(emails: readonly Email[]): void {
 /** Reads an attached message. */
 export async function parseMessage(accountId: string, blobId: string): Promise<Message> {
   const args = { accountId, blobIds: [blobId], properties: messageProperties, ...bodyArguments };
-  const [{ parsed }] = await jmap([['Email/parse', args]]);
+  const { parsed } = await callWithView('Email/parse', args);
   if (!parsed?.[blobId]) throw new ApiError({ code: 'notParsable', text: words.app.notAMessage }, 200);
   return { ...parsed[blobId], accountId, id: null, blobId };
 }

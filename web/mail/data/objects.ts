@@ -55,8 +55,24 @@ export interface BodyPart {
   readonly type: string;
   readonly disposition: string | null;
   readonly cid: string | null;
+  readonly location?: string | null;
   readonly charset?: string | null;
   readonly 'header:Content-Type'?: string | null;
+}
+
+/** Says which parts of a message are its text, its pictures and its files. The texts are in `bodyValues`. */
+export interface MessageView {
+  /** The texts, and the pictures between them. */
+  readonly body: readonly BodyPart[];
+  /** The plain version of the body, if there is one that differs. */
+  readonly plain: readonly BodyPart[] | null;
+  /** The pictures that the HTML refers to. Their `cid` or `location` is spelled as in the HTML. */
+  readonly inline: readonly BodyPart[];
+  readonly files: readonly BodyPart[];
+  /** One of the files. */
+  readonly calendar: BodyPart | null;
+  /** The signature is not checked. */
+  readonly isSigned: boolean;
 }
 
 /** An opened or attached message. It never changes. */
@@ -76,6 +92,7 @@ export interface Message {
   readonly messageId: readonly string[] | null;
   readonly inReplyTo: readonly string[] | null;
   readonly references: readonly string[] | null;
+  readonly view: MessageView;
   readonly textBody: readonly BodyPart[];
   readonly htmlBody: readonly BodyPart[];
   readonly attachments: readonly BodyPart[];

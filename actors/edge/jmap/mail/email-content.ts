@@ -3,14 +3,18 @@ import { z } from 'zod';
 import { decodeText, isMisencoded } from '../../../mail/charsets.ts';
 import { headerForms, isNamedField, type RawField } from '../../../mail/header-forms.ts';
 import { convertInPieces } from '../../../mail/long-text.ts';
-import { type BodyLists, bodyListsOf, fileNameOf, hasAttachment, leavesOf } from '../../../mail/mime/body-lists.ts';
+import { type BodyLists, bodyListsOf, contentIdOf, fileNameOf, hasAttachment } from '../../../mail/mime/body-lists.ts';
 import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
+import { offeredNameOf } from '../../../mail/mime/file-types.ts';
+import { partIdsOf } from '../../../mail/mime/open-containers.ts';
 import { type OpenMessage, readContent, readContentSize, readFields } from '../../../mail/mime/open-message.ts';
 import { parameterOf } from '../../../mail/mime/parameters.ts';
 import { readPreview } from '../../../mail/mime/preview.ts';
 import { isEncoded } from '../../../mail/mime/read-structure.ts';
 import type { Part } from '../../../mail/mime/structure.ts';
 import { envelopeField } from '../../../mail/mime/summary.ts';
+import { hasText } from '../../../mail/mime/text.ts';
+import { type MessageView, readView } from '../../../mail/mime/view.ts';
 import { partBlobId } from '../blobs.ts';
 import { type Call, invalidArguments } from '../call.ts';
 import { bodyValuesBytesMax, jsonBytes } from '../memory.ts';
@@ -39,7 +43,7 @@ export const defaultContentNames: readonly string[] = [
   ...['messageId', 'inReplyTo', 'references', 'sender', 'from', 'to', 'cc', 'bcc', 'replyTo', 'subject', 'sentAt'],
   ...['hasAttachment', 'preview', 'bodyValues', 'textBody', 'htmlBody', 'attachments'],
 ];
-const contentNames = [...defaultContentNames, 'headers', 'bodyStructure', 'ringpost:origin'];
+const contentNames = [...defaultContentNames, 'headers', 'bodyStructure', 'ringpost:origin', 'ringpost:view'];
 /** RFC 8621 §4.2 */
 const defaultPartNames = 'partId blobId size name type charset disposition cid language location'.split(' ');
 const partNames = [...defaultPartNames, 'headers', 'subParts'];
@@ -77,12 +81,14 @@ const encodedBytesPerByteMax = 8;
 export class EmailContent {
   readonly #call: Call;
   readonly #wanted: Wanted;
-  readonly #message: OpenMessage;
+  /** The stored tree. Once there is a view, `read` also serves its parts. */
+  #message: OpenMessage;
   readonly #blobId: string;
   readonly #isUnreadable: boolean;
-  readonly #partIds: ReadonlyMap<Part, string>;
+  readonly #partIds: Map<Part, string>;
   readonly #sizes = new Map<Part, number>();
   #valueBytesLeft = bodyValuesBytesMax();
+  #view: MessageView | undefined;
   #lists: BodyLists | undefined;
   /** Only one header is kept: those of all parts could be millions of objects. */
   #lastHeader: { readonly part: Part; readonly fields: readonly RawField[] } | undefined;
@@ -94,7 +100,7 @@ export class EmailContent {
     this.#message = message;
     this.#blobId = blobId;
     this.#isUnreadable = isUnreadable;
-    this.#partIds = new Map(leavesOf(message.root).map((part, at) => [part, `${at + 1}`]));
+    this.#partIds = new Map(partIdsOf(message));
   }
 
   /** Adds the wanted properties that the email does not have yet. */
@@ -114,6 +120,42 @@ export class EmailContent {
     return (this.#lists ??= bodyListsOf(this.#message.root));
   }
 
+  get #wantsView(): boolean {
+    return this.#wanted.content.includes('ringpost:view');
+  }
+
+  async #readView(): Promise<MessageView> {
+    if (this.#view !== undefined) return this.#view;
+
+    const isBrief = this.#isUnreadable || !this.#wantsView;
+    const view = await readView(this.#message, { isBrief, reserve: (bytes) => this.#call.reserve(bytes) });
+    for (const [part, id] of view.message.ids ?? []) this.#partIds.set(part, id);
+    this.#message = { ...this.#message, read: view.message.read };
+    return (this.#view = view);
+  }
+
+  async #viewProperty(): Promise<object> {
+    const view = await this.#readView();
+    const list = async (parts: readonly Part[], factsOf: (part: Part) => object): Promise<object[]> =>
+      (await this.#parts(parts)).map((stored, at) => {
+        const facts = Object.entries(factsOf(parts[at]!)).filter(([name]) => name in stored);
+        return { ...stored, ...this.#spent(Object.fromEntries(facts)) };
+      });
+    const asFile = (part: Part): object => ({ name: offeredNameOf(part), ...view.references.get(part) });
+    const asBody = (part: Part): object =>
+      hasText(part) ? { type: part.subtype === 'html' ? 'text/html' : 'text/plain' } : asFile(part);
+
+    const files = await list(view.files, asFile);
+    return {
+      body: await list(view.body, asBody),
+      plain: view.plain && (await list(view.plain, asBody)),
+      inline: await list(view.inline, asFile),
+      files,
+      calendar: view.calendar && this.#spent(files[view.files.indexOf(view.calendar)]),
+      isSigned: view.isSigned,
+    };
+  }
+
   async #property(name: string): Promise<unknown> {
     const { root, read, envelope } = this.#message;
     switch (name) {
@@ -123,6 +165,8 @@ export class EmailContent {
         return this.#spent((await readPreview(read, root)).toWellFormed());
       case 'ringpost:origin':
         return this.#isUnreadable ? null : this.#spent(await readOrigin(this.#message));
+      case 'ringpost:view':
+        return await this.#viewProperty();
       case 'bodyValues':
         return await this.#bodyValues();
       case 'bodyStructure':
@@ -190,7 +234,7 @@ export class EmailContent {
       case 'disposition':
         return text(part.disposition?.type);
       case 'cid':
-        return part.id === null ? null : (headerForms.URLs(part.id)?.[0] ?? text(part.id));
+        return contentIdOf(part.id);
       case 'language':
         return part.languages.length === 0 ? null : part.languages.map(text);
       default:
@@ -210,15 +254,21 @@ export class EmailContent {
 
   async #bodyValues(): Promise<object> {
     const { fetchTextBodyValues, fetchHTMLBodyValues, fetchAllBodyValues } = this.#wanted;
-    const parts = new Set([
-      ...(fetchAllBodyValues ? this.#partIds.keys() : []),
+    const view = this.#wantsView ? await this.#readView() : null;
+    const viewed = [
+      ...(view && (fetchAllBodyValues || fetchHTMLBodyValues) ? view.body : []),
+      ...(view && (fetchAllBodyValues || fetchTextBodyValues) ? (view.plain ?? view.body) : []),
+    ];
+    const stored = [
+      ...(fetchAllBodyValues ? partIdsOf(this.#message).keys() : []),
       ...(fetchTextBodyValues ? this.#bodyLists.textBody : []),
       ...(fetchHTMLBodyValues ? this.#bodyLists.htmlBody : []),
-    ]);
+    ];
+    const parts = new Set([...viewed.filter(hasText), ...stored.filter(({ type }) => type === 'text')]);
     const values: Record<string, object> = {};
     const lengthOf = (part: Part): number => part.contentTo - part.contentFrom;
     // The smallest first, so that the larger ones share what those leave.
-    const texts = [...parts].filter(({ type }) => type === 'text').sort((a, b) => lengthOf(a) - lengthOf(b));
+    const texts = [...parts].sort((a, b) => lengthOf(a) - lengthOf(b));
     for (const [at, part] of texts.entries())
       values[this.#partIds.get(part)!] = await this.#bodyValue(
         part,
