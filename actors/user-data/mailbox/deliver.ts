@@ -62,7 +62,7 @@ interface Delivery {
   readonly copies: Map<FolderId, { readonly uid: Uid; readonly isNew: boolean }>;
   readonly filtering: FilterProgress;
   /** It applies unless another recipient gets a copy. */
-  discard?: readonly [Recipient, Discard];
+  discard?: readonly [HiddenCopy, Discard];
 }
 
 /** Accepts a message for a single mailbox, directly from an edge. @throws `noSuchMailbox` */
@@ -220,7 +220,7 @@ function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan |
     preserveHidden(box, message, hiddenCopyOf(turn, recipient), defaultFolders.get(recipient.folder));
   if (plan?.keepMs !== undefined && places.length === 0) {
     const reason = `${isRejected ? 'rejected' : plan.redirects.length > 0 ? 'redirected' : 'discarded'} by a Sieve script`;
-    delivery.discard ??= [recipient, { reason, folder: recipient.folder, keepMs: plan.keepMs }];
+    delivery.discard ??= [hiddenCopyOf(turn, recipient), { reason, folder: recipient.folder, keepMs: plan.keepMs }];
   }
   const [first = notStored, ...more] = places;
   // After a bounce, the sender may send the same message again. The retry of an API call is not such a resend.

@@ -10,8 +10,8 @@ import type { IncomingMessage } from '../../mail/message.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { contentOf } from './messages.ts';
 import { findMailbox, type OpenMailbox } from './open-mailbox.ts';
-import { preserve } from './preserved.ts';
-import { defaultFolders, type Discard, noFolder, type Preserve } from './protocol.ts';
+import { hiddenIdOf, preserve, preservesMail } from './preserved.ts';
+import { defaultFolders, type Discard, type HiddenCopy, noFolder, type Preserve } from './protocol.ts';
 import { adoptRetention, assumedQuotaBytes, boundPeriods, putKept } from './retention.ts';
 import { sizeOf } from './rows.ts';
 
@@ -21,13 +21,13 @@ const countedBytesMin = 8 * 1024;
 
 export function receiveHidden(turn: Turn, command: Preserve): Record<string, never> {
   const { message, copy } = command;
-  const { discard, recipients, prefix = new Uint8Array(0) } = copy;
+  const { discard } = copy;
   preserve(turn, command);
 
   const box = findMailbox(turn);
   if (box === null || discard === undefined) return {};
 
-  keepDiscarded(box, message, { address: recipients[0] ?? '', prefix }, discard);
+  keepDiscarded(box, message, copy, discard);
   box.save();
   return {};
 }
@@ -36,11 +36,13 @@ export function receiveHidden(turn: Turn, command: Preserve): Record<string, nev
 export function keepDiscarded(
   box: OpenMailbox,
   incoming: IncomingMessage,
-  { address, prefix }: { readonly address: string; readonly prefix: Uint8Array },
+  copy: HiddenCopy,
   { folder, keepMs, ...terms }: Discard,
 ): void {
   const { turn, head } = box;
   const { mailId } = incoming;
+  const { prefix = new Uint8Array(0) } = copy;
+  const address = copy.recipients[0] ?? '';
   const { minimumMs = 0 } = terms;
   const fingerprint = digest(['discard', mailId, incoming.body.hash]);
   if (keepMs + minimumMs === 0 || isCanaryMailbox(turn.key) || knownDelivery(box, fingerprint) !== null) return;
@@ -59,7 +61,8 @@ export function keepDiscarded(
   const message = contentOf(box, incoming, prefix, address);
   const countedBytes = Math.max(countedBytesMin, sizeOf(message));
   const place = { folderName: folder, specialUse: defaultFolders.get(folder) ?? null, withFolder: false };
+  const link = preservesMail(head) && { preservedId: hiddenIdOf(incoming, copy) };
   head.discards = (head.discards ?? 0) + 1;
-  putKept(box, [turn.latestMs, noFolder, head.discards], { ...place, ...terms, countedBytes, message });
+  putKept(box, [turn.latestMs, noFolder, head.discards], { ...place, ...terms, ...link, countedBytes, message });
   rememberDelivery(box, fingerprint, [noFolder, 0, mailId]);
 }

@@ -121,9 +121,18 @@ export function preserveRemoved(box: Box, folder: Folder, message: MessageRow, t
   store(box, contentKeyOf(message), message, uses, () => deletedFrom(fullNameOf(turn, folder.row), message));
 }
 
+/** True for a discarded message that was also preserved when it arrived, and still is. */
+export const hasHiddenCopy = (view: View, { preservedId }: KeptRow): boolean =>
+  preservedId !== undefined && view.get(preservedKey(preservedId)) !== undefined;
+
+export const hiddenIdOf = (
+  { mailId, body }: Pick<IncomingMessage, 'mailId' | 'body'>,
+  { reason, recipients }: Pick<HiddenCopy, 'reason' | 'recipients'>,
+): string => hash('sha256', JSON.stringify([mailId, body.hash, reason, recipients]), 'base64url').slice(0, 22);
+
 /** Call it when a kept message is dropped. It may have been deleted before the hold or the minimum began. */
 export function preserveKept(box: Box, folderId: FolderId, kept: KeptRow): void {
-  if (!preservesMail(box.head)) return;
+  if (!preservesMail(box.head) || hasHiddenCopy(box.turn, kept)) return;
   const { message, folderName, specialUse } = kept;
   const row = box.turn.get<FolderRow>(folderKey(folderId));
   const uses = row === undefined ? [specialUse ?? '*'] : usesOfFolder(box.turn, { id: folderId, row });
@@ -146,7 +155,7 @@ export function preserveHidden(
   use = reason === 'sent' ? '\\Sent' : 'INBOX',
 ): void {
   if (!preservesMail(box.head)) return;
-  const id = hash('sha256', JSON.stringify([mailId, body.hash, reason, recipients]), 'base64url').slice(0, 22);
+  const id = hiddenIdOf({ mailId, body }, { reason, recipients });
   const message: MessageRow = {
     modSeq: 0,
     emailId: id,

@@ -256,6 +256,8 @@ export interface KeptRow extends Partial<KeptTerms> {
   readonly hasBodyTag?: true;
   /** Its share of the bound. Absent in the rows of earlier releases, which do not count. */
   readonly countedBytes?: number;
+  /** For a discarded message, the id of the copy that a hold or a minimum may have preserved when it arrived. */
+  readonly preservedId?: string;
   readonly message: MessageRow;
 }
 

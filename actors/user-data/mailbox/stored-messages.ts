@@ -2,13 +2,15 @@
  * Lists the messages of all folders and the kept ones, for a reader that must miss none while the owner moves or deletes them.
  *
  * A changed message moves to the end of the feed, and a deleted one to the end of the kept rows. Both are read in one view, so the
- * list is complete once both are exhausted. A message can appear more than once.
+ * list is complete once both are exhausted. A message can appear more than once. A discarded message that has a preserved copy is
+ * left to the list of those.
  */
 import type { View } from '../../../runtime/actor/actor.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { skipIfCold } from '../../../runtime/store/cold-reads.ts';
 import { rowsAsked } from './bulk.ts';
 import { fullNameOf } from './folder-names.ts';
+import { hasHiddenCopy } from './preserved.ts';
 import type { FolderId, MailboxAnswers, MailboxQuery, StoredMessage } from './protocol.ts';
 import {
   type FeedRow,
@@ -47,7 +49,8 @@ export function storedMessages(
   });
   const left = limit - feed.length;
   const rows = left === 0 ? [] : view.range<KeptRow>({ prefix: ['k'], from: keptKey(keptAfter), limit: left });
-  const kept = rows.map(({ key, value: { folderName, specialUse, message } }): StoredMessage => {
+  const unpreserved = rows.filter(({ value }) => !hasHiddenCopy(view, value));
+  const kept = unpreserved.map(({ key, value: { folderName, specialUse, message } }): StoredMessage => {
     const [deletedMs, folderId, uid] = keptIdOf(key);
     return { folderName, specialUse, deletedMs, message: messageOf(folderId, uid, message) };
   });

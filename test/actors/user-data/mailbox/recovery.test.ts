@@ -93,6 +93,24 @@ void test('what a script discards is kept, unless another recipient stores it', 
   );
 });
 
+void test('a hold lists and preserves each discarded message once, also one from before it', () => {
+  const box = new MailboxBench();
+  const recipient = { ...sampleRecipient(), filter: { ...keeping, stores: [], keepMs } };
+  const counts = () => [
+    box.query({ kind: 'storedMessages', since: 0, keptAfter: [0, 0, 0], limit: 50 }).messages.length,
+    box.query({ kind: 'preservedMessages', after: '', limit: 50 }).length,
+  ];
+
+  discard(box, {});
+  box.ask({ kind: 'placeHold', address: 'ann@example.org', note: 'case', by: 'eve' });
+  discard(box, {});
+  box.ask({ kind: 'deliver', message: sampleMail(), recipient });
+  assert.deepEqual([kept(box).length, counts()], [3, [1, 2]]);
+
+  box.advance(keepMs + hourMs);
+  assert.deepEqual([kept(box).length, counts()], [0, [0, 3]]);
+});
+
 void test('a flood of discarded mail stops at its own bound, and blocks no deletion', () => {
   const box = new MailboxBench({ quotaBytes: 1_000_000 });
   for (let i = 0; i < 3; i++) discard(box, {}, sampleMail({ sizeBytes: gibibyte }));
