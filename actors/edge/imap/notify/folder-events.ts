@@ -39,7 +39,7 @@ export class FolderEvents {
     this.#reported = state;
     const isWatched = this.#testFor(null, state.subscriptions);
     const closed = state.folders.filter((each) => !isReadable(each) && isWatched(each));
-    const statuses = this.#statusLines(state);
+    const statuses = this.#statusLines(state, true);
     return [
       ...this.#listLines(state, new Map(closed.map(({ name }) => [name, null]))),
       ...(this.#request.wantsStatus ? statuses : []),
@@ -123,7 +123,7 @@ export class FolderEvents {
   }
 
   /** RFC 5465 §5.1 to §5.3. */
-  #statusLines({ folders, subscriptions }: MailboxState): readonly string[] {
+  #statusLines({ folders, subscriptions }: MailboxState, isInitial = false): readonly string[] {
     const [isWanted, wantsFlags] = [
       this.#testFor('MessageNew', subscriptions),
       this.#testFor('FlagChange', subscriptions),
@@ -143,7 +143,9 @@ export class FolderEvents {
         known?.uidValidity === uidValidity && known.uidNext === uidNext && known.messages === messages;
       const hasFlags = wantsFlags(listed);
       if (hasSameMessages && !(hasFlags && (hasModSeq || known.unseen !== unseen))) continue;
-      const more = `${hasFlags ? ` UNSEEN ${unseen}` : ''}${hasModSeq ? ` HIGHESTMODSEQ ${highestModSeq}` : ''}`;
+      // RFC 5465 §3.1 asks whether the server supports CONDSTORE, and §5.1 whether the client has enabled it.
+      const showsModSeq = hasModSeq || (isInitial && hasFlags);
+      const more = `${hasFlags ? ` UNSEEN ${unseen}` : ''}${showsModSeq ? ` HIGHESTMODSEQ ${highestModSeq}` : ''}`;
       lines.push(
         `STATUS ${this.#format(name)} (MESSAGES ${messages} UIDNEXT ${uidNext} UIDVALIDITY ${uidValidity}${more})`,
       );

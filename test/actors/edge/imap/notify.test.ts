@@ -80,7 +80,7 @@ void test('selected-delayed withholds expunges and unwanted flags, but not new m
 void test('other folders are reported with STATUS', async () => {
   const { client, causes } = await sessions();
   const said = await ok(client, `NOTIFY SET STATUS (mailboxes (INBOX Sent Missing) (${messages} FlagChange))`);
-  assert.match(said, /^\* STATUS "Sent" \(MESSAGES 0 UIDNEXT 1 UIDVALIDITY \d+ UNSEEN 0\)\r\nt OK/);
+  assert.match(said, /^\* STATUS "Sent" \(MESSAGES 0 UIDNEXT 1 UIDVALIDITY \d+ UNSEEN 0 HIGHESTMODSEQ \d+\)\r\nt OK/);
   for (const name of ['INBOX', 'Junk']) await causes(appending(name));
   await causes(appending('Sent'), /STATUS "Sent" \(MESSAGES 1 UIDNEXT 2 /);
   await ok(client, 'UNSELECT');
