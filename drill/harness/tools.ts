@@ -69,6 +69,7 @@ export const packageOf = {
   strace: 'strace',
   swaks: 'swaks',
   'systemd-analyze': 'systemd',
+  thunderbird: 'thunderbird',
   unbound: 'unbound',
   zsh: 'zsh',
 } as const;

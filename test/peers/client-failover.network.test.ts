@@ -1,77 +1,25 @@
 /** Three nodes share one name and a certificate from pebble. mbsync is set up from autoconfig, and its node is killed. */
 // Tier: long
 import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
-import type { CheckReport } from '../../actors/admin/doctor/checks.ts';
+import { test } from 'node:test';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
-import { startCluster } from '../../drill/harness/process-cluster.ts';
-import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
-import { requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
-import type { CertificateRow } from '../../runtime/node/certificates-port.ts';
-import { startFakeDns } from '../../drill/harness/fake-dns.ts';
-import { writeCertificate } from '../support/process-certificate.ts';
-import { atEnd, fewShards, tempDir } from '../support/process-place.ts';
+import {
+  addresses,
+  autoconfig,
+  findingsAt,
+  name,
+  password,
+  requiresClient,
+  startWorld,
+  user,
+} from './one-name-cluster.ts';
 import { enterOwnNetwork } from './own-network.ts';
-import { startPebble } from './pebble.ts';
 
 enterOwnNetwork();
-
-const [name, autoconfig, user] = ['mail.example.org', 'autoconfig.example.org', 'ann@example.org'];
-const addresses = ['127.0.0.11', '127.0.0.12', '127.0.0.13'];
-const ports = { acme: 80, https: 443, submissions: 465, imaps: 993 };
-
-async function startWorld(t: TestContext) {
-  const directory = tempDir(t);
-  const dns = await startFakeDns(new Map([name, autoconfig].map((host) => [`A ${host}`, addresses])));
-  atEnd(t, () => dns.stop());
-  const setsOf: Record<string, string[]> = {};
-  for (const [at, address] of addresses.entries()) {
-    dns.zone.set(`A mx${at + 1}.example.org`, [address]);
-    const listeners = Object.entries(ports).map(([key, port]) => `${key}.listen=${address}:${port}`);
-    setsOf[`n${at + 1}`] = [`hostname=mx${at + 1}.example.org`, ...listeners];
-  }
-  const tlsFiles = await writeCertificate(join(directory, 'pebble'), 'localhost');
-  const sets = [`dns.servers=${dns.address}`, `acme.caFile=${tlsFiles[0]}`];
-  const cluster = await startCluster({ nodes: 3, shards: fewShards, directory, proxies: false, sets, setsOf });
-  atEnd(t, () => cluster.close());
-  const pebble = await startPebble(t, {
-    directory,
-    tlsFiles,
-    dnsServer: dns.address,
-    httpPort: ports.acme,
-    tlsPort: ports.https,
-  });
-  const file = (base: string, lines: readonly string[]): string => {
-    writeFileSync(join(directory, base), `${lines.join('\n')}\n`);
-    return join(directory, base);
-  };
-  const root = file('root.pem', [pebble.rootPem]);
-  const hosts = file(
-    'hosts',
-    addresses.map((address) => `${address} ${name} ${autoconfig}`),
-  );
-  /** Runs a client in a mount namespace of its own, in which the names resolve to all nodes. */
-  const run = async (...words: string[]): Promise<string> => {
-    const script = 'mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"';
-    return expectDone(
-      await runCommand('unshare', ['--mount', 'sh', '-c', script, hosts, ...words]),
-      words.join(' '),
-    ).toString();
-  };
-  const get = (url: string): Promise<string> => run('curl', '-sSf', '--noproxy', '*', '--cacert', root, url);
-  return { directory, cluster, pebble, root, file, run, get };
-}
-
-async function findingsAt(node: ClusterNode): Promise<string[]> {
-  const { stdout } = await node.cli(['doctor', '--only', 'clients', '--json']);
-  const { checks } = JSON.parse(stdout.toString()) as { checks: CheckReport[] };
-  return checks.flatMap(({ findings }) => findings.map(({ code }) => code));
-}
 
 async function deliver(node: ClusterNode): Promise<void> {
   const client = new SmtpClient({ port: node.smtpPort });
@@ -81,27 +29,11 @@ async function deliver(node: ClusterNode): Promise<void> {
   await client.quit();
 }
 
-const options =
-  spawnSync('unshare', ['--net', '--mount', 'true']).status === 0
-    ? requiresTool('pebble', 'curl', 'ip', 'mbsync', 'python3')
-    : { skip: 'needs the right to create namespaces' };
+const options = requiresClient('curl', 'mbsync', 'python3');
 
 void test('a client that was set up from autoconfig continues after its node is killed', options, async (t) => {
-  const { directory, cluster, pebble, root, file, run, get } = await startWorld(t);
+  const { directory, cluster, root, file, run, get } = await startWorld(t);
   const n1 = cluster.node('n1');
-  await n1.ask(['domain', 'add', 'example.org']);
-  const password = 'the password of ann';
-  expectDone(await n1.cli(['account', 'add', user, '--password-stdin'], password), 'account add');
-  deepEqual(await findingsAt(n1), ['noClientHostname']);
-  await n1.ask(['set', 'clients.hostname', name]);
-  deepEqual(await findingsAt(n1), Array(3).fill('clientCertificateMissing'));
-  await n1.ask(['set', 'acme.directory', pebble.directoryUrl]);
-  await n1.ask(['set', 'acme.enabled', 'true']);
-  const areIssued = async (): Promise<boolean> => {
-    const rows = (await n1.life.admin<CertificateRow[]>('certificate-list', {}, 30_000).catch(() => [])) ?? [];
-    return rows.filter(({ state }) => state === 'valid').length === 5 && (await findingsAt(n1)).length === 0;
-  };
-  await until('all nodes have the certificates', areIssued, 120_000, 250);
 
   const xml = await get(`https://${autoconfig}/mail/config-v1.1.xml?emailaddress=${user}`);
   const [, host, port] =
