@@ -7,6 +7,7 @@ import { fail } from 'node:assert/strict';
 import { test } from 'node:test';
 import { actorWalls } from './actor-walls.ts';
 import { bannedCalls, neededAllowances } from './banned-calls.ts';
+import { browserApis } from './browser-apis.ts';
 import { actorAreas, clusterLayers } from './layers.ts';
 import { kebabNames, tellingNames } from './file-names.ts';
 import { importDirections } from './import-directions.ts';
@@ -29,6 +30,7 @@ const rules: readonly Rule[] = [
   bannedCalls,
   neededAllowances,
   inlineWaits,
+  browserApis,
   fileLength,
   functionLength,
   tellingNames,

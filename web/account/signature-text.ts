@@ -22,7 +22,7 @@ const decoded = (html: string): string =>
 
 /** Returns null unless it is a web, email or phone link. */
 export function linkOf(text: string): string | null {
-  const url = URL.parse(text);
+  const url = URL.canParse(text) ? new URL(text) : null;
   return url !== null && ['https:', 'http:', 'mailto:', 'tel:'].includes(url.protocol) ? url.href : null;
 }
 

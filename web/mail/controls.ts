@@ -105,8 +105,8 @@ function MenuList({ label, items, anchor, close }: MenuListProps): VNode<any> {
   const menu = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const element = menu.current!;
-    // The top layer is not clipped by the pane around the button.
-    element.showPopover();
+    // The top layer is not clipped by the pane around the button. Firefox has it from version 125.
+    element.showPopover?.();
     const [at, { width, height }] = [anchor.getBoundingClientRect(), element.getBoundingClientRect()];
     const left = at.left + width + 8 > innerWidth ? at.right - width : at.left;
     const top = at.bottom + height + 12 > innerHeight ? at.top - height - 4 : at.bottom + 4;

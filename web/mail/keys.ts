@@ -1,5 +1,6 @@
 /** The keyboard shortcuts, which are Gmail's. A space separates the keys of a sequence. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { shortcutKey } from '../common/keyboard.ts';
 
 export const keyGroups = {
   move: {
@@ -83,17 +84,21 @@ export function useKeys(handlers: Handlers): void {
   }, []);
 }
 
+/** Some layouts type `#` and `[` with AltGr, which Windows reports as Ctrl and Alt, or with Option on a Mac. */
+function isCommand(event: KeyboardEvent): boolean {
+  const isOption = event.altKey && !event.ctrlKey && navigator.userAgent.includes('Mac OS');
+  if (isOption || event.getModifierState('AltGraph')) return event.metaKey || /\w/.test(event.key);
+  return event.metaKey || event.ctrlKey || event.altKey;
+}
+
 /** Listens in the page. A frame passes its own events here. */
 export function handleKey(event: KeyboardEvent): void {
-  const { key, timeStamp } = event;
-  // Windows reports AltGr, which types `#` and `[` in some layouts, as Ctrl and Alt.
-  const isCommand = event.metaKey || ((event.ctrlKey || event.altKey) && !event.getModifierState('AltGraph'));
-  if (event.defaultPrevented || event.isComposing || isCommand || key === undefined || key === 'Shift') return;
+  const { timeStamp } = event;
+  const typed = shortcutKey(event);
+  if (event.defaultPrevented || isCommand(event) || typed === 'Shift') return;
   const typing = 'input:not([type=checkbox]), textarea, select, [contenteditable=true], .composer';
   if ((event.target as Element).closest?.(typing) || document.querySelector('dialog:modal, [role=menu]')) return;
-  if (key.length === 1 && !hasCharacterKeys) return;
-  // With Caps Lock, only Shift makes a capital.
-  const typed = /^[a-z]$/i.test(key) ? (event.shiftKey ? key.toUpperCase() : key.toLowerCase()) : key;
+  if (typed.length === 1 && !hasCharacterKeys) return;
   const isSecond = prefix.key !== '' && Math.abs(timeStamp - prefix.atMs) < sequenceMs;
   const name = namesByKey.get(isSecond ? `${prefix.key} ${typed}` : typed);
   prefix = { key: name === undefined && (typed === 'g' || typed === '*') ? typed : '', atMs: timeStamp };

@@ -1,5 +1,6 @@
 /** Starts an app behind the sign-in pages, and returns to them when the session ends. */
 import { type ComponentType, Fragment, h, render, type VNode } from 'preact';
+import { guardComposition } from '../common/keyboard.ts';
 import type { Realm, SessionState, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { ApiError, setCredentials } from '../common/api.ts';
 import { confirmed, Dialog, showDialog } from '../common/dialog.ts';
@@ -36,6 +37,7 @@ const unsavedQuestion = {
 };
 
 export function startApp(realm: Realm, app: ComponentType<Session>, { isWebmail = false }: Options = {}): void {
+  guardComposition();
   if (isWebmail) removeAllControls();
   else escapeAllText();
   const gate = new Gate(realm, app, isWebmail);

@@ -33,7 +33,8 @@ const allAccounts = (): string[] => store.accounts.map(({ id }) => id);
 
 /** Resolves when the socket has closed, to true if it has worked. */
 function listen(signal: AbortSignal): Promise<boolean> {
-  const { promise, resolve } = Promise.withResolvers<boolean>();
+  let resolve: (hasWorked: boolean) => void;
+  const promise = new Promise<boolean>((settle) => (resolve = settle));
   const socket = new WebSocket(`${location.origin.replace('http', 'ws')}/jmap/ws`, 'jmap');
   const say = (message: object): void => socket.send(JSON.stringify(message));
   let [hasWorked, isAlive, sessionState] = [false, true, ''];

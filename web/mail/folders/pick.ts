@@ -68,7 +68,7 @@ function Picker({ accountId, options: { isOffered = takesMail, isChecked }, clos
     // Enter can come before the last letter has been rendered.
     const chosen = choicesFor((event.currentTarget as HTMLInputElement).value)[active];
     if (step !== undefined) setActive((active + step) % Math.max(1, choices.length));
-    else if (event.key === 'Enter' && chosen && !event.isComposing) void attempt(chosen.pick);
+    else if (event.key === 'Enter' && chosen) void attempt(chosen.pick);
     else return;
     event.preventDefault();
   };

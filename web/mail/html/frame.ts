@@ -8,6 +8,7 @@ import { watchInput } from '../../common/api.ts';
 import { ErrorNotice } from '../../common/states.ts';
 import { asError } from '../../common/use-load.ts';
 import type { BodyPart, Message } from '../data/objects.ts';
+import { forwardKeys } from './frame-keys.ts';
 import { loadFrame, loadParser, parserWindow, takeSpare } from './frames.ts';
 import { loadInlineImages } from './images.ts';
 import { guardLinks, prepareLinks } from './links.ts';
@@ -106,15 +107,6 @@ function followSize(frame: HTMLIFrameElement, root: HTMLElement, body: HTMLEleme
   return { fit, stop };
 }
 
-/** Events do not leave a frame, but the page's shortcuts and idle timer need them. */
-function forwardEvents(frame: HTMLIFrameElement, content: Document): void {
-  content.addEventListener('keydown', (event) => {
-    const activates = event.key === 'Enter' && (event.target as Element).closest('a, area, summary') !== null;
-    if (!activates && !frame.dispatchEvent(new KeyboardEvent('keydown', event))) event.preventDefault();
-  });
-  watchInput(content);
-}
-
 interface Shown {
   fold(isFolded: boolean): void;
   stop(): void;
@@ -131,7 +123,9 @@ function fill(frame: HTMLIFrameElement, { root, hasColours, ...facts }: Purified
   foldQuote?.(props.foldsQuote === true);
   frame.title = props.title;
   frame.className = hasColours ? 'designed' : '';
-  forwardEvents(frame, content);
+  // Events do not leave a frame, but the page's shortcuts and idle timer need them.
+  forwardKeys(frame, content);
+  watchInput(content);
   content.documentElement.replaceWith(root);
   guardLinks(root);
   // A message without a background of its own needs a margin on the light sheet.

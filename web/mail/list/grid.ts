@@ -4,6 +4,7 @@
  */
 import { h, type RefObject, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useReducer, useRef } from 'preact/hooks';
+import { shortcutKey } from '../../common/keyboard.ts';
 import { attempt } from '../controls.ts';
 import { useSendTimes } from '../drafts/scheduled.ts';
 import { currentRoute } from '../routes.ts';
@@ -194,7 +195,7 @@ function handleKey(controller: ListController, event: KeyboardEvent): void {
   else if (to !== undefined) controller.moveTo(to);
   else if (key === 'Enter' && !isCommand) void attempt(() => controller.open());
   else if (key === ' ') void attempt(() => controller.toggle());
-  else if (key === 'a' && isCommand) controller.select('all');
+  else if (shortcutKey(event) === 'a' && isCommand) controller.select('all');
   else return;
   event.preventDefault();
 }

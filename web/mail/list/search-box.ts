@@ -113,7 +113,6 @@ export function SearchBox({ isBusy, onTyping, onLeave }: SearchBoxProps): VNode<
     const { key } = event;
     const { value } = input.current!;
     const choices = suggestions.length + 1;
-    if (event.isComposing) return;
     if (key === 'Enter' && suggestions[active]) pick(suggestions[active]);
     else if ((key === 'ArrowDown' || key === 'ArrowUp') && choices > 1)
       setActive((at) => ((at + 1 + (key === 'ArrowDown' ? 1 : choices - 1)) % choices) - 1);

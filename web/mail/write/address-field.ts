@@ -152,7 +152,7 @@ export function Recipients({ keeper, field, children }: FieldProps): VNode<any> 
 
   const onInput = (event: InputEvent): void => {
     const { value } = input.current!;
-    if (!event.isComposing && /[,; ]$/.test(value) && isComplete(value)) {
+    if (!event.isComposing && /[,; ，；、،]$/.test(value) && isComplete(value)) {
       input.current!.value = '';
       commit(keeper, field, value);
     } else keeper.update({ typed: { ...keeper.draft.typed, [field]: value } });
@@ -168,7 +168,7 @@ export function Recipients({ keeper, field, children }: FieldProps): VNode<any> 
   const onKeyDown = (event: KeyboardEvent): void => {
     const { value, selectionEnd, previousElementSibling } = input.current!;
     const { key } = event;
-    if (event.isComposing || event.ctrlKey || event.metaKey) return;
+    if (event.ctrlKey || event.metaKey) return;
     // The suggestions for an earlier text may name someone else.
     const chosen = found.text === value ? addresses[active] : undefined;
     if (key === 'Tab' && chosen && !event.shiftKey) return commit(keeper, field, chosen);

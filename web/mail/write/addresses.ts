@@ -52,6 +52,7 @@ function normalised(text: string): string {
       .replace(/(?<![^\s -~])[\u200c\u200d]+|[\u200c\u200d](?![^\s -~])/g, '')
       .replace(/\p{Zs}/gu, ' ')
       .replace(/[“”„«»]/g, '"')
+      .replace(/[、،]/g, ',')
       .replace(/[，；＠＜＞]/g, (wide) => wide.normalize('NFKC'))
       .replace(/[、،]/g, ',')
       // Outlook repeats each address as a link: ann@example.org<mailto:ann@example.org>.

@@ -1,6 +1,7 @@
 /** The panel of one draft. The draft itself lives in its keeper, so the panel can be mounted again at any time. */
 import { h, type VNode } from 'preact';
 import { useLayoutEffect, useReducer, useRef, useState } from 'preact/hooks';
+import { shortcutKey } from '../../common/keyboard.ts';
 import { attempt, IconButton, Menu } from '../controls.ts';
 import { useStore } from '../data/store.ts';
 import type { DraftKeeper } from '../drafts/draft.ts';
@@ -171,8 +172,8 @@ export function Composer(props: ComposerProps): VNode<any> {
   );
 
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.defaultPrevented || event.isComposing) return;
-    const key = `${(event.ctrlKey || event.metaKey) && !event.altKey ? 'Ctrl+' : ''}${event.key}`;
+    if (event.defaultPrevented) return;
+    const key = `${(event.ctrlKey || event.metaKey) && !event.altKey ? 'Ctrl+' : ''}${shortcutKey(event)}`;
     if (key === 'Ctrl+Enter' && size !== 'minimised') void attempt(() => send());
     else if (key === 'Ctrl+s') void keeper.save();
     else if (key === 'Ctrl+k' && editor.current?.getRoot() === event.target) void editLink(editor.current);

@@ -1,5 +1,6 @@
 /** The rich text editor: Squire, adapted to the page's policy, with its images kept as attachments of the draft. */
 import Squire from 'squire-rte';
+import { shortcutKey } from '../../common/keyboard.ts';
 import type { DraftKeeper } from '../drafts/draft.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';
 import { isRasterType } from '../html/urls.ts';
@@ -67,6 +68,13 @@ export class Editor extends Squire {
       this.#complete();
       keeper.update(this.content());
     });
+  }
+
+  /** Squire finds its shortcuts by `key` alone. */
+  override handleEvent(event: Event): void {
+    if (event instanceof KeyboardEvent && (event.ctrlKey || event.metaKey))
+      Object.defineProperty(event, 'key', { value: shortcutKey(event) });
+    super.handleEvent(event);
   }
 
   /** Squire's undo history restores strings with `innerHTML`, which the policy forbids. It holds nodes instead. */
