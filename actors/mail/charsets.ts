@@ -1,13 +1,14 @@
 /**
  * Decodes text in the charsets that mail uses, under the names that mail clients give them.
  *
- * Nothing here throws. Bytes that are not what their label says are read as UTF-8 where they are valid, and otherwise as
- * Windows-1252.
+ * Nothing here throws. Bytes that are not what their label says are read as UTF-8 where they are valid, and otherwise in
+ * the charset that they look like.
  */
 import { isAscii, isUtf8 } from 'node:buffer';
 import { createRequire } from 'node:module';
 import { TextDecoder } from 'node:util';
 import type iconvLite from 'iconv-lite';
+import { guessCharset, isMostlyUtf8, utf8Sequences } from './charset-guess.ts';
 import { convertInPieces, TextBuilder } from './long-text.ts';
 
 export type Decode = (bytes: Uint8Array) => string;
@@ -18,14 +19,18 @@ const knownMax = 1_000;
 
 /** By label without punctuation: names that the libraries lack, or map to a smaller repertoire than clients use. */
 const aliases: readonly (readonly [RegExp, string])[] = [
-  [/^(?:utf8|usascii|ascii|ansix341968|cp65001)$/, 'utf-8'],
-  [/^(?:unicode\d*)?utf7$/, 'utf-7'],
+  [/^(?:utf8|usascii|ascii|ansix341968|cp65001|cp20127)$/, 'utf-8'],
+  [/^(?:unicode\d*)?utf7$|^cp65000$/, 'utf-7'],
   [/^(?:iso2022jp\w*|(?:cp|windows)5022[012])$/, 'iso-2022-jp'],
-  [/^(?:cs)?iso2022kr$/, 'iso-2022-kr'],
-  [/^(?:gb2312|gbk|euccn|(?:cp|ms|windows)936)$/, 'gb18030'],
-  [/^(?:uhc|ms949)$/, 'euc-kr'],
-  [/^iso88598[ie]$/, 'iso-8859-8'],
-  [/^cp51932$/, 'euc-jp'],
+  [/^(?:cs)?iso2022kr$|^cp50225$/, 'iso-2022-kr'],
+  [/^(?:gb2312|gbk|euccn|(?:cp|ms|windows)936|cp54936)$/, 'gb18030'],
+  [/^(?:uhc|ms949|cp51949)$/, 'euc-kr'],
+  [/^iso88598[ie]$|^cp38598$/, 'iso-8859-8'],
+  [/^(?:cp51932|cp20932|eucjp(?:ms|win))$/, 'euc-jp'],
+  [/^(?:cp28591|(?:iso)?88591|(?:iso)?latin1)$/, 'windows-1252'],
+  [/^sjiswin$/, 'shift_jis'],
+  [/^cp1200$/, 'utf-16le'],
+  [/^cp10000$/, 'macintosh'],
   [/^macce$/, 'maccenteuro'],
 ];
 /** Node's decoders lack the Windows and Hong Kong extensions of the first two, and ignore the byte order mark of the third. */
@@ -45,12 +50,85 @@ export function decoderFor(label: string): Decode | null {
   return decode;
 }
 
-export const decodeText = (bytes: Uint8Array, label: string | null): string =>
-  ((label === null ? null : decoderFor(label)) ?? unlabelledText)(bytes);
+/** Follows the label, unless the bytes contradict it. */
+export function decodeText(bytes: Uint8Array, label: string | null): string {
+  const decode = label === null ? null : decoderFor(label);
+  if (label === null || decode === null || decode === unlabelledText) return unlabelledText(bytes);
+  if (isMislabelledUtf8(bufferOf(bytes), label)) return unlabelledText(bytes);
+
+  const text = decode(bytes);
+  const errors = errorsIn(text);
+  if (errors < errorsMin || wideCharset.test(label)) return text;
+
+  const guess = guessCharset(bufferOf(bytes).toString('latin1'));
+  const guessed = guess === null ? text : decoderFor(guess)!(bytes);
+  return errorsIn(guessed) * errorsMin <= errors ? guessed : text;
+}
+
+/** Fewer invalid characters are damage, not a sign of another charset. */
+const errorsMin = 4;
+const errorsIn = (text: string): number => text.split('\ufffd', 100).length - 1;
+
+const wideCharset = /utf-?(?:16|32)|ucs|^unicode$|cp120[01]/i;
+const westernCharset = /(?:8859[-_]?15?|1252|latin-?1)\b/i;
+/** A word in a legacy charset can be valid UTF-8 by chance. So many continuation bytes are no chance. */
+const continuationBytesMin = 8;
+
+function isMislabelledUtf8(bytes: Buffer, label: string): boolean {
+  // Real UTF-16 has a NUL in each space.
+  if (wideCharset.test(label)) return bytes.length >= 16 && !bytes.includes(0) && bytes.includes(0x20) && isUtf8(bytes);
+  if (isAscii(bytes)) return false;
+
+  // A preview may end within a character.
+  const cut = /(?:[\xc2-\xf4]|[\xe0-\xf4][\x80-\xbf]|[\xf0-\xf4][\x80-\xbf]{2})$/.exec(
+    bytes.subarray(-3).toString('latin1'),
+  );
+  const complete = bytes.subarray(0, bytes.length - (cut?.[0].length ?? 0));
+  if (!isUtf8(complete)) return false;
+
+  const text = complete.toString('utf8');
+  if (complete.length - text.length >= continuationBytesMin) return true;
+  return westernCharset.test(label) && /[\xa0-\u017f\u2000-\u27ff\ud83d]|[^\0-\x7f]{2}/.test(text);
+}
+
+/** Decodes a complete text or its start. As in a browser, a byte order mark comes first, then the label, then HTML's own. */
+export function documentText(bytes: Uint8Array, label: string | null, isHtml: boolean): string {
+  const buffer = bufferOf(bytes);
+  const start = buffer.toString('latin1', 0, 16);
+  if (start.startsWith('\xef\xbb\xbf')) return unlabelledText(buffer.subarray(3));
+
+  const marked = unicodeStarts.find(([pattern]) => pattern.test(start))?.[1];
+  if (marked !== undefined) return decoderFor(marked)!(buffer);
+
+  const isOpen = label === null || (decoderFor(label) ?? unlabelledText) === unlabelledText;
+  if (!isHtml || !isOpen || isUtf8(buffer)) return decodeText(buffer, label);
+
+  // An editor's template often names another charset than the one that the text was sent in.
+  const named = metaCharset.exec(buffer.toString('latin1', 0, metaBytesMax))?.[1] ?? '';
+  const isStale = wideCharset.test(named) || westernCharset.test(named) || isMostlyUtf8(buffer.toString('latin1'));
+  return decodeText(buffer, isStale ? null : named);
+}
+
+const unicodeStarts: readonly (readonly [RegExp, string])[] = [
+  [/^\xff\xfe\0\0|^\0\0\xfe\xff/, 'utf-32'],
+  [/^\xff\xfe|^(?:[\t-~]\0){8}/, 'utf-16le'],
+  [/^\xfe\xff|^(?:\0[\t-~]){8}/, 'utf-16be'],
+];
+const metaCharset = /<meta\s[^<>]{0,200}?charset\s*=[\s"']*([\w.:-]+)/i;
+const metaBytesMax = 8_192;
 
 /** Decodes text in a code page of Windows, such as 1251. */
-export const codePageText = (bytes: Uint8Array, codePage: number): string =>
-  isAscii(bytes) && !bytes.includes(0x1b) ? bufferOf(bytes).toString('latin1') : decodeText(bytes, `cp${codePage}`);
+export function codePageText(bytes: Uint8Array, codePage: number): string {
+  if (isAscii(bytes) && !bytes.includes(0x1b)) return bufferOf(bytes).toString('latin1');
+  // Looking up an unknown name is slow, and RTF may ask for every character.
+  const isKnown = /^(?:437|737|775|8[5-7]\d|9[345]\d|125\d|10000|2[01]866|2859\d|28605|5022\d|5[14]9[34]\d)$/.test(
+    `${codePage}`,
+  );
+  if (isKnown) byCodePage[codePage] ??= decoderFor(`cp${codePage}`) ?? unlabelledText;
+  return (byCodePage[codePage] ?? unlabelledText)(bytes);
+}
+
+const byCodePage: Record<number, Decode> = {};
 
 /** True if the charset is unknown, or the bytes are not valid in it. @param text what `decodeText` has returned for them */
 export function isMisencoded(bytes: Uint8Array, label: string | null, text: string): boolean {
@@ -86,9 +164,16 @@ export const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer,
 
 function unlabelledText(bytes: Uint8Array): string {
   const buffer = bufferOf(bytes);
-  if (isAscii(buffer) && buffer.includes('\x1b$B')) return iso2022JpText(buffer);
+  if (buffer.includes(0x1b) && isAscii(buffer)) {
+    if (buffer.includes('\x1b$B') || buffer.includes('\x1b$@')) return iso2022JpText(buffer);
+    if (buffer.includes('\x1b$)C')) return iso2022KrText(buffer);
+  }
   if (isUtf8(buffer)) return buffer.toString('utf8');
-  return convertInPieces(buffer.toString('latin1'), /[^\x80-\xbf]|(?<=[\x80-\xbf]{3})/g, mixedText);
+
+  const text = buffer.toString('latin1');
+  const guess = guessCharset(text);
+  if (guess !== null) return decoderFor(guess)!(buffer);
+  return convertInPieces(text, /[^\x80-\xbf]|(?<=[\x80-\xbf]{3})/g, mixedText);
 }
 
 /** A Latin-1 footer under UTF-8 text, or a character that was cut, must not garble the rest. */
@@ -97,7 +182,6 @@ function mixedText(bytes: string): string {
   return text.replace(/[\x80-\x9f]/g, (control) => windows1252.charAt(control.charCodeAt(0) - 0x80));
 }
 
-const utf8Sequences = /(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}){1,1000}/g;
 /** The 32 characters in which it differs from Latin-1. */
 const windows1252 = new TextDecoder('windows-1252').decode(Uint8Array.from({ length: 32 }, (_, i) => 0x80 + i));
 
@@ -138,5 +222,5 @@ function iso2022KrText(bytes: Uint8Array): string {
     if (byte === 0x0e || byte === 0x0f) isShifted = byte === 0x0e;
     else euc[length++] = isShifted && byte > 0x20 ? byte | 0x80 : byte;
   }
-  return decodeText(euc.subarray(0, length), 'euc-kr');
+  return decoderFor('euc-kr')!(euc.subarray(0, length));
 }

@@ -4,7 +4,7 @@
  * Only those parts change. Signed and encrypted content, attachments, and text that cannot be extended without guessing its encoding
  * stay byte for byte, so a message without any other text gets no footer.
  */
-import { bufferOf, decoderFor, decodeText } from './charsets.ts';
+import { bufferOf, decoderFor, documentText } from './charsets.ts';
 import { rawValues, replaceFields } from './edit-header.ts';
 import { formatParameter } from './header-writer.ts';
 import { contentDecoder } from './mime/content-decoder.ts';
@@ -69,7 +69,7 @@ function editedPart(bytes: Uint8Array, { part, boundaries }: BodyPart, lines: re
   const charset = parameterOf(part.parameters, 'charset');
   const content = decodedContent(bytes, part);
   if (content === null) return null;
-  const text = decodeText(content, charset);
+  const text = documentText(content, charset, part.subtype === 'html');
   if (/^-----BEGIN PGP (?:SIGNED )?MESSAGE-----/m.test(text)) return null;
   const isHtml = part.subtype === 'html';
   const addition = isHtml ? htmlFooter(lines) : textFooter(lines, part);

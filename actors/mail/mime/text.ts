@@ -3,7 +3,7 @@
  *
  * Nothing here throws. Callers bound the bytes that they pass. HTML is left as it is.
  */
-import { bufferOf, decodeText } from '../charsets.ts';
+import { documentText } from '../charsets.ts';
 import { decodeFieldBytes } from '../encoded-words.ts';
 import { contentDecoder } from './content-decoder.ts';
 import { extendedValueText, parameterOf } from './parameters.ts';
@@ -37,12 +37,6 @@ export function partText(content: Uint8Array, part: Part): string {
 /** Decodes the charset of a part. @param bytes without the transfer encoding */
 export const contentText = (bytes: Uint8Array, { subtype, parameters }: Pick<Part, 'subtype' | 'parameters'>): string =>
   documentText(bytes, parameterOf(parameters, 'charset'), subtype === 'html');
-
-export const documentText = (bytes: Uint8Array, label: string | null, isHtml: boolean): string =>
-  decodeText(bytes, label ?? (isHtml ? metaCharset(bytes) : null));
-
-const metaCharset = (bytes: Uint8Array): string | null =>
-  /<meta\s[^<>]{0,200}?charset\s*=[\s"']*([\w.:-]+)/i.exec(bufferOf(bytes).toString('latin1', 0, 8_192))?.[1] ?? null;
 
 /** Decoding this many bytes of encoded words takes some tens of milliseconds. */
 const fieldsBytesMax = 64 * 1024;

@@ -3,10 +3,9 @@
  *
  * It never throws. Attached messages nest at most 5 deep, and `filesMax` bounds the parts of all of them together.
  */
-import { bufferOf } from '../../charsets.ts';
+import { bufferOf, documentText } from '../../charsets.ts';
 import type { EmailAddress } from '../../header-forms.ts';
 import { foldedFieldOf, formatAddresses, formatText, formatZonedDate } from '../../header-writer.ts';
-import { documentText } from '../text.ts';
 import type { Entity } from '../write-entity.ts';
 import { expandRtf } from './compressed-rtf.ts';
 import { type ContainedFile, entityBytes, fileLeaf, filesMax, grouped, textLeaf } from './entities.ts';
