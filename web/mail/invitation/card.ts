@@ -1,162 +1,144 @@
-/** The card of a calendar part: what, when, where and who, and the buttons that answer an invitation (RFC 6047). */
+/** The card of a calendar part: what, when, where and who. The server reads the part. */
 import { type ComponentChildren, h, type VNode } from 'preact';
-import { useMemo } from 'preact/hooks';
-import { send } from '../../common/api.ts';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import type { CalendarEvent, Invitation, Person } from '../../../actors/mail/calendar/invitation.ts';
 import { Button } from '../../common/button.ts';
-import { toast, toastError } from '../../common/toast.ts';
-import { useAction, useLoad } from '../../common/use-load.ts';
-import { blobUrl, withRetries } from '../data/jmap.ts';
-import type { BodyPart, Email, Message } from '../data/objects.ts';
+import { useLoad } from '../../common/use-load.ts';
+import type { BodyPart, Message } from '../data/objects.ts';
 import { nameOf } from '../format.ts';
+import { guardLinks } from '../html/links.ts';
+import { plainElement } from '../html/plain.ts';
+import { remoteUrl } from '../html/urls.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
-import { answererOf, mayAnswer, type MessageProps, remember } from '../origin/facts.ts';
+import { mayAnswer, type MessageProps } from '../origin/facts.ts';
 import { words } from '../words.ts';
-import type { Sender } from '../write/reply.ts';
-import { calendarBytesMax, decodeCalendar } from './icalendar.ts';
-import { type Answer, type Invitation, type Person, readInvitation, replyTo, whenOf } from './invitation.ts';
+import { Answers, parseInvitation } from './answers.ts';
+import { dateText, periodText, timeNotes } from './when.ts';
 
-const answers: readonly Answer[] = ['ACCEPTED', 'TENTATIVE', 'DECLINED'];
-const guestsShownMax = 100;
+const text = words.origin.invitation;
+const comparedLinesMax = 200;
 
-const keywordOf = (answer: Answer): string => `$invitation${answer.toLowerCase()}`;
-const answerOf = ({ status }: Person): Answer | undefined => answers.find((each) => each === status);
-const isSame = (a: { readonly email: string }, b: { readonly email: string }): boolean =>
-  a.email.toLowerCase() === b.email.toLowerCase();
-
-type Part = BodyPart & { readonly 'header:Content-Type'?: string | null };
-
-async function download({ accountId }: Message, part: Part): Promise<Invitation | null> {
-  if (part.blobId === null || part.size > calendarBytesMax) return null;
-  const url = blobUrl(accountId, part.blobId, 'invite.ics', 'application/octet-stream');
-  const bytes = await withRetries({ retries: 2 }, async () => (await send('GET', url)).arrayBuffer());
-  const charset = /charset="?([\w-]+)/i.exec(part['header:Content-Type'] ?? '')?.[1];
-  return readInvitation(decodeCalendar(new Uint8Array(bytes), charset));
-}
+const statusOf = ({ status }: Person) => (Object.hasOwn(text.statuses, status) ? (status as keyof typeof text.statuses) : null);
 
 const line = (icon: MailIconName, ...content: ComponentChildren[]): VNode<any> =>
   h('div', { class: 'invitation-line' }, h(MailIcon, { name: icon }), h('div', null, ...content));
 
-function guests(attendees: readonly Person[]): VNode<any> {
-  const text = words.origin.invitation;
-  const item = (person: Person): VNode<any> => {
-    const answer = answerOf(person);
-    const facts = [person.name && person.email, answer && text.statuses[answer]].filter(Boolean).join(' · ');
-    return h('li', null, h('bdi', null, nameOf(person)), ' ', h('small', { class: 'muted' }, facts));
-  };
-  const more = attendees.length - guestsShownMax;
-  return h(
-    'details',
-    null,
-    h('summary', null, text.guests(attendees.length), h(MailIcon, { name: 'down' })),
-    h('ul', null, attendees.slice(0, guestsShownMax).map(item), more > 0 && h('li', null, text.more(more))),
-  );
+const folded = (label: ComponentChildren, content: ComponentChildren): VNode<any> =>
+  h('details', null, h('summary', null, h('span', null, label), h(MailIcon, { name: 'down' })), content);
+
+function LinkedText({ value }: { readonly value: string }): VNode<any> {
+  const host = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const { root } = plainElement(value, '', true);
+    host.current!.replaceChildren(root);
+    guardLinks(root);
+  }, [value]);
+  return h('div', { ref: host });
 }
 
-export function InvitationCard({ message, part, email }: MessageProps & { readonly part: Part }): VNode<any> | null {
-  const text = words.origin.invitation;
-  const { value: invitation, error, reload } = useLoad(() => download(message, part), [part.blobId]);
-  const when = useMemo(() => invitation && whenOf(invitation), [invitation]);
+/** The sender chooses the link, so its host is always shown. */
+function link(url: string, label?: string): VNode<any> {
+  const href = remoteUrl(url, location.hostname);
+  if (href === null) return line('link', url);
+
+  const anchor = h('a', { href, title: href, target: '_blank', rel: 'noopener noreferrer' }, label ?? href);
+  return line('link', anchor, label && h('span', { class: 'muted' }, ` · ${new URL(href).host}`));
+}
+
+/** Compares letters and digits only, because the versions differ in markup, wrapping and the form of links. */
+function isInBody(value: string, { view, bodyValues }: Message): boolean {
+  const lettersOf = (source: string): string => source.replace(/<[^<>]*>|&#?\w+;|[^\p{L}\p{N}]/gu, '');
+  const body = lettersOf(view.body.map(({ partId }) => bodyValues[partId ?? '']?.value ?? '').join(''));
+  const lines = value.split('\n').map(lettersOf).filter(Boolean);
+  return lines.length > 0 && lines.length <= comparedLinesMax && lines.every((each) => body.includes(each));
+}
+
+function guests({ attendees, moreAttendees }: CalendarEvent): VNode<any> {
+  const item = (person: Person): VNode<any> => {
+    const status = statusOf(person);
+    const facts = [person.name && person.email, status && text.statuses[status]].filter(Boolean).join(' · ');
+    return h('li', null, h('bdi', null, nameOf(person)), ' ', h('small', { class: 'muted' }, facts));
+  };
+  const list = h('ul', null, attendees.map(item), moreAttendees > 0 && h('li', null, text.more(moreAttendees)));
+  return folded(text.guests(attendees.length + moreAttendees), list);
+}
+
+function heading({ title, isCancelled, scope }: CalendarEvent, method: string): ComponentChildren {
+  const badge = isCancelled ? text.cancelled[scope] : text.methods.get(method);
+  return [
+    h('strong', null, h('bdi', null, title || text.untitled)),
+    badge && h('span', { class: `badge ${isCancelled ? 'bad' : 'info'}` }, badge),
+  ];
+}
+
+function facts(event: CalendarEvent, method: string, message: Message): ComponentChildren {
+  const { start, end, scope, place, meetingUrl, organiser, attendees, comment, description, callDetails } = event;
+  const notes = [...(scope === 'all' ? [] : [text.scopes[scope]]), ...timeNotes(event)];
+  // Some programs list all guests in a reply.
+  const authors = attendees.filter(({ email }) => email.toLowerCase() === message.from?.[0]?.email.toLowerCase());
+  const replier = method === 'REPLY' || method === 'COUNTER' ? (authors.length > 0 ? authors : attendees).find(statusOf) : undefined;
+  // The body can hide its text, so a text that it repeats is only folded.
+  const passage = (icon: MailIconName, label: string, value: string, isFolded = false): ComponentChildren =>
+    value && line(icon, isFolded || isInBody(value, message) ? folded(label, h(LinkedText, { value })) : h(LinkedText, { value }));
+
+  return [
+    (start || notes.length > 0) && line('clock', start && periodText(start, end), notes.map((note) => h('div', { class: 'muted' }, note))),
+    place && place !== meetingUrl && line('place', h(LinkedText, { value: place })),
+    meetingUrl && link(meetingUrl, event.isCancelled ? text.meetingLink : text.join),
+    event.links.map((url) => link(url)),
+    replier
+      ? line('user', h('span', { title: replier.email }, text.replied[statusOf(replier)!](nameOf(replier))))
+      : organiser && line('user', h('span', { title: organiser.email }, text.organiser(nameOf(organiser)))),
+    attendees.length > (replier ? 1 : 0) && line('users', guests(event)),
+    passage('quote', text.comment, comment),
+    description !== comment && passage('file', text.description, description),
+    passage('info', text.callDetails, callDetails, meetingUrl !== null),
+  ];
+}
+
+function content({ method, events, moreEvents }: Invitation, message: Message): ComponentChildren {
+  const first = events[0]!;
+  const { start } = first;
+  const further = (event: CalendarEvent): VNode<any> => {
+    const when = event.start && h('div', { class: 'muted' }, periodText(event.start, event.end));
+    const details = h('div', { class: 'invitation-facts' }, facts(event, method, message));
+    return h('div', { class: 'invitation-further' }, folded([heading(event, method), when], details));
+  };
+  return [
+    h(
+      'div',
+      { class: 'invitation-date', 'aria-hidden': 'true' },
+      start
+        ? [h('small', null, dateText(start, { month: 'short' })), h('strong', null, dateText(start, { day: 'numeric' }))]
+        : h(MailIcon, { name: 'calendar' }),
+    ),
+    h(
+      'div',
+      { class: 'invitation-facts' },
+      h('p', { class: 'invitation-title' }, heading(first, method)),
+      facts(first, method, message),
+      events.slice(1).map(further),
+      moreEvents > 0 && h('p', { class: 'muted' }, text.otherEvents(moreEvents)),
+    ),
+  ];
+}
+
+export function InvitationCard({ message, part, email }: MessageProps & { readonly part: BodyPart }): VNode<any> | null {
+  const { value, error, reload } = useLoad(() => parseInvitation(message, part), [part.blobId]);
+  const invitation = value?.invitation;
+  const shown = useMemo(() => invitation && content(invitation, message), [invitation]);
   if (invitation === null) return null;
   if (invitation === undefined) {
     const failure =
       error && h('p', null, `${text.unreadable} `, h(Button, { isSmall: true, onClick: reload }, text.retry));
     return h('div', { class: 'invitation is-loading' }, failure);
   }
-  const { method, isCancelled, title, place, organiser, attendees, otherEvents } = invitation;
-  const replier = method === 'REPLY' ? attendees.find(answerOf) : undefined;
-  const badge = isCancelled ? text.cancelled : method === 'COUNTER' && text.proposed;
-  const isLink = /^https:\/\/[\w.-]+(?:\/\S*)?$/.test(place);
+
+  const events = invitation.events.filter(({ needsReply }) => needsReply);
   return h(
     'div',
-    { class: `invitation${isCancelled ? ' is-cancelled' : ''}`, role: 'group', 'aria-label': text.label },
-    h(
-      'div',
-      { class: 'invitation-date', 'aria-hidden': 'true' },
-      when ? [h('small', null, when.month), h('strong', null, when.day)] : h(MailIcon, { name: 'calendar' }),
-    ),
-    h(
-      'div',
-      { class: 'invitation-facts' },
-      h(
-        'p',
-        { class: 'invitation-title' },
-        h('strong', null, h('bdi', null, title || text.untitled)),
-        badge && h('span', { class: `badge ${isCancelled ? 'bad' : 'info'}` }, badge),
-      ),
-      when && line('clock', when.text, when.repeats && h('div', { class: 'muted' }, when.repeats)),
-      place &&
-        line(
-          'place',
-          isLink ? h('a', { href: place, target: '_blank', rel: 'noreferrer' }, place) : h('bdi', null, place),
-        ),
-      replier
-        ? line('user', text.replied[answerOf(replier)!](nameOf(replier)))
-        : organiser && line('user', h('span', { title: organiser.email }, text.organiser(nameOf(organiser)))),
-      !replier && attendees.length > 0 && line('users', guests(attendees)),
-      otherEvents > 0 && h('p', { class: 'muted' }, text.otherEvents(otherEvents)),
-    ),
-    method === 'REQUEST' && !isCancelled && organiser && email && mayAnswer({ message, email })
-      ? h(Answers, { message, email, invitation, organiser })
-      : null,
-  );
-}
-
-interface AnswersProps {
-  readonly message: Message;
-  readonly email: Email;
-  readonly invitation: Invitation;
-  readonly organiser: Person;
-}
-
-async function sendAnswer(props: AnswersProps, { identity, from }: Sender, answer: Answer): Promise<void> {
-  const { email, invitation, organiser } = props;
-  const text = words.origin.invitation;
-  // The organiser's calendar looks for the address as it has spelled it.
-  const invited = invitation.attendees.find((each) => isSame(each, from))?.email ?? from.email;
-  const { sendNow } = await import('../drafts/send-now.ts');
-  const subParts = [
-    { partId: 'text', type: 'text/plain' },
-    { partId: 'calendar', type: 'text/calendar; method=REPLY' },
-  ];
-  // Without References: in the conversation, the reply would fold the invitation away.
-  const reply = {
-    from: [from],
-    to: [{ name: organiser.name, email: organiser.email }],
-    subject: `${text.statuses[answer]}: ${(invitation.title || text.untitled).replace(/\s+/g, ' ')}`,
-    bodyStructure: { type: 'multipart/alternative', subParts },
-    bodyValues: {
-      text: { value: `${text.replied[answer](nameOf(from))}\n` },
-      calendar: { value: replyTo(invitation, { name: from.name, email: invited }, answer, Date.now()) },
-    },
-  };
-  await sendNow(reply, identity);
-  toast(text.sent(nameOf(organiser)));
-  await remember(email, Object.fromEntries(answers.map((each) => [keywordOf(each), each === answer || null])));
-}
-
-function Answers(props: AnswersProps): VNode<any> | null {
-  const { message, email, invitation, organiser } = props;
-  const text = words.origin.invitation;
-  const { isBusy, run } = useAction(toastError);
-  const guests = invitation.attendees.filter((each) => !isSame(each, organiser));
-  const sender = answererOf({ ...message, to: [...guests, ...(message.to ?? [])] });
-  if (sender === undefined || isSame(sender.from, organiser)) return null;
-  const button = (answer: Answer): VNode<any> => {
-    const isChosen = email.keywords[keywordOf(answer)] === true;
-    const onClick = (): void => run(() => isChosen || sendAnswer(props, sender, answer));
-    const attributes = { type: 'button', 'aria-pressed': isChosen, 'aria-busy': isBusy, onClick };
-    return h(
-      'button',
-      { ...attributes, class: `button small ${isChosen ? 'primary' : 'normal'}` },
-      text.answers[answer],
-    );
-  };
-  const isFromOrganiser = message.from?.some((each) => isSame(each, organiser));
-  return h(
-    'div',
-    { class: 'invitation-answers' },
-    h('span', null, text.going),
-    answers.map(button),
-    !isFromOrganiser && h('small', { class: 'muted' }, text.goesTo(organiser.email)),
+    { class: `invitation${invitation.events[0]!.isCancelled ? ' is-cancelled' : ''}`, role: 'group', 'aria-label': text.label },
+    shown,
+    events.length > 0 && email && mayAnswer({ message, email }) && h(Answers, { message, part, email, events }),
   );
 }

@@ -79,7 +79,7 @@ async function withoutBcc({ accountId, blobId }: Message): Promise<BlobPart[]> {
   return [...kept, bytes.subarray(at)];
 }
 
-async function originalOf(message: Message): Promise<Original> {
+export async function originalOf(message: Message): Promise<Original> {
   const email = store.email(message.accountId, message.id ?? '');
   const original = { ...message, isInSent: email !== undefined && isIn(email, 'sent') && !isIn(email, 'inbox') };
   const addresses = addressesToAsk(message, store.identities);

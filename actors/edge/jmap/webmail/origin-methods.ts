@@ -25,6 +25,10 @@ export const originMethods: MethodTable = {
       return { ...args, recipients };
     },
   },
+  'Invitation/parse': {
+    capability: capability.webmail,
+    run: async (call, given) => await (await import('./invitation.ts')).parseInvitation(call, given),
+  },
   'Unsubscribe/set': {
     capability: capability.webmail,
     async run(call, given) {

@@ -175,6 +175,7 @@ function callsWith(ids: Ids, accountId: string, other: string): Record<string, o
   add('DeletedEmail/query', {}, { text: secret }, { areDrafts: true });
   add('DeletedEmail/set', { recover: [ids.deleted] });
   add('Delivery/get', { emailId: ids.email }, { emailId: shared.email });
+  add('Invitation/parse', ...blobIds.map((blobId) => ({ blobId })));
   add('Unsubscribe/set', { emailId: ids.email });
   add('Core/echo', {});
   return calls;

@@ -15,6 +15,9 @@ const message = (from: string, to: string, subject: string, more = '', body = 'S
     '\r\n',
   );
 
+/** As long as those of iCloud. */
+const organiser = `2_${'ABCDEFG'.repeat(11)}@example.net`;
+
 const invitation = (to: string, method: string): string => `BEGIN:VCALENDAR
 METHOD:${method}
 BEGIN:VEVENT
@@ -25,7 +28,9 @@ LOCATION:Studio 2
 DTSTART;TZID=Europe/Stockholm:20270105T100000
 DURATION:PT90M
 RRULE:FREQ=WEEKLY;BYDAY=TU;COUNT=4
-ORGANIZER;CN=Cy Moreau:mailto:cy@example.net
+ORGANIZER;CN=Cy Moreau:mailto:${organiser}
+CONFERENCE:https://call.example.net/review
+DESCRIPTION:<b>Bring the drawings.</b>
 ATTENDEE;CN=Dee Okafor;PARTSTAT=ACCEPTED:mailto:dee@example.net
 ATTENDEE;RSVP=TRUE:mailto:${to}
 END:VEVENT
@@ -136,11 +141,13 @@ export async function run(t: TestContext): Promise<void> {
     await page.locator('.invitation').getByText('Cancelled').waitFor();
     equal(await page.getByRole('button', { name: 'Maybe' }).count(), 0);
     await open(page, 'Review REQUEST');
-    await shows(page, 'Your answer goes to cy@example.net.');
+    await shows(page, `Your answer goes to ${organiser}.`);
+    await shows(page, 'Join the meeting · call.example.net');
+    await page.locator('.invitation').getByText('Bring the drawings.', { exact: true }).waitFor();
     await shows(page, /5 Jan 2027, 0?9:00.*10:30 UTC/);
     await shows(page, 'Every week on Tuesday, 4 times');
     await page.getByRole('button', { name: 'Maybe' }).click();
-    const wire = await relayed('cy@example.net');
+    const wire = await relayed(organiser);
     match(wire, /^Content-Type: text\/calendar; method="?REPLY"?;\s+charset="?utf-8/m);
     ok(wire.includes(`<${invited}>`));
     const { ids } = await jmap.call('Email/query', { filter: { subject: 'Tentative' } });

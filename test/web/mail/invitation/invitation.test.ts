@@ -1,10 +1,10 @@
-/** The iCalendar parser, the times of an event, and the reply. */
+/** An invitation from its text to the reader's words, and the reply. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodeCalendar, parseCalendar, writeCalendar } from '../../../../web/mail/invitation/icalendar.ts';
-import { readInvitation, replyTo, whenOf } from '../../../../web/mail/invitation/invitation.ts';
-import { periodOf } from '../../../../web/mail/invitation/times.ts';
+import { parseCalendar } from '../../../../actors/mail/calendar/content-lines.ts';
+import { readInvitation, repliesTo } from '../../../../actors/mail/calendar/invitation.ts';
+import { periodText, timeNotes } from '../../../../web/mail/invitation/when.ts';
 
 const seeded = { seed: 5545, numRuns: 200 };
 
@@ -41,12 +41,14 @@ const zones = [
 
 const calendarOf = (...lines: string[]): string =>
   ['BEGIN:VCALENDAR', 'METHOD:REQUEST', ...zones, 'BEGIN:VEVENT', ...lines, 'END:VEVENT', 'END:VCALENDAR'].join('\r\n');
-const read = (...lines: string[]) => readInvitation(calendarOf(...lines))!;
-const when = (...lines: string[]) => whenOf(read(...lines), { locale: 'en-GB', timeZone: 'Europe/London' });
-const instant = (zoneName: string, time: string): number | null => {
-  const { calendar, event } = read(`DTSTART;TZID="${zoneName}":${time}`);
-  return periodOf(calendar, event)!.start.ms;
-};
+const read = (...lines: string[]) => readInvitation(parseCalendar(calendarOf(...lines))!)!.events[0]!;
+const instant = (zoneName: string, time: string): number | null => read(`DTSTART;TZID="${zoneName}":${time}`).start!.ms;
+
+function when(...lines: string[]): { text: string; repeats: string } | null {
+  const event = read(...lines);
+  const reader = { locale: 'en-GB', timeZone: 'Europe/London' };
+  return event.start && { text: periodText(event.start, event.end, reader), repeats: timeNotes(event, reader).join('\n') };
+}
 
 void test("each form of time is shown in the reader's zone", () => {
   const cases = [
@@ -95,11 +97,58 @@ void test('a simple recurrence is put into words, and any other only named', () 
     ['FREQ=MONTHLY;BYDAY=1MO;UNTIL=20270830T230000Z', 'Every month on the first Monday, until 31 Aug 2027'],
     ['FREQ=YEARLY;BYMONTH=7;BYMONTHDAY=5', 'Every year'],
     ['FREQ=DAILY;BYMONTH=2;BYMONTHDAY=30', 'Repeats'],
+    ['FREQ=DAILY;BYDAY=MO,TU', 'Every week on Monday and Tuesday'],
+    ['FREQ=MONTHLY;BYDAY=MO;BYSETPOS=1', 'Every month on the first Monday'],
+    ['FREQ=MONTHLY;BYDAY=MO,TU,WE,TH,FR;BYSETPOS=-1', 'Every month on the last weekday'],
+    ['FREQ=MONTHLY;BYDAY=1MO,3MO', 'Every month on the first Monday and the third Monday'],
+    ['FREQ=MONTHLY;BYMONTHDAY=5,-1', 'Every month on day 5 and the last day'],
+    ['FREQ=YEARLY;BYMONTH=7;BYDAY=1MO', 'Every year on the first Monday of July'],
+    ['FREQ=YEARLY;BYWEEKNO=27;COUNT=3', 'Repeats, 3 times'],
     ['FREQ=constructor', 'Repeats'],
   ];
   for (const [rule, text] of cases) assert.equal(when('DTSTART:20270705T120000Z', `RRULE:${rule}`)!.repeats, text);
   const early = when('DTSTART;TZID=Asia/Tokyo:20270705T060000', 'RRULE:FREQ=WEEKLY;BYDAY=MO');
   assert.equal(early!.repeats, 'Every week on Sunday');
+});
+
+void test('a zone is looked up by its place, then in the calendar, then among the names of Windows', () => {
+  const hoursAhead = (name: string, ...defined: string[]): number | null => {
+    const text = calendarOf(`DTSTART;TZID="${name}":20270705T120000`, 'END:VEVENT', ...defined);
+    const { ms, wallMs } = readInvitation(parseCalendar(text)!)!.events[0]!.start!;
+    return ms && (wallMs - ms) / 3_600_000;
+  };
+  const cases = [
+    ['Europe/Vienna', 2, 2],
+    ['/mozilla.org/20050126_1/America/Argentina/Salta', -3, -3],
+    ['US/Pacific', -7, -7],
+    ['Romance Standard Time', 2, 9],
+    ['Central Standard Time (Mexico)', -6, 9],
+    ['GMT+0530', 5.5, 9],
+    ['BST', null, 9],
+  ] as const;
+  for (const [name, ...expected] of cases) {
+    const defined = zone(name, observance('STANDARD', '16010101T000000', '+0900', '+0900', ''));
+    assert.deepEqual([hoursAhead(name), hoursAhead(name, ...defined)], expected, name);
+  }
+});
+
+void test("Outlook's all-day events keep their dates in every zone", () => {
+  const at = (name: string, time: string): string => `${name};TZID=W. Europe Standard Time:${time}`;
+  const lines = [at('DTEND', '20270708T000000'), 'X-MICROSOFT-CDO-ALLDAYEVENT:TRUE'];
+  const series = ['RRULE:FREQ=WEEKLY;BYDAY=WE;UNTIL=20270727T220000Z', at('EXDATE', '20270714T000000')];
+  const { text, repeats } = when(at('DTSTART', '20270707T000000'), ...lines, ...series)!;
+  assert.match(text, /^Wed,? 7 Jul 2027 \(all day\)$/);
+  assert.equal(repeats, 'Every week on Wednesday, until 28 Jul 2027\nExcept on 14 Jul 2027');
+  assert.match(when(at('DTSTART', '20270707T110000'), ...lines)!.text, /10:00/);
+});
+
+void test('a moved occurrence has its former time, and a series its further dates', () => {
+  const start = 'DTSTART:20270705T120000Z';
+  assert.match(when(start, 'RECURRENCE-ID:20270706T120000Z')!.repeats, /^Instead of Tue,? 6 Jul 2027, 13:00 BST$/);
+  assert.equal(when(start, 'RECURRENCE-ID;TZID=Europe/Berlin:20270705T140000')!.repeats, '');
+  assert.match(when('RECURRENCE-ID:20270706T120000Z')!.text, /6 Jul/);
+  assert.match(when(start, 'RDATE;VALUE=PERIOD:20270709T120000Z/PT1H')!.repeats, /^Also on Fri,? 9 Jul/);
+  assert.match(when(start, `EXDATE:${'20270709T120000Z,'.repeat(23)}`)!.repeats, /; and 3 more$/);
 });
 
 void test('people, escapes and alarms are told apart', () => {
@@ -122,35 +171,18 @@ void test('a reply names the occurrence, its zone and one attendee, and cannot b
     'RECURRENCE-ID;TZID=W. Europe Standard Time:20270705T090000',
     'ORGANIZER;CN=Cy:mailto:cy@example.net',
   ];
-  const invitation = read(...kept, 'SUMMARY:A\rATTENDEE:x', 'ATTENDEE:mailto:bob@example.org', 'DESCRIPTION:Long');
-  const reply = replyTo(invitation, { name: 'Ann "A"\r\nX:', email: 'Ann@example.org' }, 'TENTATIVE', 0);
+  const text = calendarOf(...kept, 'SUMMARY:A\rATTENDEE:x', 'ATTENDEE:mailto:bob@example.org', 'DESCRIPTION:Long');
+  const [reply = ''] = repliesTo(parseCalendar(text)!, { name: 'Ann "A"\r\nX:', email: 'Ann@example.org' }, 'TENTATIVE', 0);
   assert.deepEqual(reply.split('\r\n'), [
     ...['BEGIN:VCALENDAR', 'PRODID:-//Ringpost//Webmail//EN', 'VERSION:2.0', 'METHOD:REPLY', ...europe],
     ...['BEGIN:VEVENT', ...kept.slice(0, 3), 'SUMMARY:AATTENDEE:x', kept[3], 'DTSTAMP:19700101T000000Z'],
-    ...['ATTENDEE;PARTSTAT=TENTATIVE;CN="Ann AX:":mailto:Ann@example.org', 'END:VEVENT', 'END:VCALENDAR', ''],
+    ...[`ATTENDEE;PARTSTAT=TENTATIVE;CN="Ann ^'A^'X:":mailto:Ann@example.org`, 'END:VEVENT', 'END:VCALENDAR', ''],
   ]);
-});
-
-void test('folded lines have at most 75 bytes, and read back even if folded within a character', () => {
-  const value = fc
-    .string({ unit: 'grapheme', maxLength: 120, size: 'max' })
-    .map((text) => text.replace(/\p{Cc}/gu, ''));
-  const readsBack = fc.property(value, fc.nat(), (text, at) => {
-    const lines = ['BEGIN:VCALENDAR', `X:${text}`, 'END:VCALENDAR'];
-    const written = writeCalendar(lines);
-    assert.ok(written.split('\r\n').every((line) => Buffer.byteLength(line) <= 75 && line.isWellFormed()));
-    assert.equal(parseCalendar(written)!.properties[0]!.value, text);
-    const bytes = Buffer.from(lines.join('\r\n'));
-    const cut = 18 + (at % (Buffer.byteLength(text) + 1));
-    const folded = Buffer.concat([bytes.subarray(0, cut), Buffer.from('\r\n '), bytes.subarray(cut)]);
-    assert.equal(decodeCalendar(new Uint8Array(folded)), lines.join('\r\n'));
-  });
-  fc.assert(readsBack, seeded);
-  assert.equal(decodeCalendar(Uint8Array.of(0xe9)), 'é');
 });
 
 void test('no damage to a calendar makes reading or answering throw', () => {
   const sample = calendarOf(
+    ...['ORGANIZER:mailto:a@example.org', 'EXDATE;TZID=Eastern:20270719T090000'],
     ...['UID:1', 'DTSTART;TZID=Eastern:20270705T090000', 'DURATION:P1W2DT3H', 'ATTENDEE;CN="B":mailto:b@example.org'],
     'RRULE:FREQ=WEEKLY;INTERVAL=2;BYDAY=MO,2TU;UNTIL=20280101T000000Z',
   );
@@ -159,10 +191,14 @@ void test('no damage to a calendar makes reading or answering throw', () => {
   const survives = fc.property(edits, (list) => {
     let text = sample;
     for (const [back, length, added] of list) text = text.slice(0, -back - length - 1) + added + text.slice(-back - 1);
-    const invitation = readInvitation(text);
-    if (invitation === null) return;
-    whenOf(invitation);
-    assert.ok(readInvitation(replyTo(invitation, { name: null, email: 'b@example.org' }, 'ACCEPTED', 0)));
+    const calendar = parseCalendar(text);
+    if (calendar === null) return;
+    for (const event of readInvitation(calendar)?.events ?? []) {
+      if (event.start !== null) periodText(event.start, event.end);
+      assert.doesNotMatch(timeNotes(event).join(), /undefined|NaN/);
+    }
+    for (const reply of repliesTo(calendar, { name: null, email: 'b@example.org' }, 'ACCEPTED', 0))
+      assert.equal(readInvitation(parseCalendar(reply)!)!.events[0]!.attendees.length, 1);
   });
   fc.assert(survives, { ...seeded, numRuns: 500 });
   assert.equal(parseCalendar('BEGIN:VCALENDAR\n'.repeat(60_000)), null);

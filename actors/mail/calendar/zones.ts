@@ -1,0 +1,146 @@
+/**
+ * Resolves the time zones that a calendar names (RFC 5545 §3.2.19): by the time zone database, then by the calendar's own
+ * VTIMEZONE, then as a name of Windows. The database comes first, because the rules in a file are often outdated.
+ */
+import { dayMs } from '../../../runtime/base/durations.ts';
+import { type Component, componentsOf, propertiesOf, textOf, unescaped } from './content-lines.ts';
+import { offsetOf, type Rule, ruleOf, wallTimeOf } from './values.ts';
+import { ianaNameOf } from './windows-zones.ts';
+
+/** Returns the offset from UTC at a wall time. A skipped or repeated time has the offset from before the change (§3.3.5). */
+type Zone = (wallMs: number) => number;
+
+const zonesMax = 100;
+const nameLengthMax = 200;
+/** For each VTIMEZONE. The last ones count. */
+const observancesMax = 200;
+const listedOnsetsMax = 1_000;
+
+/** Creating a formatter costs far more than using it. Only names of the database get here, which bounds the size. */
+const knownZones = new Map<string, Zone>([['utc', () => 0]]);
+
+function knownZone(name: string | undefined): Zone | null {
+  if (name === undefined || !/^[a-z]/i.test(name)) return null;
+  const cached = knownZones.get(name.toLowerCase());
+  if (cached !== undefined) return cached;
+
+  let format: Intl.DateTimeFormat;
+  try {
+    format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
+  } catch {
+    return null;
+  }
+  const offsetAt = (ms: number): number => offsetOf(format.format(ms).split('GMT')[1]!) || 0;
+  const zone: Zone = (wallMs) => {
+    const before = offsetAt(wallMs - dayMs);
+    const after = offsetAt(wallMs + dayMs);
+    return before !== after && offsetAt(wallMs - before) !== before && offsetAt(wallMs - after) === after ? after : before;
+  };
+  knownZones.set(name.toLowerCase(), zone);
+  return zone;
+}
+
+/** Returns the wall time at which the yearly rule of an observance fires in that year, or NaN. */
+function onsetIn(year: number, startMs: number, { months, days, monthDays, positions }: Rule): number {
+  const start = new Date(startMs);
+  const month = (months[0] ?? start.getUTCMonth() + 1) - 1;
+  const first = new Date(Date.UTC(year, month, 1));
+  const length = (Date.UTC(year, month + 1, 1) - first.getTime()) / dayMs;
+
+  let date: number | undefined = monthDays[0] ?? start.getUTCDate();
+  if (days[0] !== undefined) {
+    const dates: number[] = [];
+    for (let each = 1 + ((days[0].day - first.getUTCDay() + 7) % 7); each <= length; each += 7)
+      if (monthDays.length === 0 || monthDays.includes(each)) dates.push(each);
+    const nth = days[0].nth || (positions[0] ?? 0);
+    date = dates.at(nth > 0 ? Math.min(nth, dates.length) - 1 : nth);
+  }
+  return Date.UTC(year, month, date ?? Number.NaN) + (((startMs % dayMs) + dayMs) % dayMs);
+}
+
+/** §3.6.5 */
+function definedZone(definition: Component | undefined): Zone | null {
+  const observances = (definition?.components ?? []).slice(-observancesMax).flatMap((each) => {
+    const startMs = wallTimeOf(textOf(each, 'DTSTART'));
+    const fromMs = offsetOf(textOf(each, 'TZOFFSETFROM') || textOf(each, 'TZOFFSETTO'));
+    const toMs = offsetOf(textOf(each, 'TZOFFSETTO'));
+    if (startMs === null || Number.isNaN(fromMs + toMs)) return [];
+
+    const rule = ruleOf(each);
+    const countedMs = Date.UTC(new Date(startMs).getUTCFullYear() + (rule?.count ?? Number.NaN), 0) - 1 || Infinity;
+    const until = wallTimeOf(rule?.until ?? '');
+    const untilMs = until === null ? countedMs : until + dayMs;
+    const dates = propertiesOf(each, 'RDATE').flatMap(({ value }) => value.split(',').slice(-listedOnsetsMax));
+    return { startMs, fromMs, toMs, rule, untilMs, dates };
+  });
+  const [earliest] = observances.toSorted((a, b) => a.startMs - b.startMs);
+  if (earliest === undefined) return null;
+
+  const listed = observances
+    .flatMap((observance) => observance.dates.map((date) => ({ observance, date })))
+    .slice(-listedOnsetsMax)
+    .map(({ observance, date }) => ({ observance, onsetMs: wallTimeOf(date) ?? Number.NaN }));
+
+  return (wallMs) => {
+    let latestMs = -Infinity;
+    let offsetMs = earliest.fromMs;
+    const consider = (onsetMs: number, { fromMs, toMs }: typeof earliest): void => {
+      if (!(onsetMs > latestMs && onsetMs + Math.max(0, toMs - fromMs) <= wallMs)) return;
+      latestMs = onsetMs;
+      offsetMs = toMs;
+    };
+
+    for (const { onsetMs, observance } of listed) consider(onsetMs, observance);
+    for (const observance of observances) {
+      const { startMs, untilMs, rule } = observance;
+      consider(startMs, observance);
+      if (rule?.frequency !== 'YEARLY') continue;
+
+      const year = new Date(Math.min(wallMs, untilMs)).getUTCFullYear();
+      for (const onsetMs of [onsetIn(year - 1, startMs, rule), onsetIn(year, startMs, rule)])
+        if (onsetMs >= startMs && onsetMs <= untilMs) consider(onsetMs, observance);
+    }
+    return offsetMs;
+  };
+}
+
+/** Resolves a name that is neither a place nor defined in the calendar. */
+function conventionalZone(name: string): Zone | null {
+  const offsetMs = offsetOf(name.replace(/^(?:UTC|GMT) ?/i, ''));
+  if (!Number.isNaN(offsetMs)) return () => offsetMs;
+
+  // Most abbreviations are ambiguous: ICU takes BST for Bangladesh, and EST for a zone without summer time.
+  if (/^[a-z]{3}$/i.test(name)) return /UTC|GMT|[CEMW]ET/i.test(name) ? knownZone(name) : null;
+  return knownZone(ianaNameOf(name) ?? name);
+}
+
+const keyOf = (name: string): string => unescaped(name).replaceAll('"', '').toLowerCase();
+
+/** The zones of one calendar. Each is resolved once. */
+export class Zones {
+  readonly #definitions: ReadonlyMap<string, Component>;
+  readonly #resolved = new Map<string, Zone | null>();
+
+  constructor(calendar: Component) {
+    const definitions = componentsOf(calendar, 'VTIMEZONE').reverse();
+    this.#definitions = new Map(definitions.map((each) => [keyOf(textOf(each, 'TZID')), each]));
+  }
+
+  definitionOf(name: string): Component | undefined {
+    return name === '' ? undefined : this.#definitions.get(keyOf(name));
+  }
+
+  /** Null for an unknown zone. */
+  instantOf(name: string, wallMs: number): number | null {
+    if (name === 'UTC') return wallMs;
+    if (name.length > nameLengthMax) return null;
+
+    if (!this.#resolved.has(name) && this.#resolved.size < zonesMax) {
+      // A place can follow a prefix, such as `/mozilla.org/20050126_1/`.
+      const place = name.includes('/') ? knownZone(/(?<=\/)[A-Z][a-z]+\/.*/.exec(`/${name}`)?.[0] ?? name) : null;
+      this.#resolved.set(name, place ?? definedZone(this.definitionOf(name)) ?? conventionalZone(name.replace(/^\//, '')));
+    }
+    const zone = this.#resolved.get(name);
+    return zone ? wallMs - zone(wallMs) : null;
+  }
+}

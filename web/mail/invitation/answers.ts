@@ -1,0 +1,99 @@
+/** The buttons that answer an invitation by mail (RFC 6047). */
+import { h, type VNode } from 'preact';
+import type { ParsedInvitation } from '../../../actors/edge/jmap/webmail/invitation.ts';
+import type { Answer, CalendarEvent } from '../../../actors/mail/calendar/invitation.ts';
+import { toast, toastError } from '../../common/toast.ts';
+import { useAction, useLoad } from '../../common/use-load.ts';
+import { jmap } from '../data/jmap.ts';
+import type { Address, BodyPart, Email, Message } from '../data/objects.ts';
+import { store } from '../data/store.ts';
+import { nameOf } from '../format.ts';
+import { contentTypeOf } from '../html/text.ts';
+import { answererOf, remember } from '../origin/facts.ts';
+import { words } from '../words.ts';
+import { addressKey } from '../write/addresses.ts';
+import { type Sender, senderAs } from '../write/reply.ts';
+import { originalOf } from '../write/start.ts';
+
+interface AnswersProps {
+  readonly message: Message;
+  readonly part: BodyPart;
+  readonly email: Email;
+  /** Those with `needsReply`. */
+  readonly events: readonly CalendarEvent[];
+}
+
+const text = words.origin.invitation;
+const answers: readonly Answer[] = ['ACCEPTED', 'TENTATIVE', 'DECLINED'];
+
+const keywordOf = (answer: Answer): string => `$invitation${answer.toLowerCase()}`;
+const isSame = (a: Address, b: Address): boolean => addressKey(a) === addressKey(b);
+
+export async function parseInvitation({ accountId }: Message, part: BodyPart, reply?: Address & { readonly answer: Answer }): Promise<ParsedInvitation> {
+  const type = contentTypeOf(part).slice(0, 1_000);
+  const [result] = await jmap([['Invitation/parse', { accountId, blobId: part.blobId, type, reply }]], { retries: 2 });
+  return result;
+}
+
+/** Prefers an address on the guest list. A member of an invited group answers in person, and not for the group. */
+async function guestOf({ message, events }: AnswersProps): Promise<Sender | undefined> {
+  const { attendees, organiser } = events[0]!;
+  const to = attendees.filter((each) => each.email !== '' && !isSame(each, organiser!));
+  const original = await originalOf(to.length === 0 ? message : { ...message, to, cc: null, bcc: null });
+
+  const sender = answererOf(original);
+  return sender && original.kinds?.get(addressKey(sender.from)) === 'group' ? senderAs(store.identities[0]!) : sender;
+}
+
+async function sendAnswer({ message, part, email, events }: AnswersProps, { identity, from }: Sender, answer: Answer): Promise<void> {
+  const organiser = events[0]!.organiser!;
+  const { replies } = await parseInvitation(message, part, { ...from, answer });
+  const { sendNow } = await import('../drafts/send-now.ts');
+  // Outlook applies a reply only if it is an alternative with this parameter.
+  const subParts = [
+    { partId: 'text', type: 'text/plain' },
+    { partId: 'calendar', type: 'text/calendar; method=REPLY' },
+  ];
+
+  for (const [at, value] of replies.entries()) {
+    // Without References: in the conversation, the reply would fold the invitation away.
+    const reply = {
+      from: [from],
+      to: [{ name: organiser.name, email: organiser.email }],
+      subject: `${text.statuses[answer]}: ${(events[at]!.title || text.untitled).replace(/\s+/g, ' ')}`,
+      bodyStructure: { type: 'multipart/alternative', subParts },
+      bodyValues: { text: { value: `${text.replied[answer](nameOf(from))}\n` }, calendar: { value } },
+    };
+    await sendNow(reply, identity);
+  }
+
+  toast(text.sent(nameOf(organiser)));
+  await remember(email, Object.fromEntries(answers.map((each) => [keywordOf(each), each === answer || null])));
+}
+
+export function Answers(props: AnswersProps): VNode<any> | null {
+  const { message, part, email, events } = props;
+  const organiser = events[0]!.organiser!;
+  const { isBusy, run } = useAction(toastError);
+  const { value: sender } = useLoad(() => guestOf(props), [part.blobId, store.identities.length]);
+  if (sender === undefined || isSame(sender.from, organiser)) return null;
+
+  const button = (answer: Answer): VNode<any> => {
+    const isChosen = email.keywords[keywordOf(answer)] === true;
+    const onClick = (): void => run(() => isChosen || sendAnswer(props, sender, answer));
+    const attributes = { type: 'button', 'aria-pressed': isChosen, 'aria-busy': isBusy, onClick };
+    return h('button', { ...attributes, class: `button small ${isChosen ? 'primary' : 'normal'}` }, text.answers[answer]);
+  };
+  const notes = [
+    events.length > 1 && text.answersFor(events.length),
+    !events[0]!.attendees.some((each) => isSame(each, sender.from)) && text.answersAs(sender.from.email),
+    !message.from?.some((each) => isSame(each, organiser)) && text.goesTo(organiser.email),
+  ];
+  return h(
+    'div',
+    { class: 'invitation-answers' },
+    h('span', null, text.going),
+    answers.map(button),
+    notes.map((note) => note && h('small', { class: 'muted' }, note)),
+  );
+}
