@@ -85,7 +85,9 @@ function webUrl(text: string): string[] {
 function linksOf(event: Component, text: string): Pick<CalendarEvent, 'meetingUrl' | 'links'> {
   const urlsOf = (name: string): string[] => propertiesOf(event, name).flatMap(({ value }) => webUrl(unescaped(value)));
   const links = [...new Set(['URL', 'ATTACH'].flatMap(urlsOf))];
-  const written = (text.match(/https:\/\/[^\s<>"]{1,4000}/gi) ?? []).flatMap((each) => webUrl(each.replace(/[.,;!)\]]{1,3}$/, '')));
+  const written = (text.match(/https:\/\/[^\s<>"]{1,4000}/gi) ?? []).flatMap((each) =>
+    webUrl(each.replace(/[.,;!)\]]{1,3}$/, '')),
+  );
 
   const meetingUrl =
     meetingProperties.flatMap(urlsOf)[0] ??
@@ -113,12 +115,14 @@ function personOf(property: Property): Person[] {
     .replace(/%(?:2[7b]|40)/gi, decodeURIComponent);
   // iCloud names a person by a URL, and gives the address in a parameter (RFC 7986 §6.2).
   const email = [written, parameterOf(property, 'EMAIL')].find(isCalendarAddress) ?? '';
-  const name = shortened(parameterOf(property, 'CN').replaceAll('\\,', ',').replaceAll('\n', ' '), lineLengthMax) || email;
+  const name =
+    shortened(parameterOf(property, 'CN').replaceAll('\\,', ',').replaceAll('\n', ' '), lineLengthMax) || email;
   if (name === '') return [];
   return [{ name: name === email ? null : name, email, status: parameterOf(property, 'PARTSTAT').toUpperCase() }];
 }
 
-const organiserOf = (event: Component): Person | null => propertiesOf(event, 'ORGANIZER').slice(0, 1).flatMap(personOf)[0] ?? null;
+const organiserOf = (event: Component): Person | null =>
+  propertiesOf(event, 'ORGANIZER').slice(0, 1).flatMap(personOf)[0] ?? null;
 const isOccurrence = (event: Component): boolean => firstOf(event, 'RECURRENCE-ID') !== undefined;
 const isCancelled = (event: Component): boolean => textOf(event, 'STATUS').toUpperCase() === 'CANCELLED';
 
@@ -177,7 +181,12 @@ const copiedNames = ['UID', 'SEQUENCE', 'RECURRENCE-ID', 'DTSTART', 'DTEND', 'DU
  * Yields a reply for each event with `needsReply`, because a reply has only one UID (RFC 5546 §3.2.3).
  * @param guest its address must pass `isCalendarAddress`
  */
-export function* repliesTo(calendar: Component, guest: Pick<Person, 'name' | 'email'>, answer: Answer, nowMs: number): Generator<string> {
+export function* repliesTo(
+  calendar: Component,
+  guest: Pick<Person, 'name' | 'email'>,
+  answer: Answer,
+  nowMs: number,
+): Generator<string> {
   const zones = new Zones(calendar);
   const name = guest.name ? `;CN=${quotedParameter(guest.name)}` : '';
 

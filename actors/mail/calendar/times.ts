@@ -86,7 +86,8 @@ export function timesOf(zones: Zones, event: Component): Times {
   const flag = firstOf(event, 'X-MICROSOFT-CDO-ALLDAYEVENT') ?? firstOf(event, 'X-MICROSOFT-MSNCALENDAR-ALLDAYEVENT');
   const isFlagged = /true/i.test(flag?.value ?? '') && [start, end].every((each) => (each?.wallMs ?? 0) % dayMs === 0);
   const isAllDay = start !== null && (start.isDate || isFlagged);
-  const fitted = (moment: Moment | null): Moment | null => (moment && isAllDay ? dayOf(zones, moment, start.zone) : moment);
+  const fitted = (moment: Moment | null): Moment | null =>
+    moment && isAllDay ? dayOf(zones, moment, start.zone) : moment;
   const list = (name: string): Dates => {
     const { first, total } = datesOf(zones, event, name, datesMax);
     return { first: first.map((each) => fitted(each)!), total };

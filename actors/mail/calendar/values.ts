@@ -50,7 +50,9 @@ export function ruleOf(component: Component): Rule | null {
   if (text === '') return null;
 
   const written = text.slice(0, ruleLengthMax).toUpperCase().replaceAll(' ', '').split(';');
-  const parts = new Map(written.map((part) => part.split('=', 2) as [string, string?]).map(([name, value]) => [name, value]));
+  const parts = new Map(
+    written.map((part) => part.split('=', 2) as [string, string?]).map(([name, value]) => [name, value]),
+  );
   const numberOf = (digits: string): number => (/^[+-]?\d{1,9}$/.test(digits) ? Number(digits) : 0);
   const list = (name: string): string[] => parts.get(name)?.match(/[^,]+/g) ?? [];
   return {

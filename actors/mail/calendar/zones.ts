@@ -34,7 +34,9 @@ function knownZone(name: string | undefined): Zone | null {
   const zone: Zone = (wallMs) => {
     const before = offsetAt(wallMs - dayMs);
     const after = offsetAt(wallMs + dayMs);
-    return before !== after && offsetAt(wallMs - before) !== before && offsetAt(wallMs - after) === after ? after : before;
+    return before !== after && offsetAt(wallMs - before) !== before && offsetAt(wallMs - after) === after
+      ? after
+      : before;
   };
   knownZones.set(name.toLowerCase(), zone);
   return zone;
@@ -138,7 +140,10 @@ export class Zones {
     if (!this.#resolved.has(name) && this.#resolved.size < zonesMax) {
       // A place can follow a prefix, such as `/mozilla.org/20050126_1/`.
       const place = name.includes('/') ? knownZone(/(?<=\/)[A-Z][a-z]+\/.*/.exec(`/${name}`)?.[0] ?? name) : null;
-      this.#resolved.set(name, place ?? definedZone(this.definitionOf(name)) ?? conventionalZone(name.replace(/^\//, '')));
+      this.#resolved.set(
+        name,
+        place ?? definedZone(this.definitionOf(name)) ?? conventionalZone(name.replace(/^\//, '')),
+      );
     }
     const zone = this.#resolved.get(name);
     return zone ? wallMs - zone(wallMs) : null;

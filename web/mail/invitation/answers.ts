@@ -29,7 +29,11 @@ const answers: readonly Answer[] = ['ACCEPTED', 'TENTATIVE', 'DECLINED'];
 const keywordOf = (answer: Answer): string => `$invitation${answer.toLowerCase()}`;
 const isSame = (a: Address, b: Address): boolean => addressKey(a) === addressKey(b);
 
-export async function parseInvitation({ accountId }: Message, part: BodyPart, reply?: Address & { readonly answer: Answer }): Promise<ParsedInvitation> {
+export async function parseInvitation(
+  { accountId }: Message,
+  part: BodyPart,
+  reply?: Address & { readonly answer: Answer },
+): Promise<ParsedInvitation> {
   const type = contentTypeOf(part).slice(0, 1_000);
   const [result] = await jmap([['Invitation/parse', { accountId, blobId: part.blobId, type, reply }]], { retries: 2 });
   return result;
@@ -45,7 +49,11 @@ async function guestOf({ message, events }: AnswersProps): Promise<Sender | unde
   return sender && original.kinds?.get(addressKey(sender.from)) === 'group' ? senderAs(store.identities[0]!) : sender;
 }
 
-async function sendAnswer({ message, part, email, events }: AnswersProps, { identity, from }: Sender, answer: Answer): Promise<void> {
+async function sendAnswer(
+  { message, part, email, events }: AnswersProps,
+  { identity, from }: Sender,
+  answer: Answer,
+): Promise<void> {
   const organiser = events[0]!.organiser!;
   const { replies } = await parseInvitation(message, part, { ...from, answer });
   const { sendNow } = await import('../drafts/send-now.ts');
@@ -82,7 +90,11 @@ export function Answers(props: AnswersProps): VNode<any> | null {
     const isChosen = email.keywords[keywordOf(answer)] === true;
     const onClick = (): void => run(() => isChosen || sendAnswer(props, sender, answer));
     const attributes = { type: 'button', 'aria-pressed': isChosen, 'aria-busy': isBusy, onClick };
-    return h('button', { ...attributes, class: `button small ${isChosen ? 'primary' : 'normal'}` }, text.answers[answer]);
+    return h(
+      'button',
+      { ...attributes, class: `button small ${isChosen ? 'primary' : 'normal'}` },
+      text.answers[answer],
+    );
   };
   const notes = [
     events.length > 1 && text.answersFor(events.length),

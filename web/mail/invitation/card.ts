@@ -18,7 +18,8 @@ import { dateText, periodText, timeNotes } from './when.ts';
 const text = words.origin.invitation;
 const comparedLinesMax = 200;
 
-const statusOf = ({ status }: Person) => (Object.hasOwn(text.statuses, status) ? (status as keyof typeof text.statuses) : null);
+const statusOf = ({ status }: Person) =>
+  Object.hasOwn(text.statuses, status) ? (status as keyof typeof text.statuses) : null;
 
 const line = (icon: MailIconName, ...content: ComponentChildren[]): VNode<any> =>
   h('div', { class: 'invitation-line' }, h(MailIcon, { name: icon }), h('div', null, ...content));
@@ -76,13 +77,23 @@ function facts(event: CalendarEvent, method: string, message: Message): Componen
   const notes = [...(scope === 'all' ? [] : [text.scopes[scope]]), ...timeNotes(event)];
   // Some programs list all guests in a reply.
   const authors = attendees.filter(({ email }) => email.toLowerCase() === message.from?.[0]?.email.toLowerCase());
-  const replier = method === 'REPLY' || method === 'COUNTER' ? (authors.length > 0 ? authors : attendees).find(statusOf) : undefined;
+  const replier =
+    method === 'REPLY' || method === 'COUNTER' ? (authors.length > 0 ? authors : attendees).find(statusOf) : undefined;
   // The body can hide its text, so a text that it repeats is only folded.
   const passage = (icon: MailIconName, label: string, value: string, isFolded = false): ComponentChildren =>
-    value && line(icon, isFolded || isInBody(value, message) ? folded(label, h(LinkedText, { value })) : h(LinkedText, { value }));
+    value &&
+    line(
+      icon,
+      isFolded || isInBody(value, message) ? folded(label, h(LinkedText, { value })) : h(LinkedText, { value }),
+    );
 
   return [
-    (start || notes.length > 0) && line('clock', start && periodText(start, end), notes.map((note) => h('div', { class: 'muted' }, note))),
+    (start || notes.length > 0) &&
+      line(
+        'clock',
+        start && periodText(start, end),
+        notes.map((note) => h('div', { class: 'muted' }, note)),
+      ),
     place && place !== meetingUrl && line('place', h(LinkedText, { value: place })),
     meetingUrl && link(meetingUrl, event.isCancelled ? text.meetingLink : text.join),
     event.links.map((url) => link(url)),
@@ -109,7 +120,10 @@ function content({ method, events, moreEvents }: Invitation, message: Message): 
       'div',
       { class: 'invitation-date', 'aria-hidden': 'true' },
       start
-        ? [h('small', null, dateText(start, { month: 'short' })), h('strong', null, dateText(start, { day: 'numeric' }))]
+        ? [
+            h('small', null, dateText(start, { month: 'short' })),
+            h('strong', null, dateText(start, { day: 'numeric' })),
+          ]
         : h(MailIcon, { name: 'calendar' }),
     ),
     h(
@@ -123,7 +137,11 @@ function content({ method, events, moreEvents }: Invitation, message: Message): 
   ];
 }
 
-export function InvitationCard({ message, part, email }: MessageProps & { readonly part: BodyPart }): VNode<any> | null {
+export function InvitationCard({
+  message,
+  part,
+  email,
+}: MessageProps & { readonly part: BodyPart }): VNode<any> | null {
   const { value, error, reload } = useLoad(() => parseInvitation(message, part), [part.blobId]);
   const invitation = value?.invitation;
   const shown = useMemo(() => invitation && content(invitation, message), [invitation]);
@@ -137,7 +155,11 @@ export function InvitationCard({ message, part, email }: MessageProps & { readon
   const events = invitation.events.filter(({ needsReply }) => needsReply);
   return h(
     'div',
-    { class: `invitation${invitation.events[0]!.isCancelled ? ' is-cancelled' : ''}`, role: 'group', 'aria-label': text.label },
+    {
+      class: `invitation${invitation.events[0]!.isCancelled ? ' is-cancelled' : ''}`,
+      role: 'group',
+      'aria-label': text.label,
+    },
     shown,
     events.length > 0 && email && mayAnswer({ message, email }) && h(Answers, { message, part, email, events }),
   );

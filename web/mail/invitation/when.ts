@@ -59,7 +59,8 @@ function ruleText(rule: Rule, start: Moment, reader: Reader): string | null {
   const { frequency, interval, days, monthDays, months, positions } = rule;
   if (rule.hasOtherParts || interval < 1 || days.some(({ day }) => day < 0)) return null;
 
-  const nameOf = (wallMs: number, options: Intl.DateTimeFormatOptions): string => dateText({ ...start, ms: null, wallMs }, options, reader);
+  const nameOf = (wallMs: number, options: Intl.DateTimeFormatOptions): string =>
+    dateText({ ...start, ms: null, wallMs }, options, reader);
   // 4 January 1970 was a Sunday.
   const weekday = (day: number): string => nameOf((3 + day) * dayMs, { weekday: 'long' });
   const listed = (names: string[]): string => new Intl.ListFormat(reader.locale).format(new Set(names));

@@ -6,8 +6,9 @@ import { retryAfterMs } from '../../../../runtime/base/retry-after.ts';
 import type { AgentOptions } from '../../../../runtime/http/agent.ts';
 import { HttpClient, HttpError, type HttpRequest, type HttpResponse } from '../../../../runtime/http/client.ts';
 import type { Resolver } from '../../../base/dns/resolver.ts';
+import type { LiveSettings } from '../../../base/live-settings.ts';
 import type { Subscription } from '../../../user-data/push-subscriptions/protocol.ts';
-import { pushAddressTest } from './settings.ts';
+import { pushAddressTest, pushContactKey, pushNetworksKey } from './settings.ts';
 import { encrypt, type VapidKey } from './web-push.ts';
 
 export interface PosterOptions {
@@ -21,18 +22,22 @@ export interface PosterOptions {
 
 export type PostResult =
   | { readonly result: 'accepted' | 'gone' }
-  | { readonly result: 'failed'; readonly reason: string; readonly waitMs: number };
+  /** `isDeferred`: the service has answered 429 or 5xx. */
+  | { readonly result: 'failed'; readonly reason: string; readonly waitMs: number; readonly isDeferred: boolean };
 
 /** An HTTP client keeps an entry for each origin, and users choose the origins. So a client is replaced after some time. */
 interface Connections {
   readonly client: HttpClient;
   readonly networks: string;
   readonly untilMs: number;
-  /** The Authorization headers by origin. RFC 8292 §5 advises reusing them. */
+  /** The Authorization headers by origin and contact. RFC 8292 §5 advises reusing them. */
   readonly tokens: Map<string, string>;
 }
 
 const requestMsMax = 15_000;
+const quoteLengthMax = 200;
+/** A longer word in a response is probably a token. */
+const wordLengthMax = 30;
 const timeToLiveSeconds = 86_400;
 
 export class PushPoster {
@@ -48,31 +53,37 @@ export class PushPoster {
     this.#signal = signal;
   }
 
-  /** @param networks the private networks that are allowed */
-  async post({ url, keys }: Subscription, text: string, isUrgent: boolean, networks: string): Promise<PostResult> {
+  async post(
+    { url, keys }: Subscription,
+    text: string,
+    isUrgent: boolean,
+    settings: LiveSettings,
+  ): Promise<PostResult> {
     const { clock, random, hostname } = this.#o;
-    const { client, tokens } = this.#connectionsFor(networks);
+    const { client, tokens } = this.#connectionsFor(settings.read(pushNetworksKey));
     const { origin } = new URL(url);
-    if (!tokens.has(origin))
-      tokens.set(origin, this.#key.authorization(origin, `https://${hostname}`, clock.nowMs() + 12 * hourMs));
+    const contact = settings.read(pushContactKey) || `https://${hostname}`;
+    const tokenKey = `${origin} ${contact}`;
+    if (!tokens.has(tokenKey))
+      tokens.set(tokenKey, this.#key.authorization(origin, contact, clock.nowMs() + 12 * hourMs));
     // Without a Topic header: a message that replaced a waiting one would drop the other types of that one.
     const headers = {
       'user-agent': 'Ringpost',
       'content-type': 'application/json',
       ...(keys !== null && { 'content-encoding': 'aes128gcm' }),
-      authorization: tokens.get(origin)!,
+      authorization: tokens.get(tokenKey)!,
       ttl: timeToLiveSeconds,
       urgency: isUrgent ? 'high' : 'normal',
     };
     const body = keys === null ? text : encrypt(text, keys, random);
     const limits = { responseBytesMax: 16 * 1024, deadline: { clock, ms: requestMsMax }, signal: this.#signal };
     const response = await send(client, { method: 'POST', url, headers, body, ...limits });
-    if (typeof response === 'string') return { result: 'failed', reason: response, waitMs: 0 };
+    if (typeof response === 'string') return { result: 'failed', reason: response, waitMs: 0, isDeferred: false };
     const { status } = response;
     if (status >= 200 && status < 300) return { result: 'accepted' };
     if (status === 404 || status === 410) return { result: 'gone' };
     const waitMs = retryAfterMs(response.headers['retry-after'], clock.nowMs()) ?? 0;
-    return { result: 'failed', reason: `HTTP status ${status}`, waitMs };
+    return { result: 'failed', reason: reasonOf(response, url), waitMs, isDeferred: status === 429 || status >= 500 };
   }
 
   #connectionsFor(networks: string): Connections {
@@ -88,6 +99,21 @@ export class PushPoster {
     const client = new HttpClient({ keepAlive: true, keepAliveMsMax: 4_000, resolve, mayConnect, ...(tls && { tls }) });
     return (this.#connections = { client, networks, untilMs: clock.monotonicMs() + hourMs, tokens: new Map() });
   }
+}
+
+/** Quotes the start of the response. The path and the query of the URL are secret, and an error page can repeat them. */
+function reasonOf({ status, body }: HttpResponse, url: string): string {
+  const { pathname, search } = new URL(url);
+  const secrets = new Set(`${pathname}${search}`.split(/%[\da-f]{2}|[^\w-]/i));
+  const text = body
+    .toString('latin1')
+    .replace(/%[\da-f]{2}|[^!-~]+/gi, ' ')
+    .replace(/[\w-]+/g, (word) => (secrets.has(word) || word.length > wordLengthMax ? '*' : word))
+    .slice(0, quoteLengthMax)
+    .trim();
+
+  const fix = text.includes('BadJwtToken') ? `. Fix: set ${pushContactKey} to a public email address.` : '';
+  return `HTTP status ${status}${text && `: ${text}`}${fix}`;
 }
 
 /** Returns the reason if there is no response. */

@@ -1,5 +1,5 @@
 /**
- * Serves one push subscription: sends its verification code once, then its changes, and destroys it when it has ended.
+ * Serves one push subscription: sends its verification code, then its changes, and destroys it when it has ended.
  *
  * The expiry and the credential are checked before every request. Changes that wait are merged into the next request.
  */
@@ -14,10 +14,10 @@ import { accountUser } from '../../../admin/sign-in/users.ts';
 import type { LiveSettings } from '../../../base/live-settings.ts';
 import { accounts, bearerCredentialId } from '../../../directory/account/protocol.ts';
 import { blockedUser, signInOf } from '../../../directory/sign-in/protocol.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { pushSubscriptions, type Subscription } from '../../../user-data/push-subscriptions/protocol.ts';
 import type { FollowerOptions, StateFollower } from './follower.ts';
-import type { PushPoster } from './poster.ts';
-import { pushNetworksKey } from './settings.ts';
+import type { PostResult, PushPoster } from './poster.ts';
 import { changesBetween, knownTypes, pushStateOf, type States, statesKnownAt } from './states.ts';
 import { plaintextBytesMax } from './web-push.ts';
 import { hasEndedSince, validSessions } from '../../../directory/oidc/validity.ts';
@@ -43,6 +43,9 @@ const retryMs = { first: 5_000, max: hourMs } as const;
 const unavailableMs = 2_000;
 const turnedOffMs = 60_000;
 const unverifiedMsMax = dayMs;
+/** RFC 8620 §7.2 allows one request to an unverified URL. It is repeated only if the service has deferred it. */
+const verificationsMax = 4;
+const inspectedChangesMax = 50;
 
 export class Receiver {
   #subscription: Subscription;
@@ -51,6 +54,7 @@ export class Receiver {
   #states: States | null = null;
   /** What the client has been told. */
   #known: States | null = null;
+  #verificationsLeft = 0;
   #failures = 0;
   #notBeforeMs = -Infinity;
   #isCheckDue = true;
@@ -92,10 +96,15 @@ export class Receiver {
     return changesBetween(this.#known, this.#states, knownTypes(types));
   }
 
+  get #isVerificationDue(): boolean {
+    return this.#verificationsLeft > 0 && !this.#subscription.isVerified;
+  }
+
   #schedule(): void {
     if (this.#isBusy || this.#isStopped) return;
     const { clock, permits, bug } = this.#sending;
-    const hasMessage = this.#known === null ? this.#states !== null : this.#changes() !== null;
+    const hasMessage =
+      this.#known === null ? this.#states !== null : this.#isVerificationDue || this.#changes() !== null;
     const waitMs = this.#notBeforeMs - clock.monotonicMs();
     this.#cancelTimer?.();
     if (!this.#isCheckDue && !hasMessage) return;
@@ -126,7 +135,7 @@ export class Receiver {
   async #step(): Promise<void> {
     if (this.#isStopped) return;
     const { core, clock, settings } = this.#sending;
-    const { accountId, id, createdMs, expiresMs, isVerified, verificationCode } = this.#subscription;
+    const { accountId, id, createdMs, expiresMs, isVerified } = this.#subscription;
     this.#isCheckDue = false;
     const isValid = await hasValidCredential(this.#sending, this.#subscription);
     const { earliestMs, latestMs } = timeRangeOf(clock);
@@ -138,11 +147,22 @@ export class Receiver {
     const states = this.#states;
     if (states === null || clock.monotonicMs() < this.#notBeforeMs) return;
     if (settings.read('jmap.enabled') === 'false') return this.#pause(turnedOffMs);
+    if (this.#isVerificationDue) return await this.#sendVerification();
     if (this.#known !== null) return await this.#sendChanges(this.#known, states);
     const command = { kind: 'beginVerification', accountId, id, pushState: pushStateOf(states) } as const;
     const isFirst = await core.ask(pushSubscriptions, command, senderOptions);
     this.#known = isFirst ? states : {};
-    if (isFirst) await this.#post({ '@type': 'PushVerification', pushSubscriptionId: id, verificationCode }, true);
+    if (!isFirst) return;
+    this.#verificationsLeft = verificationsMax;
+    await this.#sendVerification();
+  }
+
+  async #sendVerification(): Promise<void> {
+    const { id, verificationCode } = this.#subscription;
+    const left = this.#verificationsLeft - 1;
+    this.#verificationsLeft = 0;
+    const outcome = await this.#post({ '@type': 'PushVerification', pushSubscriptionId: id, verificationCode }, true);
+    if (outcome?.result === 'failed' && outcome.isDeferred) this.#verificationsLeft = left;
   }
 
   async #sendChanges(known: States, states: States): Promise<void> {
@@ -151,23 +171,48 @@ export class Receiver {
     // Many shared accounts need several messages. The margin covers the outer object.
     let bytes = 100;
     const fitting = all.filter((entry) => (bytes += JSON.stringify(entry).length) <= plaintextBytesMax);
-    const isUrgent = fitting.some(([, types]) => 'EmailDelivery' in types);
-    if (!(await this.#post({ '@type': 'StateChange', changed: Object.fromEntries(fitting) }, isUrgent))) return;
+    let isUrgent = false;
+    for (const [id, types] of fitting)
+      isUrgent ||= 'EmailDelivery' in types && (await this.#hasNewMail(id, known[id]?.['Email']));
+    const outcome = await this.#post({ '@type': 'StateChange', changed: Object.fromEntries(fitting) }, isUrgent);
+    if (outcome?.result !== 'accepted') return;
     const sent = Object.fromEntries(fitting.map(([accountId]) => [accountId, states[accountId]!]));
     this.#known = fitting.length === all.length ? states : { ...known, ...sent };
     this.#sending.unreported.set(this, pushStateOf(this.#known));
   }
 
-  /** Returns true if the push service has accepted the message. */
-  async #post(message: object, isUrgent: boolean): Promise<boolean> {
+  /** High urgency wakes a sleeping phone, which a draft is not worth. Returns true if in doubt. */
+  async #hasNewMail(jmapAccountId: string, since: string | undefined): Promise<boolean> {
+    if (since === undefined) return true;
+    const { core } = this.#sending;
+    const { accountId, mailboxId } = this.#subscription;
+    const changedId = jmapAccountId.slice(1);
+    const ref = mailboxes.ref(changedId);
+    const viewer = changedId === mailboxId ? null : accountId;
+
+    try {
+      const query = { kind: 'emailEvents', viewer, since, limit: inspectedChangesMax } as const;
+      const { events, isMore } = await core.query(ref, query, senderOptions);
+      const ids = events.filter(({ email }) => email === 'new' || email === 'unsure').map(({ id }) => id);
+      if (isMore || ids.length === 0) return isMore;
+
+      const { emails } = await core.query(ref, { kind: 'emails', viewer, ids, isBrief: true }, senderOptions);
+      return emails.length < ids.length || emails.some((email) => email !== null && !email.flags.includes('\\Draft'));
+    } catch (error) {
+      if (!(error instanceof OperationError)) throw error;
+      return true;
+    }
+  }
+
+  /** Returns null if this node may no longer send. */
+  async #post(message: object, isUrgent: boolean): Promise<PostResult | null> {
     const { core, log, lease, poster, settings } = this.#sending;
     const { accountId, url } = this.#subscription;
     if (this.#isStopped || !lease.isHeld) {
       this.#pause(unavailableMs);
-      return false;
+      return null;
     }
-    const networks = settings.read(pushNetworksKey);
-    const outcome = await poster.post(this.#subscription, JSON.stringify(message), isUrgent, networks);
+    const outcome = await poster.post(this.#subscription, JSON.stringify(message), isUrgent, settings);
     core.count('ringpost_jmap_push_requests_total', { result: outcome.result }, 1);
     this.#pause(accountIntervalMs * this.#sending.subscriptionCountOf(accountId));
     if (outcome.result === 'failed') {
@@ -176,7 +221,7 @@ export class Receiver {
       this.#pause(Math.max(backoffMs(retryMs.first, this.#failures++, retryMs.max), Math.min(outcome.waitMs, dayMs)));
     } else if (outcome.result === 'gone') await this.#destroy();
     else this.#failures = 0;
-    return outcome.result === 'accepted';
+    return outcome;
   }
 
   async #destroy(): Promise<void> {

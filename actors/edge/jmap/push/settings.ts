@@ -1,10 +1,11 @@
-/** The setting and the metrics of push subscriptions. */
+/** The settings and the metrics of push subscriptions. */
 import { formatNetwork, networkMatcher, parseNetwork } from '../../../../runtime/base/ip-networks.ts';
 import { isPublicAddress } from '../../../../runtime/http/public-address.ts';
 import type { MetricTable } from '../../../../runtime/observe/metric-table.ts';
 import { orNone, permission, type SettingTable } from '../../../base/setting-kinds.ts';
 
 export const pushNetworksKey = 'jmap.pushNetworks';
+export const pushContactKey = 'jmap.pushContact';
 
 export const pushSettings: SettingTable = {
   [pushNetworksKey]: {
@@ -16,6 +17,19 @@ export const pushSettings: SettingTable = {
     does:
       'The private addresses to which JMAP push subscriptions may send, for a push service of your own. Every mail user can ' +
       'then make the cluster send HTTPS requests to any port of them. Public addresses are always allowed.',
+    permission,
+  },
+  [pushContactKey]: {
+    is: orNone('an email address or an HTTPS URL, such as postmaster@example.org', (text) => {
+      const address = /^(?:mailto:)?([\w.+'=-]+@[a-z\d-]+(?:\.[a-z\d-]+)+)$/i.exec(text)?.[1];
+      if (address !== undefined) return `mailto:${address}`;
+      const url = URL.parse(text);
+      return url?.protocol === 'https:' && url.username + url.password === '' ? url.href : null;
+    }),
+    byDefault: '',
+    does:
+      'The contact that push services receive with each push (RFC 8292). Without it, they receive the host name of the node. ' +
+      'Set it if that name is not public: Apple rejects names such as localhost and mail.local.',
     permission,
   },
 };

@@ -34,7 +34,8 @@ export async function parseInvitation(call: Call, given: Arguments): Promise<Par
   if (bytes === null) throw notFound();
 
   const { parameters } = parameterized(type);
-  const calendar = bytes.length > calendarBytesMax ? null : parseCalendar(decodeCalendar(bytes, parameterOf(parameters, 'charset')));
+  const calendar =
+    bytes.length > calendarBytesMax ? null : parseCalendar(decodeCalendar(bytes, parameterOf(parameters, 'charset')));
   await call.pause();
   const invitation = calendar && readInvitation(calendar, parameterOf(parameters, 'method'));
   call.spend(JSON.stringify(invitation).length);

@@ -2,7 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { calendarBytesMax, decodeCalendar, linesOf, parseCalendar, parseComponents, quotedParameter, writeLines } from '../../../../actors/mail/calendar/content-lines.ts';
+import {
+  calendarBytesMax,
+  decodeCalendar,
+  linesOf,
+  parseCalendar,
+  parseComponents,
+  quotedParameter,
+  writeLines,
+} from '../../../../actors/mail/calendar/content-lines.ts';
 import { readInvitation, repliesTo } from '../../../../actors/mail/calendar/invitation.ts';
 import { calendarText } from '../../../../actors/mail/calendar/text.ts';
 import { cpuBudget } from '../../../support/cpu-time.ts';
@@ -10,7 +18,8 @@ import { cpuBudget } from '../../../support/cpu-time.ts';
 const seeded = { seed: 5545, numRuns: 200 };
 const next = 'END:VEVENT\r\nBEGIN:VEVENT';
 
-const fileOf = (...lines: string[]): string => ['BEGIN:VCALENDAR', 'BEGIN:VEVENT', ...lines, 'END:VEVENT', 'END:VCALENDAR', ''].join('\r\n');
+const fileOf = (...lines: string[]): string =>
+  ['BEGIN:VCALENDAR', 'BEGIN:VEVENT', ...lines, 'END:VEVENT', 'END:VCALENDAR', ''].join('\r\n');
 const invitationOf = (text: string, method = 'request') => readInvitation(parseCalendar(text)!, method)!;
 const read = (...lines: string[]) => invitationOf(fileOf(...lines)).events[0]!;
 
@@ -34,12 +43,18 @@ void test('folded lines have at most 75 bytes, and read back even if folded with
 
 void test('a calendar is read in its charset, or in UTF-8 or UTF-16 despite its label', () => {
   const text = fileOf('SUMMARY:Да');
-  const encoded = [Buffer.from(fileOf('SUMMARY:\xe4\xc1'), 'latin1'), Buffer.from(`\ufeff${text}`), Buffer.from(`\ufeff${text}`, 'utf16le')];
+  const encoded = [
+    Buffer.from(fileOf('SUMMARY:\xe4\xc1'), 'latin1'),
+    Buffer.from(`\ufeff${text}`),
+    Buffer.from(`\ufeff${text}`, 'utf16le'),
+  ];
   for (const bytes of encoded) assert.equal(calendarText(decodeCalendar(bytes, 'koi8-r')), 'Да');
 });
 
 void test('a property keeps its group, all values of its parameters, and its line', () => {
-  const values = fc.array(fc.string({ unit: fc.constantFrom('a', 'n', '^', "'", '"', ',', ';', ':', '=', 'é') }), { minLength: 1 });
+  const values = fc.array(fc.string({ unit: fc.constantFrom('a', 'n', '^', "'", '"', ',', ';', ':', '=', 'é') }), {
+    minLength: 1,
+  });
   const readsBack = fc.property(values, (types) => {
     const line = `item1.email;type=${types.map(quotedParameter).join()};TYPE=a,b;HOME:x:"y"`;
     const lines = ['BEGIN:VCARD', line, 'END:VCARD'];
@@ -52,7 +67,10 @@ void test('a property keeps its group, all values of its parameters, and its lin
 });
 
 void test('usual damage hides no text', () => {
-  assert.equal(calendarText(fileOf('END:VALARM', 'SUMMARY:a', 'BEGIN:VEVENT', 'SUMMARY:b') + fileOf('SUMMARY:c')), 'a\nb\nc');
+  assert.equal(
+    calendarText(fileOf('END:VALARM', 'SUMMARY:a', 'BEGIN:VEVENT', 'SUMMARY:b') + fileOf('SUMMARY:c')),
+    'a\nb\nc',
+  );
   const lines = ['Bring this', 'https://example.org/a', 'Room: 5'];
   assert.equal(calendarText(fileOf('DESCRIPTION:', ...lines, 'UID:1')), lines.join('\n'));
   assert.match(calendarText(fileOf('SUMMARY:a\\, b', ' c', 'x'.repeat(calendarBytesMax))), /a, bc/);
@@ -114,7 +132,10 @@ void test("an answer has one reply for each of the first organiser's series", ()
   assert.ok(invitationOf(text, 'publish').events.every(({ needsReply }) => !needsReply));
 
   const replies = [...repliesTo(parseCalendar(text)!, { name: null, email: 'bo@example.org' }, 'DECLINED', 0)];
-  assert.deepEqual(replies.map((each) => each.match(/UID:\d|RECURRENCE-ID|Bo@/g)!.join()), ['UID:1,Bo@', 'UID:2,RECURRENCE-ID,Bo@']);
+  assert.deepEqual(
+    replies.map((each) => each.match(/UID:\d|RECURRENCE-ID|Bo@/g)!.join()),
+    ['UID:1,Bo@', 'UID:2,RECURRENCE-ID,Bo@'],
+  );
 });
 
 void test('the work for the largest calendars is bounded', () => {
@@ -123,7 +144,9 @@ void test('the work for the largest calendars is bounded', () => {
   const dates = `;TZID=Z:${'20270101T000000,'.repeat(30)}\n`;
   const lines = [
     ...[';a=b', ';a="', ',', ' '].map((piece) => `X;a=${filled(piece)}:`),
-    ...['<a ', '<a href=http:x>', '<', ' ', '\\n', 'https://a.', '-::~', 'some words, on a line\n'].map((piece) => `DESCRIPTION:<br>${filled(piece)}`),
+    ...['<a ', '<a href=http:x>', '<', ' ', '\\n', 'https://a.', '-::~', 'some words, on a line\n'].map(
+      (piece) => `DESCRIPTION:<br>${filled(piece)}`,
+    ),
     `EXDATE;TZID=${'z'.repeat(100_000)}:${filled('20270101T000000,')}`,
     `ORGANIZER:${filled('mailto:')}`,
     `${`BEGIN:VEVENT\nEXDATE${dates}RDATE${dates}`.repeat(400)}END:VEVENT\nBEGIN:VTIMEZONE\nTZID:Z\n${observance.repeat(4_000)}`,

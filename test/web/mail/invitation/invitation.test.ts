@@ -47,7 +47,9 @@ const instant = (zoneName: string, time: string): number | null => read(`DTSTART
 function when(...lines: string[]): { text: string; repeats: string } | null {
   const event = read(...lines);
   const reader = { locale: 'en-GB', timeZone: 'Europe/London' };
-  return event.start && { text: periodText(event.start, event.end, reader), repeats: timeNotes(event, reader).join('\n') };
+  return (
+    event.start && { text: periodText(event.start, event.end, reader), repeats: timeNotes(event, reader).join('\n') }
+  );
 }
 
 void test("each form of time is shown in the reader's zone", () => {
@@ -172,7 +174,12 @@ void test('a reply names the occurrence, its zone and one attendee, and cannot b
     'ORGANIZER;CN=Cy:mailto:cy@example.net',
   ];
   const text = calendarOf(...kept, 'SUMMARY:A\rATTENDEE:x', 'ATTENDEE:mailto:bob@example.org', 'DESCRIPTION:Long');
-  const [reply = ''] = repliesTo(parseCalendar(text)!, { name: 'Ann "A"\r\nX:', email: 'Ann@example.org' }, 'TENTATIVE', 0);
+  const [reply = ''] = repliesTo(
+    parseCalendar(text)!,
+    { name: 'Ann "A"\r\nX:', email: 'Ann@example.org' },
+    'TENTATIVE',
+    0,
+  );
   assert.deepEqual(reply.split('\r\n'), [
     ...['BEGIN:VCALENDAR', 'PRODID:-//Ringpost//Webmail//EN', 'VERSION:2.0', 'METHOD:REPLY', ...europe],
     ...['BEGIN:VEVENT', ...kept.slice(0, 3), 'SUMMARY:AATTENDEE:x', kept[3], 'DTSTAMP:19700101T000000Z'],

@@ -8,7 +8,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
-import { importJWK, jwtVerify } from 'jose';
+import { decodeJwt, importJWK, jwtVerify } from 'jose';
 import { userOf } from '../../../../../actors/admin/sign-in/users.ts';
 import { clusterSettings } from '../../../../../actors/base/settings/protocol.ts';
 import { accounts } from '../../../../../actors/directory/account/protocol.ts';
@@ -37,12 +37,12 @@ const bytes = (text: string): Buffer => Buffer.from(text, 'base64url');
 
 /** A push service on loopback. */
 const received: { headers: IncomingHttpHeaders; body: Buffer }[] = [];
-const service = { status: 201, headers: {}, connections: 0, lookups: 0 };
+const service = { status: 201, headers: {}, body: '', connections: 0, lookups: 0 };
 const { certificate, key } = await issue('push.test');
 const server = createServer({ cert: certificate, key }, (request, response) => {
   void buffer(request).then((body) => {
     received.push({ headers: request.headers, body });
-    response.writeHead(service.status, service.headers).end();
+    response.writeHead(service.status, service.headers).end(service.body);
   });
 }).on('connection', () => service.connections++);
 await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -52,6 +52,7 @@ after(async () => {
   await world.stop();
 });
 
+const logged: { reason?: string }[] = [];
 const results: string[] = [];
 const requested = (count: number) => until(() => results.length >= count).then(world.settle);
 const message = (at: number): any => JSON.parse(String(received.at(at)!.body));
@@ -75,7 +76,10 @@ async function startSender(t: TestContext, node = 'n1'): Promise<PushSender> {
       local: async () => [],
     },
     tls: { ca: certificate },
-    log: { info: () => {}, error: (fields: unknown) => world.services.bug('sender', fields) },
+    log: {
+      info: (fields: any) => void logged.push(fields),
+      error: (fields: unknown) => world.services.bug('sender', fields),
+    },
   });
   t.after(() => sender.stop());
   await world.settle();
@@ -91,7 +95,7 @@ async function newUser(t: TestContext): Promise<JmapUser> {
   const [password] = await core.query(accounts.ref(accountId), { kind: 'credentialList' }, options);
   await allow('127.0.0.1');
   received.length = results.length = service.connections = service.lookups = 0;
-  Object.assign(service, { status: 201, headers: {} });
+  Object.assign(service, { status: 201, headers: {}, body: '' });
   t.after(async () => {
     for (const { id } of await stored(user))
       await core.ask(pushSubscriptions, { kind: 'remove', accountId, id }, options);
@@ -216,6 +220,56 @@ void test('only the verification code is sent until the client confirms it, also
   const { state } = await user.call('Email/get', { ids: [] });
   assert.deepEqual(message(2), { '@type': 'StateChange', changed: { [user.accountId]: { Email: state } } });
   assert.equal(received.length, 3);
+});
+
+void test('a verification that the service defers is repeated, at most three times', async (t) => {
+  const user = await newUser(t);
+  await startSender(t);
+  Object.assign(service, { status: 429, headers: { 'retry-after': '8' } });
+  await create(user);
+  await requested(1);
+  Object.assign(service, { status: 503, headers: {} });
+  await world.pass(7_000);
+  assert.equal(received.length, 1);
+
+  for (const [at, waitMs] of [1_000, 10_000, 20_000].entries()) {
+    await world.pass(waitMs);
+    await requested(at + 2);
+    assert.deepEqual(message(-1), message(0));
+  }
+  await world.pass(60_000);
+  assert.equal(received.length, 4);
+});
+
+void test('a refusal is logged with its reason and without the URL, and the contact can be set', async (t) => {
+  const user = await newUser(t);
+  await startSender(t);
+  Object.assign(service, { status: 403, body: '{"reason":"BadJwtToken",\n"path":"/secret"}' });
+  await create(user);
+  await requested(1);
+  assert.match(logged.at(-1)!.reason!, /403.*BadJwtToken.*"\/\*".*jmap\.pushContact/);
+  await world.pass(20_000);
+
+  await core.ask(clusterSettings, { kind: 'set', key: 'jmap.pushContact', value: 'mailto:a@example.org' }, options);
+  await world.publish('settings', await core.query(clusterSettings, { kind: 'all' }, options));
+  await create(user);
+  await requested(2);
+  const contacts = received.map(({ headers }) => decodeJwt(/t=(.+),/.exec(headers.authorization!)![1]!).sub);
+  assert.deepEqual(contacts, ['https://mail.test', 'mailto:a@example.org']);
+});
+
+void test('a new draft is pushed with normal urgency, unless mail has arrived too', async (t) => {
+  const user = await newUser(t);
+  await startSender(t);
+  await subscribe(user, { types: ['EmailDelivery'] });
+  for (const [at, hasMail] of [false, true, false].entries()) {
+    if (hasMail) await user.append();
+    await user.append(undefined, { folder: 'Drafts', flags: ['\\Draft'] });
+    await world.publish();
+    await requested(at + 2);
+    assert.equal(received.at(-1)!.headers.urgency, hasMail ? 'high' : 'normal');
+    await world.pass(1_000);
+  }
 });
 
 void test('a push is encrypted for the client, and signed with the key of the session', async (t) => {
