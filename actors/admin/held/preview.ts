@@ -2,10 +2,11 @@
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import { visibleText } from '../../../runtime/cli/units.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { bodyListsOf, fileNameOf } from '../../mail/mime/body-lists.ts';
+import { offeredNameOf } from '../../mail/mime/file-types.ts';
 import { htmlText } from '../../mail/mime/html-text.ts';
 import { openBytes, readAll } from '../../mail/mime/open-message.ts';
-import { partText } from '../../mail/mime/text.ts';
+import { hasText, partText } from '../../mail/mime/text.ts';
+import { readView } from '../../mail/mime/view.ts';
 
 const charactersMax = 10_000;
 const partBytesMax = 256 * 1024;
@@ -21,14 +22,17 @@ export interface Preview {
 }
 
 export async function previewOf(core: Pick<CoreApi, 'readBody'>, body: BodyRef): Promise<Preview> {
-  const bytes = await readAll(core, body);
-  const { textBody, htmlBody, attachments } = bodyListsOf(openBytes(bytes).root);
-  const parts = textBody.filter(({ type }) => type === 'text');
-  const texts = parts.slice(0, partsMax).map((part) => {
-    const text = partText(bytes.subarray(part.contentFrom, part.contentTo).subarray(0, partBytesMax), part);
+  const view = await readView(openBytes(await readAll(core, body)));
+  const parts = (view.plain ?? view.body).filter(hasText);
+  // The preview shows no picture, so it lists them all.
+  const attachments = [...view.files, ...view.body.filter((part) => !hasText(part)), ...view.inline];
+
+  const texts = parts.slice(0, partsMax).map(async (part) => {
+    const content = await view.message.read(part.contentFrom, part.contentTo);
+    const text = partText(content.subarray(0, partBytesMax), part);
     return part.subtype === 'html' ? htmlText(text) : text;
   });
-  const text = texts.join('\n').trim();
+  const text = (await Promise.all(texts)).join('\n').trim();
   const lines = text.slice(0, charactersMax).split(/\r?\n/);
   return {
     text: lines.map(visibleText).join('\n'),
@@ -36,9 +40,9 @@ export async function previewOf(core: Pick<CoreApi, 'readBody'>, body: BodyRef):
       text.length > charactersMax ||
       Math.max(parts.length, attachments.length) > partsMax ||
       parts.some(({ contentFrom, contentTo }) => contentTo - contentFrom > partBytesMax),
-    hasHtml: htmlBody.some(({ subtype }) => subtype === 'html'),
+    hasHtml: view.body.some(({ subtype }) => subtype === 'html'),
     attachments: attachments.slice(0, partsMax).map((part) => ({
-      name: visibleText((fileNameOf(part) ?? '').slice(0, 255)),
+      name: visibleText(offeredNameOf(part).slice(0, 255)),
       type: visibleText(`${part.type}/${part.subtype}`.slice(0, 255)),
     })),
   };

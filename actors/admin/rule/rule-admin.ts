@@ -61,6 +61,7 @@ type Change = (rules: readonly Rule[], revision: number) => readonly Rule[] | Pr
 
 export const rulesSince = '0.2.0';
 const accountConditionsSince = '0.3.0';
+const zippedNamesSince = '0.3.0';
 const attemptsMax = 5;
 /** A page ends with the scope that reaches it. */
 const pageRules = 500;
@@ -142,6 +143,7 @@ async function resolved(context: AdminContext, rule: Rule, old?: Rule): Promise<
   // The parked address of a removed account must not prevent other changes.
   const stored = old?.conditions.filter(namesAccounts).flatMap(({ values }) => values) ?? [];
   const conditions = rule.conditions.map(async (condition) => {
+    if (condition.kind === 'zippedName') await requireFeature(context, zippedNamesSince);
     if (namesAccounts(condition)) {
       await requireFeature(context, accountConditionsSince);
       const values = condition.values.map(async (text) =>

@@ -59,11 +59,11 @@ function fieldOf(text: string): { name: string; value: string } {
 function listFlag(
   name: string,
   value: string,
-  kind: `${'sender' | 'recipient'}${'' | 'Account' | 'Group'}` | `attachment${'Name' | 'Type'}`,
+  kind: `${'sender' | 'recipient'}${'' | 'Account' | 'Group'}` | `attachment${'Name' | 'Type'}` | 'zippedName',
   summary: string,
 ): Flag<Condition> {
   // The node splits them too, unless it is of an earlier release.
-  const split = kind === 'attachmentName' ? attachmentWords : listedNames;
+  const split = kind === 'attachmentName' || kind === 'zippedName' ? attachmentWords : listedNames;
   return { name, value, summary, kind, parts: (words) => [{ kind, values: words.flatMap(split) }] };
 }
 
@@ -103,6 +103,7 @@ const negatable: readonly Flag<Condition>[] = [
     'an attachment has this ending or name, such as exe,js or "invoice*.zip"',
   ),
   listFlag('attachment-type', 'pattern', 'attachmentType', 'an attachment has this media type, such as "video/*"'),
+  listFlag('zipped-name', 'pattern', 'zippedName', 'a file within an attached ZIP file has this ending or name'),
   {
     name: 'auth',
     value: 'result',

@@ -87,7 +87,7 @@ export const conditionShape = z
     z.strictObject({ kind: z.literal('header'), name: fieldName, match, values: texts, isNegated }),
     z.strictObject({ kind: z.literal('text'), match, values: texts, isNegated }),
     z.strictObject({
-      kind: z.literal('attachmentName'),
+      kind: z.enum(['attachmentName', 'zippedName']),
       values: typedList(attachmentPatterns, line(255)),
       isNegated,
     }),

@@ -31,7 +31,7 @@ function missedMail(earlier: Rule, journal: Rule, isBefore: boolean): string[] {
 
 /** Describes the values that can match, but probably mean something else. */
 function doubtfulValues(condition: Condition): string[] {
-  if (condition.kind === 'attachmentName')
+  if (condition.kind === 'attachmentName' || condition.kind === 'zippedName')
     return condition.values
       .filter((name) => !/[.*?]/.test(name) && /\W/.test(name))
       .map((name) => `"${name}" matches only a file with exactly that name. Separate endings with commas.`);

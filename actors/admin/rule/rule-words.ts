@@ -40,6 +40,8 @@ export function describeCondition(condition: Condition): string {
       return `${condition.kind === 'text' ? 'the text' : condition.name} ${verbs[condition.match][negated]} ${anyOf(condition.values.map(quoted))}`;
     case 'attachmentName':
       return `${an} attachment is named ${anyOf(condition.values, endingsShownMax)}`;
+    case 'zippedName':
+      return `${an} attached ZIP file contains ${anyOf(condition.values, endingsShownMax)}`;
     case 'attachmentType':
       return `${an} attachment has the type ${anyOf(condition.values)}`;
     case 'sizeOver':

@@ -52,14 +52,17 @@ export function compileCondition(condition: Condition, budget: Budget): Compiled
     stage: number,
     match: TextMatch,
     keys: readonly string[],
-    read: (subject: Subject, recipient: Party) => Values,
+    read: (subject: Subject, recipient: Party) => Values | Promise<Values>,
   ) => {
     const matches = compileKeyList(match, keys, budget);
     if (typeof matches === 'string') return matches;
     const test: CompiledCondition['test'] = (subject, recipient) => {
-      const { octets, isComplete } = read(subject, recipient);
-      const truth = matches(octets, subject.budgets[stage]!);
-      return truth === false && !isComplete ? null : truth;
+      const compare = ({ octets, isComplete }: Values): Truth => {
+        const truth = matches(octets, subject.budgets[stage]!);
+        return truth === false && !isComplete ? null : truth;
+      };
+      const values = read(subject, recipient);
+      return values instanceof Promise ? values.then(compare) : compare(values);
     };
     return { stage, isPerRecipient: condition.kind === 'recipient', test };
   };
@@ -79,8 +82,9 @@ export function compileCondition(condition: Condition, budget: Budget): Compiled
     case 'text':
       return comparing(stages.body, condition.match, keysOf(condition), ({ facts }) => facts.texts());
     case 'attachmentName':
+    case 'zippedName':
       return comparing(stages.body, 'matches', keysOf({ ...condition, match: 'matches' }), ({ facts }) =>
-        facts.attachmentNames(),
+        condition.kind === 'zippedName' ? facts.zippedNames() : facts.attachmentNames(),
       );
     case 'attachmentType':
       return comparing(stages.body, 'matches', condition.values, ({ facts }) => facts.attachmentTypes());

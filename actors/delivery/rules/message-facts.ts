@@ -12,7 +12,10 @@ import { headerBytesMax, type HeaderField, headerFields } from '../../mail/heade
 import { addressesOf } from '../../mail/mime/addresses.ts';
 import { contentDecoder } from '../../mail/mime/content-decoder.ts';
 import { trimmed } from '../../mail/mime/entity-header.ts';
+import { typeByName } from '../../mail/mime/file-types.ts';
 import { searchableHtml } from '../../mail/mime/html-text.ts';
+import { openContainers } from '../../mail/mime/open-containers.ts';
+import { noBytes } from '../../mail/mime/open-message.ts';
 import { extendedValueText, parameterized, parametersMax } from '../../mail/mime/parameters.ts';
 import { boundedStructureOf } from '../../mail/mime/read-structure.ts';
 import type { AddressEntry, Part } from '../../mail/mime/structure.ts';
@@ -35,6 +38,8 @@ const encodedBytesMax = 64 * 1024 * 1024;
 /** Of the Content-Type and Content-Disposition fields of all parts. */
 const partFieldBytesMax = 1024 * 1024;
 const authorsMax = 20;
+/** For all ZIP files of a message. */
+const zipLimits = { entries: 10_000, nameCharacters: 1024 * 1024 } as const;
 
 class Header {
   readonly isComplete: boolean;
@@ -74,8 +79,8 @@ class Entities {
   #encodedBytesLeft = encodedBytesMax;
   #fieldBytesLeft = partFieldBytesMax;
 
-  constructor(bytes: Buffer, header: Header) {
-    this.#addMessage(bytes, header);
+  constructor(messages: readonly Buffer[], header?: Header) {
+    for (const bytes of messages) this.#addMessage(bytes, header);
     // The list grows during the loop. Recursion would add up the nesting of all the messages on the stack.
     for (const entity of this.all) if (isEncodedMessage(entity)) this.#addEncoded(entity);
   }
@@ -108,16 +113,66 @@ class Entities {
     for (const child of part.message === null ? part.parts : [part.message.root]) this.#add(bytes, child);
   }
 
-  #addEncoded({ part, bytes }: Entity): void {
-    const content = bytes.subarray(part.contentFrom, part.contentTo);
-    this.#encodedBytesLeft -= content.length;
+  #addEncoded(entity: Entity): void {
+    this.#encodedBytesLeft -= entity.part.contentTo - entity.part.contentFrom;
     if (!this.isComplete || this.#messagesLeft-- <= 0 || this.#encodedBytesLeft < 0) {
       this.isComplete = false;
       return;
     }
-    const decoder = contentDecoder(part.encoding);
-    this.#addMessage(decoder === null ? content : Buffer.concat([decoder.write(content), decoder.end()]));
+    this.#addMessage(contentOf(entity));
   }
+}
+
+function contentOf({ part, bytes }: Entity, encodedLength?: number): Buffer {
+  const content = bytes.subarray(part.contentFrom, part.contentTo).subarray(0, encodedLength);
+  const decoder = contentDecoder(part.encoding);
+  return decoder === null ? content : Buffer.concat([decoder.write(content), decoder.end()]);
+}
+
+interface Attachments {
+  readonly all: readonly Entity[];
+  readonly isComplete: boolean;
+}
+
+const officeEnding = /\.(?:(?:do[ct]|xl[ast]|p[op][st]|vsd)[xmb]|o[dt][tspg]|pages|numbers|key|epub|o?xps)$/;
+
+/** An office file is a ZIP file too, but its entries are not files for its recipient. */
+function isZip(entity: Entity): boolean {
+  const { part, names } = entity;
+  const isOffice =
+    names.length === 0
+      ? /officedocument|opendocument/.test(part.subtype)
+      : names.every((name) => officeEnding.test(name));
+  if (isOffice || part.parts.length > 0 || part.message !== null) return false;
+  return (
+    names.some((name) => name.endsWith('.zip')) || contentOf(entity, 256).toString('latin1', 0, 4) === 'PK\x03\x04'
+  );
+}
+
+/** Nothing is inflated. A damaged archive leaves the list incomplete. */
+async function namesInZips({ all, isComplete }: Attachments): Promise<Values> {
+  const { zipEntries } = await import('../../mail/zip.ts');
+  const names = new Set<string>();
+  const left: Record<keyof typeof zipLimits, number> = { ...zipLimits };
+  let isIntact = true;
+  for (const entity of all.filter(isZip)) {
+    try {
+      for (const entry of zipEntries(contentOf(entity), Infinity, (problem) => new RangeError(problem))) {
+        const paths = [entry.name, entry.unicodeName() ?? ''];
+        left.nameCharacters -= paths.join('').length;
+        if (--left.entries < 0 || left.nameCharacters < 0) return { octets: [...names], isComplete: false };
+
+        for (const path of paths) {
+          const name = fileNameOf(path.split(/[/\\]/).at(-1)!);
+          if (name !== '') names.add(octetsOf(name));
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      isIntact = false;
+    }
+  }
+  return { octets: [...names], isComplete: isComplete && isIntact };
 }
 
 function isEncodedMessage({ part, names, types }: Entity): boolean {
@@ -168,8 +223,10 @@ export class MessageFacts {
   #authors: readonly AddressEntry[] | undefined;
   #senders: Values | undefined;
   #texts: Values | undefined;
-  #names: Values | undefined;
-  #types: Values | undefined;
+  #attachments: Promise<Attachments> | undefined;
+  #names: Promise<Values> | undefined;
+  #types: Promise<Values> | undefined;
+  #zippedNames: Promise<Values> | undefined;
 
   constructor(mail: RuledMail) {
     this.#mail = mail;
@@ -181,7 +238,7 @@ export class MessageFacts {
   }
 
   get #parts(): Entities {
-    return (this.#entities ??= new Entities(this.#bytes, this.#top));
+    return (this.#entities ??= new Entities([this.#bytes], this.#top));
   }
 
   get #from(): readonly AddressEntry[] {
@@ -245,16 +302,39 @@ export class MessageFacts {
     return (this.#texts = { octets, isComplete });
   }
 
-  attachmentNames(): Values {
+  attachmentNames(): Promise<Values> {
     return (this.#names ??= this.#ofAttachments(({ names }) => names));
   }
 
-  attachmentTypes(): Values {
+  attachmentTypes(): Promise<Values> {
     return (this.#types ??= this.#ofAttachments(({ types }) => types));
   }
 
-  #ofAttachments(read: (entity: Entity) => readonly string[]): Values {
-    const { all, isComplete } = this.#parts;
-    return { octets: [...new Set(all.filter(isAttachment).flatMap(read))].map(octetsOf), isComplete };
+  zippedNames(): Promise<Values> {
+    return (this.#zippedNames ??= (this.#attachments ??= this.#readAttachments()).then(namesInZips));
+  }
+
+  async #ofAttachments(read: (entity: Entity) => readonly string[]): Promise<Values> {
+    const { all, isComplete } = await (this.#attachments ??= this.#readAttachments());
+    return { octets: [...new Set(all.flatMap(read))].map(octetsOf), isComplete };
+  }
+
+  /** A container counts beside its files. These rarely declare a type, so they also have that of their name. */
+  async #readAttachments(): Promise<Attachments> {
+    const stored = this.#parts;
+    const contents: Buffer[] = [];
+    const read = (from: number, to: number) => Promise.resolve(this.#bytes.subarray(from, to));
+    const message = { root: stored.all[0]!.part, prefix: noBytes, read };
+    const { isCut } = await openContainers(message, { onUnpack: (entity) => contents.push(bufferOf(entity)) });
+
+    const packed = new Entities(contents);
+    const typed = packed.all.map((entity) => {
+      const declared = entity.types.filter((type) => type !== 'application/octet-stream');
+      return { ...entity, types: [...declared, typeByName(entity.part)] };
+    });
+    return {
+      all: [...stored.all, ...typed].filter(isAttachment),
+      isComplete: stored.isComplete && packed.isComplete && !isCut,
+    };
   }
 }

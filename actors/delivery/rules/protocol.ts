@@ -15,6 +15,8 @@ export type Condition = { readonly isNegated?: true } & (
       readonly kind: 'sender' | 'recipient' | 'attachmentName' | 'attachmentType';
       readonly values: readonly string[];
     }
+  /** Patterns for the files within an attached ZIP file. Needs the release level 0.3.0. */
+  | { readonly kind: 'zippedName'; readonly values: readonly string[] }
   /** Primary addresses. Each stands for all addresses of its account. Needs the release level 0.3.0. */
   | { readonly kind: 'senderAccount' | 'recipientAccount'; readonly values: readonly string[] }
   /** Addresses of groups. Nested members count. */

@@ -188,7 +188,10 @@ class MessageWriter {
     const { edge, hasUtf8 } = this.#dialogue;
     const structure = packed === null ? null : unpackStructure(packed);
     const read = (offset: number, to: number) => edge.core.readBody(message.body.hash, { offset, length: to - offset });
-    return formatString(structure === null ? '' : await readPreview(read, structure.root), hasUtf8);
+    return formatString(
+      structure === null ? '' : await readPreview({ root: structure.root, prefix: message.prefix, read }),
+      hasUtf8,
+    );
   }
 
   #fact(item: FetchItem, number: number, message: MessageFacts, packed: PackedStructure | null): string {

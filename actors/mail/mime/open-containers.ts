@@ -14,7 +14,7 @@ import type { Part } from './structure.ts';
 import { contentText } from './text.ts';
 
 /** For one message. `bytes` bounds the unpacked content plus the container that is being read. */
-export const containerLimits = { depth: 4, count: 50, bytes: 128 * 1024 * 1024, samples: 50 } as const;
+export const containerLimits = { depth: 4, count: 100, bytes: 128 * 1024 * 1024, samples: 50 } as const;
 
 const sampleBytes = 1024;
 /** A preview reads as much. */
@@ -28,6 +28,8 @@ export interface OpenOptions {
   readonly isShallow?: boolean;
   /** Called with the memory that the message will need, before a container is read. */
   readonly reserve?: (bytes: number) => Promise<void>;
+  /** Receives the content of each container, as a MIME entity. */
+  readonly onUnpack?: (entity: Uint8Array) => void;
 }
 
 export interface OpenedMessage extends MessageParts {
@@ -106,12 +108,14 @@ class ContainerOpener {
   async #typeOf(part: Part): Promise<string> {
     const type = typeByName(part);
     if (!isUntyped(part) || type !== mediaTypeOf(part)) return type;
-    if (!/^(?:dat|tmp|)$/.test(endingOf(fileNameOf(part)))) return type;
     if (this.#used.samples++ >= containerLimits.samples) return type;
 
-    const start = await readContent(this.#message, part, Math.min(part.contentTo, part.contentFrom + sampleBytes));
-    const found = typeBySignature(latin1Of(start));
-    if (found !== undefined) return found;
+    // A file with another ending is what that says, even if it starts like a picture.
+    if (/^(?:dat|tmp|)$/.test(endingOf(fileNameOf(part)))) {
+      const start = await readContent(this.#message, part, Math.min(part.contentTo, part.contentFrom + sampleBytes));
+      const found = typeBySignature(latin1Of(start));
+      if (found !== undefined) return found;
+    }
 
     // The structure calls an encoded message application/octet-stream, because IMAP cannot address its parts.
     const header = await this.#message.read(part.headerFrom, Math.min(part.contentFrom, part.headerFrom + sampleBytes));
@@ -141,6 +145,7 @@ class ContainerOpener {
     const placed = this.#place(unpacked.entity, root);
     if (placed === null) return part;
 
+    this.#options.onUnpack?.(unpacked.entity);
     const content = await this.#walk(placed, scope);
     const parts = unpacked.isComplete && isComplete ? [content] : [content, part];
     // It keeps the offsets of the container, whose header may be that of the message.

@@ -1,21 +1,41 @@
 /** The short text that a client shows for a message in its list (RFC 8970). Time is linear in the input. */
+import { fileNameOf } from './body-lists.ts';
 import { htmlText } from './html-text.ts';
+import type { MessageParts } from './open-message.ts';
 import type { Part } from './structure.ts';
-import { partText } from './text.ts';
+import { hasText, partText } from './text.ts';
+import { type MessageView, readView } from './view.ts';
 
 /** RFC 8970 §3.3 */
 const charactersMax = 200;
 const plainBytesMax = 16 * 1024;
 /** Style sheets often come before the first word. */
 const htmlBytesMax = 128 * 1024;
+const partsMax = 4;
 
-/** Reads only the beginning of the text. Empty if the message has none. @param read returns a range of the body */
+/** Reads only the beginning of the text. Empty if the message has none. @param viewOf called only if the view is needed */
 export async function readPreview(
-  read: (from: number, to: number) => Promise<Uint8Array>,
-  root: Part,
-  decoded?: ReadonlyMap<Part, string>,
+  message: MessageParts,
+  viewOf: () => MessageView | Promise<MessageView> = () => readView(message, { isBrief: true }),
 ): Promise<string> {
-  for (const part of previewParts(root)) {
+  // The view would start with this text too, but might read the HTML and winmail.dat first.
+  const leading = await firstPreview(message, leadingPlainText(message.root));
+  if (leading !== '') return leading;
+
+  const view = await viewOf();
+  const isText = (part: Part): boolean => hasText(part) && part.disposition?.type !== 'attachment';
+  const texts = [view.plain ?? [], view.body].flatMap((parts) => parts.filter(isText).slice(0, partsMax));
+  return await firstPreview(view.message, texts);
+}
+
+function leadingPlainText({ subtype, parts: [first] }: Part): readonly Part[] {
+  if (first === undefined || subtype === 'encrypted' || first.id !== null) return [];
+  if (first.subtype !== 'plain') return leadingPlainText(first);
+  return first.disposition?.type === 'attachment' || fileNameOf(first) !== null ? [] : [first];
+}
+
+async function firstPreview({ read, decoded }: MessageParts, parts: readonly Part[]): Promise<string> {
+  for (const part of parts) {
     const to = Math.min(part.contentTo, part.contentFrom + (part.subtype === 'html' ? htmlBytesMax : plainBytesMax));
     if (to === part.contentFrom) continue;
     const known = to === part.contentTo ? decoded?.get(part) : undefined;
@@ -23,17 +43,6 @@ export async function readPreview(
     if (preview !== '') return preview;
   }
   return '';
-}
-
-/** The first plain text that is not an attachment, then the first such HTML: the parts to try, in this order. */
-function previewParts(root: Part): readonly Part[] {
-  const texts = inlineTexts(root);
-  return ['plain', 'html'].flatMap((subtype) => texts.find((part) => part.subtype === subtype) ?? []);
-}
-
-function inlineTexts(part: Part): readonly Part[] {
-  if (part.disposition?.type === 'attachment' || part.subtype === 'encrypted') return [];
-  return part.type === 'text' ? [part] : part.parts.flatMap(inlineTexts);
 }
 
 /** One line without markup. Quoted text is used only if there is nothing else. @param text the part's decoded content */

@@ -8,22 +8,32 @@ import { isDeepStrictEqual } from 'node:util';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { flatAddresses, headerForms, type NamedField, namedFields } from '../header-forms.ts';
 import { summaryBytesMax } from '../message.ts';
-import { hasAttachment } from './body-lists.ts';
 import { type MessageParts, openStored, readFields, type StoredMessage, usableStructure } from './open-message.ts';
 import { envelopeText, type PackedStructure } from './packed.ts';
 import { readPreview } from './preview.ts';
 import type { AddressEntry, EnvelopeFields } from './structure.ts';
 import { readEnvelope, StructureTextReader } from './structure-text-reader.ts';
+import { hasFiles, readView } from './view.ts';
 
 const version = '1';
+/** Marks a summary that was made from the view. Release 0.2.0 writes none, and ignores it. */
+const revision = 1;
 /** Stands for a value that did not fit. */
 const omitted = 0;
 
-type Stored = [preview: string, hasAttachment: number, needsEnvelope: number, Partial<Record<NamedField, unknown>>];
+type Stored = [
+  preview: string,
+  hasAttachment: number,
+  needsEnvelope: number,
+  Partial<Record<NamedField, unknown>>,
+  revision?: number,
+];
 
 export interface Summary {
   readonly preview: string;
   readonly hasAttachment: boolean;
+  /** True if an earlier release has made it, and the view probably gives another preview or `hasAttachment`. */
+  readonly isStale: boolean;
   /** Returns undefined if the header must be read. */
   field(name: NamedField): unknown;
 }
@@ -35,8 +45,7 @@ export async function readSummary(core: Pick<CoreApi, 'readBody'>, message: Stor
 
 /** @param structure what the message's row has */
 export async function summaryOf(message: MessageParts, structure: PackedStructure | null): Promise<string> {
-  const { root, read } = message;
-  const fields = await readFields(message, root);
+  const fields = await readFields(message, message.root);
   const envelope = structure === null ? null : envelopeOf(structure);
   const values: Stored[3] = {};
   const sizes: [NamedField, number][] = [];
@@ -48,8 +57,10 @@ export async function summaryOf(message: MessageParts, structure: PackedStructur
     values[name] = value;
     sizes.push([name, Buffer.byteLength(JSON.stringify(value))]);
   }
-  const preview = (await readPreview(read, root, message.decoded)).toWellFormed();
-  const stored: Stored = [preview, Number(hasAttachment(root)), Number(envelope !== null), values];
+
+  const view = await readView(message, { isBrief: true });
+  const preview = (await readPreview(message, () => view)).toWellFormed();
+  const stored: Stored = [preview, Number(hasFiles(view)), Number(envelope !== null), values, revision];
   for (sizes.sort((a, b) => a[1] - b[1]); ; values[sizes.pop()![0]] = omitted) {
     const text = version + JSON.stringify(stored);
     if (Buffer.byteLength(text) <= summaryBytesMax) return text;
@@ -59,7 +70,7 @@ export async function summaryOf(message: MessageParts, structure: PackedStructur
 /** Returns null if a later release wrote the text, or if the row no longer has the structure that it relies on. */
 export function parseSummary(text: string, message: Pick<StoredMessage, 'structure'>): Summary | null {
   if (!text.startsWith(`${version}[`)) return null;
-  const [preview, attachment, needsEnvelope, values] = JSON.parse(text.slice(version.length)) as Stored;
+  const [preview, attachment, needsEnvelope, values, written] = JSON.parse(text.slice(version.length)) as Stored;
   const structure = needsEnvelope ? usableStructure(message) : null;
   if (needsEnvelope && structure === null) return null;
   let envelope: EnvelopeFields | undefined;
@@ -68,8 +79,13 @@ export function parseSummary(text: string, message: Pick<StoredMessage, 'structu
     if (value !== undefined) return value === omitted ? undefined : value;
     return structure === null ? null : envelopeField((envelope ??= envelopeOf(structure)), name);
   };
-  return { preview, hasAttachment: attachment === 1, field };
+  const isStale = written === undefined && (misreadText.test(preview) || misreadPart.test(message.structure ?? ''));
+  return { preview, hasAttachment: attachment === 1, isStale, field };
 }
+
+/** No text, uuencode, or a wrong charset. */
+const misreadText = /^$|begin [0-7]{3} |\ufffd|[ÂÃ][\xa1-\xbf]|[À-ÿ]{5}/;
+const misreadPart = /(?:ms-tnef|winmail\.dat|pkcs7-mime|smime\.p7m|"enriched)"/i;
 
 const envelopeOf = (structure: PackedStructure): EnvelopeFields =>
   readEnvelope(new StructureTextReader(envelopeText(structure)!));

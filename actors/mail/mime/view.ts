@@ -7,7 +7,7 @@ import { contentIdOf, fileNameOf, leavesOf, relatedRootOf } from './body-lists.t
 import { endingOf, isPicture, mediaTypeOf } from './file-types.ts';
 import { pictureSources, searchableHtml } from './html-text.ts';
 import { openContainers, type OpenedMessage, type OpenOptions } from './open-containers.ts';
-import { type MessageParts, readFields } from './open-message.ts';
+import { type MessageParts, noBytes, readFields } from './open-message.ts';
 import type { Part } from './structure.ts';
 import { hasText, partText } from './text.ts';
 
@@ -47,12 +47,28 @@ interface Versions {
 const blankBytesMax = 32 * 1024;
 /** For all texts of a message. A picture that only later text refers to is a file. */
 const textBytesMax = 4 * 1024 * 1024;
+const keptBytesMax = 1024 * 1024;
 const urlLengthMax = 2048;
 const nothing: Versions = { rich: [], plain: [] };
 
 export async function readView(stored: MessageParts, options: ViewOptions = {}): Promise<MessageView> {
-  const message = await openContainers(stored, { ...options, isShallow: true });
+  const message = await openContainers(withKeptReads(stored), { ...options, isShallow: true });
   return await new ViewReader(message, options.isBrief ?? false).read();
+}
+
+/** The caller reads the texts again, and each read can be a request to object storage. */
+function withKeptReads(message: MessageParts): MessageParts {
+  const kept = new Map<number, Uint8Array>();
+  let bytesLeft = keptBytesMax;
+  const read = async (from: number, to: number): Promise<Uint8Array> => {
+    const known = kept.get(from);
+    if (known !== undefined && known.length >= to - from) return known.subarray(0, to - from);
+
+    const bytes = from < to ? await message.read(from, to) : noBytes;
+    if ((bytesLeft -= bytes.length) >= 0) kept.set(from, bytes);
+    return bytes;
+  };
+  return { ...message, read };
 }
 
 /** Signatures, ciphertext and the unnamed texts of reports and invitations do not count. */
@@ -112,11 +128,14 @@ class ViewReader {
       if (isAttached(part)) return nothing;
       if (isPicture(part)) return { rich: [part], plain: [part] };
       if (!isBodyText(part) || (!isMain && fileNameOf(part) !== null)) return nothing;
-      this.#notFiles.add(part);
-      return (await this.#isBlank(part)) ? nothing : { rich: [part], plain: [part] };
+
+      const isBlank = await this.#isBlank(part);
+      if (!isBlank || fileNameOf(part) === null) this.#notFiles.add(part);
+      return isBlank ? nothing : { rich: [part], plain: [part] };
     }
 
     this.#isSigned ||= isMain && (part.subtype === 'signed' || this.#message.containers?.get(part) === 'signed');
+    if (part.subtype === 'encrypted') return nothing;
     if (part.subtype === 'alternative') return await this.#alternative(part);
     if (part.subtype === 'related') return await this.#related(part);
     // RFC 1740 §4: the first part holds the Finder's data about the second.
@@ -190,7 +209,7 @@ class ViewReader {
     const part = this.#leaves[0]!;
     const isNamed = fileNameOf(part) !== null;
     const isShown = isNamed ? part === this.#message.root && isBodyText(part) : isBodyText(part) || isOtherText(part);
-    if (!isShown || this.#notFiles.has(part)) return nothing;
+    if (!isShown || this.#notFiles.has(part) || this.#message.root.subtype === 'encrypted') return nothing;
 
     if (!isNamed) this.#notFiles.add(part);
     return { rich: [part], plain: [part] };

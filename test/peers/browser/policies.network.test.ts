@@ -76,6 +76,7 @@ const everyCondition: Filled = [
   ['impersonation'],
   ['senderAccount', { Accounts: bea }],
   ['recipientAccount', { Accounts: ann }],
+  ['zippedName', { 'File names or endings': 'exe' }],
 ];
 
 const otherActions: Filled = [

@@ -1,9 +1,9 @@
 /** The properties of an email that come from its message (RFC 8621 §4.1.3, §4.1.4). Only the ranges that they need are read. */
 import { z } from 'zod';
-import { decodeText, isMisencoded } from '../../../mail/charsets.ts';
+import { isMisencoded } from '../../../mail/charsets.ts';
 import { headerForms, isNamedField, type RawField } from '../../../mail/header-forms.ts';
 import { convertInPieces } from '../../../mail/long-text.ts';
-import { type BodyLists, bodyListsOf, contentIdOf, fileNameOf, hasAttachment } from '../../../mail/mime/body-lists.ts';
+import { type BodyLists, bodyListsOf, contentIdOf, fileNameOf } from '../../../mail/mime/body-lists.ts';
 import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
 import { offeredNameOf } from '../../../mail/mime/file-types.ts';
 import { partIdsOf } from '../../../mail/mime/open-containers.ts';
@@ -13,8 +13,8 @@ import { readPreview } from '../../../mail/mime/preview.ts';
 import { isEncoded } from '../../../mail/mime/read-structure.ts';
 import type { Part } from '../../../mail/mime/structure.ts';
 import { envelopeField } from '../../../mail/mime/summary.ts';
-import { hasText } from '../../../mail/mime/text.ts';
-import { type MessageView, readView } from '../../../mail/mime/view.ts';
+import { contentText, hasText } from '../../../mail/mime/text.ts';
+import { hasFiles, type MessageView, readView } from '../../../mail/mime/view.ts';
 import { partBlobId } from '../blobs.ts';
 import { type Call, invalidArguments } from '../call.ts';
 import { bodyValuesBytesMax, jsonBytes } from '../memory.ts';
@@ -157,12 +157,12 @@ export class EmailContent {
   }
 
   async #property(name: string): Promise<unknown> {
-    const { root, read, envelope } = this.#message;
+    const { root, envelope } = this.#message;
     switch (name) {
       case 'hasAttachment':
-        return hasAttachment(root);
+        return hasFiles(await this.#readView());
       case 'preview':
-        return this.#spent((await readPreview(read, root)).toWellFormed());
+        return this.#spent((await readPreview(this.#message, () => this.#readView())).toWellFormed());
       case 'ringpost:origin':
         return this.#isUnreadable ? null : this.#spent(await readOrigin(this.#message));
       case 'ringpost:view':
@@ -292,7 +292,7 @@ export class EmailContent {
     if (!isCut) this.#sizes.set(part, content.length);
     const bytes = isCut ? withoutLastCharacter(content) : content;
     const charset = parameterOf(part.parameters, 'charset');
-    const text = convertInPieces(decodeText(bytes, charset), /(?<!\r)/g, (piece) =>
+    const text = convertInPieces(contentText(bytes, part), /(?<!\r)/g, (piece) =>
       piece.replaceAll('\r\n', '\n'),
     ).toWellFormed();
     const start = fittingStart(text, bytesMax, jsonBytesMax);

@@ -5,12 +5,12 @@
  * row has, so that it does not hide the others.
  */
 import { z } from 'zod';
-import { OperationError, tryLater } from '../../../../runtime/base/errors.ts';
+import { fallback, OperationError, tryLater } from '../../../../runtime/base/errors.ts';
 import { withDeadline } from '../../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { headerForms, isNamedField } from '../../../mail/header-forms.ts';
-import { isMessage, noBytes } from '../../../mail/mime/open-message.ts';
-import { parseSummary } from '../../../mail/mime/summary.ts';
+import { isMessage, noBytes, type OpenMessage, usableStructure } from '../../../mail/mime/open-message.ts';
+import { parseSummary, type Summary, summaryOf } from '../../../mail/mime/summary.ts';
 import type { Email, EmailAnswers, Message } from '../../../user-data/mailbox/protocol.ts';
 import { mailboxIdOf } from '../accounts.ts';
 import { bodiesFor, emailBlobId, findBlob, mayHaveParts, objectOrNull, openMessage, readOutline } from '../blobs.ts';
@@ -48,6 +48,9 @@ const emailParseArguments = z.strictObject({ accountId: idText, blobIds: z.array
 const batchLimits = { emails: 16, bytes: 8 * 1024 * 1024 } as const;
 /** How long the other emails of a list wait for one read. Object storage fails only after 25 seconds. */
 const listReadMsMax = 8_000;
+/** Stale summaries that one call makes again. */
+const renewalsMax = 50;
+const renewalCommitMs = 2_000;
 
 const setOf = (keys: readonly string[]): object => Object.fromEntries(keys.map((key) => [key, true]));
 
@@ -74,16 +77,19 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
   const { state, emails } = await readEmails(call, account, ids, parts);
   const list: Properties[] = [];
   const incomplete: Incomplete[] = [];
+  let renewals = 0;
   for (const email of emails) {
     if (email === null) continue;
     if (list.length % 64 === 63) await call.pause();
     const properties: Properties = {};
     for (const name of wanted.metadata) properties[name] = metadata[name](email, account);
     list.push(properties);
-    const missing = email.message === null ? 0 : wanted.content.length - addSummary(properties, email, listed);
+    const summary = email.summary === null ? null : parseSummary(email.summary, email.message!);
+    const missing = email.message === null ? 0 : wanted.content.length - addSummary(properties, summary, listed);
     call.spend(jsonBytes(properties) + 2 * propertyBytes * missing);
-    if (email.message === null || missing === 0) continue;
-    incomplete.push({ id: email.id, message: email.message, properties });
+    const isStale = summary?.isStale === true && !listed.every(isNamedField) && renewals++ < renewalsMax;
+    if (email.message === null || (missing === 0 && !isStale)) continue;
+    incomplete.push({ id: email.id, message: email.message, properties, isStale });
   }
   await new BodyReader(call, account, wanted, list.length > 1).complete(incomplete);
   const notFound = all === null ? ids.filter((_, at) => emails[at] === null) : [];
@@ -114,8 +120,7 @@ async function allIds(
 }
 
 /** Returns the number of properties that the summary has supplied. */
-function addSummary(properties: Properties, { summary: text, message }: Email, names: readonly string[]): number {
-  const summary = text === null ? null : parseSummary(text, message!);
+function addSummary(properties: Properties, summary: Summary | null, names: readonly string[]): number {
   if (summary === null) return 0;
   let count = 0;
   for (const name of names) {
@@ -129,6 +134,7 @@ interface Incomplete {
   readonly id: string;
   readonly message: Message;
   readonly properties: Properties;
+  readonly isStale: boolean;
 }
 
 class BodyReader {
@@ -137,6 +143,7 @@ class BodyReader {
   readonly #wanted: Wanted;
   readonly #mustRead: boolean;
   readonly #core: Pick<CoreApi, 'readBody'>;
+  readonly #renewed: [id: string, summary: string][] = [];
   /** After one transient error, the call does not wait for object storage again. */
   #skipsObjects = false;
 
@@ -166,12 +173,27 @@ class BodyReader {
       await Promise.all(batch.map((email) => this.#completeOne(email)));
       at += batch.length;
     }
+    if (this.#renewed.length === 0) return;
+
+    // The node stores them, because the caller may only be a reader. If that fails, the next list makes them again.
+    const command = { kind: 'putSummaries', summaries: this.#renewed, upTo: 0 } as const;
+    const options = { principal: { kind: 'node', id: 'jmap' }, timeoutMs: renewalCommitMs } as const;
+    await this.#call.services.core.ask(this.#account.ref, command, options).catch(fallback(null));
   }
 
-  async #completeOne({ id, message, properties }: Incomplete): Promise<void> {
+  async #renewSummary({ id, message, properties }: Incomplete, open: OpenMessage): Promise<void> {
+    await this.#call.reserve(2 * message.sizeBytes);
+    const text = await summaryOf(open, usableStructure(message));
+    addSummary(properties, parseSummary(text, message), this.#wanted.content.filter(isInSummary));
+    this.#renewed.push([id, text]);
+  }
+
+  async #completeOne(email: Incomplete): Promise<void> {
+    const { id, message, properties } = email;
     const [call, account] = [this.#call, this.#account];
     const addFrom = async (core: Pick<CoreApi, 'readBody'>): Promise<void> => {
       const open = await openMessage(call, account, message, core);
+      if (email.isStale && core !== noBodies) await this.#renewSummary(email, open);
       await new EmailContent(call, this.#wanted, open, emailBlobId(id), core === noBodies).complete(properties);
     };
     try {

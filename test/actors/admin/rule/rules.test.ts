@@ -8,6 +8,8 @@ import { changeRules } from '../../../../actors/admin/rule/rule-admin.ts';
 import { query } from '../../../../actors/admin/directory.ts';
 import { unreachableArchives } from '../../../../actors/operations/alerts/queried-facts.ts';
 import { type Facts, ruleAlerts } from '../../../../actors/operations/alerts/rules.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { adminWorld } from '../admin-world.ts';
 import { type AccessWorld, accessWorld, newAccount, newAlias, operator } from '../access/access-world.ts';
 
 let world: AccessWorld;
@@ -297,4 +299,18 @@ void test('a rule that will not do what was meant gets a warning, and a footer c
   assert.deepEqual((await json('rule set last --footer-file -', 'A\r\nB\r\n')).actions, [
     { kind: 'footer', text: 'A\nB' },
   ]);
+});
+
+void test('a condition on the names in ZIP files waits for the upgrade of every node', async (t) => {
+  const line = 'rule add zipped --zipped-name exe,.js --quarantine';
+  assert.deepEqual((await json(line)).conditions, [{ kind: 'zippedName', values: ['*.exe', '*.js'] }]);
+
+  const mixed = await adminWorld({
+    requireFeature(name) {
+      if (name === '0.3.0') throw refused('featureOff', 'A node is not upgraded.');
+    },
+  });
+  t.after(() => mixed.stop());
+  await mixed.json(wordsOf('rule add plain --attachment-name exe --quarantine'));
+  assert.match((await mixed.cli(wordsOf(line))).err, /\[featureOff\]/);
 });

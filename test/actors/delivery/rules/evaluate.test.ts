@@ -16,6 +16,8 @@ import {
 import { folded } from '../../../../actors/user-data/search/fold.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { zipped } from '../../../support/attached-files.ts';
+import { encoded, signed, winmail } from '../../mail/mime/view-mails.ts';
 
 const query = async ({ kind, key }: { kind: string; key: string }) => {
   assert.equal(kind, 'local-domain');
@@ -281,4 +283,33 @@ void test('no message makes a condition throw', async () => {
     fc.asyncProperty(texts, async (text) => void (await run(rules, { text }))),
     { seed: 56, numRuns: 300 },
   );
+});
+
+void test('a container counts beside its files, and other files keep their declared type', async () => {
+  const message = signed(winmail('', { 'a.exe': 'MZ', 'b.pdf': '' }));
+  for (const name of ['*.exe', 'winmail.dat'])
+    assert.equal(await holds({ kind: 'attachmentName', values: [name] }, message), true);
+
+  const pdf: Condition = { kind: 'attachmentType', values: ['application/pdf'] };
+  assert.equal(await holds(pdf, encoded('message/rfc822', message)), true);
+  assert.equal(await holds(pdf, encoded('application/octet-stream; name=b.pdf', '%PDF-')), false);
+  assert.equal(await holds(pdf, signed(signed(signed(message)))), null);
+});
+
+void test('only the condition for ZIP files sees the names in them', async () => {
+  const inZip: Condition = { kind: 'zippedName', values: ['run.exe'] };
+  const zip = zipped('folder/Run.EXE', 'MZ').toString('latin1');
+  const file = (name: string, content = zip): string => encoded(`application/octet-stream; name=${name}`, content);
+  assert.equal(await holds({ kind: 'attachmentName', values: ['*.exe'] }, file('a.zip')), false);
+
+  for (const [message, expected] of [
+    [file('a.zip'), true],
+    [file('a.renamed'), true],
+    [winmail('', { 'a.zip': zip }), true],
+    [file('a.docx'), false],
+    [file('run.exe', 'MZ'), false],
+    [file('a.zip', zip.slice(0, -30)), null],
+    [multipart(...Array<string>(18).fill(file('a.zip', zipped('n'.repeat(60_000), '').toString('latin1')))), null],
+  ] as const)
+    assert.equal(await holds(inZip, message), expected, message.slice(0, 80));
 });

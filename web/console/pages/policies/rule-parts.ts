@@ -76,6 +76,14 @@ export const conditionForms: Readonly<Record<Condition['kind'], PartForm>> = {
     label: 'Name of an attachment',
     fields: { isNegated: attached, values: lines('File names or endings', 'For example exe, .js or invoice*.zip.') },
   },
+  zippedName: {
+    label: 'Name inside a ZIP file',
+    hint: 'A ZIP file inside another is not opened. Add the ending zip to match those too.',
+    fields: {
+      isNegated: negation('a file inside matches', 'no file inside matches'),
+      values: lines('File names or endings', 'For example exe, .js or invoice*.pdf.'),
+    },
+  },
   attachmentType: {
     label: 'Type of an attachment',
     fields: { isNegated: attached, values: lines('Media types', 'For example application/pdf or video/*.') },

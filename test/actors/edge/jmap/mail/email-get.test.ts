@@ -6,6 +6,7 @@ import { bodyOutline } from '../../../../../actors/mail/mime/outline.ts';
 import { readSummary } from '../../../../../actors/mail/mime/summary.ts';
 import { refused, tryLater } from '../../../../../runtime/base/errors.ts';
 import { bytesOf, lines, nested } from '../../../mail/mime/mails.ts';
+import { plain, signed, winmail } from '../../../mail/mime/view-mails.ts';
 import { jmapWorld, sampleMessage } from '../jmap-world.ts';
 
 const world = await jmapWorld();
@@ -201,4 +202,50 @@ void test('without ids, a mailbox with too many emails is refused', async (t) =>
       : query(ref, asked, options),
   );
   assert.equal(await ann.error('Email/get', { ids: null }), 'requestTooLarge');
+});
+
+void test('the parts in a container are read, parsed and forwarded, only by a user who may read the email', async (t) => {
+  const files = { 'a.txt': 'first', 'b.eml': `Subject: Inner\r\n${signed(plain('Deep'))}` };
+  const { emailId, folderId } = await ann.append(bytesOf(winmail('<p>Hello</p>', files)));
+  const args = { properties: ['bodyValues', 'ringpost:view', 'bodyStructure'], fetchHTMLBodyValues: true };
+  const { 'ringpost:view': view, bodyValues, bodyStructure } = await get(emailId, args);
+  assert.equal(bodyValues[view.body[0].partId].value, '<p>Hello</p>');
+  assert.deepEqual([bodyStructure.partId, bodyStructure.type], ['1', 'application/ms-tnef']);
+
+  const blobIds = [view.files[1].blobId];
+  const { parsed } = await ann.call('Email/parse', { blobIds, ...args });
+  assert.equal(parsed[`P1-3_G${emailId}`].bodyValues['1-1'].value, 'Deep');
+  assert.deepEqual((await bob.call('Email/parse', { blobIds })).notFound, blobIds);
+
+  const reads = t.mock.method(core, 'readBody');
+  const attachments = view.files.map(({ blobId, name, type }: any) => ({ blobId, name, type }));
+  const { created } = await ann.call('Email/set', {
+    create: { a: { mailboxIds: { [`F${folderId}`]: true }, attachments } },
+  });
+  assert.equal(reads.mock.callCount(), 1);
+  const forwarded = (await get(created.a.id)).attachments.map(({ name, size }: any) => [name, size]);
+  assert.deepEqual(
+    forwarded,
+    Object.entries(files).map(([name, content]) => [name, content.length]),
+  );
+});
+
+void test('a summary of release 0.2.0 is made again once, if it is probably wrong', async (t) => {
+  const user = await world.addUser('stale@example.org');
+  const ids: string[] = [];
+  for (const raw of [signed(plain('Signed')), plain('Ordinary')]) ids.push((await user.append(bytesOf(raw))).emailId);
+  await user.call('Email/get', { ids: [] });
+  const summaries = ids.map((id) => [id, '1["old",1,1,{}]'] as const);
+  await core.ask(user.ref, { kind: 'putSummaries', summaries, upTo: 0 }, user.options);
+  const list = async (): Promise<string[]> =>
+    (await user.call('Email/get', { ids, properties: listed })).list.map(
+      (each: any) => `${each.preview} ${each.hasAttachment}`,
+    );
+
+  const reads = t.mock.method(core, 'readBody');
+  reads.mock.mockImplementationOnce(() => Promise.reject(tryLater('deadlinePassed', 'The store is down.')));
+  assert.deepEqual(await list(), ['old true', 'old true']);
+  assert.deepEqual(await list(), ['Signed false', 'old true']);
+  assert.deepEqual(await list(), ['Signed false', 'old true']);
+  assert.equal(reads.mock.callCount(), 2);
 });
