@@ -31,7 +31,8 @@ const depthMax = 8;
 const lineBytesMax = 75;
 const noParameters: Property['parameters'] = new Map();
 
-const unfold = (text: string): string => text.replace(/\r{0,2}\n[ \t]/g, '');
+/** A transfer can double the line ends. */
+export const unfold = (text: string): string => text.replace(/[\r\n]{0,3}\n[ \t]/g, '');
 
 /** Unfolds before it decodes, because some programs fold within a character. Valid UTF-8 wins over the label. */
 export function decodeCalendar(bytes: Uint8Array, charset: string | null): string {
@@ -108,11 +109,12 @@ export function parseComponents(text: string): Component[] {
       // Programs that fill in a template leave the line breaks of a description unescaped.
       properties[properties.length - 1] = { ...last, value: `${last.value}\\n${line}`, line: `${last.line}\\n${line}` };
     } else if (property?.name === 'BEGIN' || property?.name === 'END') {
-      // No component contains one of its own kind, so a BEGIN also makes up for a missing END.
+      // A BEGIN makes up for a missing END, if the open component cannot contain the new one.
       const name = property.value.trim().toUpperCase();
       const depth = open.findLastIndex((each) => each.name === name);
       if (depth > 0) open.length = depth;
       if (property.name === 'END') continue;
+      if (open[1]?.name === 'VCALENDAR' && /^V(?:EVENT|TODO|JOURNAL|TIMEZONE)$/.test(name)) open.length = 2;
       if (open.length > depthMax) return [];
 
       const inner: Component = { name, properties: [], components: [] };

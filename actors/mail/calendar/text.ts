@@ -1,13 +1,18 @@
 /** The words of a calendar as plain text, for the invitation card, previews and search. Time is linear in the input. */
+import { contentDecoder } from '../mime/content-decoder.ts';
 import { searchableHtml } from '../mime/html-text.ts';
+import { parameterOf as mimeParameterOf } from '../mime/parameters.ts';
+import type { Part } from '../mime/structure.ts';
 import {
   type Component,
   componentsOf,
+  decodeCalendar,
   parameterOf,
   parseCalendar,
   propertiesOf,
   textOf,
   unescaped,
+  unfold,
 } from './content-lines.ts';
 
 const tagNames =
@@ -76,7 +81,7 @@ export const entriesOf = (calendar: Component): Component[] => componentsOf(cale
 /** Returns the summaries, places, comments and descriptions. A text that is no calendar, or too large, is only unfolded and unescaped. */
 export function calendarText(text: string): string {
   const calendar = parseCalendar(text);
-  if (calendar === null) return unescaped(text.replace(/\r?\n[ \t]/g, ''));
+  if (calendar === null) return unescaped(unfold(text));
 
   const method = textOf(calendar, 'METHOD').toUpperCase();
   const texts = entriesOf(calendar).flatMap((event) => {
@@ -84,4 +89,11 @@ export function calendarText(text: string): string {
     return [textOf(event, 'SUMMARY'), textOf(event, 'LOCATION'), commentOf(event, method), description, callDetails];
   });
   return [...new Set(texts)].filter(Boolean).join('\n');
+}
+
+/** Unlike `partText`, it restores a character that a fold has split. @param content as it stands in the message */
+export function calendarPartText(content: Uint8Array, { encoding, parameters }: Part): string {
+  const decoder = contentDecoder(encoding);
+  const bytes = decoder === null ? content : Buffer.concat([decoder.write(content), decoder.end()]);
+  return calendarText(decodeCalendar(bytes, mimeParameterOf(parameters, 'charset')));
 }

@@ -10,6 +10,7 @@ import { ianaNameOf } from './windows-zones.ts';
 /** Returns the offset from UTC at a wall time. A skipped or repeated time has the offset from before the change (§3.3.5). */
 type Zone = (wallMs: number) => number;
 
+const placeName = /\b(?:Africa|America|Antarctica|Arctic|Asia|Atlantic|Australia|Etc|Europe|Indian|Pacific|US)\/.*/;
 const zonesMax = 100;
 const nameLengthMax = 200;
 /** For each VTIMEZONE. The last ones count. */
@@ -139,7 +140,7 @@ export class Zones {
 
     if (!this.#resolved.has(name) && this.#resolved.size < zonesMax) {
       // A place can follow a prefix, such as `/mozilla.org/20050126_1/`.
-      const place = name.includes('/') ? knownZone(/(?<=\/)[A-Z][a-z]+\/.*/.exec(`/${name}`)?.[0] ?? name) : null;
+      const place = name.includes('/') ? knownZone(placeName.exec(name)?.[0] ?? name) : null;
       this.#resolved.set(
         name,
         place ?? definedZone(this.definitionOf(name)) ?? conventionalZone(name.replace(/^\//, '')),

@@ -71,6 +71,7 @@ void test('usual damage hides no text', () => {
     calendarText(fileOf('END:VALARM', 'SUMMARY:a', 'BEGIN:VEVENT', 'SUMMARY:b') + fileOf('SUMMARY:c')),
     'a\nb\nc',
   );
+  assert.equal(calendarText(fileOf('END:VEVNT', 'BEGIN:VTODO', 'SUMMARY', '', ' :a')), 'a');
   const lines = ['Bring this', 'https://example.org/a', 'Room: 5'];
   assert.equal(calendarText(fileOf('DESCRIPTION:', ...lines, 'UID:1')), lines.join('\n'));
   assert.match(calendarText(fileOf('SUMMARY:a\\, b', ' c', 'x'.repeat(calendarBytesMax))), /a, bc/);

@@ -122,6 +122,7 @@ void test('a zone is looked up by its place, then in the calendar, then among th
   const cases = [
     ['Europe/Vienna', 2, 2],
     ['/mozilla.org/20050126_1/America/Argentina/Salta', -3, -3],
+    ['/example.org/Tzfile/Europe/Rome', 2, 2],
     ['US/Pacific', -7, -7],
     ['Romance Standard Time', 2, 9],
     ['Central Standard Time (Mexico)', -6, 9],
