@@ -11,6 +11,7 @@ import type { BodyPart, Message } from '../data/objects.ts';
 import { forwardKeys } from './frame-keys.ts';
 import { loadFrame, loadParser, parserWindow, takeSpare } from './frames.ts';
 import { loadInlineImages } from './images.ts';
+import { repairColours, repairPositions } from './legible.ts';
 import { guardLinks, prepareLinks } from './links.ts';
 import { firstLimits, wholeLimits } from './parse.ts';
 import { type Purified, purify } from './purify.ts';
@@ -42,6 +43,7 @@ body{margin:0;font:15px/1.5 Inter,system-ui,sans-serif;font-variant-ligatures:no
 height:auto!important;min-height:0!important;
 display:flow-root!important;position:relative!important;overflow:visible!important}
 pre{white-space:pre-wrap}
+:where([data-tag=button],[data-tag=input],[data-tag=select]){display:inline-block;padding:1px 6px}
 blockquote[type=cite]{margin:.5em 0;padding-inline-start:12px;border-inline-start:2px solid #8a93a380}
 img:not([src]){display:inline-block;overflow:hidden;font-size:12px}
 img[width][height]:not([src]){content:linear-gradient(#8881,#8881)}
@@ -50,7 +52,8 @@ export const plainMailSheet = 'img{max-width:100%;object-fit:contain}:where(img[
 const themedSheet = (darkMedia: string): string => `
 html{color:#1a2130}:any-link{color:#2855c4}
 @media ${darkMedia}{html{color-scheme:dark;color:#e6e9ef!important}html,body,body *{background-color:transparent!important}
-body,body *{color:inherit!important}body :any-link{color:#8fb0ff!important}}`;
+body,body *,::before,::after{color:inherit!important;-webkit-text-fill-color:currentcolor!important}
+body :any-link{color:#8fb0ff!important}}`;
 
 const heightPxMax = 2_000_000;
 /** Smaller text cannot be read, so wider mail scrolls. */
@@ -112,7 +115,7 @@ interface Shown {
   stop(): void;
 }
 
-function fill(frame: HTMLIFrameElement, { root, hasColours, ...facts }: Purified, props: FrameProps): Shown {
+function fill(frame: HTMLIFrameElement, { root, hasColours, hasPositions, ...facts }: Purified, props: FrameProps): Shown {
   const content = frame.contentDocument!;
   const scheme = getComputedStyle(frame).colorScheme;
   const darkMedia = scheme === 'dark' ? 'all' : scheme === 'light' ? 'not all' : '(prefers-color-scheme: dark)';
@@ -131,12 +134,17 @@ function fill(frame: HTMLIFrameElement, { root, hasColours, ...facts }: Purified
   // A message without a background of its own needs a margin on the light sheet.
   if (hasColours && getComputedStyle(body).backgroundColor === 'rgba(0, 0, 0, 0)') frame.classList.add('matted');
   const size = followSize(frame, root, body, hasColours ? zoomMin.designed : zoomMin.plain);
-  size.fit();
+  const repair = (): void => {
+    if (hasPositions) repairPositions(body);
+    if (hasColours) repairColours(body);
+    size.fit();
+  };
+  repair();
   props.onFindings?.({ ...facts, hasQuote: foldQuote !== null, inlineParts: images.parts });
   return {
     fold(isFolded) {
       foldQuote?.(isFolded);
-      size.fit();
+      repair();
     },
     stop() {
       size.stop();

@@ -4,15 +4,39 @@ import { Button } from '../../common/button.ts';
 import { Dialog, showDialog } from '../../common/dialog.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
-import { type Deception, deceptionOf, linkUrl } from './urls.ts';
+import { safeId } from './stand-ins.ts';
+import { type Deception, deceptionOf, linkUrl, percentDecoded } from './urls.ts';
 
 const linkSelector = 'a[href], area[href]';
 
-/** Makes every link open in a new tab that learns nothing of this one. */
-export function prepareLinks(root: ParentNode): void {
+/** Each link to a place within the message, with that place if it exists. */
+export function innerLinks(root: Element): Map<Element, Element | undefined> {
+  const links = [...root.querySelectorAll('[href^="#"]')];
+  const places = new Map<string, Element>([['', root], ['top', root]]);
+  // The first id counts, and then the first name.
+  for (const name of links.length === 0 ? [] : ['name', 'id'])
+    for (const place of [...root.querySelectorAll(`[${name}]`)].reverse()) places.set(place.getAttribute(name)!, place);
+
+  const placeOf = (name: string) => places.get(safeId(name)) ?? places.get(safeId(percentDecoded(name)));
+  return new Map(links.map((link) => [link, placeOf(link.getAttribute('href')!.slice(1))]));
+}
+
+/** Makes every link that leaves the message open in a new tab that learns nothing of this one. */
+export function prepareLinks(root: Element): void {
+  const inner = innerLinks(root);
+  let places = 0;
   for (const link of root.querySelectorAll(linkSelector)) {
-    const url = linkUrl(link.getAttribute('href')!, location.hostname);
     link.removeAttribute('ping');
+    const place = inner.get(link);
+    if (place !== undefined) {
+      // Where no listener runs, the browser follows this itself, without a request.
+      place.id ||= `mail-place-${++places}`;
+      link.setAttribute('href', `#${place.id}`);
+      link.setAttribute('target', '_self');
+      continue;
+    }
+
+    const url = linkUrl(link.getAttribute('href')!, location.hostname);
     link.setAttribute('target', '_blank');
     link.setAttribute('rel', 'noopener noreferrer');
     // The tooltip could name another site too.
@@ -36,6 +60,11 @@ export function guardLinks(root: Document | HTMLElement): void {
     const href = link.getAttribute('href')!;
     const isMenu = event.type === 'contextmenu';
     if (event.type === 'auxclick' && (event as MouseEvent).button !== 1) return;
+    if (href.startsWith('#') && !isMenu) {
+      // The browser's own jump would add a step to the history.
+      event.preventDefault();
+      return link.ownerDocument.getElementById(href.slice(1))?.scrollIntoView();
+    }
     const deception = deceptionIn(link);
     if (deception === null && (isMenu || !/^mailto:/i.test(href))) return;
     event.preventDefault();

@@ -21,17 +21,27 @@ const depthMax = 300;
 const attributesMax = 200;
 const tagsPerPiece = 100;
 
+/** An element such as title takes all that follows as its content, unless it is closed. XML writers leave it open with `<title/>`. */
+function withoutUnclosed(html: string): string {
+  const tags = /<(\/?)(title|style|script|iframe|textarea)(?=[\s/>])/gi;
+  const lastEnds = new Map<string, number>();
+  for (const { 1: slash, 2: name, index } of html.matchAll(tags)) if (slash) lastEnds.set(name!.toLowerCase(), index);
+  return html
+    .replace(tags, (tag, _, name: string, at: number) => (at > (lastEnds.get(name.toLowerCase()) ?? -1) ? '<basefont' : tag))
+    .replace(/<title ?\/>/gi, '<basefont>');
+}
+
 /**
  * Renames what has an effect even in an inert document. Chromium loads a track there, and logs a base element and an event handler
  * as violations. A frameset would hide the text, and the content of a template would escape the limits. `basefont` does nothing,
- * and `audio` is dropped with its content.
+ * and a hidden `audio` is dropped with its content.
  */
 export function disarmed(html: string): string {
   const withoutHandlers = (tag: string): string =>
     tag.replace(/"[^"]*"|'[^']*'|(?<=[\s"'])on(?=[a-z]{3,30} ?=)/gi, (found) => (/^on/i.test(found) ? 'off' : found));
-  return html
+  return withoutUnclosed(html)
     .replace(/<(?:base|track|frameset)(?=[\s/>])/gi, '<basefont')
-    .replace(/(?<=<\/?)template(?=[\s/>])/gi, 'audio')
+    .replace(/(?<=<\/?)template(?=[\s/>])/gi, 'audio hidden')
     .replace(/<[a-z][^<>]*/gi, withoutHandlers);
 }
 

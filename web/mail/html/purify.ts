@@ -5,10 +5,11 @@
  * The result is a tree in an inert document. It is shown without being serialised, so no second parse can change its meaning.
  */
 import DOMPurify from 'dompurify';
-import { CssCleaner } from './css.ts';
+import { CssCleaner, resolveVariables } from './css.ts';
 import { parserWindow } from './frames.ts';
 import { cutText, disarmed, firstLimits, type Limits, parseHtml } from './parse.ts';
-import { cidOf, isRasterData, linkUrl, remoteUrl } from './urls.ts';
+import { placeStandIns } from './stand-ins.ts';
+import { absoluteUrl, cidOf, isRasterData, linkUrl, remoteUrl } from './urls.ts';
 
 export interface Purified {
   /** The html element. An image that is held back has `data-cid` or `data-remote-src` instead of its URL. */
@@ -16,6 +17,7 @@ export interface Purified {
   /** The images that load, or would load, with `allowsRemote`. */
   readonly remoteCount: number;
   readonly hasColours: boolean;
+  readonly hasPositions: boolean;
   readonly isCut: boolean;
 }
 
@@ -34,38 +36,66 @@ const config = {
       /\s+/,
     ),
   ALLOWED_ATTR: `align alt background bgcolor border cellpadding cellspacing class clear color colspan coords data-cid
-    data-remote-src dir face height href hspace id lang link name noshade nowrap open reversed role rowspan shape size span src
-    start style text title type usemap valign value vspace width`.split(/\s+/),
+    data-remote-src data-tag dir face height href hspace id lang link name noshade nowrap open reversed role rowspan shape size span src
+    start style text title type usemap valign value vlink vspace width`.split(/\s+/),
   ALLOW_DATA_ATTR: false,
   WHOLE_DOCUMENT: true,
   RETURN_DOM: true,
 } as const;
 
+const allowedTags = new Set(config.ALLOWED_TAGS);
+
 /** Attribute -> the CSS property that it sets. */
-const colourAttributes = { bgcolor: 'background-color', color: 'color', text: 'color' } as const;
+const colourAttributes = { bgcolor: 'background-color', color: 'color', text: 'color', link: 'color' } as const;
 const cssCharactersMax = 300_000;
 const unparsedCharactersMax = 50_000;
 
 let framePurifier: typeof DOMPurify | undefined;
 
-function sanitised(html: string, limits: Limits): { root: HTMLElement; sheets: string[]; isCut: boolean } {
+function resolveUrls(root: HTMLElement): void {
+  // The parser has renamed the base element.
+  const base = root.querySelector('basefont[href]')?.getAttribute('href') ?? undefined;
+  for (const name of ['href', 'src', 'background']) {
+    for (const element of root.querySelectorAll(`[${name}]`)) {
+      const given = element.getAttribute(name)!.trim();
+      const url = absoluteUrl(given, base);
+      if (url !== given) element.setAttribute(name, url);
+    }
+  }
+}
+
+interface Sanitised {
+  readonly root: HTMLElement;
+  /** Not yet cleaned. */
+  readonly sheets: readonly string[];
+  readonly adaptSelector: (selector: string) => string;
+  readonly isCut: boolean;
+}
+
+function sanitised(html: string, limits: Limits): Sanitised {
   const realm = parserWindow();
   if (realm === null) {
     // Only while the server is unreachable. It is as safe, but the browser logs each inline style.
     const root = DOMPurify.sanitize(disarmed(html.slice(0, unparsedCharactersMax)), config) as HTMLElement;
-    return { root, sheets: [], isCut: html.length > unparsedCharactersMax };
+    return { root, sheets: [], adaptSelector: String, isCut: html.length > unparsedCharactersMax };
   }
   const { root, isCut } = parseHtml(realm, html, limits);
   // DOMPurify does not read CSS, and it would drop Outlook's sheets for the <!-- that they start with.
   const sheets = Array.from(root.querySelectorAll('style'), ({ media, textContent }) =>
     media ? `@media ${media}{${textContent}}` : textContent,
   );
+  let charactersLeft = cssCharactersMax;
+  const kept = sheets.filter((text) => (charactersLeft -= text.length) >= 0);
+
+  const adaptSelector = placeStandIns(root, allowedTags);
+  resolveUrls(root);
   framePurifier ??= DOMPurify(realm);
-  return { root: framePurifier.sanitize(root, config) as HTMLElement, sheets, isCut };
+  const clean = framePurifier.sanitize(root, config) as HTMLElement;
+  return { root: clean, sheets: resolveVariables(clean, kept), adaptSelector, isCut };
 }
 
 export function purify(html: string, { allowsRemote, keepsOwnLinks, limits = firstLimits }: Options = {}): Purified {
-  const { root, sheets, isCut } = sanitised(html, limits);
+  const { root, sheets, adaptSelector, isCut } = sanitised(html, limits);
   const isTextCut = cutText(root, limits);
   let remoteCount = 0;
   const imageUrl = (given: string): string | null => {
@@ -85,7 +115,7 @@ export function purify(html: string, { allowsRemote, keepsOwnLinks, limits = fir
     const put = (name: string, value: string | null): unknown => value && element.setAttribute(name, value);
     const isImage = element.localName === 'img';
     const [href, source, held, background] = [take('href'), take('src'), take('data-remote-src'), take('background')];
-    if (href !== '') put('href', linkUrl(href, keepsOwnLinks ? '' : location.hostname));
+    if (href !== '') put('href', href.startsWith('#') ? href : linkUrl(href, keepsOwnLinks ? '' : location.hostname));
     const image = isImage ? source || held : background;
     if (image !== '') {
       const url = imageUrl(image);
@@ -97,14 +127,13 @@ export function purify(html: string, { allowsRemote, keepsOwnLinks, limits = fir
     if (element.hasAttribute('style')) put('style', css.declarations(take('style'), element.closest('a') !== null));
     for (const [name, property] of Object.entries(colourAttributes)) {
       const colour = element.getAttribute(name)?.replace(/^(?=[\da-f]{6}$)/i, '#');
-      if (colour) css.declarations(`${property}:${colour.split(';', 1)[0]}`, element.closest('a') !== null);
+      if (colour) css.declarations(`${property}:${colour.split(';', 1)[0]}`, name === 'link' || element.closest('a') !== null);
     }
     // A named image would hide a property of the frame's document.
-    if (element.localName !== 'map') element.removeAttribute('name');
+    if (element.localName !== 'map' && element.localName !== 'a') element.removeAttribute('name');
   }
-  let charactersLeft = cssCharactersMax;
   const style = root.ownerDocument.createElement('style');
-  style.textContent = sheets.map((text) => ((charactersLeft -= text.length) < 0 ? '' : css.sheet(text))).join('');
+  style.textContent = sheets.map((text) => css.sheet(text, adaptSelector)).join('');
   root.querySelector('head')?.append(style);
-  return { root, remoteCount, hasColours: css.hasColours, isCut: isCut || isTextCut };
+  return { root, remoteCount, hasColours: css.hasColours, hasPositions: css.hasPositions, isCut: isCut || isTextCut };
 }

@@ -9,12 +9,18 @@ export function isRasterData(url: string): boolean {
 }
 
 /** A URL without a scheme is refused, because it would resolve against our own origin. */
-function parsed(text: string): URL | null {
+function parsed(text: string, base?: string): URL | null {
   try {
-    return new URL(text.trim().replace(/^\/\//, 'https://'));
+    return new URL(text.trim().replace(/^\/\//, 'https://'), base);
   } catch {
     return null;
   }
+}
+
+/** Completes a URL with the message's base element. Without one, "www.example.org" is taken for a site. */
+export function absoluteUrl(text: string, base: string | undefined): string {
+  if (/^(?:$|#|[a-z][a-z\d+-]*:)/i.test(text)) return text;
+  return parsed(text, base)?.href ?? text.replace(/^(?=www\.)/i, 'https://');
 }
 
 const hostOf = (url: URL): string => url.hostname.replace(/\.$/, '');
@@ -27,18 +33,19 @@ export function remoteUrl(text: string, ownHost: string): string | null {
 
 export function linkUrl(text: string, ownHost: string): string | null {
   const url = parsed(text);
-  return url !== null && /^(?:mailto|tel):$/.test(url.protocol) ? url.href : remoteUrl(text, ownHost);
+  return url !== null && /^(?:mailto|tel|sms|callto|xmpp|ftp):$/.test(url.protocol) ? url.href : remoteUrl(text, ownHost);
+}
+
+export function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
 }
 
 /** The Content-ID that a `cid:` URL names (RFC 2392). */
-export function cidOf(url: string): string | null {
-  if (!/^cid:/i.test(url)) return null;
-  try {
-    return decodeURIComponent(url.slice(4));
-  } catch {
-    return url.slice(4);
-  }
-}
+export const cidOf = (url: string): string | null => (/^cid:/i.test(url) ? percentDecoded(url.slice(4)) : null);
 
 /** Endings that make a dotted word a site. Others, as in "report.pdf" and "Node.js", need "www." or a scheme. */
 const siteEnding =
@@ -76,7 +83,7 @@ export interface Deception {
 /** Returns null for an honest link. A site may link to its own subdomains, and the reverse. */
 export function deceptionOf(text: string, href: string): Deception | null {
   const url = parsed(href);
-  if (url === null || !/^https?:$/.test(url.protocol)) return null;
+  if (url === null || !/^(?:https?|ftp):$/.test(url.protocol)) return null;
   const host = hostOf(url);
   const actual = host.replace(/^www\./, '');
   const misleads = (name: string): boolean => {

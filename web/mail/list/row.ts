@@ -10,6 +10,7 @@ import { startDrag } from '../folders/drag.ts';
 import { dateAndTime, folderName, formatNumber, fullDate, shortDate } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { hrefOf } from '../routes.ts';
+import { subjectChanges } from '../subjects.ts';
 import { words } from '../words.ts';
 import { type Command, commandButton, type CommandName, offeredFor, perform } from './commands.ts';
 import type { ListController } from './controller.ts';
@@ -153,7 +154,12 @@ const isMe = ({ email }: Address): boolean =>
     (own) => own.toLowerCase() === email.toLowerCase(),
   );
 
-const subjectOf = ({ emails }: Row): string => emails[0]!.subject?.trim().slice(0, 300) || words.list.noSubject;
+/** The subject that the conversation had at the row's newest matching message. */
+function subjectOf({ email, emails }: Row): string {
+  const until = emails.slice(0, emails.findIndex(({ id }) => id === email.id) + 1);
+  const { subject } = subjectChanges(until).at(-1) ?? until[0] ?? email;
+  return subject?.trim().slice(0, 300) || words.list.noSubject;
+}
 
 const spoken = (text: string): VNode<any> => h('span', { class: 'visually-hidden' }, `${text}, `);
 

@@ -58,16 +58,18 @@ interface BodyProps {
   readonly message: Message;
   /** Null for an attached message. */
   readonly email: Email | null;
+  readonly isFirst: boolean;
   readonly attached: (part: BodyPart) => VNode<any>;
 }
 
-export function MessageBody({ message, email, attached }: BodyProps): VNode<any> {
+export function MessageBody({ message, email, isFirst, attached }: BodyProps): VNode<any> {
   const { read } = words;
   const { accountId } = message;
   usePreferences();
   const [found, setFound] = useState<ReadonlyMap<BodyPart, Findings>>(new Map());
   const [whole, setWhole] = useState<Message['bodyValues'] | null>(null);
-  const [foldsQuote, setFoldsQuote] = useState(true);
+  // A user who joins a conversation late has its start only in the quote.
+  const [foldsQuote, setFoldsQuote] = useState(!(isFirst && message.inReplyTo?.length));
   const [opened, setOpened] = useState<readonly BodyPart[]>([]);
   const [, setAsked] = useState(false);
 

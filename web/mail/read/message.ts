@@ -97,11 +97,13 @@ interface OpenProps {
   readonly message: Message | undefined;
   readonly email: Email | null;
   readonly folderId: string | null;
+  /** No earlier message of the conversation is shown. */
+  readonly isFirst: boolean;
   readonly marks?: ComponentChildren;
   readonly onCollapse?: (() => void) | undefined;
 }
 
-function OpenMessage({ message, email, folderId, marks, onCollapse }: OpenProps): VNode<any> {
+function OpenMessage({ message, email, folderId, isFirst, marks, onCollapse }: OpenProps): VNode<any> {
   const { read } = words;
   const [hasDetails, setHasDetails] = useState(false);
   const { from, to } = (message ?? email)!;
@@ -164,7 +166,7 @@ function OpenMessage({ message, email, folderId, marks, onCollapse }: OpenProps)
     ),
     message && hasDetails && h(Details, { message }),
     message && h(OriginNotices, { message, email }),
-    message && h(MessageBody, { message, email, attached }),
+    message && h(MessageBody, { message, email, isFirst, attached }),
   );
 }
 
@@ -181,7 +183,7 @@ function AttachedMessage({
     'article',
     { class: 'read-message read-attached', 'aria-label': words.read.files.attachedMessage },
     h('h3', { dir: 'auto' }, message.subject || words.read.noSubject),
-    h(OpenMessage, { message, email: null, folderId: null }),
+    h(OpenMessage, { message, email: null, folderId: null, isFirst: true }),
   );
 }
 
@@ -201,13 +203,15 @@ interface CardProps {
   readonly email: Email;
   readonly folderId: string | null;
   readonly isOpen: boolean;
+  readonly isFirst: boolean;
+  readonly hasNewSubject: boolean;
   /** When a scheduled message leaves. */
   readonly sendAt: string | undefined;
   /** Undefined for the only message, which stays open. */
   readonly onToggle: (() => void) | undefined;
 }
 
-export function MessageCard({ email, folderId, isOpen, sendAt, onToggle }: CardProps): VNode<any> {
+export function MessageCard({ email, folderId, isOpen, isFirst, hasNewSubject, sendAt, onToggle }: CardProps): VNode<any> {
   const { read } = words;
   const mark = (name: MailIconName, label: string): VNode<any> =>
     h('span', { class: `read-mark-${name}`, role: 'img', 'aria-label': label, title: label }, h(MailIcon, { name }));
@@ -244,6 +248,7 @@ export function MessageCard({ email, folderId, isOpen, sendAt, onToggle }: CardP
       'aria-label': read.messageFrom(senderName(email.from)),
       tabIndex: -1,
     },
-    isOpen ? h(LoadedMessage, { email, folderId, marks, onCollapse: onToggle }) : line(),
+    hasNewSubject && h('h3', { class: 'read-new-subject', dir: 'auto' }, email.subject),
+    isOpen ? h(LoadedMessage, { email, folderId, isFirst, marks, onCollapse: onToggle }) : line(),
   );
 }

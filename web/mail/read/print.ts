@@ -7,11 +7,13 @@ import { addressText, formatSize, fullDate } from '../format.ts';
 import { fitWidth, mailSheet, plainMailSheet, prepareRoot } from '../html/frame.ts';
 import { loadFrame, loadParser } from '../html/frames.ts';
 import { type InlineImages, loadInlineImages } from '../html/images.ts';
+import { repairColours, repairPositions } from '../html/legible.ts';
 import { wholeLimits } from '../html/parse.ts';
 import { plainElement } from '../html/plain.ts';
 import { purify } from '../html/purify.ts';
 import { contentTypeOf } from '../html/text.ts';
 import { isRasterType } from '../html/urls.ts';
+import { subjectChanges } from '../subjects.ts';
 import { words } from '../words.ts';
 import { addressFields, allowsRemote, wholeValues } from './content.ts';
 import { fileNameOf, filesOf, isTextPart } from './files.ts';
@@ -40,12 +42,13 @@ function element(tag: string, ...children: (Node | string)[]): HTMLElement {
   return made;
 }
 
-function headerOf({ message, email }: Printed): HTMLElement {
+function headerOf({ message, email }: Printed, hasNewSubject: boolean): HTMLElement {
   const { fields } = words.read;
   const date = message.sentAt ?? email?.receivedAt;
   const rows: [string, string[]][] = [
     ...addressFields(message).map(([name, addresses]): [string, string[]] => [name, addresses.map(addressText)]),
     [fields.date, date ? [fullDate(date)] : []],
+    [fields.subject, hasNewSubject ? [message.subject!] : []],
     [fields.attachments, filesOf(message).map((part) => `${fileNameOf(part)} (${formatSize(part.size)})`)],
   ];
   const cell = (values: string[]) => values.flatMap((value, at) => [at > 0 ? ', ' : '', element('bdi', value)]);
@@ -90,10 +93,11 @@ export async function print(messages: readonly Printed[]): Promise<void> {
   content.head.appendChild(content.createElement('style')).textContent = sheet;
   page.append(Object.assign(element('h1', content.title), { dir: 'auto' }));
   const bodies: NonNullable<ReturnType<typeof addPart>>[] = [];
+  const renamed = subjectChanges(messages.map(({ message }) => message));
   for (const printed of messages) {
     const { message } = printed;
     const values = await wholeValues(message);
-    page.append(headerOf(printed));
+    page.append(headerOf(printed, renamed.includes(message)));
     for (const part of message.htmlBody) {
       const value = values[part.partId ?? ''];
       const html = isTextPart(part) && value ? addPart(page, printed, part, value) : undefined;
@@ -111,6 +115,10 @@ export async function print(messages: readonly Printed[]): Promise<void> {
     return Promise.allSettled(images.map((image) => image.decode()));
   };
   await Promise.race([decoded(), new Promise((resolve) => setTimeout(resolve, imagesWaitMsMax))]);
-  for (const { root, body } of bodies) fitWidth(root, body, 0.2);
+  for (const { root, body } of bodies) {
+repairPositions(body);
+repairColours(body);
+fitWidth(root, body, 0.2);
+}
   frame.contentWindow!.print();
 }

@@ -15,6 +15,7 @@ import { folderName } from '../format.ts';
 import { prepareFrames } from '../html/frames.ts';
 import { MailIcon } from '../icons.ts';
 import { useKeys } from '../keys.ts';
+import { subjectChanges } from '../subjects.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
 import { hasOtherRecipients, isDraft, MessageCard } from './message.ts';
@@ -78,13 +79,13 @@ function useMarkAsRead(emails: readonly Email[], open: readonly Email[]): void {
   }, [emails.map(({ id }) => id).join()]);
 }
 
-/** Replaces each long run of collapsed messages by its length. The first message, and the one before an open one, stay. */
-function withRunsFolded(emails: readonly Email[], isOpen: (email: Email) => boolean): (Email | number)[] {
+/** Replaces each long run of collapsed messages by its length. The first message, and the one before a kept one, stay. */
+function withRunsFolded(emails: readonly Email[], isKept: (email: Email) => boolean): (Email | number)[] {
   const rows: (Email | number)[] = [];
   let run: Email[] = [];
   for (const [at, email] of emails.entries()) {
     const next = emails[at + 1];
-    if (at > 0 && next !== undefined && !isOpen(email) && !isOpen(next) && !isDraft(email)) run.push(email);
+    if (at > 0 && next !== undefined && !isKept(email) && !isKept(next) && !isDraft(email)) run.push(email);
     else {
       rows.push(...(run.length < foldedRunMin ? run : [run.length]), email);
       run = [];
@@ -152,6 +153,7 @@ function Conversation(props: ThreadProps & { readonly emails: readonly Email[] }
   const [, setChange] = useState({});
   const held = showsHeld ? [] : heldBack(props.emails, props);
   const emails = props.emails.filter((email) => !held.includes(email));
+  const renamed = subjectChanges(emails);
   const last = emails.findLast((email) => !isDraft(email));
 
   // Decided when a message is first seen, so that it stays open once it is read.
@@ -213,7 +215,8 @@ function Conversation(props: ThreadProps & { readonly emails: readonly Email[] }
       });
     const onToggle = emails.length > 1 ? () => setOpen([email], !isOpen(email)) : undefined;
     const sendAt = sendTimes.get(email.id);
-    return h(MessageCard, { key: email.id, email, folderId, isOpen: isOpen(email), sendAt, onToggle });
+    const place = { isFirst: at === 0 && !props.isFlat, hasNewSubject: renamed.includes(email) };
+    return h(MessageCard, { key: email.id, ...place, email, folderId, isOpen: isOpen(email), sendAt, onToggle });
   };
   const isAllOpen = emails.every((email) => isOpen(email) || isDraft(email));
   const heldIn = [...new Set(held.flatMap(foldersOf).map(folderName))].join(', ');
@@ -238,7 +241,7 @@ function Conversation(props: ThreadProps & { readonly emails: readonly Email[] }
           h(IconButton, { icon: 'print', label: read.printAll, onClick: () => printAll(emails) }),
         ),
     ),
-    (showsRuns ? emails : withRunsFolded(emails, isOpen)).map(row),
+    (showsRuns ? emails : withRunsFolded(emails, (email) => isOpen(email) || renamed.includes(email))).map(row),
     held.length > 0 && line(read.heldBack(held.length, heldIn), () => setShowsHeld(true)),
     last && h(Answers, { email: last }),
   );
