@@ -7,7 +7,8 @@ const charactersMax = 1_000;
 /** "VS" is a reply in Finnish and a forward in Danish. Taking it for a forward hides nothing. */
 const forwardMarks =
   'fwd?|wg|tr|rv|enc|vb|vl|vs|fs|i|pd|ilt|doorst|továbbítás|πρθ|пересл|הועבר|إعادة توجيه|转发|轉寄|転送|전달';
-const replyMarks = 're?|aw|sv|antw|antwort|odp|ynt|res|rif|atb|vá|απ|σχετ|отв|ответ|на|השב|رد|回复|答复|回覆|返信|회신|답장';
+const replyMarks =
+  're?|aw|sv|antw|antwort|odp|ynt|res|rif|atb|vá|απ|σχετ|отв|ответ|на|השב|رد|回复|答复|回覆|返信|회신|답장';
 const gatewayMarks = 'ext|extern(?:al|e|o)?(?: e?-?mail| sender)?|spam';
 const marksOf = (names: string): string => `(?:${names})(?:\\[\\d+\\]|\\(\\d+\\)|\\^\\d+)? ?:`;
 
@@ -15,7 +16,9 @@ const gatewayTag = new RegExp(`[[({<*]{1,5} ?(?:${gatewayMarks})[ :?!]?[\\])}>*]
 const leadingMarks = new RegExp(
   `^(?: |\\[[^\\]]{0,60}\\]|${marksOf(`${replyMarks}|${forwardMarks}|${gatewayMarks}`)})*`,
 );
-const forwardMark = new RegExp(`^(?: |\\[[^\\]]{0,60}\\]|${marksOf(gatewayMarks)})*\\[?${marksOf(forwardMarks)}|\\(fwd\\)$`);
+const forwardMark = new RegExp(
+  `^(?: |\\[[^\\]]{0,60}\\]|${marksOf(gatewayMarks)})*\\[?${marksOf(forwardMarks)}|\\(fwd\\)$`,
+);
 /** Tags that people add themselves. */
 const statusTag = /urgent|important|solved|closed|cancel|postponed|update|correct|reminder|action|approved|rejected/;
 

@@ -1,10 +1,12 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { BodyPart } from '../../../web/mail/data/objects.ts';
+import type { BodyPart, Message } from '../../../web/mail/data/objects.ts';
 import { linesOf, spansOf } from '../../../web/mail/html/text.ts';
-import { deceptionOf, isRasterData, linkUrl, remoteUrl } from '../../../web/mail/html/urls.ts';
-import { isExecutable, isPicture, safeName, shownParts } from '../../../web/mail/read/files.ts';
+import { absoluteUrl, deceptionOf, isRasterData, linkUrl, remoteUrl } from '../../../web/mail/html/urls.ts';
+import { isExecutable, isPicture, listedFiles, safeName } from '../../../web/mail/read/files.ts';
+import { VariableResolver, variablesIn } from '../../../web/mail/html/variables.ts';
+import { isForwardSubject, isNewSubject, subjectChanges } from '../../../web/mail/subjects.ts';
 
 const seeded = { seed: 1, numRuns: 500 };
 const textOf = (...pieces: string[]) => fc.string({ unit: fc.constantFrom(...pieces), maxLength: 12 });
@@ -106,9 +108,69 @@ void test('only a picture is carried unlisted in a quote', () => {
   ok(!passes('application/pdf', 'chart.png') && !passes('image/svg+xml', null));
 });
 
-void test('each text of a body is searched once, however many images come before it', () => {
-  const [image, text, blank] = ['image/png', 'text/plain', 'text/html'].map((type) => ({ type }) as BodyPart);
-  let reads = 0;
-  const shown = shownParts([image!, image!, text!, image!, blank!], (part) => (reads++, part === text ? 'a' : ' '));
-  deepEqual([shown, reads], [[image, image, text], 2]);
+void test('an inline picture that is not shown is listed as a file', () => {
+  const [photo, logo, hidden, file] = ['1', '2', '3', '4'].map((blobId) => ({ blobId, type: 'image/png' }) as BodyPart);
+  const view = { body: [photo, { blobId: '5', type: 'text/html' }], inline: [logo, hidden], files: [file] };
+  deepEqual(listedFiles({ view } as unknown as Message, [logo!]), [photo, file, hidden]);
+});
+
+void test('a relative URL is completed by the base, and never by our own origin', () => {
+  equal(absoluteUrl('../a?b', 'https://far.net/x/y/'), 'https://far.net/x/a?b');
+  equal(absoluteUrl('#a', 'https://far.net/'), '#a');
+  equal(absoluteUrl('www.far.net/a', undefined), 'https://www.far.net/a');
+  for (const base of [undefined, '', '/', 'https://own.org/', 'javascript://x/'])
+    equal(linkUrl(absoluteUrl('/a', base), 'own.org'), null, base);
+});
+
+void test('the marks of clients, lists and gateways do not change a subject', () => {
+  const marks = textOf(
+    'Re: ',
+    'AW:',
+    'RE : ',
+    'Re[2]: ',
+    'R: ',
+    'ΑΠ: ',
+    'İLT: ',
+    '回复：',
+    'Fwd: ',
+    '[EXTERNAL] ',
+    '***SPAM*** ',
+    '[staff] ',
+  );
+  const keepsTopic = fc.property(marks, marks, (first, second) => {
+    ok(!isNewSubject(`${first}Summer party`, `${second}summer\t party`));
+    ok(isNewSubject(`${first}Summer party`, `${second}Summer party is off`));
+  });
+  fc.assert(keepsTopic, seeded);
+
+  const changed = [
+    ['[Firing] Disk', '[OK] Disk'],
+    ['Disk', 'Re: [Solved] Disk'],
+    ['Party', 'Cancelled: Party'],
+    [null, 'Party'],
+  ] as const;
+  for (const [before, subject] of changed) ok(isNewSubject(before, subject), subject);
+  const emails = ['A', 'Re: A', null, 'Re:', 'B', 'Re: B', 'Re: A'].map((subject) => ({ subject }));
+  deepEqual(subjectChanges(emails), [emails[4], emails[6]]);
+  deepEqual(['[EXT] [staff] WG: A', 'A (fwd)', '[Fwd: A]', 'Re: Fwd: A'].map(isForwardSubject), [
+    true,
+    true,
+    true,
+    false,
+  ]);
+});
+
+void test('a CSS variable takes its nearest value, and its expansion is bounded', () => {
+  const resolver = new VariableResolver();
+  resolver.define(':root', '--a: red; --b: var(--a); --c: pink');
+  const text = 'var(--b) var(--c) var(--d, rgb(1,2,var(--e,3))) var(--f)';
+  equal(resolver.resolve(text, [variablesIn('top:0;--c:blue')]).replaceAll(' ', ''), 'redbluergb(1,2,3)var(--f)');
+
+  const css = textOf('var(--a)', 'var(--a)'.repeat(50), 'var(--b,', '(', ')', 'x');
+  const isBounded = fc.property(css, css, (value, use) => {
+    const resolved = new VariableResolver().resolve(use, [variablesIn(`--a:${value}`)]);
+    ok(resolved.length <= use.length + 1_000_000);
+    if (!use.includes('var(')) equal(resolved, use);
+  });
+  fc.assert(isBounded, { ...seeded, numRuns: 100 });
 });

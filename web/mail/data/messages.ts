@@ -31,6 +31,7 @@ const bodyArguments = {
   fetchHTMLBodyValues: true,
   maxBodyValueBytes: 1024 * 1024,
 };
+const wholeBytesMax = 20_000_000;
 const messagesMax = 100;
 /** The server reads a whole message to return its text. */
 const prefetchBytesMax = 2 * 1024 * 1024;
@@ -136,6 +137,26 @@ export function prefetchMessages(emails: readonly Email[]): void {
   for (const { accountId, id, size } of emails) {
     if (size <= prefetchBytesMax) loadMessage(accountId, id).catch(() => undefined);
   }
+}
+
+/** The texts of a message's body, with the truncated ones read again. Only the server knows their charsets. */
+export async function wholeValues({
+  accountId,
+  id,
+  blobId,
+  view,
+  bodyValues,
+}: Message): Promise<Message['bodyValues']> {
+  if (!view.body.some(({ partId }) => bodyValues[partId!]?.isTruncated)) return bodyValues;
+
+  const version = view.body === view.plain ? 'fetchTextBodyValues' : 'fetchHTMLBodyValues';
+  const args = { accountId, properties: ['bodyValues'], [version]: true, maxBodyValueBytes: wholeBytesMax };
+  const whole: Message | undefined =
+    id === null
+      ? (await callWithView('Email/parse', { ...args, blobIds: [blobId] })).parsed?.[blobId]
+      : (await callWithView('Email/get', { ...args, ids: [id] })).list[0];
+  if (whole === undefined) throw messageGone();
+  return { ...bodyValues, ...whole.bodyValues };
 }
 
 /** Reads an attached message. */

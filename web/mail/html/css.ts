@@ -12,7 +12,8 @@ const droppedProperty = /^(?:--|animation|transition|color-scheme|cursor|view-tr
 /** The frame is as high as its content, so a length that depends on its height would grow without end. */
 const viewportHeight = /\d(?:[sld]?v|cq)(?:h|b|min|max)\b/;
 /** A message is shown as in a large, light window. */
-const assumedMedia = /\((?:min-height: [\w.]+|orientation: landscape|prefers-color-scheme: light)\)|not (?:all and )?\(prefers-color-scheme: dark\)/g;
+const assumedMedia =
+  /\((?:min-height: [\w.]+|orientation: landscape|prefers-color-scheme: light)\)|not (?:all and )?\(prefers-color-scheme: dark\)/g;
 const droppedMedia = /height|aspect-ratio|orientation|prefers-color-scheme: dark/;
 /** An animation that brings an element in starts from these. Without the animation they would stay. */
 const animatedProperty = /^(?:opacity|visibility|transform|translate|scale):|^(?:max-)?(?:width|height):0(?:px|%)/;
@@ -82,7 +83,8 @@ export function resolveVariables(root: HTMLElement, sheets: readonly string[]): 
 
   for (const element of users) {
     const scopes: Variables[] = [];
-    for (let at: Element | null = element; at; at = at.parentElement) if (scopeOf.has(at)) scopes.push(scopeOf.get(at)!);
+    for (let at: Element | null = element; at; at = at.parentElement)
+      if (scopeOf.has(at)) scopes.push(scopeOf.get(at)!);
     element.setAttribute('style', resolver.resolve(element.getAttribute('style')!, scopes));
   }
   return sheets.map((text) => text.replace(/[^{}]+/g, (block) => resolver.resolve(block, [variablesIn(block)])));

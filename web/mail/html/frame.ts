@@ -7,7 +7,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { watchInput } from '../../common/api.ts';
 import { ErrorNotice } from '../../common/states.ts';
 import { asError } from '../../common/use-load.ts';
-import type { BodyPart, Message } from '../data/objects.ts';
+import type { BodyPart } from '../data/objects.ts';
 import { forwardKeys } from './frame-keys.ts';
 import { loadFrame, loadParser, parserWindow, takeSpare } from './frames.ts';
 import { loadInlineImages } from './images.ts';
@@ -27,8 +27,10 @@ export interface Findings {
 
 interface FrameProps {
   readonly html: string;
-  /** Supplies the `cid:` images. */
-  readonly message: Message;
+  readonly accountId: string;
+  /** The parts that the HTML may refer to. */
+  readonly pictures: readonly BodyPart[];
+  readonly subject?: string | null;
   readonly allowsRemote: boolean;
   readonly title: string;
   readonly foldsQuote?: boolean;
@@ -115,14 +117,18 @@ interface Shown {
   stop(): void;
 }
 
-function fill(frame: HTMLIFrameElement, { root, hasColours, hasPositions, ...facts }: Purified, props: FrameProps): Shown {
+function fill(
+  frame: HTMLIFrameElement,
+  { root, hasColours, hasPositions, ...facts }: Purified,
+  props: FrameProps,
+): Shown {
   const content = frame.contentDocument!;
   const scheme = getComputedStyle(frame).colorScheme;
   const darkMedia = scheme === 'dark' ? 'all' : scheme === 'light' ? 'not all' : '(prefers-color-scheme: dark)';
   const theme = hasColours ? '' : plainMailSheet + themedSheet(darkMedia);
   const body = prepareRoot(root, `html{overflow:auto hidden!important}${mailSheet}${theme}`);
-  const images = loadInlineImages(root, props.message);
-  const foldQuote = findQuote(body, props.message.subject);
+  const images = loadInlineImages(root, props.accountId, props.pictures);
+  const foldQuote = findQuote(body, props.subject ?? null);
   foldQuote?.(props.foldsQuote === true);
   frame.title = props.title;
   frame.className = hasColours ? 'designed' : '';
@@ -134,19 +140,24 @@ function fill(frame: HTMLIFrameElement, { root, hasColours, hasPositions, ...fac
   // A message without a background of its own needs a margin on the light sheet.
   if (hasColours && getComputedStyle(body).backgroundColor === 'rgba(0, 0, 0, 0)') frame.classList.add('matted');
   const size = followSize(frame, root, body, hasColours ? zoomMin.designed : zoomMin.plain);
-  const repair = (): void => {
+  let isStopped = false;
+  const update = (): void => {
+    if (isStopped) return;
     if (hasPositions) repairPositions(body);
     if (hasColours) repairColours(body);
     size.fit();
+    props.onFindings?.({ ...facts, hasQuote: foldQuote !== null, inlineParts: images.shown() });
   };
-  repair();
-  props.onFindings?.({ ...facts, hasQuote: foldQuote !== null, inlineParts: images.parts });
+  update();
+  if (images.shown().length > 0) void images.loaded.then(update);
   return {
     fold(isFolded) {
-      foldQuote?.(isFolded);
-      repair();
+      if (foldQuote === null) return;
+      foldQuote(isFolded);
+      update();
     },
     stop() {
+      isStopped = true;
       size.stop();
       images.release();
     },
@@ -168,7 +179,11 @@ export function MailFrame(props: FrameProps): VNode<any> {
     const show = async (): Promise<void> => {
       if (parserWindow() === null) await loadParser();
       if (!isCurrent) return;
-      const mail = purify(html, { allowsRemote, limits: isWhole ? wholeLimits : firstLimits });
+      const mail = purify(html, {
+        allowsRemote,
+        pictures: props.pictures,
+        limits: isWhole ? wholeLimits : firstLimits,
+      });
       const isRemote = allowsRemote && mail.remoteCount > 0;
       const frame = takeSpare(parent, isRemote) ?? (await loadFrame(parent, isRemote));
       if (!isCurrent) return frame.remove();

@@ -5,10 +5,11 @@ import type { BodyPart, Message } from '../data/objects.ts';
 import { isRasterType } from './urls.ts';
 
 const inlineImagesMax = 100;
+/** A picture that is squeezed to this size cannot be seen. */
+const hiddenPxMax = 2;
 
-export function partWithCid(message: Message, cid: string): BodyPart | undefined {
-  return [...message.attachments, ...message.htmlBody].find((part) => part.cid === cid && part.blobId !== null);
-}
+/** The parts that HTML may show. Only the inline ones are not also listed as files. */
+export const picturesOf = ({ view }: Message): BodyPart[] => [...view.inline, ...view.files, ...view.body];
 
 /**
  * Returns a blob: URL, which the caller revokes. Such a URL has our origin and no policy, so its type is always a raster image,
@@ -21,29 +22,48 @@ export async function imageUrl(accountId: string, part: BodyPart): Promise<strin
 }
 
 export interface InlineImages {
-  /** The parts that the HTML shows. */
-  readonly parts: readonly BodyPart[];
+  /** The parts that the user can see, or will once they have loaded or their quote is open. */
+  shown(): BodyPart[];
   /** Never rejects. */
   readonly loaded: Promise<unknown>;
   release(): void;
 }
 
-/** Gives each element with `data-cid` its image. */
-export function loadInlineImages(root: Element, message: Message): InlineImages {
+function isVisible(element: Element): boolean {
+  if (!element.hasAttribute('data-cid')) return false;
+  if (!element.isConnected || element.localName !== 'img' || !element.hasAttribute('src')) return true;
+
+  const { complete, naturalWidth, naturalHeight, offsetWidth, offsetHeight } = element as HTMLImageElement;
+  const { visibility, opacity } = getComputedStyle(element);
+  const isSpacer = Math.min(naturalWidth, naturalHeight) <= hiddenPxMax;
+  const isDrawn = Math.min(offsetWidth, offsetHeight) > hiddenPxMax && visibility === 'visible' && opacity !== '0';
+  return !complete || (naturalWidth > 0 && (isSpacer || isDrawn));
+}
+
+/** Gives each element with `data-cid` its image. An element for which there is none loses the attribute. */
+export function loadInlineImages(root: Element, accountId: string, parts: readonly BodyPart[]): InlineImages {
   const urls = new Map<BodyPart, Promise<string | null>>();
+  const uses = new Map<Element, BodyPart>();
   const loads = Array.from(root.querySelectorAll('[data-cid]'), async (element) => {
-    const part = partWithCid(message, element.getAttribute('data-cid')!);
-    if (part === undefined || (!urls.has(part) && urls.size >= inlineImagesMax)) return;
-    if (!urls.has(part))
-      urls.set(
-        part,
-        imageUrl(message.accountId, part).catch(() => null),
-      );
-    const url = await urls.get(part);
-    if (url) element.setAttribute(element.localName === 'img' ? 'src' : 'background', url);
+    const name = element.getAttribute('data-cid');
+    const part = parts.find(({ cid, location, blobId }) => (cid ?? location) === name && blobId !== null);
+    if (part === undefined || (!urls.has(part) && urls.size >= inlineImagesMax))
+      return element.removeAttribute('data-cid');
+
+    uses.set(element, part);
+    const loading = urls.get(part) ?? imageUrl(accountId, part).catch(() => null);
+    urls.set(part, loading);
+    const url = await loading;
+    if (url === null) return element.removeAttribute('data-cid');
+
+    element.setAttribute(element.localName === 'img' ? 'src' : 'background', url);
+    if (element.localName === 'img') await (element as HTMLImageElement).decode().catch(() => undefined);
   });
+
+  const shown = (): BodyPart[] =>
+    [...uses].flatMap(([element, part]) => (isVisible(element) && isRasterType(part.type) ? part : []));
   const release = (): void => {
     for (const load of urls.values()) void load.then((url) => url && URL.revokeObjectURL(url));
   };
-  return { parts: [...urls.keys()], loaded: Promise.all(loads), release };
+  return { shown, loaded: Promise.all(loads), release };
 }

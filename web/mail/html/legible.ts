@@ -46,7 +46,8 @@ function contrastOf(ink: Colour, ground: Colour): number {
 
 /** True for a colour of text that cannot be read on white. */
 export const needsGround = (ink: string): boolean =>
-  !/^(?:inherit|initial|unset|revert|black|blue|purple|windowtext|currentcolor)$/.test(ink) && contrastOf(colourOf(ink), white) < contrastMin;
+  !/^(?:inherit|initial|unset|revert|black|blue|purple|windowtext|currentcolor)$/.test(ink) &&
+  contrastOf(colourOf(ink), white) < contrastMin;
 
 /** Returns a function that gives the colour behind an element's text, or null where an image lies there. */
 function groundFinder(): (element: Element | null) => Colour | null {
@@ -73,7 +74,9 @@ function groundFinder(): (element: Element | null) => Colour | null {
 
 const hasWords = (element: Element): boolean =>
   element.matches('img[alt]:not([src], [data-cid])') ||
-  [...element.childNodes].some((node) => node.nodeType === Node.TEXT_NODE && /[\p{L}\p{N}\p{S}]/u.test(node.nodeValue!));
+  [...element.childNodes].some(
+    (node) => node.nodeType === Node.TEXT_NODE && /[\p{L}\p{N}\p{S}]/u.test(node.nodeValue!),
+  );
 
 function liesOn(pictures: readonly Element[], element: Element): boolean {
   return pictures.some((picture) => {
@@ -121,7 +124,10 @@ function isCutOff(element: HTMLElement): boolean {
   const { top, right, bottom, width } = element.getBoundingClientRect();
   const isHiddenBySender = right <= 0 || bottom < -200 || width <= 1;
   if (isHiddenBySender || element.textContent.trim() === '') return false;
-  return top < -4 || (parent.height === '0px' && (parent.overflowY !== 'visible' || element.clientHeight < element.scrollHeight));
+  return (
+    top < -4 ||
+    (parent.height === '0px' && (parent.overflowY !== 'visible' || element.clientHeight < element.scrollHeight))
+  );
 }
 
 /** Returns positioned boxes that are cut off to the flow of the text. */

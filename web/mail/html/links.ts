@@ -12,7 +12,10 @@ const linkSelector = 'a[href], area[href]';
 /** Each link to a place within the message, with that place if it exists. */
 export function innerLinks(root: Element): Map<Element, Element | undefined> {
   const links = [...root.querySelectorAll('[href^="#"]')];
-  const places = new Map<string, Element>([['', root], ['top', root]]);
+  const places = new Map<string, Element>([
+    ['', root],
+    ['top', root],
+  ]);
   // The first id counts, and then the first name.
   for (const name of links.length === 0 ? [] : ['name', 'id'])
     for (const place of [...root.querySelectorAll(`[${name}]`)].reverse()) places.set(place.getAttribute(name)!, place);

@@ -27,7 +27,9 @@ function withoutUnclosed(html: string): string {
   const lastEnds = new Map<string, number>();
   for (const { 1: slash, 2: name, index } of html.matchAll(tags)) if (slash) lastEnds.set(name!.toLowerCase(), index);
   return html
-    .replace(tags, (tag, _, name: string, at: number) => (at > (lastEnds.get(name.toLowerCase()) ?? -1) ? '<basefont' : tag))
+    .replace(tags, (tag, _, name: string, at: number) =>
+      at > (lastEnds.get(name.toLowerCase()) ?? -1) ? '<basefont' : tag,
+    )
     .replace(/<title ?\/>/gi, '<basefont>');
 }
 

@@ -5,6 +5,7 @@
  * The result is a tree in an inert document. It is shown without being serialised, so no second parse can change its meaning.
  */
 import DOMPurify from 'dompurify';
+import type { BodyPart } from '../data/objects.ts';
 import { CssCleaner, resolveVariables } from './css.ts';
 import { parserWindow } from './frames.ts';
 import { cutText, disarmed, firstLimits, type Limits, parseHtml } from './parse.ts';
@@ -26,6 +27,8 @@ interface Options {
   /** A link in a draft is not followed, and may well lead to this server. */
   readonly keepsOwnLinks?: boolean;
   readonly limits?: Limits;
+  /** An image whose URL is the location of one of these gets `data-cid`: the part's Content-ID, or else that location. */
+  readonly pictures?: readonly BodyPart[];
 }
 
 const config = {
@@ -52,13 +55,16 @@ const unparsedCharactersMax = 50_000;
 
 let framePurifier: typeof DOMPurify | undefined;
 
-function resolveUrls(root: HTMLElement): void {
-  // The parser has renamed the base element.
-  const base = root.querySelector('basefont[href]')?.getAttribute('href') ?? undefined;
+function resolveUrls(root: HTMLElement, pictures: readonly BodyPart[]): void {
+  const located = new Map(pictures.map((part) => [part.location, part]));
+  // The parser has renamed the base element. HTML requires it to come before the links; a later one belongs to pasted or quoted text.
+  const first = root.querySelector('basefont[href], a[href]');
+  const base = first?.localName === 'basefont' ? first.getAttribute('href')! : undefined;
   for (const name of ['href', 'src', 'background']) {
     for (const element of root.querySelectorAll(`[${name}]`)) {
       const given = element.getAttribute(name)!.trim();
-      const url = absoluteUrl(given, base);
+      const part = name === 'href' ? undefined : located.get(given);
+      const url = part ? `cid:${(part.cid ?? given).replaceAll('%', '%25')}` : absoluteUrl(given, base);
       if (url !== given) element.setAttribute(name, url);
     }
   }
@@ -72,7 +78,7 @@ interface Sanitised {
   readonly isCut: boolean;
 }
 
-function sanitised(html: string, limits: Limits): Sanitised {
+function sanitised(html: string, limits: Limits, pictures: readonly BodyPart[]): Sanitised {
   const realm = parserWindow();
   if (realm === null) {
     // Only while the server is unreachable. It is as safe, but the browser logs each inline style.
@@ -88,14 +94,17 @@ function sanitised(html: string, limits: Limits): Sanitised {
   const kept = sheets.filter((text) => (charactersLeft -= text.length) >= 0);
 
   const adaptSelector = placeStandIns(root, allowedTags);
-  resolveUrls(root);
+  resolveUrls(root, pictures);
   framePurifier ??= DOMPurify(realm);
   const clean = framePurifier.sanitize(root, config) as HTMLElement;
   return { root: clean, sheets: resolveVariables(clean, kept), adaptSelector, isCut };
 }
 
-export function purify(html: string, { allowsRemote, keepsOwnLinks, limits = firstLimits }: Options = {}): Purified {
-  const { root, sheets, adaptSelector, isCut } = sanitised(html, limits);
+export function purify(
+  html: string,
+  { allowsRemote, keepsOwnLinks, limits = firstLimits, pictures = [] }: Options = {},
+): Purified {
+  const { root, sheets, adaptSelector, isCut } = sanitised(html, limits, pictures);
   const isTextCut = cutText(root, limits);
   let remoteCount = 0;
   const imageUrl = (given: string): string | null => {
@@ -127,7 +136,8 @@ export function purify(html: string, { allowsRemote, keepsOwnLinks, limits = fir
     if (element.hasAttribute('style')) put('style', css.declarations(take('style'), element.closest('a') !== null));
     for (const [name, property] of Object.entries(colourAttributes)) {
       const colour = element.getAttribute(name)?.replace(/^(?=[\da-f]{6}$)/i, '#');
-      if (colour) css.declarations(`${property}:${colour.split(';', 1)[0]}`, name === 'link' || element.closest('a') !== null);
+      if (colour)
+        css.declarations(`${property}:${colour.split(';', 1)[0]}`, name === 'link' || element.closest('a') !== null);
     }
     // A named image would hide a property of the frame's document.
     if (element.localName !== 'map' && element.localName !== 'a') element.removeAttribute('name');

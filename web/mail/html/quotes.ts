@@ -11,15 +11,18 @@ const headerSelector =
   '#divRplyFwdMsg, .OutlookMessageHeader, .original-message, div[style*="border-top-color:rgb(225, 225, 225)"], div[style*="border-top-color:rgb(181, 196, 223)"]';
 const signatureSelector = '.gmail_signature, .gmail_signature_prefix, .moz-signature, .text-signature';
 /** A newsletter can have the same line above a box. */
-const headerStart = /^(?:-{2,}[^-]{5,40}-{2,}|[\s_*]*(?:from|von|de|da|van|från|fra|od|lähettäjä|feladó|kimden|от|від|από|מאת|من|发件人|寄件者|差出人|보낸 사람)\s?[:：])/i;
+const headerStart =
+  /^(?:-{2,}[^-]{5,40}-{2,}|[\s_*]*(?:from|von|de|da|van|från|fra|od|lähettäjä|feladó|kimden|от|від|από|מאת|من|发件人|寄件者|差出人|보낸 사람)\s?[:：])/i;
 const forwardLine =
   /forwarded (?:message|by)|weitergeleitete|message (?:transféré|réexpédié)|reenviado|encaminhada|inoltrato|doorgestuurd|vidarebefordrat|videresendt|przekaz(?:yw)?an|пересылаемое|переадресованного|转发|転送/i;
 /** Answers that are typed into Outlook's quote cannot be told from it, but their authors announce them. */
 const announcesAnswers = /\b(?:below|in-?line|in (?:red|blue|green|bold)|unten|ci-dessous|abajo)\b/i;
 /** Outlook can mark each such answer with its author's name, as in "[Ann] Yes". */
 const markedAnswer = /^\[(?!EXT)\p{Lu}[\p{L} .]{1,30}\]/mu;
-const redSelector = '[style^="color:red"], [style*=";color:red"], [style*="color:rgb(255, 0, 0)"], [color=red i], [color="#ff0000" i]';
-const wroteWord = /@|wrote|writes|schrieb|écrit|escri[bt]|escreveu|scritto|schreef|skrev|kirjoitti|pisze|napi?sa|писал|пишет|写道/i;
+const redSelector =
+  '[style^="color:red"], [style*=";color:red"], [style*="color:rgb(255, 0, 0)"], [color=red i], [color="#ff0000" i]';
+const wroteWord =
+  /@|wrote|writes|schrieb|écrit|escri[bt]|escreveu|scritto|schreef|skrev|kirjoitti|pisze|napi?sa|писал|пишет|写道/i;
 const attributionCharactersMax = 300;
 const signatureCharactersMax = 400;
 
@@ -90,11 +93,13 @@ function isAttribution(node: Node): boolean {
   const text = textOf(node);
   if (isElement(node) && node.matches('.gmail_attr')) return true;
   if (text.length >= attributionCharactersMax || !/[:：]$/.test(text)) return false;
-  if (isElement(node) && node.matches('.mail-text *') && text.includes('\n')) return /^On .*20\d\d.*@.*\n.{0,2}wrote:$/.test(text);
+  if (isElement(node) && node.matches('.mail-text *') && text.includes('\n'))
+    return /^On .*20\d\d.*@.*\n.{0,2}wrote:$/.test(text);
 
   const breaks = isElement(node) ? [...node.querySelectorAll('br, div, p')] : [];
   const splits = (each: Element): boolean =>
-    beside(each, node, 'previousSibling').some(hasContent) && [each, ...beside(each, node, 'nextSibling')].some(hasContent);
+    beside(each, node, 'previousSibling').some(hasContent) &&
+    [each, ...beside(each, node, 'nextSibling')].some(hasContent);
   return breaks.length < 2 && !breaks.some(splits) && wroteWord.test(text) && /@|\d:\d\d|20\d\d/.test(text);
 }
 

@@ -4,7 +4,8 @@
  */
 
 /** A browser shows no text of these. */
-const unshown = 'head, script, style, title, meta, link, basefont, iframe, noembed, noframes, datalist, dialog:not([open]), source, param, [hidden]';
+const unshown =
+  'head, script, style, title, meta, link, basefont, iframe, noembed, noframes, datalist, dialog:not([open]), source, param, [hidden]';
 const blockTag = /^(?:main|nav|form|fieldset|legend|hgroup|search|dialog|marquee)$/;
 const preformattedTag = /^(?:textarea|xmp|listing|plaintext)$/;
 const keptAttributes = ['style', 'class', 'id', 'dir', 'lang', 'title', 'align'];
@@ -40,7 +41,9 @@ function textInPlaceOf(element: Element): string | null {
 
 function standInFor(element: Element): HTMLElement {
   const tag = element.localName;
-  const standIn = element.ownerDocument.createElement(blockTag.test(tag) ? 'div' : preformattedTag.test(tag) ? 'pre' : 'span');
+  const standIn = element.ownerDocument.createElement(
+    blockTag.test(tag) ? 'div' : preformattedTag.test(tag) ? 'pre' : 'span',
+  );
   standIn.setAttribute('data-tag', tag);
   for (const name of keptAttributes)
     if (element.hasAttribute(name)) standIn.setAttribute(name, element.getAttribute(name)!);

@@ -33,7 +33,9 @@ export function remoteUrl(text: string, ownHost: string): string | null {
 
 export function linkUrl(text: string, ownHost: string): string | null {
   const url = parsed(text);
-  return url !== null && /^(?:mailto|tel|sms|callto|xmpp|ftp):$/.test(url.protocol) ? url.href : remoteUrl(text, ownHost);
+  return url !== null && /^(?:mailto|tel|sms|callto|xmpp|ftp):$/.test(url.protocol)
+    ? url.href
+    : remoteUrl(text, ownHost);
 }
 
 export function percentDecoded(text: string): string {

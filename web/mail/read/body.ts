@@ -5,37 +5,38 @@ import { Button } from '../../common/button.ts';
 import { ErrorNotice } from '../../common/states.ts';
 import { useLoad } from '../../common/use-load.ts';
 import { allowRemote, usePreferences } from '../account/preferences.ts';
+import { wholeValues } from '../data/messages.ts';
 import type { BodyPart, Email, Message } from '../data/objects.ts';
 import { nameOf } from '../format.ts';
 import { type Findings, MailFrame } from '../html/frame.ts';
+import { picturesOf } from '../html/images.ts';
 import { guardLinks } from '../html/links.ts';
 import { plainElement } from '../html/plain.ts';
 import { findQuote } from '../html/quotes.ts';
 import { contentTypeOf } from '../html/text.ts';
-import { isRasterType } from '../html/urls.ts';
 import { MailIcon } from '../icons.ts';
 import { words } from '../words.ts';
 import { Attachments, Picture, saveMessage } from './attachments.ts';
-import { allowsRemote, remoteAllowed, trustableSender, wholeValues } from './content.ts';
-import { fileNameOf, filesOf, isTextPart, shownParts } from './files.ts';
+import { allowsRemote, protectionNotice, remoteAllowed, trustableSender } from './content.ts';
+import { fileNameOf, isTextPart, listedFiles } from './files.ts';
 
 const partsMax = { first: 12, whole: 100 } as const;
 
 interface TextProps {
   readonly text: string;
   readonly part: BodyPart;
-  readonly message: Message;
+  readonly subject: string | null;
   readonly foldsQuote: boolean;
   readonly isWhole: boolean;
   readonly onFindings: (findings: Findings) => void;
 }
 
-function PlainText({ text, part, message, foldsQuote, isWhole, onFindings }: TextProps): VNode<any> {
+function PlainText({ text, part, subject, foldsQuote, isWhole, onFindings }: TextProps): VNode<any> {
   const host = useRef<HTMLDivElement>(null);
   const fold = useRef<ReturnType<typeof findQuote>>(null);
   useLayoutEffect(() => {
     const { root, isCut } = plainElement(text, contentTypeOf(part), isWhole);
-    fold.current = findQuote(root, message.subject);
+    fold.current = findQuote(root, subject);
     host.current!.replaceChildren(root);
     guardLinks(root);
     onFindings({ remoteCount: 0, isCut, hasQuote: fold.current !== null, inlineParts: [] });
@@ -64,7 +65,7 @@ interface BodyProps {
 
 export function MessageBody({ message, email, isFirst, attached }: BodyProps): VNode<any> {
   const { read } = words;
-  const { accountId } = message;
+  const { accountId, subject } = message;
   usePreferences();
   const [found, setFound] = useState<ReadonlyMap<BodyPart, Findings>>(new Map());
   const [whole, setWhole] = useState<Message['bodyValues'] | null>(null);
@@ -75,7 +76,7 @@ export function MessageBody({ message, email, isFirst, attached }: BodyProps): V
 
   const isWhole = whole !== null;
   const valueOf = (part: BodyPart) => (whole ?? message.bodyValues)[part.partId ?? ''];
-  const all = shownParts(message.htmlBody, (part) => valueOf(part)?.value ?? '');
+  const all = message.view.body.filter((part) => !isTextPart(part) || /\S/.test(valueOf(part)?.value ?? ''));
   const parts = all.slice(0, isWhole ? partsMax.whole : partsMax.first);
   const findings = [...found.values()];
   const isRemote = allowsRemote(message, email);
@@ -83,20 +84,27 @@ export function MessageBody({ message, email, isFirst, attached }: BodyProps): V
   const isCut =
     all.length > parts.length ||
     findings.some((each) => each.isCut) ||
-    message.htmlBody.some((part) => valueOf(part)?.isTruncated);
-  const inline = new Set(findings.flatMap((each) => each.inlineParts).filter(({ type }) => isRasterType(type)));
-  const files = filesOf(message).filter((part) => ![...inline].some(({ blobId }) => blobId === part.blobId));
-  const calendar =
-    files.find(({ type }) => type === 'text/calendar') ?? files.find(({ type }) => type === 'application/ics');
+    message.view.body.some((part) => valueOf(part)?.isTruncated);
+  const isLaidOut = parts.every((part) => part.type !== 'text/html' || found.has(part));
+  const files = listedFiles(message, isLaidOut ? findings.flatMap((each) => each.inlineParts) : message.view.inline);
+  const { calendar } = message.view;
+  const notice = protectionNotice(message);
   const title = read.messageFrom(message.from?.[0] ? nameOf(message.from[0]) : read.noSender);
 
   const view = (part: BodyPart): VNode<any> => {
     const key = part.partId;
     if (!isTextPart(part)) return h(Picture, { key, accountId, part, alt: fileNameOf(part) });
     const onFindings = (each: Findings): void => setFound((known) => new Map(known).set(part, each));
-    const [common, text] = [{ key, message, foldsQuote, isWhole, onFindings }, valueOf(part)!.value];
+    const [common, text] = [{ key, subject, foldsQuote, isWhole, onFindings }, valueOf(part)!.value];
     if (part.type === 'text/plain') return h(PlainText, { ...common, text, part });
-    return h(MailFrame, { ...common, html: text, allowsRemote: isRemote, title });
+    return h(MailFrame, {
+      ...common,
+      html: text,
+      accountId,
+      pictures: picturesOf(message),
+      allowsRemote: isRemote,
+      title,
+    });
   };
   const loadImages = (): void => {
     remoteAllowed.add(message);
@@ -110,6 +118,7 @@ export function MessageBody({ message, email, isFirst, attached }: BodyProps): V
   return h(
     'div',
     { class: 'read-body' },
+    notice !== null && h(Bar, { icon: 'info', text: notice }),
     !isRemote &&
       findings.some(({ remoteCount }) => remoteCount > 0) &&
       h(

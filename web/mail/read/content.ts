@@ -9,8 +9,6 @@ import { isAuthenticated } from '../origin/parts.ts';
 import { words } from '../words.ts';
 import { isTextPart } from './files.ts';
 
-const wholeBytesMax = 20_000_000;
-
 export const isIn = (email: Email, role: Role): boolean =>
   Object.keys(email.mailboxIds).some((id) => store.folder(id)?.role === role);
 
@@ -52,22 +50,36 @@ export async function readStart(accountId: string, blobId: string, bytesMax: num
   return { bytes: await new Blob(chunks).slice(0, bytesMax).arrayBuffer(), isTruncated: size > bytesMax };
 }
 
-function decoderOf(part: BodyPart): TextDecoder {
-  try {
-    // Text that claims to be ASCII and is not, is mostly UTF-8.
-    return new TextDecoder(/charset\s*=\s*"?(?!us-ascii)([\w:.-]+)/i.exec(contentTypeOf(part))?.[1]);
-  } catch {
-    return new TextDecoder();
-  }
+/** The messages whose plain version the user has asked for, each with that version as its body. */
+const plainVersions = new WeakMap<Message, Message>();
+
+/** The version that the user has chosen. It is also the one that is printed and quoted. */
+export const chosenVersion = (message: Message): Message => plainVersions.get(message) ?? message;
+
+export function switchVersion(message: Message): void {
+  const { view } = message;
+  const { plain } = view;
+  if (plainVersions.delete(message) || plain === null) return;
+
+  const lost = view.body.filter((part) => !isTextPart(part) && !plain.some(({ partId }) => partId === part.partId));
+  const files = [...lost, ...view.inline, ...view.files];
+  plainVersions.set(message, { ...message, view: { ...view, body: plain, inline: [], files } });
 }
 
-/** The texts of the body, with the truncated ones downloaded. */
-export async function wholeValues(message: Message): Promise<Message['bodyValues']> {
-  const values = { ...message.bodyValues };
-  for (const part of message.htmlBody.filter(isTextPart)) {
-    if (!values[part.partId!]?.isTruncated) continue;
-    const { bytes, isTruncated } = await readStart(message.accountId, part.blobId!, wholeBytesMax);
-    values[part.partId!] = { value: decoderOf(part).decode(bytes), isTruncated };
-  }
-  return values;
+/** The first part of PGP/MIME holds only "Version: 1" (RFC 3156 §4). A larger one is an attached file. */
+const pgpVersionBytesMax = 32;
+
+function isCiphertext(part: BodyPart): boolean {
+  if (part.type === 'application/pgp-encrypted') return part.size <= pgpVersionBytesMax;
+  const isOtherKind = /signed-data|certs-only|compressed-data/i.test(contentTypeOf(part));
+  return /^(?:smime\.p7m|message(?:_v\d)?\.rpmsg)$/i.test(part.name ?? '')
+    ? !isOtherKind
+    : /enveloped-data/i.test(contentTypeOf(part));
+}
+
+/** The notice for a signed or an encrypted message. */
+export function protectionNotice({ view, bodyValues }: Message): string | null {
+  const armour = /^\s*-----BEGIN PGP (SIGNED )?MESSAGE-----/.exec(bodyValues[view.body[0]?.partId ?? '']?.value ?? '');
+  if (view.files.some(isCiphertext) || (armour !== null && !armour[1])) return words.read.encrypted;
+  return view.isSigned || armour !== null ? words.read.signed : null;
 }

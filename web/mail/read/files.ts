@@ -1,6 +1,5 @@
 /** The names and kinds of attached files. */
 import type { BodyPart, Message } from '../data/objects.ts';
-import { isRasterType } from '../html/urls.ts';
 import { words } from '../words.ts';
 
 const nameCharactersMax = 150;
@@ -48,15 +47,12 @@ export const isPicture = (part: BodyPart): boolean =>
 
 export const isTextPart = ({ type }: BodyPart): boolean => type === 'text/plain' || type === 'text/html';
 
-/** The texts of a body that are not blank, and the images before the last of them. */
-export function shownParts(parts: readonly BodyPart[], textOf: (part: BodyPart) => string): BodyPart[] {
-  const hasText = parts.map((part) => isTextPart(part) && /\S/.test(textOf(part)));
-  const last = hasText.lastIndexOf(true);
-  return parts.filter((part, at) => hasText[at] || (at < last && isRasterType(part.type)));
-}
-
-/** The parts that are not text of the body, each once. */
-export function filesOf({ attachments, htmlBody }: Message): BodyPart[] {
-  const parts = [...htmlBody.filter((part) => !isTextPart(part)), ...attachments];
+/**
+ * The files to list. A picture between texts is among them, so that it can be saved under its name.
+ * @param shown the inline pictures that the user can see
+ */
+export function listedFiles({ view }: Message, shown: readonly BodyPart[]): BodyPart[] {
+  const unseen = view.inline.filter((part) => !shown.includes(part));
+  const parts = [...view.body.filter((part) => !isTextPart(part)), ...view.files, ...unseen];
   return [...new Map(parts.map((part) => [part.blobId, part])).values()].filter(({ blobId }) => blobId !== null);
 }

@@ -18,7 +18,7 @@ import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
 import { saveMessage } from './attachments.ts';
 import { MessageBody } from './body.ts';
-import { addressFields, isAlwaysAllowed, isIn } from './content.ts';
+import { addressFields, chosenVersion, isAlwaysAllowed, isIn, switchVersion } from './content.ts';
 
 const summaryNamesMax = 8;
 
@@ -34,7 +34,12 @@ export const hasOtherRecipients = ({ to, cc }: Message): boolean => {
   return all.length > 1 || all.some((address) => !isMe(address));
 };
 
-function menuItems(message: Message, email: Email | null, folderId: string | null): (MenuItem | '-' | false)[] {
+function menuItems(
+  message: Message,
+  email: Email | null,
+  folderId: string | null,
+  onSwitch: () => void,
+): (MenuItem | '-' | false)[] {
   const { menu } = words.read;
   const item = (icon: MailIconName, label: string, run: () => unknown): MenuItem => ({ icon, label, run });
   const writing = [
@@ -42,7 +47,9 @@ function menuItems(message: Message, email: Email | null, folderId: string | nul
     item('forward', words.read.forward, () => compose({ kind: 'forward', message })),
     item('attachment', menu.forwardAttached, () => compose({ kind: 'forwardAttached', message })),
   ];
+  const { body, plain } = message.view;
   const output = [
+    plain !== null && item('file', body === plain ? menu.showFormatted : menu.showPlain, onSwitch),
     item('print', menu.print, async () => (await import('./print.ts')).print([{ message, email }])),
     item('code', menu.source, async () => (await import('./source.ts')).showSource(message)),
     item('download', menu.save, () => saveMessage(message)),
@@ -103,9 +110,15 @@ interface OpenProps {
   readonly onCollapse?: (() => void) | undefined;
 }
 
-function OpenMessage({ message, email, folderId, isFirst, marks, onCollapse }: OpenProps): VNode<any> {
+function OpenMessage({ message: loaded, email, folderId, isFirst, marks, onCollapse }: OpenProps): VNode<any> {
   const { read } = words;
   const [hasDetails, setHasDetails] = useState(false);
+  const [switches, setSwitches] = useState(0);
+  const message = loaded && chosenVersion(loaded);
+  const onSwitch = (): void => {
+    switchVersion(loaded!);
+    setSwitches(switches + 1);
+  };
   const { from, to } = (message ?? email)!;
   const author = from?.[0];
   const date = email?.receivedAt ?? message?.sentAt;
@@ -161,12 +174,12 @@ function OpenMessage({ message, email, folderId, isFirst, marks, onCollapse }: O
           ? h(IconButton, { icon: 'compose', label: read.editDraft, onClick: () => compose({ kind: 'draft', email }) })
           : message &&
               h(IconButton, { icon: 'reply', label: read.reply, onClick: () => compose({ kind: 'reply', message }) }),
-        message && h(Menu, { label: read.menu.label, items: menuItems(message, email, folderId) }),
+        message && h(Menu, { label: read.menu.label, items: menuItems(message, email, folderId, onSwitch) }),
       ),
     ),
     message && hasDetails && h(Details, { message }),
     message && h(OriginNotices, { message, email }),
-    message && h(MessageBody, { message, email, isFirst, attached }),
+    message && h(MessageBody, { key: switches, message, email, isFirst, attached }),
   );
 }
 
@@ -211,7 +224,15 @@ interface CardProps {
   readonly onToggle: (() => void) | undefined;
 }
 
-export function MessageCard({ email, folderId, isOpen, isFirst, hasNewSubject, sendAt, onToggle }: CardProps): VNode<any> {
+export function MessageCard({
+  email,
+  folderId,
+  isOpen,
+  isFirst,
+  hasNewSubject,
+  sendAt,
+  onToggle,
+}: CardProps): VNode<any> {
   const { read } = words;
   const mark = (name: MailIconName, label: string): VNode<any> =>
     h('span', { class: `read-mark-${name}`, role: 'img', 'aria-label': label, title: label }, h(MailIcon, { name }));

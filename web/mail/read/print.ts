@@ -2,11 +2,12 @@
  * Prints messages from one sandboxed frame, because a browser does not break a nested frame into pages. Each HTML body has its own
  * shadow tree, so that its styles reach neither the header nor the other messages.
  */
+import { wholeValues } from '../data/messages.ts';
 import type { BodyPart, Email, Message } from '../data/objects.ts';
 import { addressText, formatSize, fullDate } from '../format.ts';
 import { fitWidth, mailSheet, plainMailSheet, prepareRoot } from '../html/frame.ts';
 import { loadFrame, loadParser } from '../html/frames.ts';
-import { type InlineImages, loadInlineImages } from '../html/images.ts';
+import { type InlineImages, loadInlineImages, picturesOf } from '../html/images.ts';
 import { repairColours, repairPositions } from '../html/legible.ts';
 import { wholeLimits } from '../html/parse.ts';
 import { plainElement } from '../html/plain.ts';
@@ -15,8 +16,8 @@ import { contentTypeOf } from '../html/text.ts';
 import { isRasterType } from '../html/urls.ts';
 import { subjectChanges } from '../subjects.ts';
 import { words } from '../words.ts';
-import { addressFields, allowsRemote, wholeValues } from './content.ts';
-import { fileNameOf, filesOf, isTextPart } from './files.ts';
+import { addressFields, allowsRemote, protectionNotice } from './content.ts';
+import { fileNameOf, isTextPart, listedFiles } from './files.ts';
 
 interface Printed {
   readonly message: Message;
@@ -49,7 +50,10 @@ function headerOf({ message, email }: Printed, hasNewSubject: boolean): HTMLElem
     ...addressFields(message).map(([name, addresses]): [string, string[]] => [name, addresses.map(addressText)]),
     [fields.date, date ? [fullDate(date)] : []],
     [fields.subject, hasNewSubject ? [message.subject!] : []],
-    [fields.attachments, filesOf(message).map((part) => `${fileNameOf(part)} (${formatSize(part.size)})`)],
+    [
+      fields.attachments,
+      listedFiles(message, message.view.inline).map((part) => `${fileNameOf(part)} (${formatSize(part.size)})`),
+    ],
   ];
   const cell = (values: string[]) => values.flatMap((value, at) => [at > 0 ? ', ' : '', element('bdi', value)]);
   const filled = rows.filter(([, values]) => values.length > 0);
@@ -62,7 +66,11 @@ function addPart(page: HTMLElement, printed: Printed, part: BodyPart, value: Mes
   const isPlain = part.type === 'text/plain';
   const mail = isPlain
     ? { ...plainElement(value.value, contentTypeOf(part), true), hasColours: false }
-    : purify(value.value, { allowsRemote: allowsRemote(message, email), limits: wholeLimits });
+    : purify(value.value, {
+        allowsRemote: allowsRemote(message, email),
+        limits: wholeLimits,
+        pictures: picturesOf(message),
+      });
   const holder = page.appendChild(element('div'));
   if (mail.isCut || value.isTruncated) page.append(element('p', words.read.cut.tooLarge));
   if (isPlain) {
@@ -71,7 +79,7 @@ function addPart(page: HTMLElement, printed: Printed, part: BodyPart, value: Mes
   }
   holder.className = 'html';
   const body = prepareRoot(mail.root, mailSheet + (mail.hasColours ? '' : plainMailSheet));
-  const images = loadInlineImages(mail.root, message);
+  const images = loadInlineImages(mail.root, message.accountId, picturesOf(message));
   holder.appendChild(element('div')).attachShadow({ mode: 'open' }).append(mail.root);
   return { root: mail.root, body, images };
 }
@@ -98,14 +106,20 @@ export async function print(messages: readonly Printed[]): Promise<void> {
     const { message } = printed;
     const values = await wholeValues(message);
     page.append(headerOf(printed, renamed.includes(message)));
-    for (const part of message.htmlBody) {
+    const notice = protectionNotice(message);
+    if (notice !== null) page.append(element('p', element('i', notice)));
+    // A phone puts its photos after the text.
+    const photos = message.view.files.filter(
+      ({ type, disposition }) => isRasterType(type) && disposition !== 'attachment',
+    );
+    for (const part of [...message.view.body, ...photos]) {
       const value = values[part.partId ?? ''];
       const html = isTextPart(part) && value ? addPart(page, printed, part, value) : undefined;
       if (html) bodies.push(html);
       if (!isRasterType(part.type)) continue;
       const picture = page.appendChild(element('p', element('img')));
       picture.firstElementChild!.setAttribute('data-cid', '');
-      loads.push(loadInlineImages(picture, { ...message, attachments: [{ ...part, cid: '' }] }));
+      loads.push(loadInlineImages(picture, message.accountId, [{ ...part, cid: '' }]));
     }
   }
   loads.push(...bodies.map(({ images }) => images));
@@ -116,9 +130,9 @@ export async function print(messages: readonly Printed[]): Promise<void> {
   };
   await Promise.race([decoded(), new Promise((resolve) => setTimeout(resolve, imagesWaitMsMax))]);
   for (const { root, body } of bodies) {
-repairPositions(body);
-repairColours(body);
-fitWidth(root, body, 0.2);
-}
+    repairPositions(body);
+    repairColours(body);
+    fitWidth(root, body, 0.2);
+  }
   frame.contentWindow!.print();
 }

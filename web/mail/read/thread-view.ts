@@ -18,6 +18,7 @@ import { useKeys } from '../keys.ts';
 import { subjectChanges } from '../subjects.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
+import { chosenVersion } from './content.ts';
 import { hasOtherRecipients, isDraft, MessageCard } from './message.ts';
 
 interface ThreadProps {
@@ -105,7 +106,10 @@ function Labels({ emails, folderId }: { readonly emails: readonly Email[]; reado
 }
 
 async function printAll(emails: readonly Email[]): Promise<void> {
-  const loads = emails.map(async (email) => ({ email, message: await loadMessage(email.accountId, email.id) }));
+  const loads = emails.map(async (email) => ({
+    email,
+    message: chosenVersion(await loadMessage(email.accountId, email.id)),
+  }));
   const [{ print }, messages] = await Promise.all([import('./print.ts'), Promise.all(loads)]);
   await print(messages);
 }
@@ -115,7 +119,8 @@ type Answer = 'reply' | 'replyAll' | 'forward';
 /** The composer opens before the message has loaded, so that the keys typed next are not shortcuts. */
 function answer(kind: Answer, email: Email | undefined): void {
   if (email === undefined) return;
-  compose({ kind, message: cachedMessage(email.accountId, email.id) ?? loadMessage(email.accountId, email.id) });
+  const cached = cachedMessage(email.accountId, email.id);
+  compose({ kind, message: cached ? chosenVersion(cached) : loadMessage(email.accountId, email.id) });
 }
 
 /** The buttons wait for the message, because its body would push them down. */

@@ -3,7 +3,7 @@ import { Fragment, h, type VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { confirmed } from '../../common/dialog.ts';
 import { store } from '../data/store.ts';
-import type { Identity, Message } from '../data/objects.ts';
+import type { BodyPart, Identity } from '../data/objects.ts';
 import type { DraftKeeper } from '../drafts/draft.ts';
 import { MailFrame } from '../html/frame.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';
@@ -140,7 +140,7 @@ function Quoted({ keeper, editor, focusText }: BodyProps & { readonly focusText:
   };
   const label = forwardsMessage(keeper.draft) ? words.write.forwarded : words.write.quoted;
   const accountId = attachments.find((file) => isShownIn(quote.html, file))?.accountId ?? store.ownId;
-  const message = { accountId, attachments, htmlBody: [], subject: null } as unknown as Message;
+  const pictures = attachments as unknown as BodyPart[];
   return h(
     Fragment,
     null,
@@ -162,7 +162,7 @@ function Quoted({ keeper, editor, focusText }: BodyProps & { readonly focusText:
         { class: 'composer-quote' },
         html === null
           ? h('div', { class: 'composer-quote-text' }, quote.text)
-          : h(MailFrame, { html: quote.html, message, allowsRemote: false, title: label }),
+          : h(MailFrame, { html: quote.html, accountId, pictures, allowsRemote: false, title: label }),
       ),
   );
 }

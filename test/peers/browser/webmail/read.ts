@@ -96,6 +96,16 @@ async function quotes(user: User): Promise<void> {
     ['Inline', 'html', `Hi${gmail(`${quoted}<div>Yes</div>${quoted}`)}`, 'Hi On Monday Bob wrote: OLD Yes'],
     ['Below', 'plain', 'Hi\n> OLD\nYes', 'Hi OLD Yes'],
     ['Announced', 'html', `<div>See below</div>${outlook}`, 'See below From: Bob OLD'],
+    ['Ruled box', 'html', 'Order<div style="border-top:1px solid #e1e1e1">Total: 5</div>', 'Order Total: 5'],
+    ['Marked', 'html', `<div>Hi</div>${outlook}<p>[Ann] Yes</p>`, 'Hi From: Bob OLD [Ann] Yes'],
+    ['No gap', 'plain', 'Hi\n\nYes\nAt 10:00 Bob wrote:\n> OLD', 'Hi Yes At 10:00 Bob wrote:'],
+    ['Postscript', 'plain', 'Hi\n> OLD\n-- \nAnn\nPS: Yes', 'Hi OLD -- Ann PS: Yes'],
+    [
+      'After a header',
+      'plain',
+      'Hi\n--Original Message--\nFrom: Bob\n> OLD\nYes',
+      'Hi --Original Message-- From: Bob OLD Yes',
+    ],
     ['Only a quote', 'html', gmail(quoted), 'On Monday Bob wrote: OLD'],
     ['FW: Outlook', 'html', `<div>Look</div>${outlook}`, 'Look From: Bob OLD'],
     [
@@ -112,6 +122,120 @@ async function quotes(user: User): Promise<void> {
     await press(user, 'Show quoted text');
     match(await shownText(user), /wrote:\s+OLD/);
   }
+}
+
+async function changedSubject(user: User): Promise<void> {
+  const { page, tab } = user;
+  const members = ['Re: Party', 'AW: [EXT] Party', 'Contract ends', 'SV: Contract ends'].map((subject, at) => ({
+    raw: mail(
+      subject,
+      textPart('plain', `Yes\n> Quote ${at}`),
+      `Message-ID: <${at}@party>\nIn-Reply-To: <start@party>\n`,
+    ),
+    keywords: at === 0 ? [] : ['$seen'],
+    receivedAt: new Date(Date.UTC(2026, 1, 1 + at)),
+  }));
+  await open(user, ...members);
+  deepEqual(await page.locator('.read-thread :is(h2, h3)').allInnerTexts(), ['Re: Party', 'Contract ends']);
+  await page.locator('.list-subject', { hasText: /^Contract ends$/ }).waitFor();
+  deepEqual(await page.locator('.mail-text blockquote').allTextContents(), ['Quote 0\n'], 'the first quote is open');
+  await checkView(tab, 'read-subject');
+
+  await page.keyboard.press('Control+p');
+  await until(
+    user,
+    "document.querySelector('.read-print iframe')?.contentDocument.body?.textContent.includes('SubjectContract ends')",
+  );
+}
+
+/** The colour of each element of the class "t", and its own ground. */
+async function legibleText(user: User): Promise<void> {
+  const kept = 'rgb(255, 255, 255) on rgb(0, 0, 128)';
+  const repaired = 'rgb(17, 17, 17) on rgba(0, 0, 0, 0)';
+  const sheet = `:root{--brand:navy} .t{color:#fff} main,x-card,#title{background:navy} .pay{background:var(--brand)}
+    @media (prefers-color-scheme:dark){:root{--brand:white}} @supports (color:red){.new{background:navy}}
+    .fade{opacity:0;animation:in 1s forwards}`;
+  const cases = [
+    ['<button class=t style="background:navy">Button</button>', kept],
+    ['<main class=t>Main</main>', kept],
+    ['<x-card class=t>Custom</x-card>', kept],
+    ['<form><input name=id type=submit class="t pay" value=Input></form>', kept],
+    ['<p class=t id=title>Id</p>', kept],
+    ['<div style="--own:navy"><p class=t style="background:var(--own)">Variable</p></div>', kept],
+    ['<noscript><p class="t new fade">Animated</p></noscript>', kept],
+    ['<p class=t style="background:url(https://far.example/a)">Blocked</p>', repaired],
+    ['<table><td class=t background="cid:missing">Missing</table>', repaired],
+    ['<v:rect fillcolor=navy><p class=t>VML</p></v:rect>', repaired],
+    ['<div style="color:#fff">Outer<p class="t pay" style="color:inherit">Inner</p></div>', kept],
+    [
+      '<div style="position:relative;height:100vh;overflow:hidden"><p class="t pay" style="position:absolute">Placed</p></div>',
+      kept,
+    ],
+    ['</body></html><xmp class="t pay">After</xmp>', kept],
+  ];
+  await open(user, htmlMail('Colours', `<title/><style>${sheet}</style>${cases.map(([html]) => html).join('')}`));
+  const seen = `[...document.querySelectorAll('.t')].map((each) => {
+    const { color, backgroundColor, opacity } = getComputedStyle(each);
+    const { x, y, height } = each.getBoundingClientRect();
+    const isDrawn = opacity === '1' && each.innerText !== '' && document.elementFromPoint(x + 9, y + height / 2) === each;
+    return isDrawn ? color + ' on ' + backgroundColor : each.outerHTML;
+  })`;
+  deepEqual(
+    await inFrame(user, seen),
+    cases.map(([, colours]) => colours),
+  );
+}
+
+async function innerLinks(user: User): Promise<void> {
+  const gap = '<p style="height:2000px"></p>';
+  const links = '<a href="#links">By name</a> <a href="#gr%C3%BCn">By id</a> <a href="page">Away</a>';
+  const places = `<a name=links class=place>A</a>${gap}<blockquote type=cite id=grün class=place>B</blockquote>`;
+  await open(user, htmlMail('Contents', `<base href="https://far.example/a/">${links}${gap}${places}`));
+  equal(await inFrame(user, 'document.links[2].href'), 'https://far.example/a/page');
+
+  for (const [at, name] of ['By name', 'By id'].entries()) {
+    await inFrame(user, `document.links[${at}].click()`);
+    const place = `document.querySelectorAll('.place')[${at}]`;
+    const y = await inFrame<number>(user, `frame.getBoundingClientRect().y + ${place}.getBoundingClientRect().y`);
+    ok(y >= 0 && y < 800, `${name}: ${y}`);
+  }
+}
+
+async function versions(user: User): Promise<void> {
+  const { page, tab } = user;
+  const names = (): Promise<string[]> => page.locator('.read-file bdi').allInnerTexts();
+  const related = multipart('related', [
+    textPart(
+      'html',
+      'Rich<img src="https://far.example/a%20b.png"><img src="cid:b"><img src="cid:c" style="display:none">',
+    ),
+    `Content-Location: https://far.example/a%20b.png\n${filePart('image/png', 'located.png', barChart([1]))}`,
+    filePart('image/png', 'corrupt.png', 'No picture', 'b'),
+    filePart('image/png', 'hidden.png', barChart([1]), 'c'),
+  ]);
+  const signature = filePart('application/pgp-signature', 'signature.asc', 'x');
+  await open(
+    user,
+    mail(
+      'Versions',
+      multipart('signed', [multipart('alternative', [textPart('plain', 'Simple'), related]), signature]),
+    ),
+  );
+  await page.getByText('hidden.png').waitFor();
+  deepEqual(await names(), ['signature.asc', 'corrupt.png', 'hidden.png']);
+  ok(await inFrame(user, 'document.images[0].naturalWidth > 0'));
+  await page.getByText('signature, which has not been checked').waitFor();
+
+  await choose(user, 'Show plain text');
+  await page.locator('.mail-text', { hasText: 'Simple' }).waitFor();
+  ok((await names()).includes('located.png'));
+  await checkView(tab, 'read-plain');
+  await choose(user, 'Show formatted text');
+  await until(user, `${frame}?.contentDocument.body?.innerText.includes('Rich')`);
+
+  const secret = filePart('application/pkcs7-mime; smime-type=enveloped-data', 'smime.p7m', 'x');
+  await open(user, mail('Secret', multipart('mixed', [secret, textPart('plain', 'A footer')])));
+  await page.getByText('Encrypted content cannot be shown').waitFor();
 }
 
 async function remoteContent(t: TestContext, user: User, world: World): Promise<void> {
@@ -240,9 +364,11 @@ async function sizes(user: User): Promise<void> {
     await open(user, htmlMail('Deep', `Start${html}`));
     await page.getByText('only its start').waitFor();
   }
-  await open(user, htmlMail('Long', `<p>Start</p><!--${'long '.repeat(250_000)}--><p>End</p>`));
+  // No browser decodes UTF-7.
+  const long = htmlMail('Long', `<p>Start</p><!--${'long '.repeat(250_000)}--><p>End +IKw-</p>`);
+  await open(user, long.replace('utf-8', 'utf-7'));
   await press(user, 'Show the whole message');
-  await until(user, `${frame}.contentDocument.body.innerText.includes('End')`);
+  await until(user, `${frame}.contentDocument.body.innerText.includes('End €')`);
 }
 
 async function printing(user: User): Promise<void> {
@@ -263,6 +389,10 @@ async function printing(user: User): Promise<void> {
 export async function run(t: TestContext, world: World): Promise<void> {
   const user = { ...(await world.newUser(t, { path: null })), origin: world.origin };
   await t.test('a conversation folds, follows the keys and is marked as read', () => conversation(user));
+  await t.test('a changed subject shows in the list, the reader and the print', () => changedSubject(user));
+  await t.test('cleaning leaves text legible', () => legibleText(user));
+  await t.test('links lead to places within the message, and follow its base', () => innerLinks(user));
+  await t.test('each version and picture can be reached, and protected mail has a notice', () => versions(user));
   await t.test('only a quote that ends a reply is folded', () => quotes(user));
   await t.test('images load on request, and a deceptive link warns', (t) => remoteContent(t, user, world));
   await t.test('a trusted sender must be authenticated, and not in Junk', (t) => trustedSender(t, user, world));
