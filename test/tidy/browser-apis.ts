@@ -8,8 +8,9 @@ import type { Finding, Rule } from './rule.ts';
 
 const functions =
   `URL.parse Promise.withResolvers AbortSignal.any Intl.Segmenter Intl.DurationFormat ReadableStream.from
-  URLPattern ClipboardItem CloseWatcher Highlight clipboard.read clipboard.readText clipboard.write bytes transfer
-  transferToFixedLength showPopover hidePopover togglePopover requestClose requestIdleCallback startViewTransition
+  URLPattern ClipboardItem CloseWatcher Highlight clipboard.read clipboard.readText clipboard.write
+  blob.bytes file.bytes response.bytes buffer.transfer transferToFixedLength
+  showPopover hidePopover togglePopover requestClose requestIdleCallback startViewTransition
   caretPositionFromPoint caretRangeFromPoint computedStyleMap getComposedRanges getHTML setHTMLUnsafe parseHTMLUnsafe
   setAppBadge navigator.share scheduler.postTask scheduler.yield`.split(/\s+/);
 const call = new RegExp(`\\b(?:${functions.join('|').replaceAll('.', '\\.')})(?=(?:<.*>)?\\()`, 'g');

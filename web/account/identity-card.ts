@@ -98,6 +98,23 @@ function nodeOf({ text, isBold, isItalic, href }: Run): Node {
   return node;
 }
 
+function paste(clipboard: DataTransfer): void {
+  const html = clipboard.getData('text/html');
+  const runs = runsOfHtml(html);
+  if (html === '' ? clipboard.files.length > 0 : /<img/i.test(html)) toast(words.noPictures, { tone: 'bad' });
+
+  // Only the common entities are decoded.
+  if (htmlOfRuns(runs) === '' || runs.some(({ text }) => /&\w+;/.test(text)))
+    return void document.execCommand('insertText', false, clipboard.getData('text/plain'));
+
+  const fragment = document.createDocumentFragment();
+  for (const run of runs) fragment.append(nodeOf(run));
+  const range = getSelection()!.getRangeAt(0);
+  range.deleteContents();
+  range.insertNode(fragment);
+  getSelection()!.collapse(range.endContainer, range.endOffset);
+}
+
 function LinkDialog({ close }: { readonly close: (href: string | null) => void }): VNode<any> {
   const [text, setText] = useState('');
   const href = useRef<string | null>(null);
@@ -140,7 +157,8 @@ function SignatureEditor({ initial, onChange }: EditorProps): VNode<any> {
     h(Button, { kind: 'quiet', isSmall: true, label: words[name], onClick: () => format(name) }, h(MailIcon, { name }));
   const onPaste = (event: ClipboardEvent): void => {
     event.preventDefault();
-    document.execCommand('insertText', false, event.clipboardData?.getData('text/plain'));
+    paste(event.clipboardData!);
+    onChange(runsOfHtml(editor.current!.innerHTML));
   };
   return h(
     'div',

@@ -26,22 +26,73 @@ export function linkOf(text: string): string | null {
   return url !== null && ['https:', 'http:', 'mailto:', 'tel:'].includes(url.protocol) ? url.href : null;
 }
 
+interface OpenElement {
+  readonly tag: string;
+  readonly style: Omit<Run, 'text'>;
+  readonly isHidden: boolean;
+  /** The items of a list so far. */
+  count: number;
+}
+
+const depthMax = 200;
+const tokens = /<!--[^]*?(?:-->|$)|<[!?][^<>]*>|<(\/?)([a-z][\w:-]*)((?:[\s/][^<>]*)?)>|[^<]+|</gi;
+const hiddenMarkup = /display:\s*none|msoDel|msocomanchor|mso-element:\s*comment/;
+
+/** Office programs put emphasis into classes. Returns the declarations of each. */
+function classStyles(html: string): Map<string, string> {
+  return new Map(Array.from(html.matchAll(/\.(\w{1,40})\s{0,9}\{([^{}]{0,2000})\}/g), ([, name, css]) => [name!, css!]));
+}
+
+function opened(tag: string, attributes: string, { style, isHidden }: OpenElement): OpenElement {
+  const weight = /(?<!-)font-weight:\s*(\w+)/.exec(attributes)?.[1];
+  const slant = /(?<!-)font-style:\s*(\w+)/.exec(attributes)?.[1];
+  return {
+    tag,
+    style: {
+      isBold: weight ? /bold|^[6-9]/.test(weight) : style.isBold || /^(?:b|strong|th|h\d)$/.test(tag),
+      isItalic: slant ? slant === 'italic' : style.isItalic || tag === 'i' || tag === 'em',
+      href: tag === 'a' ? linkOf(decoded(/\shref="([^"]*)"/i.exec(attributes)?.[1] ?? '')) : (style.href ?? null),
+    },
+    isHidden: isHidden || /^(?:style|script|title|xml|comment)$/.test(tag) || hiddenMarkup.test(attributes),
+    count: 0,
+  };
+}
+
+/** A row of a table and an item of a list each become a line. */
 export function runsOfHtml(html: string): Run[] {
   const runs: Run[] = [];
-  let [style, isHidden, isLineStart] = [{ isBold: false, isItalic: false, href: null as string | null }, false, true];
+  const classes = classStyles(html);
+  const open: OpenElement[] = [{ tag: '', style: {}, isHidden: false, count: 0 }];
+  let isLineStart = true;
   const add = (text: string): void => {
-    runs.push({ text, ...style });
+    if (open.at(-1)!.isHidden || text === '') return;
+    runs.push({ text, ...open.at(-1)!.style });
     isLineStart = text === '\n';
   };
-  for (const [token, slash, name = '', attributes = ''] of html.matchAll(/<(\/?)([a-z!]\w*)\b([^<>]*)>|[^<]+|</gi)) {
-    const [tag, isOpen] = [name.toLowerCase(), slash === ''];
-    if (tag === '' && !isHidden && !(isLineStart && token.trim() === '')) add(decoded(token).replace(/\p{Cc}+/gu, ' '));
-    else if (tag === 'br' || (['div', 'p', 'tr', 'li'].includes(tag) && !isLineStart)) add('\n');
-    else if (['style', 'script', 'title'].includes(tag)) isHidden = isOpen;
-    else if (tag === 'b' || tag === 'strong') style = { ...style, isBold: isOpen };
-    else if (tag === 'i' || tag === 'em') style = { ...style, isItalic: isOpen };
-    else if (tag === 'a') style = { ...style, href: linkOf(decoded(/\shref="([^"]*)"/i.exec(attributes)?.[1] ?? '')) };
+
+  for (const [token, slash, name, attributes = ''] of html.matchAll(tokens)) {
+    if (name === undefined) {
+      const text = token.replace(/[\p{Cc} ]+/gu, ' ');
+      if (!/^<[!?]/.test(token)) add(decoded(isLineStart ? text.replace(/^ /, '') : text).replace(/\p{Cc}+/gu, ' '));
+      continue;
+    }
+
+    const tag = name.toLowerCase();
+    const parent = open.at(-1)!;
+    if (tag === 'br' || (/^(?:div|p|tr|li|h\d)$/.test(tag) && !isLineStart)) add('\n');
+    if (slash) {
+      const at = open.findLastIndex((each) => each.tag === tag);
+      if (at > 0) open.length = at;
+    } else if (!/^(?:[bh]r|img|col|meta|link|input)$/.test(tag) && open.length < depthMax) {
+      const css = classes.get(/\sclass="?(\w+)/.exec(attributes)?.[1] ?? '') ?? '';
+      if (/^t[dh]$/.test(tag) && !isLineStart) add(' ');
+      open.push(opened(tag, `${attributes} ${css}`, parent));
+      if (tag !== 'li') continue;
+      add(parent.tag === 'ol' ? `${++parent.count}. ` : '• ');
+      isLineStart = true;
+    }
   }
+
   while (runs.at(-1)?.text.trim() === '') runs.pop();
   return runs;
 }

@@ -1,4 +1,4 @@
-/** Finds what the style sheet of purified HTML says about each element, for places where a sheet cannot go: a quote and the editor. */
+/** Finds what the style sheet of an inert document says about each element, for places where a sheet cannot go: a quote and the editor. */
 
 const rulesMax = 2_000;
 const inlinedCharactersMax = 2_000_000;
@@ -7,7 +7,7 @@ const specificityOf = (selector: string): number =>
   [/#/g, /[.[:]/g, /(?:^|[\s>+])[a-z]/gi].reduce((sum, part) => sum * 100 + (selector.match(part)?.length ?? 0), 0);
 
 /** The declarations that the sheet gives each element, weakest first. Media rules are left out. */
-export function sheetStyles(root: HTMLElement): Map<Element, string> {
+export function sheetStyles(root: HTMLElement, charactersMax = inlinedCharactersMax): Map<Element, string> {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(root.querySelector('style')?.textContent ?? '');
   const rules = [...sheet.cssRules]
@@ -18,7 +18,7 @@ export function sheetStyles(root: HTMLElement): Map<Element, string> {
     .slice(0, rulesMax)
     .sort((a, b) => specificityOf(a.selector) - specificityOf(b.selector));
   const styles = new Map<Element, string>();
-  let left = inlinedCharactersMax;
+  let left = charactersMax;
   for (const { selector, css } of rules) {
     if (!CSS.supports(`selector(${selector})`)) continue;
     for (const element of root.querySelectorAll(selector)) {

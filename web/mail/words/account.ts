@@ -86,6 +86,7 @@ export const account = {
     linkTitle: 'Add a link',
     linkField: 'Web or email address',
     badLink: 'This is not a web or email address.',
+    noPictures: 'Pictures cannot be pasted into a signature.',
     foreignSignature:
       'This signature was formatted in another mail client. If you change it here, its images and layout are lost.',
     saved: 'Your name and signature are saved.',

@@ -1,6 +1,8 @@
 /** Converts between the HTML and the plain text of a message. */
 import { escapeHtml } from '../../common/safe-text.ts';
 import type { Identity } from '../data/objects.ts';
+import { markOf } from '../html/list-marks.ts';
+import { gridOf } from '../html/table-grid.ts';
 import { linesOf, spansOf } from '../html/text.ts';
 
 /** Many clients give a quote no bar of their own. */
@@ -31,6 +33,38 @@ export const quotedLine = (line: string): string => (line === '' || line.startsW
 
 const blockTag =
   /^(?:address|article|aside|caption|center|d[dlt]|div|figure|footer|h[1-6r]|header|[ou]l|p|pre|section|table|tr)$/;
+
+const cellCharactersMax = 300;
+const alignedWidthMax = 76;
+
+/** East Asian characters take two columns, and combining marks none. */
+const widthOf = (text: string): number =>
+  text.replace(/\p{Mn}/gu, '').replace(/[\u2e80-\u9fff\uac00-\ud7a3\uff01-\uff60]/g, '..').length;
+
+/** Returns a line for each row, or null for a table that lays out a page. The columns are aligned if they fit in a line. */
+function tableLines(table: HTMLTableElement): string[] | null {
+  const isLayout = table.matches('[role=presentation]') || table.querySelector('table, blockquote, pre') !== null;
+  const grid = isLayout ? null : gridOf(table);
+  if (grid === null) return null;
+
+  const widths: number[] = [];
+  const rows = grid.map((cells, row) =>
+    Array.from(cells, (cell, column) => {
+      const isCovered = cell === undefined || cell === cells[column - 1] || cell === grid[row - 1]?.[column];
+      const isEmpty = isCovered || cell.style.display === 'none' || cell.parentElement!.style.display === 'none';
+      const text = isEmpty ? '' : linesIn(cell, false).flatMap((line) => line.trim() || []).join(' / ');
+      widths[column] = Math.max(widths[column] ?? 0, widthOf(text));
+      return text;
+    }),
+  );
+  if (widths.filter(Boolean).length < 2 || widths.some((width) => width > cellCharactersMax)) return null;
+
+  const fits = widths.reduce((sum, width) => sum + width + 3, -3) <= alignedWidthMax;
+  const padded = (text: string, column: number): string[] =>
+    widths[column] === 0 ? [] : [text + ' '.repeat(fits ? widths[column]! - widthOf(text) : 0)];
+  const lines = rows.filter((texts) => texts.some(Boolean)).map((texts) => texts.flatMap(padded).join(' | ').trimEnd());
+  return table.caption ? linesIn(table.caption, false).concat(lines) : lines;
+}
 
 function linesIn(parent: Node, isInPre: boolean): string[] {
   const lines: string[] = [];
@@ -66,7 +100,7 @@ function linesIn(parent: Node, isInPre: boolean): string[] {
       else if (tag === 'img') addText(element.getAttribute('alt') ? `[${element.getAttribute('alt')}]` : '', false);
       else if (tag === 'blockquote') addBlock(element, isPre, quotedLine);
       else if (tag === 'li') {
-        const mark = node.nodeName === 'OL' ? `${number++}. ` : '- ';
+        const mark = node.nodeName === 'OL' ? `${markOf(number++, (node as HTMLOListElement).type)}. ` : '- ';
         addBlock(element, isPre, (each, at) => (at === 0 ? mark : ' '.repeat(mark.length)) + each);
       } else if (/^[OU]L [OU]L$/.test(`${node.nodeName} ${element.nodeName}`))
         addBlock(element, isPre, (each) => `  ${each}`);
@@ -78,7 +112,14 @@ function linesIn(parent: Node, isInPre: boolean): string[] {
     if (blockTag.test(tag)) endLine();
     if (/^t[dh]$/.test(tag) && line !== '') line += '\t';
     if (tag === 'hr') lines.push('---');
+    const rows = tag === 'table' ? tableLines(element as HTMLTableElement) : null;
+    if (rows !== null) return rows.forEach((row) => lines.push(row));
+
+    // Without a mark, a price that is struck out would read as valid.
+    const strike = /^(?:s|strike|del)$/.test(tag) && element.textContent.trim() !== '' ? '~~' : '';
+    line = strike && line.endsWith(strike) ? line.slice(0, -2) : line + strike;
     addChildren(element, isPre);
+    line += strike;
     const href = tag === 'a' ? element.getAttribute('href') : null;
     const bare = (url: string): string => url.trim().replace(/^(?:https?:\/\/|mailto:|tel:)|\/$/g, '');
     if (href && bare(href) !== bare(element.textContent)) addText(` <${href.replace(/^mailto:/, '')}>`, false);
@@ -92,7 +133,7 @@ function linesIn(parent: Node, isInPre: boolean): string[] {
   return lines;
 }
 
-/** Lists keep their marks, quotes their levels and links their addresses. */
+/** Lists keep their marks, tables their rows, quotes their levels and links their addresses. */
 export const textOfNodes = (root: Node): string => linesIn(root, false).join('\n').replaceAll('\u00a0', ' ');
 
 /** One element, so that it can be found and replaced. It is empty without a signature, and is not sanitised. */

@@ -1,9 +1,12 @@
 /** The rich text editor: Squire, adapted to the page's policy, with its images kept as attachments of the draft. */
 import Squire from 'squire-rte';
 import { shortcutKey } from '../../common/keyboard.ts';
+import { toast } from '../../common/toast.ts';
 import type { DraftKeeper } from '../drafts/draft.ts';
+import { parserWindow } from '../html/frames.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';
 import { isRasterType } from '../html/urls.ts';
+import { embedBlobs, readPaste } from '../paste/paste.ts';
 import { words } from '../words.ts';
 import { isRightToLeft, quoteStyle, textOfNodes } from './convert.ts';
 
@@ -44,6 +47,8 @@ export class Editor extends Squire {
   readonly #keeper: DraftKeeper;
   /** Content-ID -> blob: URL */
   readonly #urls = new Map<string, Promise<string | null>>();
+  /** The RTF version of what is being pasted. */
+  #rtf = '';
 
   constructor(root: HTMLElement, keeper: DraftKeeper) {
     super(root, {
@@ -61,8 +66,14 @@ export class Editor extends Squire {
     this.addEventListener('willPaste', (event: Event) => {
       const { fragment } = (event as CustomEvent<{ fragment?: DocumentFragment }>).detail;
       if (fragment === undefined) return;
-      dropLook(fragment);
+      if (parserWindow() === null) dropLook(fragment);
+      this.#setApart(fragment);
       this.attachEmbedded(fragment);
+    });
+    // The composer has taken real pictures already. This one only shows the table that comes with it.
+    this.addEventListener('pasteImage', (event: Event) => {
+      const { clipboardData } = (event as CustomEvent<{ clipboardData: DataTransfer }>).detail;
+      this.insertHTML(clipboardData.getData('text/html'), true);
     });
     this.addEventListener('input', () => {
       this.#complete();
@@ -70,11 +81,43 @@ export class Editor extends Squire {
     });
   }
 
-  /** Squire finds its shortcuts by `key` alone. */
+  /** Squire finds its shortcuts by `key` alone, and reads no RTF. */
   override handleEvent(event: Event): void {
     if (event instanceof KeyboardEvent && (event.ctrlKey || event.metaKey))
       Object.defineProperty(event, 'key', { value: shortcutKey(event) });
+    if (event.type === 'paste') this.#rtf = (event as ClipboardEvent).clipboardData?.getData('text/rtf') ?? '';
     super.handleEvent(event);
+  }
+
+  override insertHTML(html: string, isPaste?: boolean): this {
+    const embedding = embedBlobs(html);
+    if (embedding !== null) {
+      void embedding.then((embedded) => this._root.isConnected && this.insertHTML(embedded, isPaste));
+      return this;
+    }
+
+    const pasted = isPaste ? readPaste(html, this.#rtf) : null;
+    this.#rtf = '';
+    if (pasted?.lostPictures) toast(words.write.picturesNotPasted(pasted.lostPictures), { tone: 'bad' });
+    if (pasted?.isCut) toast(words.write.pasteCut, { tone: 'bad' });
+    super.insertHTML(pasted?.html ?? html, isPaste);
+    return this;
+  }
+
+  #currentLine(): Element | null {
+    const { startContainer: node } = this.getSelection();
+    return (node instanceof Element ? node : node.parentElement)?.closest('div, p, li') ?? null;
+  }
+
+  /** Squire would join the first item of a list to the current line, and leave no line to write on below a table. */
+  #setApart(fragment: DocumentFragment): void {
+    const edge = (side: 'firstChild' | 'lastChild'): string => {
+      let node = fragment[side];
+      while (node?.nodeName === 'DIV') node = node[side];
+      return node?.nodeName ?? '';
+    };
+    if (/^[OU]L$/.test(edge('firstChild')) && this.#currentLine()?.textContent) fragment.prepend(this.createDefaultBlock());
+    if (edge('lastChild') === 'TABLE') fragment.append(this.createDefaultBlock());
   }
 
   /** Squire's undo history restores strings with `innerHTML`, which the policy forbids. It holds nodes instead. */
@@ -92,8 +135,7 @@ export class Editor extends Squire {
   override splitBlock(isLineBreak: boolean, range?: Range): this {
     const absent = ['B', 'I', 'U'].filter((tag) => !this.hasFormat(tag));
     super.splitBlock(isLineBreak, range);
-    const { startContainer: node } = this.getSelection();
-    const line = (node instanceof Element ? node : node.parentElement)?.closest('div, p, li');
+    const line = this.#currentLine();
     if (isLineBreak || !line) return this;
     line.scrollIntoView({ block: 'nearest' });
     if (line.textContent.replaceAll('\u200b', '') === '')

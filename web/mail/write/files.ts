@@ -11,8 +11,9 @@ import { words } from '../words.ts';
 
 /** Returns null if the transfer is text. Word and Excel add a picture of the text that was copied. */
 export function filesOf(transfer: DataTransfer | null): File[] | null {
-  if (!transfer?.files.length || ['text/html', 'text/plain'].every((type) => transfer.types.includes(type)))
-    return null;
+  if (!transfer?.files.length) return null;
+  const html = transfer.getData('text/html');
+  if (html !== '' && (transfer.getData('text/plain').trim() !== '' || /<t[dh][\s>]/i.test(html))) return null;
   return [...transfer.items].flatMap((item) => {
     const entry = item.webkitGetAsEntry();
     if (entry?.isDirectory) toast(words.write.isFolder(entry.name), { tone: 'bad' });
