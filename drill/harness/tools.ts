@@ -71,6 +71,8 @@ export const packageOf = {
   'systemd-analyze': 'systemd',
   thunderbird: 'thunderbird',
   unbound: 'unbound',
+  WebKitWebDriver: 'webkit2gtk-driver',
+  Xvfb: 'xvfb',
   zsh: 'zsh',
 } as const;
 

@@ -12,6 +12,7 @@ const areas = {
   list: () => import('./webmail/list.ts'),
   read: () => import('./webmail/read.ts'),
   write: () => import('./webmail/write.ts'),
+  input: () => import('./webmail/input.ts'),
   outbox: () => import('./webmail/outbox.ts'),
   origin: () => import('./webmail/origin.ts'),
   account: () => import('./webmail/account.ts'),
@@ -19,7 +20,7 @@ const areas = {
 };
 
 /** The main paths, and the guards against scripts in mail, lost drafts and second copies. */
-const quickAreas = ['list', 'read', 'write', 'outbox'];
+const quickAreas = ['list', 'read', 'write', 'input', 'outbox'];
 
 void test('the webmail', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);

@@ -2,6 +2,7 @@
 import { h } from 'preact';
 import { Button } from '../../common/button.ts';
 import { Dialog, showDialog } from '../../common/dialog.ts';
+import { callsListeners } from './frame-keys.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
 import { safeId } from './stand-ins.ts';
@@ -77,10 +78,14 @@ export function guardLinks(root: Document | HTMLElement): void {
   for (const type of ['click', 'auxclick', 'contextmenu']) root.addEventListener(type, onOpen);
 
   // Safari calls no listener in a frame without scripts. There the real host is written beside the link.
-  let isHeard = false;
-  root.addEventListener('probe', () => (isHeard = true), { once: true });
-  root.dispatchEvent(new Event('probe'));
-  for (const link of isHeard ? [] : root.querySelectorAll<HTMLElement>(linkSelector)) {
+  for (const link of callsListeners(root) ? [] : root.querySelectorAll<HTMLElement>(linkSelector)) {
+    // The composer opens in a new tab there.
+    const href = link.getAttribute('href')!;
+    if (href.startsWith('mailto:')) {
+      link.setAttribute('href', `/mail/compose?mailto=${encodeURIComponent(href)}`);
+      continue;
+    }
+
     const deception = deceptionIn(link);
     if (deception !== null) link.append(` ${words.read.link.leadsTo(deception.host)}`);
   }

@@ -1,0 +1,71 @@
+/** HTML mail in WebKit, which calls no listener in a frame without scripts. Each step builds on the one before it. */
+// Tier: long
+import { equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { requiresTool } from '../../../drill/harness/tools.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import { enterOwnNetwork } from '../own-network.ts';
+import { launchWebKit, type Point, webDriverKeys } from './support/webkit.ts';
+import { htmlMail } from './webmail/hostile-mail.ts';
+import { startWorld } from './webmail/world.ts';
+
+enterOwnNetwork();
+
+const html = `<p><b>Walnut</b></p><p><a href="mailto:bob@example.net?subject=Order"><i>Write</i></a></p>
+<p><a href="#end"><u>To the end</u></a></p><div style="height:3000px"></div><h3 id="end">The end</h3>`;
+const frame = `document.querySelector('.read-thread iframe')`;
+const editor = `document.querySelector('.composer-text')`;
+
+void test('the webmail in WebKit', requiresTool('chromium', 'WebKitWebDriver', 'Xvfb'), async (t) => {
+  const { origin, newAccount } = await startWorld(t);
+  const { address, password, jmap, add } = await newAccount();
+  const { list } = await jmap.call('Email/get', { ids: await add([{ raw: htmlMail('Wood', html) }]) });
+  const { call, evaluate, waitFor, press, click } = await launchWebKit(t);
+  const { tab, control } = webDriverKeys;
+
+  const pointAt = (selector: string, share = 0.5): Promise<Point> =>
+    evaluate(`((outer, inner) => ({ x: Math.ceil(outer.x + inner.x + inner.width * ${share}), y: Math.round(outer.y + inner.y + 8) }))
+      (${frame}.getBoundingClientRect(), ${frame}.contentDocument.querySelector('${selector}').getBoundingClientRect())`);
+  const open = async (): Promise<void> => {
+    await call('url', { url: `${origin}/mail/inbox/${list[0].threadId}` });
+    await waitFor(`${frame}?.contentDocument?.querySelector('h3')`);
+  };
+  await call('url', { url: `${origin}/mail` });
+  await evaluate(`fetch('/auth/account/password', { method: 'POST', headers: { 'content-type': 'application/json' },
+    body: '${JSON.stringify({ name: address, password })}' }).then(({ ok }) => ok)`);
+  await open();
+
+  await t.test('text is selected and copied, and a shortcut works after a click', async () => {
+    await click(await pointAt('b', 0), await pointAt('b', 1));
+    await press(control, 'c');
+    await click(await pointAt('p'));
+    await waitFor(`document.activeElement !== ${frame}`);
+    await press('r');
+    await waitFor(`document.activeElement === ${editor}`);
+    await press(control, 'v');
+    await waitFor(`${editor}.querySelector('b')?.textContent === 'Walnut'`);
+    await evaluate(`document.querySelector('[aria-label="Discard draft"]').click()`);
+  });
+
+  await t.test('Tab reaches the links', async () => {
+    await click(await pointAt('p', 0.7));
+    await waitFor(`document.activeElement === ${frame}.parentElement`);
+    await press(tab);
+    await press(tab);
+    equal(await evaluate(`document.activeElement.contentDocument.activeElement.textContent`), 'To the end');
+  });
+
+  await t.test('a link within the message scrolls to its target', async () => {
+    await click(await pointAt('u'));
+    await until('the end is in view', async () => (await pointAt('h3')).y < (await evaluate('innerHeight')), 60_000);
+  });
+
+  await t.test('an email link opens the composer', async () => {
+    await open();
+    const first = await call('window');
+    await click(await pointAt('i'));
+    await until('a tab opens', async () => (await call('window/handles')).length === 2, 60_000);
+    await call('window', { handle: (await call('window/handles')).find((handle: string) => handle !== first) });
+    await waitFor(`document.querySelector('.composer [name=subject]')?.value === 'Order'`);
+  });
+});
