@@ -40,7 +40,9 @@ const hiddenMarkup = /display:\s*none|msoDel|msocomanchor|mso-element:\s*comment
 
 /** Office programs put emphasis into classes. Returns the declarations of each. */
 function classStyles(html: string): Map<string, string> {
-  return new Map(Array.from(html.matchAll(/\.(\w{1,40})\s{0,9}\{([^{}]{0,2000})\}/g), ([, name, css]) => [name!, css!]));
+  return new Map(
+    Array.from(html.matchAll(/\.(\w{1,40})\s{0,9}\{([^{}]{0,2000})\}/g), ([, name, css]) => [name!, css!]),
+  );
 }
 
 function opened(tag: string, attributes: string, { style, isHidden }: OpenElement): OpenElement {

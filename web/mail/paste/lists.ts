@@ -16,7 +16,10 @@ const bullet = { type: '', number: 0 };
 
 /** Some browsers keep only the conditional comments around a mark, and the parser drops comments. */
 export const withMarkElements = (html: string): string =>
-  html.replace(/<!(?:--)?\[if !supportLists\](?:--)?>((?:(?!<!)[^]){0,3000})<!(?:--)?\[endif\](?:--)?>/g, '<span style="mso-list:Ignore">$1</span>');
+  html.replace(
+    /<!(?:--)?\[if !supportLists\](?:--)?>((?:(?!<!)[^]){0,3000})<!(?:--)?\[endif\](?:--)?>/g,
+    '<span style="mso-list:Ignore">$1</span>',
+  );
 
 /** Returns null for a paragraph that stays one. It keeps its mark as text, because other text may refer to "2.1". */
 function takeMark(paragraph: HTMLElement, open: readonly OpenList[]): Item | null {
@@ -43,7 +46,11 @@ function unwrapWebItems(root: HTMLElement): Map<Element, Item> {
   for (const list of root.querySelectorAll<HTMLOListElement>('.ListContainerWrapper > :is(ol, ul)')) {
     const type = list.localName === 'ol' ? (listTypes.get(list.style.listStyleType) ?? '1') : '';
     for (const [at, item] of [...list.children].entries())
-      items.set(item, { type, number: (list.start ?? 0) + at, level: Number(item.getAttribute('data-aria-level')) || 1 });
+      items.set(item, {
+        type,
+        number: (list.start ?? 0) + at,
+        level: Number(item.getAttribute('data-aria-level')) || 1,
+      });
     list.replaceWith(...list.children);
   }
 

@@ -23,7 +23,8 @@ export interface Pasted {
 const limits = { ...wholeLimits, nodes: 80_000 };
 const inlinedCharactersMax = 50_000_000;
 /** In a document the author chose the colours. Those of a web page are its design. */
-const fromDocument = /mso-|class="?(?:Mso|xl\d|TextRun)|schemas-microsoft-com|(?:Libre|Open)Office|docs-internal-guid|google-sheets|data-sheets|Cocoa HTML|<!-- squire/;
+const fromDocument =
+  /mso-|class="?(?:Mso|xl\d|TextRun)|schemas-microsoft-com|(?:Libre|Open)Office|docs-internal-guid|google-sheets|data-sheets|Cocoa HTML|<!-- squire/;
 const unseen = `head, style, script, noscript, title, xml, svg, iframe, audio, video, select, annotation, [hidden], comment, tr[height="0"],
   .msoDel, del[cite][datetime], .msocomanchor, .msocomtxt, .msocomoff, [style*="mso-element:comment"],
   [style*="mso-special-character:comment"], br.Apple-interchange-newline`;
@@ -37,7 +38,8 @@ function stylesIn(root: HTMLElement): StyleOf {
 
   return (element) => {
     const cssText = (fromSheet.get(element) ?? '') + (element.getAttribute('style') ?? '');
-    if (!parsed.has(cssText)) parsed.set(cssText, Object.assign(root.ownerDocument.createElement('div').style, { cssText }));
+    if (!parsed.has(cssText))
+      parsed.set(cssText, Object.assign(root.ownerDocument.createElement('div').style, { cssText }));
     return parsed.get(cssText)!;
   };
 }

@@ -27,9 +27,11 @@ const emphases = [
   ['sub', /^sub$/, 'vertical-align', /sub/, null],
   ['sup', /^sup$/, 'vertical-align', /super/, null],
 ] as const;
-const keptTag = /^(?:a|bdi|blockquote|[bh]r|caption|code|d[dlt]|div|h[1-6]|img|li|[ou]l|p|pre|table|t[dhrt]|tbody|tfoot|thead)$/;
+const keptTag =
+  /^(?:a|bdi|blockquote|[bh]r|caption|code|d[dlt]|div|h[1-6]|img|li|[ou]l|p|pre|table|t[dhrt]|tbody|tfoot|thead)$/;
 const otherBlock = /^(?:address|article|aside|center|figcaption|figure|footer|header|section|summary)$/;
-const keptAttribute = /^(?:align|alt|border|cell(?:padd|spac)ing|(?:col|row)span|data-(?:cid|remote-src)|dir|href|src|start|type|valign|width)$/;
+const keptAttribute =
+  /^(?:align|alt|border|cell(?:padd|spac)ing|(?:col|row)span|data-(?:cid|remote-src)|dir|href|src|start|type|valign|width)$/;
 const contrastMin = 60;
 
 const channelsOf = (colour: string): number[] => [1, 3, 5].map((at) => Number.parseInt(colour.slice(at, at + 2), 16));
@@ -55,7 +57,11 @@ function styleAttribute(values: Readonly<Record<string, string>>): string {
 
 function writeText(text: string, { tags, ink, fill, highlight, keepsSpaces }: Look): string {
   let html = escapeHtml(text);
-  if (keepsSpaces) html = html.replaceAll('\t', '    ').replace(/ (?= )|(?<=\n) /g, '\u00a0').replaceAll('\n', '<br>');
+  if (keepsSpaces)
+    html = html
+      .replaceAll('\t', '    ')
+      .replace(/ (?= )|(?<=\n) /g, '\u00a0')
+      .replaceAll('\n', '<br>');
   if (html.trim() === '') return html;
 
   for (const tag of tags) html = `<${tag}>${html}</${tag}>`;
@@ -108,7 +114,9 @@ export class Rewriter {
       // Word marks a tracked insertion as if it were underlined.
       return (on.test(value) && !element.matches('a, .msoIns')) || (isImplied && !off?.test(value)) ? tag : [];
     });
-    const keepsSpaces = style.whiteSpace ? /^(?:pre|break)/.test(style.whiteSpace) && !element.closest('pre') : outer.keepsSpaces;
+    const keepsSpaces = style.whiteSpace
+      ? /^(?:pre|break)/.test(style.whiteSpace) && !element.closest('pre')
+      : outer.keepsSpaces;
     if (!this.#keepsColours || element.matches('body, .msoIns')) return { ...outer, tags, keepsSpaces };
 
     const ink = this.#colour(style.color || element.getAttribute('color')) || outer.ink;
@@ -137,20 +145,30 @@ export class Rewriter {
     if (tag === 'img') return { width: style.width, 'max-width': '100%' };
 
     const box: Record<string, string> = { 'text-align': style.textAlign.replace('start', '') };
-    if (tag === 'p') for (const side of ['top', 'bottom', 'left']) box[`margin-${side}`] = style.getPropertyValue(`margin-${side}`);
+    if (tag === 'p')
+      for (const side of ['top', 'bottom', 'left']) box[`margin-${side}`] = style.getPropertyValue(`margin-${side}`);
     if (!/^t(?:able|[dhr])$/.test(tag)) return box;
 
     for (const side of ['top', 'right', 'bottom', 'left']) {
-      const [width, line, colour] = ['width', 'style', 'color'].map((part) => style.getPropertyValue(`border-${side}-${part}`));
+      const [width, line, colour] = ['width', 'style', 'color'].map((part) =>
+        style.getPropertyValue(`border-${side}-${part}`),
+      );
       if (/^(?:none|initial|)$/.test(line!) || colour === 'transparent') continue;
       // Black takes the colour of the text, so that it shows in a dark theme too.
-      box[`border-${side}`] = `${width!.replace('initial', '')} ${line} ${this.#colour(colour!).replace('#000000', fill && '#000')}`;
+      box[`border-${side}`] =
+        `${width!.replace('initial', '')} ${line} ${this.#colour(colour!).replace('#000000', fill && '#000')}`;
     }
     if (tag === 'table') box['border-collapse'] = 'collapse';
     if (!/^t[dh]$/.test(tag)) return box;
 
     // Spreadsheets leave no room between a number and the text in the next cell.
     const padding = (Number.parseFloat(style.paddingLeft) > 3 && style.padding) || '2px 6px';
-    return { ...box, padding, 'vertical-align': style.verticalAlign, 'background-color': fill, color: readableInk('', fill) };
+    return {
+      ...box,
+      padding,
+      'vertical-align': style.verticalAlign,
+      'background-color': fill,
+      color: readableInk('', fill),
+    };
   }
 }

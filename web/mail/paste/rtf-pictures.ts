@@ -31,7 +31,9 @@ export function picturesOfRtf(rtf: string): (string | null)[] {
   let depth = 0;
   let group: { readonly start: number; readonly depth: number; readonly isPicture: boolean } | null = null;
 
-  for (const { 0: token, 1: name = '', index } of rtf.slice(0, charactersMax).matchAll(/\\[\\{}]|\{\s*(?:\\\*\s*)?(?:\\([a-z]+))?|\}/g)) {
+  for (const { 0: token, 1: name = '', index } of rtf
+    .slice(0, charactersMax)
+    .matchAll(/\\[\\{}]|\{\s*(?:\\\*\s*)?(?:\\([a-z]+))?|\}/g)) {
     if (token.startsWith('{')) {
       const isPicture = /^(?:pict|shp|shpgrp)$/.test(name);
       if (isPicture || skippedGroup.test(name)) group ??= { start: index, depth, isPicture };

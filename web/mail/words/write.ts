@@ -70,7 +70,9 @@ export const write = {
   download: (name: string): string => `Download ${name}`,
   retry: (name: string): string => `Attach ${name} again`,
   picturesNotPasted: (count: number): string =>
-    count === 1 ? 'One picture could not be pasted. Copy it by itself, or attach it.' : `${count} pictures could not be pasted. Copy each by itself, or attach them.`,
+    count === 1
+      ? 'One picture could not be pasted. Copy it by itself, or attach it.'
+      : `${count} pictures could not be pasted. Copy each by itself, or attach them.`,
   pasteCut: 'That is too much to paste, so its end is missing. Attach the file instead.',
   isFolder: (name: string): string => `“${name}” is a folder. Attach the files in it, or compress it first.`,
 

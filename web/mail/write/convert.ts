@@ -52,7 +52,11 @@ function tableLines(table: HTMLTableElement): string[] | null {
     Array.from(cells, (cell, column) => {
       const isCovered = cell === undefined || cell === cells[column - 1] || cell === grid[row - 1]?.[column];
       const isEmpty = isCovered || cell.style.display === 'none' || cell.parentElement!.style.display === 'none';
-      const text = isEmpty ? '' : linesIn(cell, false).flatMap((line) => line.trim() || []).join(' / ');
+      const text = isEmpty
+        ? ''
+        : linesIn(cell, false)
+            .flatMap((line) => line.trim() || [])
+            .join(' / ');
       widths[column] = Math.max(widths[column] ?? 0, widthOf(text));
       return text;
     }),

@@ -116,7 +116,8 @@ export class Editor extends Squire {
       while (node?.nodeName === 'DIV') node = node[side];
       return node?.nodeName ?? '';
     };
-    if (/^[OU]L$/.test(edge('firstChild')) && this.#currentLine()?.textContent) fragment.prepend(this.createDefaultBlock());
+    if (/^[OU]L$/.test(edge('firstChild')) && this.#currentLine()?.textContent)
+      fragment.prepend(this.createDefaultBlock());
     if (edge('lastChild') === 'TABLE') fragment.append(this.createDefaultBlock());
   }
 

@@ -24,7 +24,9 @@ async function request(method: string, path: string, body?: object): Promise<any
 
 export async function launchWebKit(t: TestContext) {
   const home = tempDir(t);
-  const screen = spawn('Xvfb', ['-displayfd', '1', '-nolisten', 'unix', '-screen', '0', '1400x1000x24'], { stdio: ['ignore', 'pipe', 'ignore'] });
+  const screen = spawn('Xvfb', ['-displayfd', '1', '-nolisten', 'unix', '-screen', '0', '1400x1000x24'], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
   atEnd(t, () => screen.kill());
   const [display] = await once(screen.stdout, 'data');
 
@@ -34,22 +36,33 @@ export async function launchWebKit(t: TestContext) {
   await until('the driver listens', () => request('GET', '/status').then(Boolean, () => false), 60_000);
   const { sessionId } = await request('POST', '/session', { capabilities: {} });
 
-  const call = (path: string, body?: object): Promise<any> => request(body ? 'POST' : 'GET', `/session/${sessionId}/${path}`, body);
-  const act = (type: string, actions: readonly object[]): Promise<void> => call('actions', { actions: [{ type, id: type, actions }] });
-  const evaluate = (expression: string): Promise<any> => call('execute/sync', { script: `return ${expression}`, args: [] });
+  const call = (path: string, body?: object): Promise<any> =>
+    request(body ? 'POST' : 'GET', `/session/${sessionId}/${path}`, body);
+  const act = (type: string, actions: readonly object[]): Promise<void> =>
+    call('actions', { actions: [{ type, id: type, actions }] });
+  const evaluate = (expression: string): Promise<any> =>
+    call('execute/sync', { script: `return ${expression}`, args: [] });
   return {
     call,
     evaluate,
     waitFor: (expression: string) => until(expression, () => evaluate(`Boolean(${expression})`), 60_000),
     /** Holds the keys down together. */
     press: (...keys: string[]) =>
-      act('key', [...keys.map((value) => ({ type: 'keyDown', value })), ...keys.toReversed().map((value) => ({ type: 'keyUp', value }))]),
+      act('key', [
+        ...keys.map((value) => ({ type: 'keyDown', value })),
+        ...keys.toReversed().map((value) => ({ type: 'keyUp', value })),
+      ]),
     /** With a second point it drags, as slowly as a person does. */
     click: (from: Point, to?: Point) =>
       act('pointer', [
         { type: 'pointerMove', ...from },
         { type: 'pointerDown', button: 0 },
-        ...(to ? [{ type: 'pause', duration: 300 }, { type: 'pointerMove', ...to }] : []),
+        ...(to
+          ? [
+              { type: 'pause', duration: 300 },
+              { type: 'pointerMove', ...to },
+            ]
+          : []),
         { type: 'pointerUp', button: 0 },
       ]),
   };

@@ -40,12 +40,18 @@ const others: Readonly<Record<string, readonly [string, RegExp]>> = {
     `<google-sheets-html-origin><style>td{border:1px solid #ccc}</style><table style="width:0px;table-layout:fixed"><tr><td style="font-style:italic">Sheet</table>`,
     /^<table style="border-collapse: collapse;"[^]*204, 204, 204[^]*<i>Sheet/,
   ],
-  'Word for the web': [webItem(1, 1, 'One') + webItem(2, 1, 'Inner') + webItem(1, 2, 'Two'), /One(?:<\/div>)?<ol><li>Inner<\/li><\/ol><\/li><li>Two/],
+  'Word for the web': [
+    webItem(1, 1, 'One') + webItem(2, 1, 'Inner') + webItem(1, 2, 'Two'),
+    /One(?:<\/div>)?<ol><li>Inner<\/li><\/ol><\/li><li>Two/,
+  ],
   LibreOffice: [
     `<meta name=generator content=LibreOffice><table><tr><td bgcolor="#FFFF00"><a class=comment-indicator></a><comment>Secret</comment><font color="#C9211E">Calc</font></table>`,
     /255, 255, 0[^>]*><span style="color: rgb\(201, 33, 30\);">Calc/,
   ],
-  Pages: [`<style>p.p1{font:italic 11px Helvetica} span.s1{text-decoration:line-through}</style><p class=p1><span class=s1>Page</span></p>`, /<s><i>Page/],
+  Pages: [
+    `<style>p.p1{font:italic 11px Helvetica} span.s1{text-decoration:line-through}</style><p class=p1><span class=s1>Page</span></p>`,
+    /<s><i>Page/,
+  ],
   'a dark web page': [`<span style="color:#9cf;background:#111;font-weight:600">Night</span>`, /^<\w+[^>]*><b>Night/],
 };
 
@@ -84,11 +90,17 @@ async function fromOffice({ page, tab }: User, { remote }: World): Promise<void>
 
   const { html = '', text = '', attachments } = await PostalMime.parse(remote.mails[count]!.wire);
   doesNotMatch(html, /Secret|localhost|file:|mso|colspan="2"/i);
-  equal(text.trim(), 'Wood   | Price\nWalnut | ~~120~~\n       | 95\nSteps:\n3. Saw\n   a. Boards\n      - Long\n   b. Posts\n4. Glue\n4.1 Pay now\n\n[Chart]');
+  equal(
+    text.trim(),
+    'Wood   | Price\nWalnut | ~~120~~\n       | 95\nSteps:\n3. Saw\n   a. Boards\n      - Long\n   b. Posts\n4. Glue\n4.1 Pay now\n\n[Chart]',
+  );
   match(html, /<td[^>]*solid[^>]*rgb\(32, 55, 100\); color: rgb\(255, 255, 255\);"><b>Wood/);
   match(html, /<td(?:(?!255)[^>])*>95/);
   match(html, /255, 255, 0\);">Pay<\/span> now/);
-  deepEqual(attachments.map(({ content }) => Buffer.from(content as ArrayBuffer)), [chart]);
+  deepEqual(
+    attachments.map(({ content }) => Buffer.from(content as ArrayBuffer)),
+    [chart],
+  );
 }
 
 async function fromOthers({ page }: User): Promise<void> {
@@ -132,7 +144,9 @@ async function signature({ page, jmap }: User, { origin }: World): Promise<void>
   await page.getByRole('link', { name: 'Writing and reading' }).first().click();
   const field = page.getByRole('textbox', { name: 'Signature' });
   await field.click();
-  await paste(field, { html: '<p class=MsoNormal><b>Ann</b><o:p></o:p></p>\n<p>Studio<img src="file:///C:/logo.png"></p>' });
+  await paste(field, {
+    html: '<p class=MsoNormal><b>Ann</b><o:p></o:p></p>\n<p>Studio<img src="file:///C:/logo.png"></p>',
+  });
   await page.getByText('Pictures cannot be pasted').waitFor();
   await page.keyboard.type(' North');
   await page.getByRole('button', { name: 'Save', exact: true }).click();
@@ -145,7 +159,9 @@ export async function run(t: TestContext, world: World): Promise<void> {
   await user.jmap.call('Preferences/set', { update: { undoSendSeconds: 0 } });
   await user.page.goto(`${world.origin}/mail`);
 
-  await t.test('Excel and Word reach the recipient as they looked, without what was hidden', () => fromOffice(user, world));
+  await t.test('Excel and Word reach the recipient as they looked, without what was hidden', () =>
+    fromOffice(user, world),
+  );
   await t.test('keys work in a Russian layout, and an input method keeps its own', () => keys(user));
   await t.test('other programs keep their tables, lists and emphasis', onlyInLongRun, () => fromOthers(user));
   await t.test('a pasted signature keeps its emphasis', onlyInLongRun, () => signature(user, world));

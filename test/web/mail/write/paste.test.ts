@@ -5,7 +5,8 @@ import { htmlOfRuns, runsOfHtml } from '../../../../web/account/signature-text.t
 import { markOf, numberingOf } from '../../../../web/mail/html/list-marks.ts';
 import { picturesOfRtf } from '../../../../web/mail/paste/rtf-pictures.ts';
 
-const picture = (hex: string, words = ''): string => `{\\pict${words}\\pngblip{\\*\\blipuid 00ff}${hex.replace(/.{7}/g, '$&\r\n')}}`;
+const picture = (hex: string, words = ''): string =>
+  `{\\pict${words}\\pngblip{\\*\\blipuid 00ff}${hex.replace(/.{7}/g, '$&\r\n')}}`;
 
 void test('the pictures of an RTF text come out in order, without those of headers and second versions', () => {
   const property = fc.property(fc.array(fc.uint8Array()), (contents) => {
@@ -25,9 +26,20 @@ void test('a cropped picture is not taken, because its data has the rest', () =>
 });
 
 void test('broken RTF gives only raster pictures', () => {
-  const piece = fc.constantFrom('{', '}', '\\', '{\\pict\\pngblip 89504e47', '{\\shp', '\\jpegblip', 'ffd8ff', 'a', '"');
+  const piece = fc.constantFrom(
+    '{',
+    '}',
+    '\\',
+    '{\\pict\\pngblip 89504e47',
+    '{\\shp',
+    '\\jpegblip',
+    'ffd8ff',
+    'a',
+    '"',
+  );
   const property = fc.property(fc.array(piece, { size: 'medium' }), (pieces) => {
-    for (const url of picturesOfRtf(pieces.join(''))) match(`${url}`, /^(?:null|data:image\/(?:png|jpeg);base64,[\w+/=]+)$/);
+    for (const url of picturesOfRtf(pieces.join('')))
+      match(`${url}`, /^(?:null|data:image\/(?:png|jpeg);base64,[\w+/=]+)$/);
   });
   fc.assert(property, { seed: 1, numRuns: 500 });
 });
@@ -35,7 +47,10 @@ void test('broken RTF gives only raster pictures', () => {
 void test('each mark of a list continues the one before it', () => {
   for (const type of '1aAiI')
     for (let number = 1; number < 100; number++)
-      deepEqual(numberingOf(`${markOf(number, type)}.`, number > 1 ? { type, number: number - 1 } : undefined), { type, number });
+      deepEqual(numberingOf(`${markOf(number, type)}.`, number > 1 ? { type, number: number - 1 } : undefined), {
+        type,
+        number,
+      });
   deepEqual([markOf(28, 'a'), markOf(49, 'I')], ['ab', 'XLIX']);
   for (const mark of ['2.1', 'Article 3', 'б)', '01.', 'NaN']) equal(numberingOf(mark), null, mark);
 });
