@@ -1,5 +1,6 @@
 /** Lists the entries of an attached zip archive. The caller inflates them within its own limits. Sections are those of APPNOTE.TXT. */
 import { isUtf8 } from 'node:buffer';
+import { codePageText } from './charsets.ts';
 
 export interface ZipEntry {
   readonly name: string;
@@ -13,16 +14,9 @@ const signatures = { entry: 0x02014b50, locator64: 0x07064b50 };
 const extras = { zip64: 0x0001, unicodePath: 0x7075 };
 /** The value is in the ZIP64 field. */
 const overflow = 0xffffffff;
-/** The upper half of code page 437 (appendix D). */
-const cp437 =
-  'ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐' +
-  '└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\xa0';
 
-/** macOS and Linux write UTF-8 without its flag. */
-const nameOf = (bytes: Buffer): string =>
-  isUtf8(bytes)
-    ? bytes.toString()
-    : bytes.toString('latin1').replace(/[\x80-\xff]/g, (char) => cp437[char.charCodeAt(0) - 0x80]!);
+/** Appendix D. macOS and Linux write UTF-8 without its flag. */
+const nameOf = (bytes: Buffer): string => (isUtf8(bytes) ? bytes.toString() : codePageText(bytes, 437));
 
 /**
  * Reads the central directory, because the local header of a streamed archive has no sizes (§4.3.12, §4.3.16).

@@ -23,6 +23,7 @@ Object.assign(globalThis, {
 });
 const { exchange, setCredentials } = await import('../../../web/common/api.ts');
 const { act } = await import('../../../web/mail/data/actions.ts');
+const { loadMessage } = await import('../../../web/mail/data/messages.ts');
 const { followChanges } = await import('../../../web/mail/data/push.ts');
 const { store } = await import('../../../web/mail/data/store.ts');
 
@@ -45,6 +46,32 @@ void test('a late refusal is judged by the credentials with which its request wa
     return new Response('{}', { status: headers.get('token') === 'new' ? 200 : 403 });
   });
   equal(response.status, 200);
+});
+
+void test('a message from a node of release 0.2.0 gets its view from the standard lists', async () => {
+  const types = ['text/plain', 'text/html', 'image/png', 'image/png', 'text/calendar'];
+  const [plain, html, logo, photo, calendar] = types.map((type, at) => ({
+    type,
+    partId: `${at}`,
+    blobId: `P${at}`,
+    cid: `c${at}`,
+  }));
+  const lists = { textBody: [plain], htmlBody: [html, photo], attachments: [logo, photo, calendar] };
+  globalThis.fetch = async (_, { body }: any) => {
+    const list = [{ id: 'old', ...lists, bodyValues: { 1: { value: '<img src="cid:c2">' } } }];
+    const response = body.includes('ringpost:view') ? ['error', { type: 'invalidArguments' }] : ['Email/get', { list }];
+    return Response.json({ methodResponses: [[...response, '0']] });
+  };
+
+  const { view } = await loadMessage('A', 'old');
+  deepEqual(view, {
+    body: [html],
+    plain: [plain],
+    inline: [logo],
+    files: [photo, calendar],
+    calendar,
+    isSigned: false,
+  });
 });
 
 void test('an action on all results spares the mail that arrives while it waits', async () => {
