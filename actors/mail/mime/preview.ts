@@ -25,7 +25,15 @@ export async function readPreview(
   const view = await viewOf();
   const isText = (part: Part): boolean => hasText(part) && part.disposition?.type !== 'attachment';
   const texts = [view.plain ?? [], view.body].flatMap((parts) => parts.filter(isText).slice(0, partsMax));
-  return await firstPreview(view.message, texts);
+  return (await firstPreview(view.message, texts)) || (await calendarPreview(view));
+}
+
+async function calendarPreview({ message, calendar }: MessageView): Promise<string> {
+  if (calendar === null) return '';
+
+  const { calendarPartText } = await import('../calendar/text.ts');
+  const to = Math.min(calendar.contentTo, calendar.contentFrom + htmlBytesMax);
+  return previewOf(calendarPartText(await message.read(calendar.contentFrom, to), calendar), calendar);
 }
 
 function leadingPlainText({ subtype, parts: [first] }: Part): readonly Part[] {

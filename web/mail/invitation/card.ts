@@ -1,5 +1,5 @@
 /** The card of a calendar part: what, when, where and who. The server reads the part. */
-import { type ComponentChildren, h, type VNode } from 'preact';
+import { type ComponentChildren, h, render, type VNode } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { CalendarEvent, Invitation, Person } from '../../../actors/mail/calendar/invitation.ts';
 import { Button } from '../../common/button.ts';
@@ -135,6 +135,22 @@ function content({ method, events, moreEvents }: Invitation, message: Message): 
       moreEvents > 0 && h('p', { class: 'muted' }, text.otherEvents(moreEvents)),
     ),
   ];
+}
+
+/** Returns the facts of the card for a page without its styles. */
+export async function printedEvents(message: Message, part: BodyPart): Promise<Node | string> {
+  const parsed = await parseInvitation(message, part).catch(() => null);
+  if (!parsed?.invitation) return parsed === null ? text.unreadable : '';
+
+  const host = document.createElement('p');
+  render(content(parsed.invitation, message), host);
+  const copy = host.cloneNode(true) as HTMLElement;
+  render(null, host);
+
+  for (const each of copy.querySelectorAll('svg, .invitation-date, summary .muted')) each.remove();
+  for (const each of copy.querySelectorAll('.badge')) each.before(' · ');
+  for (const each of copy.querySelectorAll('details')) each.open = true;
+  return copy;
 }
 
 export function InvitationCard({

@@ -108,6 +108,10 @@ export async function print(messages: readonly Printed[]): Promise<void> {
     page.append(headerOf(printed, renamed.includes(message)));
     const notice = protectionNotice(message);
     if (notice !== null) page.append(element('p', element('i', notice)));
+    if (message.view.calendar !== null) {
+      const { printedEvents } = await import('../invitation/card.ts');
+      page.append(await printedEvents(message, message.view.calendar));
+    }
     // A phone puts its photos after the text.
     const photos = message.view.files.filter(
       ({ type, disposition }) => isRasterType(type) && disposition !== 'attachment',

@@ -13,6 +13,8 @@ import {
 } from '../../../../actors/mail/calendar/content-lines.ts';
 import { readInvitation, repliesTo } from '../../../../actors/mail/calendar/invitation.ts';
 import { calendarText } from '../../../../actors/mail/calendar/text.ts';
+import { openBytes } from '../../../../actors/mail/mime/open-message.ts';
+import { readPreview } from '../../../../actors/mail/mime/preview.ts';
 import { cpuBudget } from '../../../support/cpu-time.ts';
 
 const seeded = { seed: 5545, numRuns: 200 };
@@ -64,6 +66,11 @@ void test('a property keeps its group, all values of its parameters, and its lin
     assert.deepEqual(linesOf(card!), lines);
   });
   fc.assert(readsBack, seeded);
+});
+
+void test('a message that has only a calendar takes its preview from it', async () => {
+  const raw = `Content-Type: text/calendar\r\n\r\n${fileOf('UID:1', 'SUMMARY:Caf\xc3', ' \xa9', 'LOCATION:Hall\\, east')}`;
+  assert.equal(await readPreview(await openBytes(Buffer.from(raw, 'latin1'))), 'Café Hall, east');
 });
 
 void test('usual damage hides no text', () => {
