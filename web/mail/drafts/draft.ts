@@ -41,6 +41,8 @@ export interface Draft {
   readonly attachments: readonly Attachment[];
   readonly inReplyTo: readonly string[];
   readonly references: readonly string[];
+  /** Header fields by name, such as a priority that was set in another client. */
+  readonly options?: Readonly<Record<string, string>>;
   /** The message that gets the keyword when this one is sent. */
   readonly original: {
     readonly accountId: string;
@@ -61,8 +63,8 @@ export interface DraftKeeper {
   readonly status: DraftStatus;
   /** Calls the listener after each change of the draft, the status or an upload. Returns the unsubscribe. */
   subscribe(listener: () => void): () => void;
-  /** Call it at each keystroke. */
-  update(changes: Partial<Omit<Draft, 'id' | 'attachments'>>): void;
+  /** Call it at each keystroke. Only `attach` and `detach` may add or remove a file. */
+  update(changes: Partial<Omit<Draft, 'id'>>): void;
   /** Adds the file to `draft.attachments` and uploads it, also after a reload or a lost network. */
   attach(file: File, options?: { readonly isInline?: boolean }): Attachment;
   detach(key: string): void;

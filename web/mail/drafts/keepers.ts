@@ -7,8 +7,10 @@ import { blobUrl, isTransient, jmapResponses, upload } from '../data/jmap.ts';
 import { store } from '../data/store.ts';
 import type { Email } from '../data/objects.ts';
 import { fullDate } from '../format.ts';
+import { sanitiserReady } from '../html/sanitise.ts';
 import { send as words } from '../words/send.ts';
 import { compose } from '../write/open.ts';
+import { editableHtml } from '../write/quote.ts';
 import type { Draft, DraftKeeper } from './draft.ts';
 import { Keeper, type Report, type Surroundings } from './keeper.ts';
 import { readDraft } from './saving.ts';
@@ -253,7 +255,8 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
   try {
     const known = await findLocal(hasEmail);
     if (known !== null) return known;
-    const { draft, messageId, isInDrafts, isPostdated, submission } = await readDraft(server, email, store.identities);
+    await sanitiserReady();
+    const { draft, messageId, isReplaceable, isPostdated, submission } = await readDraft(server, email, store.identities, editableHtml);
     // The reply that names this email may have been lost.
     const isUnconfirmed = (kept: Kept): boolean =>
       kept.triedRevision > kept.savedRevision && messageId.includes(kept.draft.id);
@@ -271,10 +274,10 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
       });
       if (!isAgreed || !(await cancelScheduled(submission))) return null;
     }
-    // A draft in a shared mailbox or outside Drafts stays there, and the user edits a copy.
+    // Any other email stays where it is, and the user edits a copy.
     const keeper = new Keeper(
       browser,
-      keptOf(draft, isInDrafts || (isOwn && submission !== undefined && !isUnsure) ? email.id : null),
+      keptOf(draft, isReplaceable || (isOwn && submission !== undefined && !isUnsure) ? email.id : null),
     );
     keeper.change(isUnsure ? { notice: words.unsure, unsureId: email.id } : {});
     // An email's date cannot change, so a new version takes its place.

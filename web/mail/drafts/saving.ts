@@ -5,13 +5,11 @@
  * another device. Only an unsent draft in Drafts is destroyed. A create or destroy names the state in which its conditions were
  * checked, so a delayed attempt fails.
  */
-import type { Email, Identity } from '../data/objects.ts';
+import type { Address, Email, Identity } from '../data/objects.ts';
 import { send as words } from '../words/send.ts';
 import type { Attachment, Draft } from './draft.ts';
 import {
   blobsByKey,
-  draftOf,
-  draftProperties,
   emailOf,
   finalMessageId,
   includedFiles,
@@ -20,9 +18,12 @@ import {
   versionMessageId,
   versionProperties,
 } from './draft-email.ts';
+import { draftArguments, type DraftEmail, draftOf, fieldOf, identityFor, type MakeEditable } from './stored-draft.ts';
 import {
   call,
+  CallError,
   filedAs,
+  isConfirmed,
   liveSubmission,
   type MethodCall,
   Refusal,
@@ -297,43 +298,70 @@ export async function trashBase(work: Work): Promise<void> {
   ]);
 }
 
+/** Returns undefined if the user may not send as the author. */
+async function authorIdentity(server: Server, author: Address, identities: readonly Identity[]): Promise<Identity | undefined> {
+  const identity = identityFor(author, identities);
+  if (identity !== undefined) return identity;
+
+  // The addresses of a catch-all or an alias domain have no identities.
+  const expected = ['unknownMethod', 'invalidArguments', 'forbidden'];
+  const [result] = await call(server, [['SenderAddress/query', { addresses: [author.email] }]], expected);
+  return result?.kinds[0] ? identities[0] : undefined;
+}
+
 /** Returns the draft in an email of any client, and its submission if it was sent or is scheduled. @throws {Refusal} */
 export async function readDraft(
   server: Server,
   { accountId, id }: Pick<Email, 'accountId' | 'id'>,
   identities: readonly Identity[],
+  makeEditable: MakeEditable,
 ): Promise<{
   readonly draft: Draft;
   readonly messageId: string;
-  readonly isInDrafts: boolean;
+  /** False outside the user's Drafts, and for received or sent mail that was moved there. */
+  readonly isReplaceable: boolean;
   /** It was scheduled, and has the date for which it was. */
   readonly isPostdated: boolean;
   readonly submission: Submission | undefined;
 }> {
-  const [{ list }, , submissions, , thread] = await call(
-    server,
-    [
+  const read = (...more: string[]): Promise<any[]> =>
+    call(
+      server,
       [
-        'Email/get',
-        {
-          accountId,
-          ids: [id],
-          properties: [...draftProperties, 'threadId', 'mailboxIds', 'receivedAt'],
-          fetchAllBodyValues: true,
-        },
+        ['Email/get', { accountId, ids: [id], ...draftArguments, properties: [...draftArguments.properties, ...more] }],
+        ...submissionCalls({ emailIds: accountId === server.accountId ? [id] : [] }, 1),
+        ['Thread/get', { accountId, '#ids': resultOf(0, 'Email/get', '/list/*/threadId') }],
+        ['Email/get', { accountId, '#ids': resultOf(3, 'Thread/get', '/list/*/emailIds'), properties: ['messageId'] }],
       ],
-      ...submissionCalls({ emailIds: accountId === server.accountId ? [id] : [] }, 1),
-      ['Thread/get', { accountId, '#ids': resultOf(0, 'Email/get', '/list/*/threadId') }],
-      ['Email/get', { accountId, '#ids': resultOf(3, 'Thread/get', '/list/*/emailIds'), properties: ['messageId'] }],
-    ],
-    ['requestTooLarge'],
-  ).then((results) => [results[0] ?? { list: null }, ...results.slice(1)]);
-  const email: StoredEmail | undefined = list?.[0];
-  if (list === null || Object.values(email?.bodyValues ?? {}).some(({ isTruncated }) => isTruncated))
+      ['requestTooLarge', 'invalidResultReference'],
+    );
+  const [emails, , submissions, , thread] = await read('ringpost:view').catch((error: unknown) => {
+    // A node of release 0.2.0 does not know the property.
+    if (error instanceof CallError && error.code === 'invalidArguments') return read();
+    throw error;
+  });
+
+  const email: (DraftEmail & Email) | undefined = emails?.list[0];
+  if (emails === null || Object.values(email?.bodyValues ?? {}).some(({ isTruncated }) => isTruncated))
     throw new Refusal(words.tooLargeToOpen);
   if (email === undefined) throw new Refusal(words.draftGone);
+  if (/^multipart\/encrypted|enveloped-data/i.test(fieldOf(email, 'Content-Type') ?? '')) throw new Refusal(words.encrypted);
   if (identities.length === 0) throw new Refusal(words.noIdentity);
-  const draft = draftOf(email, accountId, identities);
+
+  const author = email.from?.[0];
+  const identity = author && (await authorIdentity(server, author, identities));
+  const { id: identityId, name, email: ownAddress } = identity ?? identities[0]!;
+  const from = identity && author ? author : { name, email: ownAddress };
+  const draft = draftOf(email, accountId, { identityId, from }, makeEditable);
+
+  const submission = liveSubmission(submissions.list);
+  const isInDrafts = accountId === server.accountId && (await server.folderId('drafts')) in email.mailboxIds;
+  const isSent = submission?.undoStatus === 'final' && isConfirmed(submission);
+  const isLabelled = Object.keys(email.mailboxIds).length > 1;
+  const isOtherMail =
+    ['Received', 'Delivered-To'].some((field) => fieldOf(email, field) !== undefined) ||
+    (!email.keywords['$draft'] && (isSent || isLabelled || (author !== undefined && identity === undefined)));
+
   const parent = (thread?.list as StoredEmail[] | undefined)?.find(({ messageId }) =>
     draft.inReplyTo.includes(messageId?.[0] ?? ''),
   );
@@ -342,8 +370,8 @@ export async function readDraft(
   return {
     draft: { ...draft, original },
     messageId: email.messageId?.[0] ?? '',
-    isInDrafts: accountId === server.accountId && (await server.folderId('drafts')) in list[0].mailboxIds,
-    isPostdated: submissions.list.length > 0 && Date.parse(list[0].receivedAt) > (await server.nowMs()) + 60_000,
-    submission: liveSubmission(submissions.list),
+    isReplaceable: isInDrafts && !isOtherMail,
+    isPostdated: submissions.list.length > 0 && Date.parse(email.receivedAt) > (await server.nowMs()) + 60_000,
+    submission: isInDrafts && isOtherMail && isSent ? undefined : submission,
   };
 }

@@ -1,7 +1,8 @@
 /** Untrusted HTML for the composer: quoted, pasted or from a stored draft. */
+import type { BodyPart } from '../data/objects.ts';
 import { loadParser } from './frames.ts';
 import { wholeLimits } from './parse.ts';
-import { purify } from './purify.ts';
+import { type Purified, purify } from './purify.ts';
 import { isRasterData, linkUrl } from './urls.ts';
 
 const editorTags = new Set(
@@ -59,14 +60,8 @@ function copyOf(element: Element): HTMLElement {
 }
 
 /**
- * Returns the html element of a message that is to be sent on, with its style sheet and the URLs of its images.
+ * Returns the html element of a message that is to be sent on, with its style sheet and the URLs of its remote images.
  * It belongs to an inert document and must stay there: in the page it would load the images.
  */
-export function sanitiseForQuote(html: string): HTMLElement {
-  const { root } = purify(html, { allowsRemote: true, keepsOwnLinks: true, limits: wholeLimits });
-  for (const element of root.querySelectorAll('[data-cid]')) {
-    element.setAttribute(element.localName === 'img' ? 'src' : 'background', `cid:${element.getAttribute('data-cid')}`);
-    element.removeAttribute('data-cid');
-  }
-  return root;
-}
+export const sanitiseForQuote = (html: string, pictures: readonly BodyPart[]): Purified =>
+  purify(html, { allowsRemote: true, keepsOwnLinks: true, limits: wholeLimits, pictures });

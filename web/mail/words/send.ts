@@ -8,6 +8,7 @@ export const send = {
   mailboxFull: 'Your mailbox is full. Delete some messages and empty Trash, then try again.',
   tooLarge: 'The message is too large. Remove an attachment.',
   tooLargeToOpen: 'This draft is too large to edit here. Open it in a mail app.',
+  encrypted: 'This draft is encrypted. Open it in the mail app that has your key.',
   noIdentity: 'You can no longer send from this address. Choose another sender.',
   noRecipients: 'Add at least one recipient.',
   notAnAddress: (text: string) => `“${text.slice(0, 80)}” is not an email address. Correct or remove it.`,

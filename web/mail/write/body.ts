@@ -4,7 +4,8 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { confirmed } from '../../common/dialog.ts';
 import { store } from '../data/store.ts';
 import type { BodyPart, Identity } from '../data/objects.ts';
-import type { DraftKeeper } from '../drafts/draft.ts';
+import type { Attachment, DraftKeeper } from '../drafts/draft.ts';
+import { meaningOf } from '../drafts/stored-draft.ts';
 import { MailFrame } from '../html/frame.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';
 import { MailIcon } from '../icons.ts';
@@ -12,8 +13,8 @@ import { words } from '../words.ts';
 import { addressKey, withoutRepeats } from './addresses.ts';
 import { htmlOfText, signatureHtml, textOfNodes } from './convert.ts';
 import { Editor } from './editor.ts';
-import { attachAgain, isShownIn } from './files.ts';
-import { forwardsMessage, type Quote } from './quote.ts';
+import { isShownIn } from './files.ts';
+import { editableQuote, forwardsMessage, type Quote } from './quote.ts';
 import type { Sender } from './reply.ts';
 import { signatureText } from './start.ts';
 
@@ -34,14 +35,22 @@ export function changeSender(keeper: DraftKeeper, editor: Editor | null, { ident
     ...keeper.draft.bcc.filter((each) => !oldBcc.has(addressKey(each))),
     ...(identity.bcc ?? []),
   ]);
-  keeper.update({ identityId: identity.id, from, replyTo: identity.replyTo ?? [], bcc });
+  // A request for a receipt must not reveal the old address.
+  const options = Object.entries(keeper.draft.options ?? {}).map(([name, value]) => [name, meaningOf(name, value) === 'receipt' ? from.email : value]);
+  keeper.update({ identityId: identity.id, from, replyTo: identity.replyTo ?? [], bcc, options: Object.fromEntries(options) });
   if (editor !== null) return editor.replaceSignature(signatureHtml(old), signatureHtml(identity));
   const [{ text }, before, after] = [keeper.draft, signatureText(old), signatureText(identity)];
   keeper.update({ text: before === '' && after !== '' ? `${text}\n\n${after}` : replaced(text, before, after) });
 }
 
+/** Makes ordinary files of the pictures in `html`, except for those that `keptHtml` shows. */
+function listPictures(keeper: DraftKeeper, html: string, keptHtml = ''): void {
+  const isLost = (file: Attachment): boolean => isShownIn(html, file) && !isShownIn(keptHtml, file);
+  keeper.update({ attachments: keeper.draft.attachments.map((file) => (isLost(file) ? { ...file, cid: null } : file)) });
+}
+
 export async function switchFormat(keeper: DraftKeeper): Promise<void> {
-  const { html, text, quote, attachments } = keeper.draft;
+  const { html, text, quote } = keeper.draft;
   const [richSignature, signature] = [signatureHtml(identityOf(keeper)), signatureText(identityOf(keeper))];
   if (html === null) {
     const isSigned = signature !== '' && text.endsWith(`\n${signature}`);
@@ -52,9 +61,7 @@ export async function switchFormat(keeper: DraftKeeper): Promise<void> {
   const { toPlainTitle: title, toPlainText, toPlain: submitLabel } = words.write;
   const formats = (of: string): number => of.match(/<(?:b|i|u|s|img|table|h\d)[ >]/g)?.length ?? 0;
   if (formats(html) > formats(richSignature) && !(await confirmed({ title, text: toPlainText, submitLabel }))) return;
-  const withPictures = html + (forwardsMessage(keeper.draft) ? (quote?.html ?? '') : '');
-  // First, so that the message cannot be sent without them.
-  for (const file of attachments) if (isShownIn(withPictures, file)) await attachAgain(keeper, file);
+  listPictures(keeper, html + (forwardsMessage(keeper.draft) ? (quote?.html ?? '') : ''));
   const plain = replaced(keeper.draft.text, textOfNodes(sanitiseForEditor(richSignature)), signature);
   keeper.update({ html: null, text: plain });
 }
@@ -130,12 +137,18 @@ function Quoted({ keeper, editor, focusText }: BodyProps & { readonly focusText:
   const link = (label: string, run: () => void): VNode<any> =>
     h('button', { type: 'button', class: 'composer-link', onClick: () => (run(), focusText()) }, label);
   if (quote === null) {
-    const undo = link(words.write.undo, () => (keeper.update({ quote: removed }), setRemoved(null)));
+    const undo = link(words.write.undo, () => {
+      keeper.update({ quote: removed });
+      if (html === null && forwardsMessage(keeper.draft)) listPictures(keeper, removed!.html);
+      setRemoved(null);
+    });
     return removed && h('div', { class: 'composer-quote-bar muted' }, words.write.quoteRemoved, undo);
   }
   const edit = (): void => {
     if (editor.current === null) return keeper.update({ text: `${keeper.draft.text}\n\n${quote.text}`, quote: null });
-    editor.current.appendQuote(quote.html);
+    const editable = editableQuote(quote, keeper.draft);
+    if (forwardsMessage(keeper.draft)) listPictures(keeper, quote.html, editable);
+    editor.current.appendQuote(editable);
     keeper.update({ quote: null });
   };
   const label = forwardsMessage(keeper.draft) ? words.write.forwarded : words.write.quoted;

@@ -139,7 +139,7 @@ function useSending(
     editor.current?.attachEmbedded();
     // The stored HTML is untrusted, so what leaves is what the editor shows.
     const { quote } = keeper.draft;
-    keeper.update({ ...editor.current?.content(), quote: quote && cleanQuote(quote) });
+    keeper.update({ ...editor.current?.content(), quote: quote && cleanQuote(quote, keeper.draft) });
     const text = keeper.send(at && { at });
     const { attachments, from } = keeper.draft;
     if (text !== null)

@@ -1,10 +1,10 @@
 /** The attachments of a draft: taking files from a drop or a paste, and listing them. */
 import { h, type VNode } from 'preact';
-import { escapeHtml } from '../../common/safe-text.ts';
 import { toast } from '../../common/toast.ts';
 import { attempt, IconButton } from '../controls.ts';
 import { store } from '../data/store.ts';
 import type { Attachment, Draft, DraftKeeper } from '../drafts/draft.ts';
+import { refersTo } from '../drafts/draft-email.ts';
 import { formatSize } from '../format.ts';
 import { MailIcon } from '../icons.ts';
 import { words } from '../words.ts';
@@ -22,7 +22,7 @@ export function filesOf(transfer: DataTransfer | null): File[] | null {
 }
 
 export const isShownIn = (html: string | null | undefined, { cid }: Attachment): boolean =>
-  cid !== null && [cid, escapeHtml(cid), cid.replaceAll('&', '&amp;')].some((each) => html?.includes(`cid:${each}"`));
+  cid !== null && refersTo(html ?? '', cid);
 
 /** A picture in the text is listed only while it needs attention. */
 const isListed = (draft: Draft, file: Attachment): boolean =>
@@ -31,7 +31,7 @@ const isListed = (draft: Draft, file: Attachment): boolean =>
     isShownIn(draft.html?.concat(draft.quote?.html ?? ''), file));
 
 /** Attaches the content again, as an ordinary file. */
-export async function attachAgain(keeper: DraftKeeper, { key, name, type }: Attachment): Promise<void> {
+async function attachAgain(keeper: DraftKeeper, { key, name, type }: Attachment): Promise<void> {
   const content = await keeper.read(key);
   keeper.detach(key);
   keeper.attach(new File([content], name, { type }));

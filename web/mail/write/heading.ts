@@ -5,7 +5,8 @@ import { FormDialog, showDialog } from '../../common/dialog.ts';
 import { TextField } from '../../common/form.ts';
 import { IconButton } from '../controls.ts';
 import { store } from '../data/store.ts';
-import type { AddressField, DraftKeeper } from '../drafts/draft.ts';
+import type { AddressField, Draft, DraftKeeper } from '../drafts/draft.ts';
+import { meaningOf } from '../drafts/stored-draft.ts';
 import { addressText } from '../format.ts';
 import { words } from '../words.ts';
 import { Recipients } from './address-field.ts';
@@ -74,6 +75,14 @@ function From({ keeper, onSender }: HeadingProps): VNode<any> | null {
   );
 }
 
+function optionsText({ options = {} }: Draft): string {
+  const texts = Object.entries(options).map(([name, value]) => {
+    const meaning = meaningOf(name, value);
+    return meaning === null ? `${name}: ${value}` : words.write.meanings[meaning];
+  });
+  return [...new Set(texts)].join(', ');
+}
+
 export function Heading({ keeper, onSender }: HeadingProps): VNode<any> {
   const { draft } = keeper;
   const root = useRef<HTMLDivElement>(null);
@@ -91,24 +100,21 @@ export function Heading({ keeper, onSender }: HeadingProps): VNode<any> {
       const props = { key: field, class: 'composer-link', 'aria-label': words.write.addField(name) };
       return h('button', { ...props, type: 'button', onClick: () => setAdded(field) }, name);
     });
-  const replyTo = draft.replyTo.map(addressText).join(', ');
+  const removable = (label: string, value: string, without: Partial<Draft>): VNode<any> | false => {
+    const onClick = (): void => {
+      keeper.update(without);
+      focus('to');
+    };
+    const remove = h(IconButton, { icon: 'close', label: words.write.remove(value), onClick });
+    return value !== '' && h('div', { class: 'composer-row' }, h('span', null, label), h('bdi', { class: 'composer-value' }, value), remove);
+  };
   const onInput = ({ target }: Event): void => keeper.update({ subject: (target as HTMLInputElement).value });
   return h(
     'div',
     { ref: root, class: 'composer-heading' },
     h(From, { keeper, onSender }),
-    replyTo !== '' &&
-      h(
-        'div',
-        { class: 'composer-row' },
-        h('span', null, words.write.replyTo),
-        h('bdi', { class: 'composer-value' }, replyTo),
-        h(IconButton, {
-          icon: 'close',
-          label: words.write.remove(replyTo),
-          onClick: () => (keeper.update({ replyTo: [] }), focus('to')),
-        }),
-      ),
+    removable(words.write.replyTo, draft.replyTo.map(addressText).join(', '), { replyTo: [] }),
+    removable(words.write.options, optionsText(draft), { options: {} }),
     addressFields.map(
       (field) => shown.has(field) && h(Recipients, { key: field, keeper, field }, field === 'to' && adders),
     ),

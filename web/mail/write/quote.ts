@@ -1,17 +1,18 @@
 /**
- * Builds the quoted original of a reply or a forward.
+ * Builds the quoted original of a reply or a forward, and the editable HTML of another client's draft.
  *
  * The recipient gets the quote in one document with the user's own words. So its style sheet is moved into the elements that it
  * selects, and every style that could reach beyond the quote is dropped.
  */
 import { escapeHtml } from '../../common/safe-text.ts';
 import type { Address, BodyPart, Message } from '../data/objects.ts';
-import { type Draft, randomId } from '../drafts/draft.ts';
+import type { Draft } from '../drafts/draft.ts';
+import { type Pictures, picturesIn } from '../drafts/stored-draft.ts';
+import { Refusal } from '../drafts/work.ts';
 import { addressText } from '../format.ts';
 import { sanitiseForQuote } from '../html/sanitise.ts';
 import { sheetStyles } from '../html/sheet-styles.ts';
 import { textOfPart } from '../html/text.ts';
-import { isPicture } from '../read/files.ts';
 import { words } from '../words.ts';
 import { htmlOfText, quotedLine, quoteStyle, textOfNodes } from './convert.ts';
 
@@ -26,14 +27,18 @@ const keptProperty =
 const mayBeNegative = /(?:^|[\s(,])-[\d.]|(?:calc|min|max|clamp)\(/;
 /** It clips what overflows the quote. */
 const clip = 'overflow:auto';
+/** A reply quotes at most this much of a plain text. With more, the request that saves the draft could be too large. */
+const plainLimits = { characters: 2_000_000, lines: 50_000 } as const;
+/** A picture of at most this size may be squeezed, as layouts do with spacers. */
+const spacerBytesMax = 128;
 
-/** Returns the sanitised body as a div of an inert document. */
-function confined(html: string): HTMLElement {
-  const root = sanitiseForQuote(html);
+/** Returns the sanitised body as a div of an inert document. Its own pictures have `data-cid`. */
+function confined(html: string, pictures: readonly BodyPart[] = []): { box: HTMLElement; isCut: boolean } {
+  const { root, isCut } = sanitiseForQuote(html, pictures);
   const styles = sheetStyles(root);
   const box = root.ownerDocument.createElement('div');
   const body = root.querySelector('body');
-  if (body === null) return box;
+  if (body === null) return { box, isCut };
   const [given, kept] = [document.createElement('div').style, document.createElement('div').style];
   const confine = (from: Element, to: HTMLElement, base = ''): void => {
     given.cssText = base + (styles.get(from) ?? '') + (from.getAttribute('style') ?? '');
@@ -43,7 +48,7 @@ function confined(html: string): HTMLElement {
       if (keptProperty.test(name) && !mayBeNegative.test(value)) kept.setProperty(name, value);
     }
     // The recipient's client has rules for its own classes and ids.
-    for (const name of ['style', 'class', 'id']) to.removeAttribute(name);
+    for (const name of ['style', 'class', 'id', 'data-tag']) to.removeAttribute(name);
     if (kept.length > 0) to.style.cssText = kept.cssText;
   };
   for (const element of body.querySelectorAll<HTMLElement>('*'))
@@ -51,16 +56,77 @@ function confined(html: string): HTMLElement {
   confine(body, box, `background-color:${body.getAttribute('bgcolor')};color:${body.getAttribute('text')};`);
   if (body.dir || root.dir) box.dir = body.dir || root.dir;
   while (body.firstChild) box.append(body.firstChild);
+  return { box, isCut };
+}
+
+const isInvisible = ({ style }: HTMLElement): boolean =>
+  style.display === 'none' ||
+  style.visibility === 'hidden' ||
+  style.opacity === '0' ||
+  (style.overflowY === 'hidden' && [style.height, style.maxHeight].includes('0px'));
+
+function isHidden(picture: HTMLElement, { size }: BodyPart): boolean {
+  for (let at: HTMLElement | null = picture; at !== null; at = at.parentElement) if (isInvisible(at)) return true;
+
+  const { width, height, maxWidth, maxHeight } = picture.style;
+  const lengths = [width || picture.getAttribute('width'), height || picture.getAttribute('height'), maxWidth, maxHeight];
+  return size > spacerBytesMax && lengths.some((length) => /^[0-2](?:px)?$/.test(length ?? ''));
+}
+
+/** @param cidFor returns undefined for a picture that is not sent, which then leaves only its description */
+function linkPictures(box: HTMLElement, cidFor: (name: string, element: HTMLElement) => string | undefined): void {
+  for (const element of box.querySelectorAll<HTMLElement>('[data-cid]')) {
+    const cid = cidFor(element.getAttribute('data-cid')!, element);
+    const isImage = element.localName === 'img';
+    const description = isInvisible(element) ? null : element.getAttribute('alt');
+    element.removeAttribute('data-cid');
+    if (cid !== undefined) element.setAttribute(isImage ? 'src' : 'background', `cid:${cid}`);
+    else if (isImage) element.replaceWith(description ? `[${description}]` : '');
+  }
+}
+
+function withPictures(html: string, pictures: Pictures): ReturnType<typeof confined> {
+  const parts = [...pictures.keys()];
+  const byName = new Map(parts.toReversed().map((part) => [part.cid ?? part.location, part]));
+  const result = confined(html, parts);
+  linkPictures(result.box, (name, element) => {
+    const part = byName.get(name);
+    return part === undefined || isHidden(element, part) ? undefined : pictures.get(part);
+  });
+  return result;
+}
+
+/** The editor has no background pictures, and would show what is hidden. */
+function forEditor(box: HTMLElement): string {
+  for (const element of box.querySelectorAll<HTMLElement>('[style], [background]')) {
+    element.removeAttribute('background');
+    if (element.style.display === 'none') element.remove();
+  }
+  return box.hasAttributes() ? box.outerHTML : box.innerHTML;
+}
+
+/** @throws {Refusal} */
+export function editableHtml(html: string, pictures: Pictures): string {
+  const { box, isCut } = withPictures(html, pictures);
+  if (isCut) throw new Refusal(words.send.tooLargeToOpen);
+  return forEditor(box);
+}
+
+function quoteBox({ html }: Quote, { attachments }: Draft): HTMLElement {
+  const { box } = confined(html);
+  linkPictures(box, (name) => (attachments.some(({ cid }) => cid === name) ? name : undefined));
   return box;
 }
 
+export const editableQuote = (quote: Quote, draft: Draft): string => forEditor(quoteBox(quote, draft));
+
 /** For the moment of sending, because a stored draft can hold any HTML. */
-export function cleanQuote({ html, text }: Quote): Quote {
-  const box = confined(html);
+export function cleanQuote(quote: Quote, draft: Draft): Quote {
+  const box = quoteBox(quote, draft);
   const only =
     box.childNodes.length === 1 && box.firstChild!.nodeName === 'DIV' ? (box.firstChild as HTMLElement) : box;
   only.style.cssText = clip;
-  return { html: only.outerHTML, text };
+  return { html: only.outerHTML, text: quote.text };
 }
 
 /** Unlike in the list, the zone is named: the recipient may live in another. */
@@ -91,37 +157,32 @@ function introduction(message: Message, isForward: boolean): string[] {
   return lines.map((line) => line.replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu, ' '));
 }
 
-/** Returns the quote, and the parts that it shows with their Content-IDs. */
-export function quoteOf(message: Message, isForward: boolean): { quote: Quote; shown: Map<BodyPart, string> } {
-  const shown = new Map<BodyPart, string>();
-  const parts = [...message.attachments, ...message.htmlBody];
-  const pieces = message.htmlBody.map((part) => {
-    if (isPicture(part)) {
-      shown.set(part, part.cid ?? `${randomId()}@inline`);
-      const source = escapeHtml(`cid:${shown.get(part)}`);
-      return {
-        html: `<div><img src="${source}" alt="${escapeHtml(part.name ?? '')}" style="max-width:100%"></div>`,
-        text: '',
-      };
-    }
-    if (part.type !== 'text/html') {
-      const text = textOfPart(message, part).trimEnd();
-      return { html: htmlOfText(text), text };
-    }
-    const box = confined(message.bodyValues[part.partId ?? '']?.value ?? '');
-    for (const element of box.querySelectorAll('[src^="cid:"], [background^="cid:"]')) {
-      const cid = (element.getAttribute('src') ?? element.getAttribute('background'))!.slice(4);
-      const image = parts.find((each) => each.cid === cid);
-      if (image && isPicture(image)) shown.set(image, cid);
-    }
-    // The text alternative of the original could say something that the user has not seen.
-    return {
-      html: box.outerHTML,
-      text: textOfNodes(box)
-        .replace(/\n(?: *\n){2,}/g, '\n\n')
-        .trim(),
-    };
-  });
+function pieceOf(message: Message, part: BodyPart, pictures: Pictures): Quote & { readonly isCut: boolean } {
+  if (pictures.has(part)) {
+    const image = `<img src="cid:${pictures.get(part)}" alt="${escapeHtml(part.name ?? '')}" style="max-width:100%">`;
+    return { html: `<div>${image}</div>`, text: '', isCut: false };
+  }
+
+  const { value = '', isTruncated = false } = message.bodyValues[part.partId ?? ''] ?? {};
+  if (part.type !== 'text/html') {
+    const all = textOfPart(message, part).trimEnd();
+    const text = all.slice(0, plainLimits.characters).split('\n', plainLimits.lines).join('\n');
+    return { html: htmlOfText(text), text, isCut: isTruncated || text.length < all.length };
+  }
+
+  const { box, isCut } = withPictures(value, pictures);
+  // The text alternative of the original could say something that the user has not seen.
+  const text = textOfNodes(box).replace(/\n(?: *\n){2,}/g, '\n\n');
+  return { html: box.outerHTML, text: text.trim(), isCut: isTruncated || isCut };
+}
+
+/** The quote refers only to those of the pictures that can be seen in it. */
+export function quoteOf(message: Message, isForward: boolean): { quote: Quote; pictures: Pictures; isCut: boolean } {
+  const pictures = picturesIn(message.view);
+  const pieces = message.view.body.map((part) => pieceOf(message, part, pictures));
+  const isCut = pieces.some((piece) => piece.isCut);
+  if (isCut) pieces.push({ html: htmlOfText(words.write.quoteCut), text: words.write.quoteCut, isCut });
+
   const lines = introduction(message, isForward);
   const [html, text] = [pieces.map((piece) => piece.html).join(''), pieces.map((piece) => piece.text).join('\n')];
   const head = lines.map((line) => `<div>${escapeHtml(line) || '<br>'}</div>`).join('');
@@ -129,5 +190,5 @@ export function quoteOf(message: Message, isForward: boolean): { quote: Quote; s
     ? `<div style="${clip}">${html}</div>`
     : `<blockquote type="cite" style="${quoteStyle};${clip}">${html}</blockquote>`;
   const quoted = isForward ? text : text.split('\n').map(quotedLine).join('\n');
-  return { quote: { html: `<div><div><br></div>${head}${body}</div>`, text: `${lines.join('\n')}\n${quoted}` }, shown };
+  return { quote: { html: `<div><div><br></div>${head}${body}</div>`, text: `${lines.join('\n')}\n${quoted}` }, pictures, isCut };
 }

@@ -1,13 +1,18 @@
 /** Decides what a new draft contains. */
 import { send } from '../../common/api.ts';
+import { toast } from '../../common/toast.ts';
 import { preferences } from '../account/preferences.ts';
 import { blobUrl, jmap } from '../data/jmap.ts';
+import { wholeValues } from '../data/messages.ts';
 import { store } from '../data/store.ts';
-import type { Identity, Message } from '../data/objects.ts';
+import type { BodyPart, Identity, Message } from '../data/objects.ts';
 import { type Attachment, type Draft, type DraftKeeper, newDraft, randomId } from '../drafts/draft.ts';
+import { refersTo } from '../drafts/draft-email.ts';
 import { keepDraft, openDraft } from '../drafts/keepers.ts';
+import { attachmentOf, filesToSend } from '../drafts/stored-draft.ts';
 import { sanitiseForEditor } from '../html/sanitise.ts';
 import { isIn } from '../read/content.ts';
+import { fileNameOf } from '../read/files.ts';
 import { words } from '../words.ts';
 import { withoutRepeats } from './addresses.ts';
 import { htmlOfText, signatureHtml, textOfNodes, withDashes } from './convert.ts';
@@ -24,6 +29,9 @@ import {
   senderFor,
   subjectWith,
 } from './reply.ts';
+
+/** Leaves space for the user's text in the request that saves the draft. */
+const quoteBytesMax = 8_000_000;
 
 export function signatureText(identity: Identity | undefined): string {
   const text = identity?.textSignature.trim() || textOfNodes(sanitiseForEditor(identity?.htmlSignature ?? '')).trim();
@@ -48,15 +56,6 @@ function draftFrom({ identity, from }: Sender, fields: Partial<Draft>, body = ''
 function usualSender(): Sender {
   const identity = store.identities.find(({ email }) => email === store.username) ?? store.identities[0];
   return senderAs(identity!);
-}
-
-/** The reading pane has only the start of a very long text. */
-async function completed(message: Message): Promise<Message> {
-  if (!Object.values(message.bodyValues).some(({ isTruncated }) => isTruncated)) return message;
-  const { accountId, blobId } = message;
-  const args = { accountId, blobIds: [blobId], properties: ['bodyValues'], fetchHTMLBodyValues: true };
-  const [{ parsed }] = await jmap([['Email/parse', args]]);
-  return { ...message, ...parsed?.[blobId] };
 }
 
 /** The user's own copy of a message names its blind recipients. */
@@ -116,17 +115,20 @@ async function answer(kind: Extract<Start, { message: unknown }>['kind'], messag
     if (file) keeper.attach(file);
     return keeper;
   }
-  const { quote, shown } = quoteOf(await completed(message), isForward);
-  const media = message.htmlBody.filter(({ type }) => !type.startsWith('text/'));
-  const parts = [...shown.keys(), ...(isForward ? [...media, ...message.attachments] : [])];
-  const attachments = parts
-    .filter((part, at) => part.blobId !== null && parts.findIndex(({ partId }) => partId === part.partId) === at)
-    .map((part): Attachment => {
-      const { name, type, size, blobId } = part;
-      const cid = isForward && preferences().isPlainText ? null : (shown.get(part) ?? null);
-      const unnamed = type === 'message/rfc822' ? `${words.write.unnamedMessage}.eml` : words.write.unnamed;
-      return { key: randomId(), name: name ?? unnamed, type, size, cid, accountId, blobId };
-    });
+
+  const { quote, pictures, isCut } = quoteOf({ ...message, bodyValues: await wholeValues(message) }, isForward);
+  if (isForward && (isCut || new Blob([JSON.stringify(quote)]).size > quoteBytesMax)) {
+    toast(words.write.forwardedAsFile);
+    return await answer('forwardAttached', message);
+  }
+
+  // A picture that the quote does not show is a file like any other.
+  const hasPictures = !(isForward && preferences().isPlainText);
+  const attach = (part: BodyPart, cid: string | null): Attachment => ({ ...attachmentOf(part, accountId, cid), name: fileNameOf(part) });
+  const attachments = [
+    ...Array.from(pictures, ([part, cid]) => attach(part, hasPictures && refersTo(quote.html, cid) ? cid : null)),
+    ...filesToSend(message.view).map((part) => attach(part, null)),
+  ].filter(({ cid }) => isForward || cid !== null);
   if (isForward) return draftFrom(sender, { ...common, quote, attachments });
   const recipients = replyRecipients(message, kind === 'replyAll', store.identities, sender.from);
   return draftFrom(sender, { ...common, ...recipients, quote, attachments, inReplyTo: message.messageId ?? [] });

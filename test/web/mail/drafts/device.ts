@@ -44,8 +44,9 @@ export class Device {
 
   async open(id: string): Promise<Keeper> {
     const [tab, { accountId }] = [this.#newTab(), this.#user];
-    const { draft } = await readDraft(tab.server, { accountId, id }, (await this.#user.call('Identity/get')).list);
-    return (this.keeper = new Keeper(tab, keptOf(draft, id)));
+    const { list: identities } = await this.#user.call('Identity/get');
+    const { draft, isReplaceable } = await readDraft(tab.server, { accountId, id }, identities, (html) => html);
+    return (this.keeper = new Keeper(tab, keptOf(draft, isReplaceable ? id : null)));
   }
 
   /** Continues from the storage in a new tab. The old one goes on unless it has crashed. */
