@@ -1,6 +1,7 @@
 /** Reads the headers and bodies of messages. They never change, so the latest ones are kept in memory. */
 import { ApiError } from '../../common/api.ts';
 import { isRasterType } from '../html/urls.ts';
+import { isPicture } from '../read/files.ts';
 import { words } from '../words.ts';
 import { jmap, type Options } from './jmap.ts';
 import { messageGone } from './threads.ts';
@@ -121,7 +122,7 @@ function viewOfLists({ textBody, htmlBody, attachments, bodyValues }: BodyLists)
   const media = htmlBody.filter((part) => !isText(part));
   const others = [...new Map([...media, ...attachments].map((part) => [part.blobId, part])).values()];
   const cids = new Set(Array.from(html.matchAll(/(?:src|background)=["']?cid:([^\s"'>]+)/gi), (match) => match[1]));
-  const inline = others.filter(({ type, cid }) => isRasterType(type) && cids.has(cid ?? ''));
+  const inline = others.filter((part) => isRasterType(part.type) && isPicture(part) && cids.has(part.cid ?? ''));
   const files = others.filter((part) => !inline.includes(part));
   return {
     body,

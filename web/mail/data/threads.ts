@@ -101,4 +101,14 @@ export function useThread(accountId: string, threadId: string): ThreadLoad {
   return { emails, error: emails === undefined && failure?.threadId === threadId ? failure.error : null };
 }
 
+/** Some clients do not set the keyword. A message of another author that was moved to Drafts is not a draft. */
+export function isDraft({ keywords, mailboxIds, from }: Email): boolean {
+  if (keywords.$draft) return true;
+
+  const author = from?.[0]?.email.toLowerCase();
+  const [folderId = '', ...labels] = Object.keys(mailboxIds);
+  if (labels.length > 0 || store.folder(folderId)?.role !== 'drafts') return false;
+  return !author || store.identities.some(({ email }) => email.toLowerCase() === author);
+}
+
 export const messageGone = (): ApiError => new ApiError({ code: 'notFound', text: words.app.messageGone }, 404);

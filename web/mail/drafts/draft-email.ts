@@ -18,7 +18,11 @@ export interface Notes {
   readonly original: Draft['original'];
 }
 
-export type StoredEmail = Message & { readonly id: string; readonly attachments: readonly BodyPart[]; readonly [notesProperty]: string | null };
+export type StoredEmail = Message & {
+  readonly id: string;
+  readonly attachments: readonly BodyPart[];
+  readonly [notesProperty]: string | null;
+};
 
 /** The properties that `notesOf` and `blobsByKey` read. */
 export const versionProperties = ['messageId', 'attachments', notesProperty];

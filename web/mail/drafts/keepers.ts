@@ -256,7 +256,12 @@ export async function openDraft(email: Pick<Email, 'accountId' | 'id'>): Promise
     const known = await findLocal(hasEmail);
     if (known !== null) return known;
     await sanitiserReady();
-    const { draft, messageId, isReplaceable, isPostdated, submission } = await readDraft(server, email, store.identities, editableHtml);
+    const { draft, messageId, isReplaceable, isPostdated, submission } = await readDraft(
+      server,
+      email,
+      store.identities,
+      editableHtml,
+    );
     // The reply that names this email may have been lost.
     const isUnconfirmed = (kept: Kept): boolean =>
       kept.triedRevision > kept.savedRevision && messageId.includes(kept.draft.id);

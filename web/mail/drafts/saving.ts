@@ -299,7 +299,11 @@ export async function trashBase(work: Work): Promise<void> {
 }
 
 /** Returns undefined if the user may not send as the author. */
-async function authorIdentity(server: Server, author: Address, identities: readonly Identity[]): Promise<Identity | undefined> {
+async function authorIdentity(
+  server: Server,
+  author: Address,
+  identities: readonly Identity[],
+): Promise<Identity | undefined> {
   const identity = identityFor(author, identities);
   if (identity !== undefined) return identity;
 
@@ -345,7 +349,8 @@ export async function readDraft(
   if (emails === null || Object.values(email?.bodyValues ?? {}).some(({ isTruncated }) => isTruncated))
     throw new Refusal(words.tooLargeToOpen);
   if (email === undefined) throw new Refusal(words.draftGone);
-  if (/^multipart\/encrypted|enveloped-data/i.test(fieldOf(email, 'Content-Type') ?? '')) throw new Refusal(words.encrypted);
+  if (/^multipart\/encrypted|enveloped-data/i.test(fieldOf(email, 'Content-Type') ?? ''))
+    throw new Refusal(words.encrypted);
   if (identities.length === 0) throw new Refusal(words.noIdentity);
 
   const author = email.from?.[0];

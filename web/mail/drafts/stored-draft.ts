@@ -4,7 +4,16 @@ import type { Address, BodyPart, Identity, MessageView } from '../data/objects.t
 import { contentTypeOf, textOfPart } from '../html/text.ts';
 import { isTextPart } from '../read/files.ts';
 import { type AddressField, type Attachment, type Draft, newDraft, randomId } from './draft.ts';
-import { type Notes, notesOf, quoteEnd, quoteStart, refersTo, type StoredEmail, versionProperties, withLineFeeds } from './draft-email.ts';
+import {
+  type Notes,
+  notesOf,
+  quoteEnd,
+  quoteStart,
+  refersTo,
+  type StoredEmail,
+  versionProperties,
+  withLineFeeds,
+} from './draft-email.ts';
 
 /** The header fields that carry a choice which the user has made in another client. */
 const optionFields = {
@@ -67,12 +76,16 @@ export function filesToSend({ files, isSigned }: Pick<MessageView, 'files' | 'is
 const htmlOfLines = (text: string): string => `<div>${escapeHtml(text).replaceAll('\n', '<br>')}</div>`;
 
 export const fieldOf = ({ headers }: DraftEmail, name: string): string | undefined =>
-  headers.find((each) => each.name.toLowerCase() === name.toLowerCase())?.value.replace(/\s+/g, ' ').trim();
+  headers
+    .find((each) => each.name.toLowerCase() === name.toLowerCase())
+    ?.value.replace(/\s+/g, ' ')
+    .trim();
 
 function optionsOf(email: DraftEmail, from: Address): Record<string, string> {
   const options: Record<string, string> = {};
   // Thunderbird writes the request for a receipt only when it sends.
-  if (/\breceipt=[1-9]/.test(fieldOf(email, 'X-Mozilla-Draft-Info') ?? '')) options[optionFields.receipt[0]!] = from.email;
+  if (/\breceipt=[1-9]/.test(fieldOf(email, 'X-Mozilla-Draft-Info') ?? ''))
+    options[optionFields.receipt[0]!] = from.email;
   for (const name of Object.values(optionFields).flat()) {
     const value = fieldOf(email, name) ?? '';
     const isDefault = optionFields.priority.includes(name) && /^(?:3|normal)/i.test(value);
@@ -125,7 +138,8 @@ function contentOf(email: DraftEmail, accountId: string, makeEditable: MakeEdita
   if (notes !== null) for (const part of view.inline) pictures.set(part, part.cid!);
 
   const valueOf = ({ partId }: BodyPart): string => withLineFeeds(email.bodyValues[partId ?? '']?.value ?? '');
-  const textOf = (part: BodyPart): string => (/flowed/i.test(contentTypeOf(part)) ? textOfPart(email, part) : valueOf(part));
+  const textOf = (part: BodyPart): string =>
+    /flowed/i.test(contentTypeOf(part)) ? textOfPart(email, part) : valueOf(part);
   const htmlOf = (part: BodyPart): string => {
     if (part.type === 'text/html') return notes === null ? makeEditable(valueOf(part), pictures) : valueOf(part);
     return isTextPart(part) ? htmlOfLines(textOf(part)) : `<img src="cid:${escapeHtml(pictures.get(part)!)}">`;
@@ -147,7 +161,12 @@ export function identityFor({ email }: Address, identities: readonly Identity[])
   return candidates.map((each) => identities.find((one) => one.email.toLowerCase() === each)).find(Boolean);
 }
 
-export function draftOf(email: DraftEmail, accountId: string, sender: Pick<Draft, 'identityId' | 'from'>, makeEditable: MakeEditable): Draft {
+export function draftOf(
+  email: DraftEmail,
+  accountId: string,
+  sender: Pick<Draft, 'identityId' | 'from'>,
+  makeEditable: MakeEditable,
+): Draft {
   const listed = (field: AddressField): Address[] => (email[field] ?? []).filter((each) => each.email !== '');
   const typed = (field: AddressField): string =>
     (email[field] ?? []).flatMap((each) => (each.email === '' ? (each.name ?? []) : [])).join(', ');

@@ -9,7 +9,7 @@ import { type Action, act, type Target } from '../data/actions.ts';
 import { jmapResponses } from '../data/jmap.ts';
 import { type MailList, type Row, useList } from '../data/list.ts';
 import { store } from '../data/store.ts';
-import { emailsOfThread } from '../data/threads.ts';
+import { emailsOfThread, isDraft } from '../data/threads.ts';
 import type { Email, Folder } from '../data/objects.ts';
 import { currentRoute, go, type Route, useRoute } from '../routes.ts';
 import { words } from '../words.ts';
@@ -211,8 +211,7 @@ export class ListController {
     this.select('none');
     this.placeCursor(index);
     const { email, emails } = row;
-    if (email.keywords.$draft && emails.length === 1 && email.accountId === store.ownId)
-      compose({ kind: 'draft', email });
+    if (isDraft(email) && emails.length === 1 && email.accountId === store.ownId) compose({ kind: 'draft', email });
     else go(this.routeTo(row));
     this.sync();
   }

@@ -5,6 +5,7 @@ import { attempt, Avatar } from '../controls.ts';
 import type { Row } from '../data/list.ts';
 import { prefetchMessages } from '../data/messages.ts';
 import { store } from '../data/store.ts';
+import { isDraft } from '../data/threads.ts';
 import type { Address, Folder } from '../data/objects.ts';
 import { startDrag } from '../folders/drag.ts';
 import { dateAndTime, folderName, formatNumber, fullDate, shortDate } from '../format.ts';
@@ -173,7 +174,7 @@ function firstLine(row: Row, people: ReturnType<typeof participantsOf>, sendAt: 
     name === null ? ' … ' : [at > 0 && all[at - 1] !== null && ', ', h('bdi', null, name.slice(0, 100))],
   );
   const nobody = people.areRecipients ? noRecipient : noSender;
-  const hasDraft = emails.some(({ keywords }) => keywords.$draft);
+  const hasDraft = emails.some(isDraft);
   return h(
     'div',
     { class: 'list-line' },

@@ -9,6 +9,7 @@ import { Avatar, IconButton, Menu, type MenuItem } from '../controls.ts';
 import { type Action, act } from '../data/actions.ts';
 import { cachedMessage, loadMessage, parseMessage, prefetchMessages } from '../data/messages.ts';
 import { store } from '../data/store.ts';
+import { isDraft } from '../data/threads.ts';
 import type { Address, BodyPart, Email, Message } from '../data/objects.ts';
 import { addressText, dateAndTime, fullDate, nameOf, shortDate } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
@@ -21,8 +22,6 @@ import { MessageBody } from './body.ts';
 import { addressFields, chosenVersion, isAlwaysAllowed, isIn, switchVersion } from './content.ts';
 
 const summaryNamesMax = 8;
-
-export const isDraft = (email: Email): boolean => email.keywords.$draft === true;
 
 const isMe = ({ email }: Address): boolean =>
   store.identities.some((identity) => identity.email.toLowerCase() === email.toLowerCase());
@@ -67,6 +66,9 @@ function menuItems(
     go({ threadId: null });
   };
   return [
+    isIn(email, 'drafts') &&
+      !isDraft(email) &&
+      item('compose', words.read.editDraft, () => compose({ kind: 'draft', email })),
     ...(isDraft(email) ? [] : [...writing, '-' as const]),
     rights?.maySetSeen === true && item('unread', menu.markUnread, markUnread),
     rights?.maySetKeywords === true &&

@@ -8,7 +8,7 @@ import { attempt, IconButton } from '../controls.ts';
 import { act } from '../data/actions.ts';
 import { cachedMessage, loadMessage } from '../data/messages.ts';
 import { store } from '../data/store.ts';
-import { useThread } from '../data/threads.ts';
+import { useThread, isDraft } from '../data/threads.ts';
 import type { Email, Folder } from '../data/objects.ts';
 import { useSendTimes } from '../drafts/scheduled.ts';
 import { folderName } from '../format.ts';
@@ -19,7 +19,7 @@ import { subjectChanges } from '../subjects.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
 import { chosenVersion } from './content.ts';
-import { hasOtherRecipients, isDraft, MessageCard } from './message.ts';
+import { hasOtherRecipients, MessageCard } from './message.ts';
 
 interface ThreadProps {
   readonly accountId: string;

@@ -36,8 +36,17 @@ export function changeSender(keeper: DraftKeeper, editor: Editor | null, { ident
     ...(identity.bcc ?? []),
   ]);
   // A request for a receipt must not reveal the old address.
-  const options = Object.entries(keeper.draft.options ?? {}).map(([name, value]) => [name, meaningOf(name, value) === 'receipt' ? from.email : value]);
-  keeper.update({ identityId: identity.id, from, replyTo: identity.replyTo ?? [], bcc, options: Object.fromEntries(options) });
+  const options = Object.entries(keeper.draft.options ?? {}).map(([name, value]) => [
+    name,
+    meaningOf(name, value) === 'receipt' ? from.email : value,
+  ]);
+  keeper.update({
+    identityId: identity.id,
+    from,
+    replyTo: identity.replyTo ?? [],
+    bcc,
+    options: Object.fromEntries(options),
+  });
   if (editor !== null) return editor.replaceSignature(signatureHtml(old), signatureHtml(identity));
   const [{ text }, before, after] = [keeper.draft, signatureText(old), signatureText(identity)];
   keeper.update({ text: before === '' && after !== '' ? `${text}\n\n${after}` : replaced(text, before, after) });
@@ -46,7 +55,9 @@ export function changeSender(keeper: DraftKeeper, editor: Editor | null, { ident
 /** Makes ordinary files of the pictures in `html`, except for those that `keptHtml` shows. */
 function listPictures(keeper: DraftKeeper, html: string, keptHtml = ''): void {
   const isLost = (file: Attachment): boolean => isShownIn(html, file) && !isShownIn(keptHtml, file);
-  keeper.update({ attachments: keeper.draft.attachments.map((file) => (isLost(file) ? { ...file, cid: null } : file)) });
+  keeper.update({
+    attachments: keeper.draft.attachments.map((file) => (isLost(file) ? { ...file, cid: null } : file)),
+  });
 }
 
 export async function switchFormat(keeper: DraftKeeper): Promise<void> {

@@ -106,7 +106,10 @@ export function Heading({ keeper, onSender }: HeadingProps): VNode<any> {
       focus('to');
     };
     const remove = h(IconButton, { icon: 'close', label: words.write.remove(value), onClick });
-    return value !== '' && h('div', { class: 'composer-row' }, h('span', null, label), h('bdi', { class: 'composer-value' }, value), remove);
+    return (
+      value !== '' &&
+      h('div', { class: 'composer-row' }, h('span', null, label), h('bdi', { class: 'composer-value' }, value), remove)
+    );
   };
   const onInput = ({ target }: Event): void => keeper.update({ subject: (target as HTMLInputElement).value });
   return h(

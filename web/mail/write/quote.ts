@@ -69,7 +69,12 @@ function isHidden(picture: HTMLElement, { size }: BodyPart): boolean {
   for (let at: HTMLElement | null = picture; at !== null; at = at.parentElement) if (isInvisible(at)) return true;
 
   const { width, height, maxWidth, maxHeight } = picture.style;
-  const lengths = [width || picture.getAttribute('width'), height || picture.getAttribute('height'), maxWidth, maxHeight];
+  const lengths = [
+    width || picture.getAttribute('width'),
+    height || picture.getAttribute('height'),
+    maxWidth,
+    maxHeight,
+  ];
   return size > spacerBytesMax && lengths.some((length) => /^[0-2](?:px)?$/.test(length ?? ''));
 }
 
@@ -190,5 +195,9 @@ export function quoteOf(message: Message, isForward: boolean): { quote: Quote; p
     ? `<div style="${clip}">${html}</div>`
     : `<blockquote type="cite" style="${quoteStyle};${clip}">${html}</blockquote>`;
   const quoted = isForward ? text : text.split('\n').map(quotedLine).join('\n');
-  return { quote: { html: `<div><div><br></div>${head}${body}</div>`, text: `${lines.join('\n')}\n${quoted}` }, pictures, isCut };
+  return {
+    quote: { html: `<div><div><br></div>${head}${body}</div>`, text: `${lines.join('\n')}\n${quoted}` },
+    pictures,
+    isCut,
+  };
 }

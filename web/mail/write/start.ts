@@ -124,7 +124,10 @@ async function answer(kind: Extract<Start, { message: unknown }>['kind'], messag
 
   // A picture that the quote does not show is a file like any other.
   const hasPictures = !(isForward && preferences().isPlainText);
-  const attach = (part: BodyPart, cid: string | null): Attachment => ({ ...attachmentOf(part, accountId, cid), name: fileNameOf(part) });
+  const attach = (part: BodyPart, cid: string | null): Attachment => ({
+    ...attachmentOf(part, accountId, cid),
+    name: fileNameOf(part),
+  });
   const attachments = [
     ...Array.from(pictures, ([part, cid]) => attach(part, hasPictures && refersTo(quote.html, cid) ? cid : null)),
     ...filesToSend(message.view).map((part) => attach(part, null)),

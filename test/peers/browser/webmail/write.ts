@@ -336,6 +336,49 @@ async function reopened(scene: Scene): Promise<void> {
   );
 }
 
+async function unshownParts(scene: Scene): Promise<void> {
+  const { page, button, to, received, address } = scene;
+  const html = `<p>[cid:photo]</p><img src="logo.png"><p style="display:none"><img src="cid:hidden"></p>`;
+  const content = multipart('mixed', [
+    multipart('related', [
+      textPart('html', html),
+      `Content-Location: logo.png\n${filePart('image/png', 'logo.png', chart)}`,
+      filePart('image/png', 'hidden.png', chart, 'hidden'),
+    ]),
+    filePart('image/png', 'photo.png', chart, 'photo'),
+  ]);
+  const signed = multipart('signed', [content, filePart('application/pgp-signature', 'signature.asc', 'signature')]);
+  await page.goto(`${scene.world.origin}/mail/inbox`);
+  await open(scene, `From: bob@example.net\nTo: ${address}\nSubject: Photos\n${signed}`, 'Photos');
+  await page.keyboard.type('feve@example.net,');
+  await to.waitFor();
+  await button('Remove quoted text').click();
+  deepEqual(filesOf(await received(() => button('Send').click())), ['hidden.png attachment', 'photo.png attachment']);
+
+  await open(scene, `From: bob@example.net\nTo: ${address}\nSubject: Snapshots\n${signed}`, 'Snapshots');
+  await page.keyboard.type('r');
+  const reply = await received(() => button('Send').click());
+  deepEqual(filesOf(reply), ['logo.png inline']);
+  deepEqual(reply.html!.match(/(?<=src="cid:)[^"]*/g), [reply.attachments[0]!.contentId!.slice(1, -1)]);
+}
+
+async function foreignDraft({ page, world, panel, button, received, address, add }: Scene): Promise<void> {
+  const html = '<style>.sum{font-weight:bold}</style><table><tr><td>Total<td class=sum>12</table><img src=cid:a%40b>';
+  const content = multipart('related', [textPart('html', html), filePart('image/png', 'chart.png', chart, 'a@b')]);
+  const raw = `From: ${address}\nTo: Team: bob@example.net;\nImportance: high\nSubject: Unfinished\n${content}`;
+  await add([{ raw, folder: 'Drafts' }]);
+  await page.goto(`${world.origin}/mail/drafts`);
+  await page.getByRole('row', { name: /Unfinished/ }).click();
+  await panel.getByText('High priority').waitFor();
+
+  const mail = await received(() => button('Send').click());
+  match(mail.html!, /<td style="font-weight: bold;">.*12.*src="cid:a@b"/s);
+  deepEqual(
+    [emailsOf(mail.to), filesOf(mail), mail.headers.find(({ key }) => key === 'importance')?.value],
+    [['bob@example.net'], ['chart.png inline'], 'high'],
+  );
+}
+
 async function uploads({ page, tab, world, panel, button, to, subject, received }: Scene): Promise<void> {
   const arrival = Promise.withResolvers<void>();
   await page.route('**/jmap/upload/**', (route) => arrival.promise.then(() => route.continue()));
@@ -383,6 +426,8 @@ const parts = {
   'a forward has the files of a shared mailbox, and no Bcc of the original': forwards,
   'mailto, plain text, the questions before sending, and sending later': questions,
   'a forward of an attached message is reopened, and keeps its pictures as plain text': reopened,
+  'a picture that the text does not show is forwarded as a file, and is not in a reply': unshownParts,
+  'the draft of another client opens without its flag, and keeps its styles': foreignDraft,
   'Send waits for an upload, and a folder or a file that is too large is refused': uploads,
   'Back closes the composer on a phone': onPhone,
 };

@@ -183,6 +183,35 @@ void test('the draft of another client keeps its parts and its thread, and Bcc r
   assert.deepEqual(await emailsIn(user, 'Drafts'), []);
 });
 
+void test('the draft of another client keeps its sender, lines, options and file types through a save', async () => {
+  const { user, device } = await begin();
+  await world.admin.json(['domain', 'add', 'any.example', '--catch-all', user.caller.facts.address]);
+  const parts = [
+    'Content-Type: text/plain; format=flowed; delsp=yes\r\n\r\nSee example.net/minu \r\ntes\r\n From me',
+    'Content-Type: text/csv; charset="koi8-r"; name=a.csv\r\n\r\n1',
+  ];
+  const fields = { From: 'shop@any.example', 'X-Priority': '1', 'Content-Type': 'multipart/mixed; boundary=b' };
+  const raw = sampleMessage(fields, `--b\r\n${parts.join('\r\n--b\r\n')}\r\n--b--`);
+  (await device.open((await user.append(raw, { folder: 'Drafts' })).emailId)).update({ subject: 'Changed' });
+  await device.settle();
+
+  const { from, text, options, attachments } = (await device.open(device.keeper.kept.baseId!)).draft;
+  assert.deepEqual(
+    [from.email, text, options, attachments.map(({ type }) => type), (await emailsIn(user, 'Drafts')).length],
+    ['shop@any.example', 'See example.net/minutes\nFrom me', { 'X-Priority': '1' }, ['text/csv; charset=koi8-r'], 1],
+  );
+});
+
+void test('received mail in Drafts is edited as a copy', async () => {
+  const { user, device, texts } = await begin();
+  for (const fields of [{}, { From: user.caller.facts.address, Received: 'by example.org' }]) {
+    const { emailId } = await user.append(sampleMessage(fields), { folder: 'Drafts' });
+    (await device.open(emailId)).update({ text: 'copy' });
+    await device.settle();
+  }
+  assert.deepEqual(await texts('Drafts'), ['Hello.', 'Hello.', 'copy', 'copy']);
+});
+
 void test('two devices keep both texts with the file, and the second is warned before it sends', async () => {
   const { user, device, keeper, expect } = await begin();
   keeper.attach(file('a.png'));
