@@ -12,6 +12,7 @@ const searchedBytesMax = 64 * 1024;
 
 const bits = {
   notWestern: 7,
+  commonSign: 4,
   punctuation: 7,
   symbol: 10,
   foreignLetter: 13,
@@ -74,7 +75,8 @@ export const utf8Sequences = /(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2
 /** Returns null for Windows-1252, UTF-8 or a mix of both. @param text one character per byte */
 export function guessCharset(text: string): string | null {
   const sample = sampleOf(text);
-  if (highBytesIn(sample) < 2 || isMostlyUtf8(sample)) return null;
+  const distinctBytes = new Set(sample.replace(/[^\x80-\xff]|\xa0/g, '')).size;
+  if (distinctBytes < 2 || isMostlyUtf8(sample)) return null;
 
   models ??= [...alphabets.flatMap((row) => alphabetModels(...row)), ...wideCharsets.map((row) => wideModel(...row))];
   const all = Buffer.from(sample, 'latin1');
@@ -131,6 +133,7 @@ function characterBits(character: string, letters: string): number {
   if (character < '\x80') return 0;
   const rank = Math.max(letters.indexOf(character), letters.indexOf(character.toLowerCase()));
   if (rank >= 0) return 3 + (5 * rank) / Math.max(letters.length, 15);
+  if ('\u00a0’©®'.includes(character)) return bits.commonSign;
   if (punctuation.test(character)) return bits.punctuation;
   if (/[\p{C}\ufffd\u2500-\u25ff]/u.test(character)) return bits.invalid;
   return /[\p{Ll}\p{Lu}]/u.test(character) ? bits.foreignLetter : bits.symbol;

@@ -100,6 +100,8 @@ export function documentText(bytes: Uint8Array, label: string | null, isHtml: bo
   const marked = unicodeStarts.find(([pattern]) => pattern.test(start))?.[1];
   if (marked !== undefined) return decoderFor(marked)!(buffer);
 
+  if (label !== null && westernCharset.test(label) && hasForeignWord(buffer)) return documentText(buffer, null, isHtml);
+
   const isOpen = label === null || (decoderFor(label) ?? unlabelledText) === unlabelledText;
   if (!isHtml || !isOpen || isUtf8(buffer)) return decodeText(buffer, label);
 
@@ -107,6 +109,14 @@ export function documentText(bytes: Uint8Array, label: string | null, isHtml: bo
   const named = metaCharset.exec(buffer.toString('latin1', 0, metaBytesMax))?.[1] ?? '';
   const isStale = wideCharset.test(named) || westernCharset.test(named) || isMostlyUtf8(buffer.toString('latin1'));
   return decodeText(buffer, isStale ? null : named);
+}
+
+/** Latin-1 is the default label of many programs. No Western word has six different accented letters in a row. */
+function hasForeignWord(bytes: Buffer): boolean {
+  const runs = isAscii(bytes) ? null : bytes.toString('latin1', 0, 4 * metaBytesMax).match(/[\x80-\xff]{6,40}/g);
+  const words = runs?.filter((run) => new Set(run).size >= 6) ?? [];
+  // One run may be a list of letters, as in a test of umlauts.
+  return words.length >= 3 && guessCharset(words.join(' ')) !== null;
 }
 
 const unicodeStarts: readonly (readonly [RegExp, string])[] = [
@@ -120,14 +130,13 @@ const metaBytesMax = 8_192;
 /** Decodes text in a code page of Windows, such as 1251. */
 export function codePageText(bytes: Uint8Array, codePage: number): string {
   if (isAscii(bytes) && !bytes.includes(0x1b)) return bufferOf(bytes).toString('latin1');
-  // Looking up an unknown name is slow, and RTF may ask for every character.
-  const isKnown = /^(?:437|737|775|8[5-7]\d|9[345]\d|125\d|10000|2[01]866|2859\d|28605|5022\d|5[14]9[34]\d)$/.test(
-    `${codePage}`,
-  );
-  if (isKnown) byCodePage[codePage] ??= decoderFor(`cp${codePage}`) ?? unlabelledText;
-  return (byCodePage[codePage] ?? unlabelledText)(bytes);
+
+  if (knownCodePage.test(`${codePage}`)) byCodePage[codePage] ??= decoderFor(`cp${codePage}`) ?? utf8OrWesternText;
+  return (byCodePage[codePage] ?? utf8OrWesternText)(bytes);
 }
 
+/** RTF may change the code page at every character, which rules out both a guess and the search for an unknown name. */
+const knownCodePage = /^(?:437|737|775|8[5-7]\d|9[345]\d|125\d|10000|2[01]866|2859\d|28605|5022\d|5[14]9[34]\d)$/;
 const byCodePage: Record<number, Decode> = {};
 
 /** True if the charset is unknown, or the bytes are not valid in it. @param text what `decodeText` has returned for them */
@@ -170,11 +179,12 @@ function unlabelledText(bytes: Uint8Array): string {
   }
   if (isUtf8(buffer)) return buffer.toString('utf8');
 
-  const text = buffer.toString('latin1');
-  const guess = guessCharset(text);
-  if (guess !== null) return decoderFor(guess)!(buffer);
-  return convertInPieces(text, /[^\x80-\xbf]|(?<=[\x80-\xbf]{3})/g, mixedText);
+  const guess = guessCharset(buffer.toString('latin1'));
+  return guess === null ? utf8OrWesternText(buffer) : decoderFor(guess)!(buffer);
 }
+
+const utf8OrWesternText: Decode = (bytes) =>
+  convertInPieces(bufferOf(bytes).toString('latin1'), /[^\x80-\xbf]|(?<=[\x80-\xbf]{3})/g, mixedText);
 
 /** A Latin-1 footer under UTF-8 text, or a character that was cut, must not garble the rest. */
 function mixedText(bytes: string): string {

@@ -5,6 +5,7 @@
  * container that is damaged or exceeds a limit stays a file.
  */
 import { fileNameOf, leavesOf } from './body-lists.ts';
+import { type Damage, damageOf, preambleOf } from './damage.ts';
 import { endingOf, isUntyped, mediaTypeOf, typeByName, typeBySignature } from './file-types.ts';
 import { isMessage, type MessageParts, openBytes, readContent } from './open-message.ts';
 import { parameterOf } from './parameters.ts';
@@ -21,7 +22,7 @@ const sampleBytes = 1024;
 const textSampleBytes = 16 * 1024;
 const enrichedBytesMax = 1024 * 1024;
 
-type ContainerKind = 'tnef' | 'signed' | 'uuencode' | 'enriched';
+type ContainerKind = 'tnef' | 'signed' | 'uuencode' | 'enriched' | 'partial';
 
 export interface OpenOptions {
   /** True leaves attached messages closed and unread. */
@@ -36,7 +37,7 @@ export interface OpenedMessage extends MessageParts {
   /** The ids of the leaves, if the tree differs from the stored one. */
   readonly ids?: ReadonlyMap<Part, string>;
   /** The multiparts that stand for containers. */
-  readonly containers?: ReadonlyMap<Part, ContainerKind>;
+  readonly containers?: ReadonlyMap<Part, ContainerKind | 'damaged'>;
   /** True if a limit has kept a container closed. */
   readonly isCut?: boolean;
 }
@@ -64,7 +65,7 @@ class ContainerOpener {
   readonly #message: MessageParts;
   readonly #options: OpenOptions;
   readonly #ids = new Map<Part, string>();
-  readonly #containers = new Map<Part, ContainerKind>();
+  readonly #containers = new Map<Part, ContainerKind | 'damaged'>();
   readonly #segments: { readonly offset: number; readonly bytes: Uint8Array }[] = [];
   readonly #used = { count: 0, bytes: 0, samples: 0, parts: 0 };
   #isCut = false;
@@ -91,6 +92,12 @@ class ContainerOpener {
     if (part.parts.length > 0) {
       const parts: Part[] = [];
       for (const each of part.parts) parts.push(await this.#walk(each, scope));
+
+      const preamble = part === scope.root ? await preambleOf(this.#message, part) : null;
+      if (preamble !== null) {
+        this.#ids.set(preamble, `${scope.idPrefix}1-0`);
+        parts.unshift(preamble);
+      }
       return parts.every((each, at) => each === part.parts[at]) ? part : { ...part, parts };
     }
 
@@ -101,6 +108,9 @@ class ContainerOpener {
     this.#ids.set(leaf, id);
 
     const isRoot = part === scope.root;
+    const damage = await damageOf(this.#message, part, isRoot);
+    if (damage !== null) return await this.#repair(leaf, damage, inner);
+
     const kind = containerKindOf(leaf) ?? (isRoot && (await this.#hasUuencode(leaf)) ? 'uuencode' : null);
     return kind === null ? leaf : await this.#openContainer(leaf, kind, inner);
   }
@@ -139,8 +149,16 @@ class ContainerOpener {
   async #openContainer(part: Part, kind: ContainerKind, scope: Scope): Promise<Part> {
     const bytes = await this.#readWithinLimits(part, scope);
     const unpacked = bytes === null ? null : await unpack(kind, bytes, part);
-    if (unpacked === null) return part;
+    return unpacked === null ? part : await this.#replace(part, kind, unpacked, scope);
+  }
 
+  async #repair(part: Part, damage: Damage, scope: Scope): Promise<Part> {
+    const raw = await this.#readWithinLimits({ ...part, contentFrom: part.headerFrom, encoding: 'binary' }, scope);
+    const entity = raw && (await import('./containers/damaged.ts')).repairPart(raw, part, damage);
+    return entity === null ? part : await this.#replace(part, 'damaged', { entity, isComplete: true }, scope);
+  }
+
+  async #replace(part: Part, kind: ContainerKind | 'damaged', unpacked: Unpacked, scope: Scope): Promise<Part> {
     const { root, isComplete } = boundedStructureOf(unpacked.entity);
     const placed = this.#place(unpacked.entity, root);
     if (placed === null) return part;
@@ -218,6 +236,9 @@ function containerKindOf(part: Part): ContainerKind | null {
     return isEnriched && part.contentTo - part.contentFrom <= enrichedBytesMax ? 'enriched' : null;
   }
 
+  // RFC 2046 §5.2.2: only the first fragment has a header.
+  if (subtype === 'partial' && parameterOf(part.parameters, 'number') === '1') return 'partial';
+
   const name = fileNameOf(part)?.toLowerCase();
   if (subtype.endsWith('ms-tnef') || name === 'winmail.dat') return 'tnef';
 
@@ -237,6 +258,8 @@ async function unpack(kind: ContainerKind, bytes: Uint8Array, part: Part): Promi
   switch (kind) {
     case 'tnef':
       return (await import('./containers/tnef.ts')).unpackTnef(bytes);
+    case 'partial':
+      return { entity: bytes, isComplete: false };
     case 'signed':
       return complete((await import('./containers/signed-data.ts')).unpackSignedData(bytes));
     case 'uuencode': {

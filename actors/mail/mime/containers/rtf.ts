@@ -1,7 +1,8 @@
 /**
  * Reads the text of an RTF document, or the HTML that Outlook has wrapped in one ([MS-OXRTFEX]). Formatting of RTF is dropped.
  *
- * It never throws, and time is linear in the input. It stops at 1,000 nested groups or 8 million characters of text.
+ * It never throws, and time is linear in the input. It stops at 1,000 nested groups, 8 million characters of text,
+ * or 250,000 groups and runs of text.
  */
 import { bufferOf, codePageText } from '../../charsets.ts';
 import { TextBuilder } from '../../long-text.ts';
@@ -26,6 +27,7 @@ export function readRtf(bytes: Uint8Array, codePage = 1252): RtfContent | null {
 
 const depthMax = 1_000;
 const charactersMax = 8_000_000;
+const piecesMax = 250_000;
 const picturesMax = 100;
 const fontsMax = 10_000;
 const instructionCharactersMax = 4_000;
@@ -84,6 +86,7 @@ class RtfReader {
   #pendingBytes = 0;
   #group: Group = { destination: 'text', font: null, substitutes: 1, isRtfOnly: false, field: null };
   #at = 0;
+  #pieces = 0;
   #codePage: number;
   #defaultFont = 0;
   #substitutesLeft = 0;
@@ -120,12 +123,14 @@ class RtfReader {
   #hasMore(): boolean {
     const depth = this.#outer.length;
     const characters = this.#text.length + (this.#group.destination === 'picture' ? 0 : this.#pendingBytes);
-    return this.#at < this.#input.length && depth > 0 && depth <= depthMax && characters < charactersMax;
+    const isWithinLimits = depth <= depthMax && characters < charactersMax && this.#pieces < piecesMax;
+    return this.#at < this.#input.length && depth > 0 && isWithinLimits;
   }
 
   #open(): void {
     this.#flush();
     this.#substitutesLeft = 0;
+    this.#pieces++;
     this.#outer.push(this.#group);
     this.#group = { ...this.#group };
   }
@@ -251,6 +256,7 @@ class RtfReader {
   }
 
   #addByte(byte: number): void {
+    if (byte <= 0x20 && this.#group.destination === 'picture') return;
     if (this.#substitutesLeft > 0) this.#substitutesLeft--;
     else if (this.#group.destination !== 'skipped') this.#pending[this.#pendingBytes++] = byte;
   }
@@ -260,8 +266,8 @@ class RtfReader {
     const bytes = this.#pending.subarray(0, this.#pendingBytes);
     const { destination, font } = this.#group;
     this.#pendingBytes = 0;
-    if (destination === 'picture')
-      return this.#addPicture(Buffer.from(bufferOf(bytes.filter((byte) => byte > 0x20)).toString('latin1'), 'hex'));
+    this.#pieces++;
+    if (destination === 'picture') return this.#addPicture(Buffer.from(bytes.toString('latin1'), 'hex'));
 
     // Tags are in the code page of the document, whatever the font.
     const fontCodePage = destination === 'tag' ? undefined : this.#codePageByFont.get(font ?? this.#defaultFont);

@@ -2,7 +2,7 @@
  * Reads a TNEF stream ([MS-OXTNEF]) into the MAPI properties of a message, its recipients and its attachments.
  *
  * It never throws, copies no value, and takes linear time. Damage costs only the rest of one attribute, or of a stream that is cut
- * off. It reads at most 200,000 attributes and values, and gives up after 100 damaged attributes.
+ * off. It reads at most 100,000 attributes and values, and stops after 100 damaged attributes.
  */
 import { codePageText } from '../../charsets.ts';
 
@@ -25,7 +25,9 @@ export const ids = {
   messageId: 0x1035,
   displayName: 0x3001,
   address: 0x3003,
+  searchKey: 0x300b,
   data: 0x3701,
+  encoding: 0x3702,
   shortFileName: 0x3704,
   fileName: 0x3707,
   linkedPath: 0x370d,
@@ -54,23 +56,27 @@ const msFrom1601To1970 = 11_644_473_600_000;
 const labelBytesMax = 8_192;
 
 export class Properties {
-  readonly #values = new Map<PropertyKey, { readonly type: number; readonly bytes: Buffer }>();
+  readonly #values = new Map<PropertyKey, { readonly type: number; readonly list: readonly Buffer[] }>();
   readonly #stream: { readonly codePage: number };
 
   constructor(stream: { readonly codePage: number }) {
     this.#stream = stream;
   }
 
-  set(key: PropertyKey, type: number, bytes: Buffer): void {
-    if (bytes.length > 0 || !this.#values.has(key)) this.#values.set(key, { type, bytes });
+  set(key: PropertyKey, type: number, list: readonly Buffer[]): void {
+    if (list[0]?.length || !this.#values.has(key)) this.#values.set(key, { type, list });
   }
 
   is(key: PropertyKey, type: keyof typeof types): boolean {
     return this.#values.get(key)?.type === types[type];
   }
 
+  list(key: PropertyKey): readonly Buffer[] {
+    return this.#values.get(key)?.list ?? [];
+  }
+
   bytes(key: PropertyKey): Buffer | null {
-    return this.#values.get(key)?.bytes.subarray(this.is(key, 'object') ? guidBytes : 0) ?? null;
+    return this.list(key)[0]?.subarray(this.is(key, 'object') ? guidBytes : 0) ?? null;
   }
 
   /** Returns null for a blank text too. */
@@ -116,7 +122,7 @@ export interface Allowance {
   damaged: number;
 }
 
-export const newAllowance = (): Allowance => ({ values: 200_000, damaged: 100 });
+export const newAllowance = (): Allowance => ({ values: 100_000, damaged: 100 });
 
 const signature = 0x22_3e_9f_78;
 const streamHeaderBytes = 6;
@@ -195,7 +201,7 @@ class TnefReader implements TnefMessage {
     const target = level === levels.message && name !== attributes.data ? this.properties : this.#attachmentFor(name);
     const simple = simpleAttributes.get(name);
 
-    if (simple !== undefined && !target.bytes(simple[0])?.length) target.set(...simple, this.#data);
+    if (simple !== undefined && !target.bytes(simple[0])?.length) target.set(...simple, [this.#data]);
     if (name === attributes.codePage) this.codePage = this.#number();
     if (name === attributes.messageProperties || name === attributes.attachmentProperties) this.#properties(target);
     if (name === attributes.from) this.#sender();
@@ -220,14 +226,12 @@ class TnefReader implements TnefMessage {
   #sender(): void {
     const nameEnd = 8 + this.#data.readUInt16LE(4);
     const address = this.#data.subarray(nameEnd, nameEnd + this.#data.readUInt16LE(6));
-    this.properties.set(ids.senderName, types.string, this.#data.subarray(8, nameEnd));
-    this.properties.set(ids.senderAddress, types.string, address.subarray(address.indexOf(':') + 1));
+    this.properties.set(ids.senderName, types.string, [this.#data.subarray(8, nameEnd)]);
+    this.properties.set(ids.senderAddress, types.string, [address.subarray(address.indexOf(':') + 1)]);
   }
 
-  /** Of several values, the first is kept. */
   #properties(target: Properties): void {
     for (let left = this.#number(); left > 0; left--) {
-      this.#count();
       const tag = this.#number();
       const key = tag >>> 16 < 0x8000 ? tag >>> 16 : this.#namedKey();
       const type = tag & 0xffff & ~multipleValues;
@@ -235,11 +239,12 @@ class TnefReader implements TnefMessage {
       if (size === undefined && !variableTypes.includes(type)) throw new RangeError('unknown type of property');
 
       const count = size === undefined || tag & multipleValues ? this.#number() : 1;
-      for (let index = 0; index < count; index++) {
-        const bytes = this.#take(size ?? this.#number());
-        if (index === 0) target.set(key, type, bytes);
-        else this.#count();
-      }
+      this.#count(Math.max(count, 1));
+      target.set(
+        key,
+        type,
+        Array.from({ length: count }, () => this.#take(size ?? this.#number())),
+      );
     }
   }
 
@@ -266,7 +271,7 @@ class TnefReader implements TnefMessage {
   }
 
   #count(values = 1): void {
+    if (values > this.#allowance.values) throw new RangeError('too many values');
     this.#allowance.values -= values;
-    if (this.#allowance.values < 0) throw new RangeError('too many values');
   }
 }

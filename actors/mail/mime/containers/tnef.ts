@@ -4,11 +4,12 @@
  * It never throws. Attached messages nest at most 5 deep, and `filesMax` bounds the parts of all of them together.
  */
 import { bufferOf, documentText } from '../../charsets.ts';
-import type { EmailAddress } from '../../header-forms.ts';
 import { foldedFieldOf, formatAddresses, formatText, formatZonedDate } from '../../header-writer.ts';
 import type { Entity } from '../write-entity.ts';
 import { expandRtf } from './compressed-rtf.ts';
 import { type ContainedFile, entityBytes, fileLeaf, filesMax, grouped, textLeaf } from './entities.ts';
+import { oleFile } from './ole-object.ts';
+import { authorOf, itemOf, recipientsOf } from './outlook-items.ts';
 import { readRtf } from './rtf.ts';
 import { ids, newAllowance, type Properties, readTnef, type TnefMessage } from './tnef-reader.ts';
 
@@ -49,6 +50,11 @@ class Converter {
 
   partsOf(message: TnefMessage, depth: number): readonly Entity[] {
     if (!message.isComplete) this.isComplete = false;
+
+    // [MS-OXOSMIME]: a signed message is its only attachment, complete with a header.
+    const signed = message.attachments.length === 1 ? signedEntityOf(message.attachments[0]!) : null;
+    if (signed !== null) return [signed];
+
     const { plain, html, files: bodyFiles } = this.#bodyOf(message);
     const files = [
       ...message.attachments.flatMap((attachment) => (this.#takeRoom() && this.#fileOf(attachment, depth)) || []),
@@ -61,8 +67,10 @@ class Converter {
     if (html !== null)
       versions.push(grouped('related', [textLeaf('html', html), ...files.filter(isRelated).map(fileLeaf)]));
 
+    const item = itemOf(message);
     return [
       ...(versions.length === 0 ? [] : [grouped('alternative', versions)]),
+      ...(item === null ? [] : [item]),
       ...files.filter((file) => !isRelated(file)).map(fileLeaf),
     ];
   }
@@ -100,7 +108,9 @@ class Converter {
       attachment.text(ids.fileName) ?? attachment.text(ids.shortFileName) ?? attachment.text(ids.displayName);
     if (bytes === null) {
       this.isComplete = false;
-      return null;
+      // A link to a file on a server has only a path.
+      const path = attachment.text(ids.linkedPath);
+      return path === null ? null : { bytes: Buffer.from(path), name: `${name ?? 'link'}.txt`, type: 'text/plain' };
     }
 
     const message = attachment.is(ids.data, 'object') && depth < depthMax ? readTnef(bytes, this.allowance) : null;
@@ -108,17 +118,35 @@ class Converter {
       this.#filesLeft -= partsPerMessage;
       const entity = grouped('mixed', this.partsOf(message, depth + 1));
       const header = headerOf(message, name) + entity.header;
-      return { bytes: entityBytes({ ...entity, header }), name: null, type: 'message/rfc822' };
+      const title = (message.properties.text(ids.subject) ?? name ?? 'message').replace(/[/\\]/g, '-');
+      return { bytes: entityBytes({ ...entity, header }), name: `${title}.eml`, type: 'message/rfc822' };
     }
 
     return {
-      bytes,
-      name,
+      ...(attachment.is(ids.data, 'object') ? oleFile(bytes, name) : { bytes: dataForkOf(attachment, bytes), name }),
       type: attachment.text(ids.mediaType),
       cid: attachment.text(ids.contentId),
       location: attachment.text(ids.contentLocation),
     };
   }
+}
+
+/** 1.2.840.113556.3.11.1 */
+const macBinary = '2a864886f714030b01';
+
+/** A file from a Mac may be wrapped in MacBinary, whose header of 128 bytes gives its length. */
+function dataForkOf(attachment: Properties, bytes: Buffer): Buffer {
+  const isWrapped =
+    attachment.bytes(ids.encoding)?.toString('hex', 0, 16) === macBinary && bytes.length > 128 && bytes[0] === 0;
+  const length = isWrapped ? bytes.readUInt32BE(83) : 0;
+  return length > 0 && 128 + length <= bytes.length ? bytes.subarray(128, 128 + length) : bytes;
+}
+
+function signedEntityOf(attachment: Properties): Entity | null {
+  const bytes = attachment.text(ids.mediaType) === 'multipart/signed' ? attachment.bytes(ids.data) : null;
+  const end = bytes?.indexOf('\r\n\r\n') ?? -1;
+  if (bytes === null || end < 0) return null;
+  return { header: bytes.toString('utf8', 0, end + 2), content: [bytes.subarray(end + 4)], is8bit: true };
 }
 
 function htmlOf(properties: Properties): string | null {
@@ -128,22 +156,6 @@ function htmlOf(properties: Properties): string | null {
   const html = documentText(properties.bytes(ids.htmlBody)!, codePage === null ? null : `cp${codePage}`, true);
   return /[^\s\0]/.test(html) ? html.replace(/\0$/, '') : null;
 }
-
-/** Exchange's own addresses, such as `/O=EXAMPLE/CN=ANN`, are left out. */
-function personOf(properties: Properties, nameId: number, ...addressIds: number[]): EmailAddress | null {
-  const name = properties.text(nameId);
-  const email = addressIds.map((id) => properties.text(id)).find((text) => /^[^\0- @]+@[^\0- @]+$/.test(text ?? ''));
-  return name === null && !email ? null : { name, email: email ?? '' };
-}
-
-const authorOf = ({ properties }: TnefMessage): EmailAddress | null =>
-  personOf(properties, ids.authorName, ids.authorSmtpAddress, ids.authorAddress) ??
-  personOf(properties, ids.senderName, ids.senderSmtpAddress, ids.senderAddress);
-
-const recipientsOf = ({ recipients }: TnefMessage, field: 'to' | 'cc'): readonly EmailAddress[] =>
-  recipients
-    .filter((recipient) => ((recipient.number(ids.recipientType) ?? 1) & 3) === (field === 'to' ? 1 : 2))
-    .flatMap((recipient) => personOf(recipient, ids.displayName, ids.smtpAddress, ids.address) ?? []);
 
 /** Several such fields still fit into the header that the structure reader takes. */
 const fieldCharactersMax = 64 * 1024;

@@ -8,10 +8,20 @@ import { bufferOf, decodeText } from '../../charsets.ts';
 import type { Entity } from '../write-entity.ts';
 import { entityBytes, fileLeaf, filesMax, grouped, textLeaf } from './entities.ts';
 
+const beginLine = /^begin [0-7]{3,6} ([^\r\n]{1,998})\r?\n/m;
+
+/** Decodes a part whose transfer encoding is uuencode. Returns null unless it is exactly one block. */
+export function uudecode(content: Buffer): Buffer | null {
+  const source = content.toString('latin1').trim();
+  const begin = beginLine.exec(source);
+  const block = begin?.index === 0 ? blockAt(source, begin[0].length) : null;
+  return block?.to === source.length ? block.bytes : null;
+}
+
 /** Returns null if the text has no file. */
 export function unpackUuencoded(bytes: Uint8Array, charset: string | null): Uint8Array | null {
   const source = bufferOf(bytes).toString('latin1');
-  const begin = /^begin [0-7]{3,6} ([^\r\n]{1,998})\r?\n/gm;
+  const begin = new RegExp(beginLine, 'gm');
   const texts: Uint8Array[] = [];
   const files: Entity[] = [];
   let textFrom = 0;
@@ -47,12 +57,15 @@ function* dataLines(source: string, from: number): Iterable<{ readonly line: str
 
 /** Lines of zeros shrink to one character when their spaces are dropped. This bounds how much a file may outgrow its text. */
 const growthMax = 4;
+const shortLinesMax = 100_000;
 
 function blockAt(source: string, from: number): { readonly bytes: Buffer; readonly to: number } | null {
   const end = /end[ \t]*(?:\r?\n|$)/y;
   let size = 0;
+  let shortLines = 0;
   end.lastIndex = from;
   for (const { line, to } of dataLines(source, from)) {
+    if (line.length < 8 && ++shortLines > shortLinesMax) return null;
     size += digitOf(line, 0);
     end.lastIndex = to;
   }

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import iconv from 'iconv-lite';
+import { documentText } from '../../../actors/mail/charsets.ts';
+import { decodeFieldBytes } from '../../../actors/mail/encoded-words.ts';
+
+const russian = 'Добрый день, высылаю договор на подпись';
+const japanese = '明日の会議の資料をお送りします';
+
+void test('text and raw header fields without a usable label are recognised', () => {
+  for (const [text, ...charsets] of [
+    [russian, 'cp1251', 'koi8-r', 'cp866'],
+    ['Договор.doc', 'cp1251', 'koi8-r'],
+    [japanese, 'shift_jis', 'euc-jp'],
+    ['请查收附件中的合同', 'gbk'],
+    ['請查收附件中的合約', 'big5'],
+    ['회의 자료를 보내드립니다', 'euc-kr'],
+    ['Dzień dobry, przesyłam umowę w załączniku, proszę o odpowiedź', 'cp1250', 'iso-8859-2'],
+    ['Děkuji, v příloze posílám účet za březen', 'cp1250'],
+    ['Καλημέρα, σας στέλνω το συμβόλαιο', 'cp1253'],
+    ['Größe: 5 m², „schön“ – à bientôt, señor', 'cp1252'],
+    ['One.\u00a0 Two.\u00a0\u00a0 \u00a0\u00a0\u00a0 Acme® ©', 'cp1252'],
+  ] as const) {
+    for (const charset of charsets) {
+      const bytes = iconv.encode(text, charset);
+      for (const label of [null, 'us-ascii', 'utf-8', 'unknown-8bit'])
+        assert.equal(documentText(bytes, label, false), text);
+      assert.equal(decodeFieldBytes(bytes.toString('latin1')), text);
+    }
+  }
+});
+
+void test('a label counts unless the bytes contradict it', () => {
+  for (const [text, charset, label] of [
+    ['Grüße', 'utf-8', 'iso-8859-1'],
+    [russian, 'utf-8', 'koi8-r'],
+    [russian, 'utf-8', 'utf-16'],
+    [russian, 'cp1251', 'iso-8859-1'],
+    [japanese, 'shift_jis', 'iso-2022-jp'],
+    ['No byte order mark', 'utf-16le', null],
+    ['Её', 'cp1251', 'windows-1251'],
+    ['Gruß“', 'cp1252', 'windows-1252'],
+    ['Test äöüÄÖÜß', 'cp1252', 'iso-8859-1'],
+  ] as const) {
+    assert.equal(documentText(iconv.encode(text, charset), label, false), text);
+  }
+  assert.match(documentText(Buffer.from('Grüß').subarray(0, -1), 'iso-8859-1', false), /^Grü/);
+});
+
+void test("HTML's own label counts where the header has none that fits", () => {
+  const html = '<META http-equiv="Content-Type" content="text/html; charset=koi8-r">я';
+  for (const [charset, label] of [
+    ['koi8-r', null],
+    ['koi8-r', 'us-ascii'],
+    ['cp1251', 'cp1251'],
+    ['utf-8', null],
+  ] as const)
+    assert.equal(documentText(iconv.encode(html, charset), label, true), html);
+});
+
+const labels = fc.constantFrom(null, 'utf-8', 'latin1', 'gbk', 'utf-16', 'utf-7', 'iso-2022-jp', 'iso-2022-kr', 'x');
+
+void test('a byte order mark wins over any label', () => {
+  const charsets = fc.constantFrom('utf-8', 'utf-16le', 'utf-16be', 'utf-32le');
+  const property = fc.property(fc.string({ unit: 'grapheme' }), charsets, labels, (text, charset, label) => {
+    assert.equal(documentText(iconv.encode(text, charset, { addBOM: true }), label, true), text);
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+void test('any bytes give a text that is no longer than they are', () => {
+  const property = fc.property(fc.uint8Array({ size: 'medium' }), labels, (bytes, label) => {
+    assert.ok(documentText(bytes, label, true).length <= bytes.length);
+  });
+  fc.assert(property, { seed: 1, numRuns: 1_000 });
+});
