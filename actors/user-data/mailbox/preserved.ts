@@ -35,6 +35,7 @@ import {
   headKey,
   type KeptRow,
   type Key,
+  messageKey,
   type MessageRow,
   type Mutable,
   removalKey,
@@ -84,6 +85,7 @@ export const purgeTimer = 'purge';
 const folderNameCharactersMax = 1_000;
 const bytesAnsweredMax = 1024 * 1024;
 const formerAddressesMax = 200;
+const releasablePageRows = 500;
 const reportStepBytesMin = 1024 * 1024;
 
 export const preservesMail = (head: HeadRow): boolean => head.isHeld === true || head.minimumsMs !== undefined;
@@ -362,9 +364,11 @@ export function undoRemoval(turn: Turn, head: HeadRow): void {
   if (state.removedMs !== null) save(turn, { ...state, removedMs: null }, true);
 }
 
+const awaitsErasure = (view: View, head: HeadRow): boolean => head.isPurging && view.get(removalKey) !== undefined;
+
 /** Counts the mail that is still in the folders of a removed mailbox. The erasure preserves it if the hold lasts. */
 function heldInFolders(view: View, head: HeadRow | undefined): Pick<Preservation, 'messages' | 'sizeBytes'> {
-  const isWaiting = head?.isHeld === true && head.isPurging && view.get(removalKey) !== undefined;
+  const isWaiting = head?.isHeld === true && awaitsErasure(view, head);
   return isWaiting ? { messages: head.messages, sizeBytes: head.usedBytes } : { messages: 0, sizeBytes: 0 };
 }
 
@@ -410,10 +414,33 @@ export function preservedMessages(view: View, { after, limit }: Query<'preserved
   return page;
 }
 
+type Releasable = readonly [cursor: string, row: Pick<PreservedRow, 'sinceMs' | 'message'>];
+
+/** Lists the preserved messages, and then those in the folders of a removed mailbox, as its erasure would preserve them. */
+function releasablePage(view: View, head: HeadRow, after: string): readonly Releasable[] {
+  const place = /^(\d+):(\d+)$/.exec(after);
+  const preserved = place === null ? pageOf(view, after, releasablePageRows) : [];
+  if (preserved.length > 0 || !awaitsErasure(view, head)) return preserved;
+
+  const from = messageKey(Number(place?.[1] ?? 0), Number(place?.[2] ?? 0));
+  const [first] = view.range({ prefix: ['m'], from, limit: 1 });
+  if (first === undefined) return [];
+
+  // One folder to a page, because its uses can take many reads.
+  const id = Number(first.key[1]);
+  const uses = usesOfFolder(view, { id, row: view.get<FolderRow>(folderKey(id))! });
+  const start = from[1] === id ? from : messageKey(id, 0);
+  const rows = view.range<MessageRow>({ prefix: ['m', id], from: start, limit: releasablePageRows });
+  return rows.map(({ key, value: message }) => {
+    const sinceMs = Object.fromEntries(uses.map((use) => [use, startOf(head, message)]));
+    return [`${id}:${Number(key[2])}`, { sinceMs, message }];
+  });
+}
+
 export function releasable(view: View, { after, minimumsMs }: Query<'releasable'>): MailboxAnswers['releasable'] {
   const head = view.get<HeadRow>(headKey);
-  const page = head === undefined ? [] : pageOf(view, after, 500);
-  const isCovered = (by: HeadRow, { sinceMs }: PreservedRow): boolean =>
+  const page = head === undefined ? [] : releasablePage(view, head, after);
+  const isCovered = (by: HeadRow, { sinceMs }: Releasable[1]): boolean =>
     Object.entries(sinceMs).some(([use, ms]) => isRunning(view, by, use, ms));
   // With `minimumsMs`, a hold changes no count, because the caller may not be allowed to know of it.
   const due = page.filter(([, row]) =>
@@ -422,10 +449,5 @@ export function releasable(view: View, { after, minimumsMs }: Query<'releasable'
       : isCovered(head!, row) && !isCovered({ ...head!, minimumsMs }, row),
   );
   const sizeBytes = due.reduce((total, [, { message }]) => total + sizeOf(message), 0);
-  const waiting = heldInFolders(view, after === '' && head?.minimumsMs === undefined ? head : undefined);
-  return {
-    messages: due.length + waiting.messages,
-    sizeBytes: sizeBytes + waiting.sizeBytes,
-    next: page.at(-1)?.[0] ?? null,
-  };
+  return { messages: due.length, sizeBytes, next: page.at(-1)?.[0] ?? null };
 }

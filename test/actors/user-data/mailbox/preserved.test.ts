@@ -192,3 +192,26 @@ void test('mail whose minimum has ended since the backup stays for a week after 
   box.advance(dayMs);
   assert.equal(box.holds.size, 0);
 });
+
+void test('previews count the mail in the folders of a removed mailbox by the minimum of each folder', () => {
+  const box = held();
+  const releasable = (terms = {}): number => {
+    let messages = 0;
+    for (let after: string | null = ''; after !== null; ) {
+      const page = box.query({ kind: 'releasable', after, ...terms });
+      messages += page.messages;
+      after = page.next;
+    }
+    return messages;
+  };
+
+  box.ask({ kind: 'setMinimums', minimumsMs: { '\\Trash': 30 * dayMs } });
+  box.deliver();
+  expunge(box, inbox);
+  for (const folder of ['INBOX', 'INBOX', 'Junk', 'Trash']) box.deliver({ folder });
+  box.ask({ kind: 'purge', address: 'ann@example.org', keepMs: dayMs });
+  assert.deepEqual([releasable(), releasable({ minimumsMs: {} })], [4, 1]);
+
+  box.advance(2 * dayMs);
+  assert.deepEqual([preserved(box).length, releasable(), releasable({ minimumsMs: {} })], [5, 4, 1]);
+});
