@@ -114,7 +114,7 @@ export function parseComponents(text: string): Component[] {
       const depth = open.findLastIndex((each) => each.name === name);
       if (depth > 0) open.length = depth;
       if (property.name === 'END') continue;
-      if (open[1]?.name === 'VCALENDAR' && /^V(?:EVENT|TODO|JOURNAL|TIMEZONE)$/.test(name)) open.length = 2;
+      if (open[1]?.name === 'VCALENDAR' && /^(?:VEVENT|VTODO|VJOURNAL|VTIMEZONE)$/.test(name)) open.length = 2;
       if (open.length > depthMax) return [];
 
       const inner: Component = { name, properties: [], components: [] };

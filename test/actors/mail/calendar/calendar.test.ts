@@ -70,7 +70,7 @@ void test('a property keeps its group, all values of its parameters, and its lin
 
 void test('a message that has only a calendar takes its preview from it', async () => {
   const raw = `Content-Type: text/calendar\r\n\r\n${fileOf('UID:1', 'SUMMARY:Caf\xc3', ' \xa9', 'LOCATION:Hall\\, east')}`;
-  assert.equal(await readPreview(await openBytes(Buffer.from(raw, 'latin1'))), 'Café Hall, east');
+  assert.equal(await readPreview(openBytes(Buffer.from(raw, 'latin1'))), 'Café Hall, east');
 });
 
 void test('usual damage hides no text', () => {
