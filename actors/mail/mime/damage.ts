@@ -1,7 +1,7 @@
 /**
  * Finds parts whose text or file is unreadable as the structure describes it. `containers/damaged.ts` repairs them for the view.
  *
- * The labels rule out most parts. Of the others, a header and a few kilobytes are read.
+ * The labels rule out most parts. Of the others, the header and one end of the text are read.
  */
 import { fileNameOf, leavesOf } from './body-lists.ts';
 import { type MessageParts, readContent } from './open-message.ts';
@@ -20,6 +20,8 @@ export type Damage =
   | 'header';
 
 const sampleBytes = 2_048;
+/** The view keeps what was read from the start of a text, so up to this size a check costs no further read. */
+const shortTextBytes = 32 * 1024;
 
 const isBodyText = (part: Part): boolean =>
   part.type === 'text' && /^(?:plain|html)$/.test(part.subtype) && fileNameOf(part) === null;
@@ -38,7 +40,7 @@ export async function damageOf(message: MessageParts, part: Part, isRoot: boolea
   if (part.subtype === 'plain' && mayHaveParts) {
     const start =
       message.decoded?.get(part) ??
-      latin1Of(await readContent(message, part, Math.min(contentTo, contentFrom + sampleBytes)));
+      latin1Of(await readContent(message, part, Math.min(contentTo, contentFrom + shortTextBytes)));
     const hasParts = firstDelimiter(start.slice(0, sampleBytes)) !== null;
     if (hasParts && !/^content-type:\s*text\//im.test(await read(headerFrom, contentFrom))) return 'boundary';
   }
@@ -47,9 +49,8 @@ export async function damageOf(message: MessageParts, part: Part, isRoot: boolea
   if (mayHoldText && strayTextAt(await read(headerFrom, contentFrom)) >= 0) return 'header';
 
   if (encoding !== 'base64') return null;
-  return /[^A-Za-z\d+/=\s]|\S \S/.test(await read(Math.max(contentFrom, contentTo - sampleBytes), contentTo))
-    ? 'base64'
-    : null;
+  const end = await read(contentTo - contentFrom > shortTextBytes ? contentTo - sampleBytes : contentFrom, contentTo);
+  return /[^A-Za-z\d+/=\s]|\S \S/.test(end.slice(-sampleBytes)) ? 'base64' : null;
 }
 
 /** True if the type, the encoding and the disposition account for the length of the header. */
