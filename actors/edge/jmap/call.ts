@@ -77,6 +77,8 @@ export interface Call {
   readonly using: ReadonlySet<string>;
   /** RFC 8620 §3.3: the ids of the records that the request has created, by creation id. */
   readonly createdIds: Map<string, string>;
+  /** True if another call of the request refers to the response of this one (RFC 8620 §3.7). */
+  readonly isReferenced: boolean;
   /**
    * Returns an account whose mailbox is prepared.
    * @throws {JmapError} `accountNotFound`, `serverUnavailable`
@@ -136,6 +138,10 @@ export const idText = z.string().max(1_000);
 
 /** RFC 8620 §1.4. It parses to milliseconds. */
 export const utcDate = z.iso.datetime().transform((text) => Date.parse(text));
+
+/** A bound in a filter. meli sends a date without a time, which stands for midnight UTC. */
+export const filterDate = z.preprocess(
+(value) => (typeof value === 'string' && value.length === 'YYYY-MM-DD'.length ? `${value}T00:00:00Z` : value), utcDate);
 
 export const formatUtcDate = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 

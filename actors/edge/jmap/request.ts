@@ -14,7 +14,7 @@ import {
 } from './call.ts';
 import { MemoryBusyError, RequestMemory, responseBytesMax } from './memory.ts';
 import { requestMsMax } from './protocol.ts';
-import { ResultReferences, type SerialisedResponse } from './result-references.ts';
+import { referencedCallIds, ResultReferences, type SerialisedResponse } from './result-references.ts';
 
 type Invocation = readonly [name: string, args: Arguments, callId: string];
 
@@ -76,6 +76,7 @@ class RequestRun {
   readonly #using: ReadonlySet<string>;
   readonly #memory: RequestMemory;
   readonly #references: ResultReferences;
+  readonly #referencedCallIds: ReadonlySet<unknown>;
   readonly #responseBytesMax = responseBytesMax();
   readonly #accounts = new Map<string, Promise<Account>>();
   readonly #untilMs: number;
@@ -87,13 +88,14 @@ class RequestRun {
     caller: Caller,
     link: CallLink,
     memory: RequestMemory,
-    { using, createdIds = {} }: JmapRequest,
+    { using, methodCalls, createdIds = {} }: JmapRequest,
   ) {
     this.#services = services;
     this.#caller = caller;
     this.#link = link;
     this.#memory = memory;
     this.#references = new ResultReferences(this.responses, memory);
+    this.#referencedCallIds = new Set(methodCalls.flatMap(([, args]) => referencedCallIds(args)));
     this.#using = new Set(using);
     this.createdIds = new Map(Object.entries(createdIds));
     this.#yieldedMs = services.clock.monotonicMs();
@@ -104,7 +106,7 @@ class RequestRun {
   async invoke([name, given, callId]: Invocation, isImplicit = false): Promise<void> {
     const { core } = this.#services;
     const following: Invocation[] = [];
-    const call = this.newCall((next, args) => void following.push([next, args, callId]));
+    const call = this.newCall((next, args) => void following.push([next, args, callId]), this.#referencedCallIds.has(callId));
     let mayHaveChanged = false;
     try {
       const { run } = methodOf(this.#services, name, isImplicit ? null : this.#using);
@@ -125,7 +127,7 @@ class RequestRun {
     for (const next of following) await this.invoke(next, true);
   }
 
-  newCall(follow: Call['follow']): Call {
+  newCall(follow: Call['follow'], isReferenced = false): Call {
     let spentBytes = 0;
     return {
       services: this.#services,
@@ -133,6 +135,7 @@ class RequestRun {
       options: { principal: this.#caller.principal },
       using: this.#using,
       createdIds: this.createdIds,
+      isReferenced,
       account: (id) => this.#account(id),
       follow,
       pause: () => this.#pause(),

@@ -12,6 +12,10 @@ const markBytes = limits.maxSizeRequest / jsonLimits.marks;
 
 const unresolved = (problem: string): JmapError => new JmapError('invalidResultReference', problem);
 
+/** Returns the ids of the calls that these arguments refer to. */
+export const referencedCallIds = (args: Arguments): unknown[] =>
+  Object.keys(args).filter((key) => key.startsWith('#')).map((key) => (args[key] as Arguments | null)?.['resultOf']);
+
 export class ResultReferences {
   readonly #responses: readonly SerialisedResponse[];
   readonly #memory: RequestMemory;

@@ -71,7 +71,8 @@ async function sessionOf(services: JmapServices, caller: Caller, baseUrl: string
   );
   const ownId = accountIdOf(facts.mailboxId);
   const accountCapabilities = { ...mailCapabilities(services, true), ...sending.account };
-  const primary = Object.keys(accountCapabilities).filter((name) => name !== capability.core);
+  // RFC 8620 §2 advises against the core capability here, but mujmap cannot read a session without it.
+  const primary = Object.keys(accountCapabilities);
   return {
     capabilities: {
       [capability.core]: { maxSizeUpload: messageBytesMax, ...limits, collationAlgorithms },

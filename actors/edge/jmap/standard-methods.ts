@@ -6,6 +6,7 @@ import {
   type Account,
   type Arguments,
   type Call,
+  capability,
   hasTooManyEntries,
   idText,
   invalidArguments,
@@ -46,6 +47,10 @@ export const setArguments = z.strictObject({
   destroy: z.array(idText).nullish(),
 });
 
+/** aerc names only the keyword when it sorts by one. */
+const withSortProperty = (given: unknown): unknown =>
+  isObject(given) && 'keyword' in given ? { property: 'hasKeyword', ...given } : given;
+
 const comparator = z.looseObject({
   property: z.string(),
   isAscending: z.boolean().nullish(),
@@ -55,7 +60,7 @@ const comparator = z.looseObject({
 const listArguments = z.strictObject({
   accountId: idText,
   filter: jsonObject.nullish(),
-  sort: z.array(comparator).max(20).nullish(),
+  sort: z.array(z.preprocess(withSortProperty, comparator)).max(20).nullish(),
   calculateTotal: z.boolean().nullish(),
 });
 
@@ -75,10 +80,16 @@ export const queryChangesArguments = listArguments.extend({
 export const tooManyObjects = (max: number): JmapError =>
   new JmapError('requestTooLarge', `A call may name at most ${max} records. Split it into several calls.`);
 
+/**
+ * The most emails or threads that a call may name. aerc ignores the limits of the session: it reads all emails of the threads on its
+ * screen in one call, and changes all marked ones in one. The webmail relies on the refusal to read only the end of a long thread.
+ */
+export const toleratedIdsMax = ({ using }: Call): number => (using.has(capability.webmail) ? limits.maxObjectsInGet : 10_000);
+
 /** Returns the distinct ids with creation ids resolved, or null for all records. */
-export function requestedIds(call: Call, ids: readonly string[] | null | undefined): readonly string[] | null {
+export function requestedIds(call: Call, ids: readonly string[] | null | undefined, max: number = limits.maxObjectsInGet): readonly string[] | null {
   if (ids == null) return null;
-  if (ids.length > limits.maxObjectsInGet) throw tooManyObjects(limits.maxObjectsInGet);
+  if (ids.length > max) throw tooManyObjects(max);
   return [...new Set(ids.map((id) => resolveId(call, id)))];
 }
 
@@ -93,7 +104,7 @@ export function getFrom<Item extends { readonly id: string }>(
   if (unknown !== undefined) throw invalidArguments(`Unknown property "${unknown.slice(0, 100)}".`);
   const names = [...new Set(['id', ...(args.properties ?? known)])] as (keyof Item)[];
   const byId = new Map(records.map((record) => [record.id, record]));
-  const ids = requestedIds(call, args.ids) ?? [...byId.keys()];
+  const ids = requestedIds(call, args.ids, toleratedIdsMax(call)) ?? [...byId.keys()];
   const found = ids.flatMap((id) => byId.get(id) ?? []);
   return {
     list: found.map((record) => Object.fromEntries(names.map((name) => [name, record[name]]))),
@@ -115,9 +126,9 @@ export class SetResults {
   #newState: string | null = null;
 
   /** @throws {JmapError} `requestTooLarge` */
-  constructor(call: Call, { ifInState, create, update, destroy }: Omit<z.output<typeof setArguments>, 'accountId'>) {
+  constructor(call: Call, { ifInState, create, update, destroy }: Omit<z.output<typeof setArguments>, 'accountId'>, max: number = limits.maxObjectsInSet) {
     const count = Object.keys(create ?? {}).length + Object.keys(update ?? {}).length + (destroy?.length ?? 0);
-    if (count > limits.maxObjectsInSet) throw tooManyObjects(limits.maxObjectsInSet);
+    if (count > max) throw tooManyObjects(max);
     this.#call = call;
     this.#ifInState = ifInState ?? null;
   }
@@ -294,8 +305,17 @@ export function matchesFilter<Condition>(filter: Filter<Condition>, test: (condi
   return filter.filters.some(matches) === (filter.operator === 'OR');
 }
 
-/** The most ids that `/query` returns. It equals what one `/get` accepts, so that a back-reference to them always works. */
+/** The most ids in a page of results. It equals what one `/get` accepts, so that a back-reference to them always works. */
 export const queryIdsMax = limits.maxObjectsInGet;
+
+/** These take under 10 MB of JSON, which fits the response of the smallest node. */
+const unpagedIdsMax = 250_000;
+
+/** Returns the most ids that a `/query` returns. aerc and meli give no `limit`, and never ask for a second page. */
+export function queryLimitOf({ isReferenced }: Call, limit: number | null | undefined): number {
+  if (limit != null) return Math.min(limit, queryIdsMax);
+  return isReferenced ? queryIdsMax : unpagedIdsMax;
+}
 
 /** Cuts the requested window out of the results. They must reach to its end. @throws {JmapError} `anchorNotFound` */
 export function windowOf(
@@ -310,7 +330,7 @@ export function windowOf(
     start = at + (anchorOffset ?? 0);
   } else if (start < 0) start += ids.length;
   start = Math.max(0, start);
-  const count = Math.min(limit ?? Infinity, queryIdsMax);
+  const count = queryLimitOf(call, limit);
   return { position: start, ids: ids.slice(start, start + count), ...(count !== limit && { limit: count }) };
 }
 

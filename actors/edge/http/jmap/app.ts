@@ -97,6 +97,13 @@ async function upload(edge: JmapHttpEdge, uploads: UserSlots, c: JmapContext): P
   );
 }
 
+/**
+ * go-jmap, the library of aerc, takes any status but 200 for a failure. It has Go's default User-Agent. Unlike other programs in Go,
+ * it labels every upload as JSON.
+ */
+const isGoJmapUpload = (c: JmapContext): boolean =>
+  c.req.header('user-agent')?.startsWith('Go-http-client/') === true && mediaTypeOf(c) === 'application/json';
+
 async function runWithBody(
   edge: JmapHttpEdge,
   c: JmapContext,
@@ -118,7 +125,7 @@ async function runWithBody(
   try {
     const reply = await received(edge.context, body, (bytes) => edge.run(login, taskOf(bytes), c.req.raw.signal));
     whenResponded(c.env, edge.holdReply(login, reply));
-    return replyResponse(c, reply);
+    return replyResponse(c, reply.status === 201 && isGoJmapUpload(c) ? { ...reply, status: 200 } : reply);
   } catch (error) {
     if (errorData(error).code !== 'requestTooLarge') throw error;
     throw limitExceeded(isUpload ? 413 : 400, limit, `The body is larger than the limit of ${body.bytesMax} bytes.`);

@@ -9,7 +9,7 @@ import {
   type MethodTable,
   parseArguments,
 } from '../call.ts';
-import { changesArguments, getArguments, getFrom, requestedIds, tooManyObjects } from '../standard-methods.ts';
+import { changesArguments, getArguments, getFrom, requestedIds, toleratedIdsMax, tooManyObjects } from '../standard-methods.ts';
 import { readThreads } from './emails.ts';
 
 /** With more, a back-reference to the ids could exceed what one `/get` accepts. */
@@ -67,7 +67,7 @@ const threadOf: Subject = ({ threadId, email, thread }) =>
 async function getThreads(call: Call, given: Arguments): Promise<object> {
   const args = parseArguments(getArguments, given);
   const account = await call.account(args.accountId);
-  const ids = requestedIds(call, args.ids) ?? (await allThreadIds(call, account));
+  const ids = requestedIds(call, args.ids, toleratedIdsMax(call)) ?? (await allThreadIds(call, account));
   const { state, threads } = await readThreads(call, account, ids);
   const records = threads.flatMap((emails, at) =>
     emails.length === 0 ? [] : [{ id: ids[at]!, emailIds: emails.map(({ id }) => id) }],

@@ -191,7 +191,9 @@ class DraftReader {
 
   #content(part: z.output<typeof partSchema>, path: string, level: number): DraftPart['content'] {
     const subParts = part.subParts?.length ? part.subParts : null;
-    const sources = Object.entries({ partId: part.partId, blobId: part.blobId, subParts }).filter(
+    // Twake Mail attaches a file of another email with the partId that it has there.
+    const partId = part.blobId != null && !this.#values.has(part.partId ?? '') ? null : part.partId;
+    const sources = Object.entries({ partId, blobId: part.blobId, subParts }).filter(
       ([, value]) => value != null,
     );
     if (sources.length !== 1)

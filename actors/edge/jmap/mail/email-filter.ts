@@ -8,7 +8,7 @@ import type { Condition } from '../../../user-data/search/index-types.ts';
 import { MailboxSearch } from '../../../user-data/search/mailbox-search.ts';
 import { withoutWildcards } from '../../../user-data/search/query-language.ts';
 import { folderIdOf } from '../accounts.ts';
-import { type Account, type Call, idText, invalidArguments, JmapError, resolveId, utcDate } from '../call.ts';
+import { type Account, type Call, filterDate, idText, invalidArguments, JmapError, resolveId } from '../call.ts';
 import { type Filter, jsonObject, parseFilter, type queryArguments } from '../standard-methods.ts';
 import { flagOf, isKeyword } from './emails.ts';
 
@@ -40,8 +40,8 @@ const size = z.int().nonnegative();
 const properties = {
   inMailbox: idText,
   inMailboxOtherThan: z.array(idText).max(10_000),
-  before: utcDate,
-  after: utcDate,
+  before: filterDate,
+  after: filterDate,
   minSize: size,
   maxSize: size,
   allInThreadHaveKeyword: keyword,

@@ -26,7 +26,7 @@ import {
   parseArguments,
 } from '../call.ts';
 import { jsonBytes } from '../memory.ts';
-import { getArguments, requestedIds, tooManyObjects } from '../standard-methods.ts';
+import { getArguments, requestedIds, toleratedIdsMax, tooManyObjects } from '../standard-methods.ts';
 import {
   contentArguments,
   defaultContentNames,
@@ -71,7 +71,28 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
   const wanted = wantedBy(args, ['id', ...(args.properties ?? [...metadataNames, ...defaultContentNames])]);
   const account = await call.account(args.accountId);
   const all = args.ids == null ? await allIds(call, account) : null;
-  const ids = all?.ids ?? requestedIds(call, args.ids)!;
+  const ids = all?.ids ?? requestedIds(call, args.ids, toleratedIdsMax(call))!;
+
+  // The rows of only one page are in memory at a time.
+  const pageSize = limits.maxObjectsInGet;
+  const pages = [await readPage(call, account, wanted, ids.slice(0, pageSize))];
+  for (let at = pageSize; at < ids.length; at += pageSize) pages.push(await readPage(call, account, wanted, ids.slice(at, at + pageSize)));
+
+  return {
+    accountId: account.id,
+    state: all?.state ?? pages[0]!.state,
+    list: pages.flatMap(({ list }) => list),
+    notFound: all === null ? pages.flatMap(({ notFound }) => notFound) : [],
+  };
+}
+
+interface Page {
+  readonly state: string;
+  readonly list: readonly Properties[];
+  readonly notFound: readonly string[];
+}
+
+async function readPage(call: Call, account: Account, wanted: Wanted, ids: readonly string[]): Promise<Page> {
   const listed = wanted.content.filter(isInSummary);
   const parts = { isBrief: wanted.content.length === 0, withSummaries: listed.length > 0 };
   const { state, emails } = await readEmails(call, account, ids, parts);
@@ -92,8 +113,7 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
     incomplete.push({ id: email.id, message: email.message, properties, isStale });
   }
   await new BodyReader(call, account, wanted, list.length > 1).complete(incomplete);
-  const notFound = all === null ? ids.filter((_, at) => emails[at] === null) : [];
-  return { accountId: account.id, state: all?.state ?? state, list, notFound };
+  return { state, list, notFound: ids.filter((_, at) => emails[at] === null) };
 }
 
 async function allIds(

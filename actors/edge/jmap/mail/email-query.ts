@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { FoundEmail } from '../../../user-data/search/engine/engine.ts';
 import { type Arguments, type Call, capability, type MethodTable, parseArguments, resolveId } from '../call.ts';
-import { queryArguments, queryIdsMax, windowOf } from '../standard-methods.ts';
+import { queryArguments, queryIdsMax, queryLimitOf, windowOf } from '../standard-methods.ts';
 import { recallList, rememberList } from './email-query-cache.ts';
 import { emailQueryChanges } from './email-query-changes.ts';
 import { type EmailQuery, emailQueryOf, queryStateOf, type Reader, readResults } from './email-results.ts';
@@ -14,6 +14,8 @@ const emailQueryArguments = queryArguments.extend({ collapseThreads: z.boolean()
 
 /** Up to this position, a folder list is read quickly enough each time. */
 const deepPosition = 1_000;
+/** The size of an id in JSON. */
+const idBytes = 30;
 
 export const emailQueryMethods: MethodTable = {
   'Email/query': { capability: capability.mail, run: emailQuery },
@@ -30,15 +32,15 @@ async function emailQuery(call: Call, given: Arguments): Promise<object> {
   const isFromEnd = anchor === null && start < 0;
   // A list is read backwards for that. The first email of a thread is known only in the forward direction.
   const isBackwards = isFromEnd && list !== null && !collapses;
-  const limit = Math.min(args.limit ?? Infinity, queryIdsMax);
+  const limit = queryLimitOf(call, args.limit);
   const endOf = (anchorAt: number): number => {
     if (isFromEnd) return isBackwards ? -start : Infinity;
     return Math.max(0, anchorAt + start) + limit;
   };
   const head = new Head(anchor, endOf, collapses, args.calculateTotal === true && list === null);
   const directed = isBackwards ? { ...query, list: { ...list, isAscending: !list.isAscending } } : query;
-  const isDeep = list !== null && anchor === null && start > deepPosition;
-  const { ids, total, ...reading } = await (isDeep ? readDeep(call, query, endOf(0)) : readHead(call, directed, head));
+  const isDeep = list !== null && anchor === null && start > deepPosition && limit <= queryIdsMax;
+  const { ids, total, ...reading } = await (isDeep ? readDeep(call, query, endOf(0)) : readHead(call, directed, head, limit));
   const window = windowOf(call, args, isBackwards ? ids.toReversed() : ids);
   return {
     accountId: query.account.id,
@@ -51,8 +53,16 @@ async function emailQuery(call: Call, given: Arguments): Promise<object> {
   };
 }
 
-async function readHead(call: Call, query: EmailQuery, head: Head) {
-  const { state, isSkewed, total } = await readResults(call, query, head);
+/** @param limit the most ids of the response. They count against the memory of the request while they are read. */
+async function readHead(call: Call, query: EmailQuery, head: Head, limit: number = queryIdsMax) {
+  const returned = (): number => Math.min(head.ids.length, limit);
+  const take = (emails: readonly FoundEmail[]): void => {
+    const before = returned();
+    head.take(emails);
+    call.spend(idBytes * (returned() - before));
+  };
+
+  const { state, isSkewed, total } = await readResults(call, query, { take, wanted: () => head.wanted() });
   return { state, isSkewed, total: total ?? head.count, ids: head.ids };
 }
 

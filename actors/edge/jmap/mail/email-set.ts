@@ -9,6 +9,7 @@ import {
   capability,
   invalidProperties,
   JmapError,
+  limits,
   type MethodTable,
   parseArguments,
   resolveId,
@@ -21,6 +22,7 @@ import {
   setArguments,
   setErrorFor,
   SetResults,
+  toleratedIdsMax,
 } from '../standard-methods.ts';
 import { createEmail } from './email-create.ts';
 import { emailGetMethods } from './email-get.ts';
@@ -32,7 +34,7 @@ const changesPerCommand = 25;
 async function setEmails(call: Call, given: Arguments): Promise<object> {
   const args = parseArguments(setArguments, given);
   const account = await call.account(args.accountId);
-  const results = new SetResults(call, args);
+  const results = new SetResults(call, args, args.create == null ? toleratedIdsMax(call) : limits.maxObjectsInSet);
   requireWritable(account);
   for (const [creationId, properties] of Object.entries(args.create ?? {}))
     await results.attempt(results.notCreated, creationId, async () =>
@@ -99,6 +101,10 @@ function setChangeOf<Item>(
   for (const [[, key, ...deeper], value] of entries ?? []) {
     if (deeper.length > 0) throw invalidPatch(`The entries of ${name} have no parts.`);
     if (key === undefined) {
+      // aerc sends a list of ids when it moves an email out of its view of all mail.
+      if (name === 'mailboxIds' && Array.isArray(value) && value.every((id) => typeof id === 'string'))
+        return { replace: bounded(name, [...new Set(value)]).map((id) => added(id, true)) };
+
       const set = jsonObject.safeParse(value ?? {}).data;
       if (set === undefined) throw invalidProperties([name], `${name} must be an object.`);
       return { replace: bounded(name, Object.entries(set)).map((entry) => added(...entry)) };

@@ -33,6 +33,8 @@ export function headerPropertyOf(property: string): HeaderProperty | null {
   if (name === undefined || !Object.hasOwn(headerForms, form)) return null;
   const lowerName = name.toLowerCase();
   const allowed = parsedForms.get(lowerName);
-  if (allowed !== undefined && form !== 'Raw' && form.replace('Grouped', '') !== allowed) return null;
+  // RFC 8621 §4.1.2.2 excludes these, but Twake Mail reads and writes them as text.
+  const isTolerated = form === 'Text' && (allowed === 'URLs' || lowerName === 'return-path');
+  if (allowed !== undefined && form !== 'Raw' && !isTolerated && form.replace('Grouped', '') !== allowed) return null;
   return { name, lowerName, form: form as HeaderForm, isAll: all !== undefined };
 }

@@ -51,10 +51,14 @@ const condition = z.strictObject({
 /** Above the limit of folders, plus the deleted ones that a mailbox remembers. */
 const allChanges = 100_000;
 
+/** Properties of Apache James, which Twake Mail asks of every server. */
+const ignoredNames: readonly string[] = ['namespace', 'rights'];
+
 async function get(call: Call, given: Arguments): Promise<object> {
   const args = parseArguments(getArguments, given);
   const { state, records } = await readMailboxes(call, await call.account(args.accountId));
-  const found = getFrom(call, args, ['id', ...settableNames, ...countNames, 'myRights'], records);
+  const properties = args.properties?.filter((name) => !ignoredNames.includes(name));
+  const found = getFrom(call, { ...args, properties }, ['id', ...settableNames, ...countNames, 'myRights'], records);
   return { accountId: args.accountId, state, ...found };
 }
 

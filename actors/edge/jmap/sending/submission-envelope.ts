@@ -43,7 +43,13 @@ const envelopeAddress = z.strictObject({
     .default(null),
 });
 
-export const envelopeSchema = z.strictObject({ mailFrom: envelopeAddress, rcptTo: z.array(envelopeAddress) });
+/** go-jmap 0.4.4, the library of aerc in Debian 13, writes `mailfrom`. An envelope with both spellings stays invalid. */
+function withStandardSpelling(envelope: unknown): unknown {
+  const { mailfrom, ...rest } = jsonObject.safeParse(envelope).data ?? {};
+  return mailfrom === undefined || 'mailFrom' in rest ? envelope : { ...rest, mailFrom: mailfrom };
+}
+
+export const envelopeSchema = z.preprocess(withStandardSpelling, z.strictObject({ mailFrom: envelopeAddress, rcptTo: z.array(envelopeAddress) }));
 
 export const invalidEmail = (properties: readonly string[], description: string): JmapError =>
   new JmapError('invalidEmail', description, { properties });

@@ -14,6 +14,7 @@ import {
   type Arguments,
   type Call,
   capability,
+  filterDate,
   formatUtcDate,
   idText,
   invalidProperties,
@@ -23,7 +24,6 @@ import {
   type MethodTable,
   parseArguments,
   resolveId,
-  utcDate,
 } from '../call.ts';
 import {
   changesArguments,
@@ -75,8 +75,8 @@ const condition = z
     emailIds: idSet,
     threadIds: idSet,
     undoStatus: z.string(),
-    before: utcDate,
-    after: utcDate,
+    before: filterDate,
+    after: filterDate,
   })
   .partial();
 

@@ -52,8 +52,10 @@ export function serveEventSource(
     'x-accel-buffering': 'no',
     'cache-control': 'no-store',
   });
+  // aerc asks for changes only after an event, so it would not show the mail that arrived while it was closed.
+  const known = closesAfterState ? stream.states : {};
   // An id without data raises no event. With it, a client that reconnects before the first event misses nothing.
-  response.write(lastEventId === undefined ? `id: ${pushStateOf(stream.states)}\n\n` : ':\n');
+  response.write(lastEventId === undefined ? `id: ${pushStateOf(known)}\n\n` : ':\n');
   wait(0);
   stream.onClose(() => {
     cancelTimer?.();
@@ -65,7 +67,7 @@ export function serveEventSource(
         clock.after(endMsMax, () => response.destroy()),
       );
   });
-  stream.start(types, lastEventId ?? stream.states, (changed, id, done) => {
+  stream.start(types, lastEventId ?? known, (changed, id, done) => {
     response.write(`event: state\nid: ${id}\ndata: ${JSON.stringify({ '@type': 'StateChange', changed })}\n\n`, done);
     if (closesAfterState) stream.close();
     else wait(0);

@@ -139,6 +139,17 @@ void describe('the HTTP routes of JMAP', () => {
     assert.equal(await world.statusWith(cy.auth), 200);
   });
 
+  void test('an upload gets status 200 instead of 201 only from the library of aerc', async () => {
+    const statusOf = async (agent: string, type: string, accountId = cy.accountId): Promise<number> =>
+      (await world.send(`/jmap/upload/${accountId}`, { ...cy.auth, 'user-agent': agent, 'content-type': type }, 'x')).status;
+
+    assert.equal(await statusOf('Go-http-client/1.1', 'application/json'), 200);
+    assert.equal(await statusOf('Go-http-client/2.0', 'application/json'), 200);
+    assert.equal(await statusOf('Go-http-client/2.0', 'message/rfc822'), 201);
+    assert.equal(await statusOf('curl/8.14.1', 'application/json'), 201);
+    assert.equal(await statusOf('Go-http-client/2.0', 'application/json', world.ann.accountId), 404);
+  });
+
   void test('an upload comes back as an inert attachment, to its uploader only', async () => {
     const { status, json } = await upload('<script>');
     assert.deepEqual([status, json.type, json.size], [201, 'text/html; charset=utf-8', 8]);

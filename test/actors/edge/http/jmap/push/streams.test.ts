@@ -57,6 +57,23 @@ void test('an event source sends the chosen types, and with Last-Event-ID what w
   assert.deepEqual(JSON.parse(parse(await current.text())[2]!), await change());
 });
 
+void test('a stream that stays open starts with the current states, unless the client has them', () => {
+  const open = (lastEventId?: string): string[] => {
+    const written: string[] = [];
+    const stream = new PushStream({ follow: () => () => {} } as any, cy.caller.facts, () => {});
+    stream.states = { A1: { Email: 'e', Mailbox: 'm' } };
+    const response: any = { writeHead() {}, write: (text: string) => written.push(text) };
+    serveEventSource(new FakeClock(), stream, response, parseEventSource({ types: 'Email' })!, lastEventId);
+    return written;
+  };
+  const idOf = (text: string): string => /^id: (.+)/m.exec(text)![1]!;
+
+  const [start = '', event = ''] = open();
+  assert.match(event, /^event: state\n.*"changed":\{"A1":\{"Email":"e"\}\}/s);
+  assert.deepEqual(open(idOf(start)), [':\n', event]);
+  assert.deepEqual(open(idOf(event)), [':\n']);
+});
+
 void test('pings keep their interval, and changes are merged for a client that does not read', () => {
   const [clock, written, unsent] = [new FakeClock(), [] as string[], [] as (() => void)[]];
   let publish!: (states: States) => void;
