@@ -70,6 +70,7 @@ export const packageOf = {
   swaks: 'swaks',
   'systemd-analyze': 'systemd',
   thunderbird: 'thunderbird',
+  tmux: 'tmux',
   unbound: 'unbound',
   WebKitWebDriver: 'webkit2gtk-driver',
   Xvfb: 'xvfb',

@@ -21,6 +21,7 @@ const programVariables: Readonly<Record<string, string>> = {
   consul: 'CONSUL',
   podman: 'DOCKER_COMPOSE',
   kubernetes: 'KUBERNETES_BIN',
+  clients: 'MAIL_CLIENTS_BIN',
 };
 /** Packages that only one need installs. Installing them later leaves the results of other steps valid. */
 const needOfPackage: Readonly<Record<string, string>> = {

@@ -63,6 +63,6 @@ void test('the commit chooses the slice, among the long files whose tools the ga
   const files = slice('one');
   assert.deepEqual(slice('one'), files);
   assert.notDeepEqual(slice('two').slice(0, 5), files.slice(0, 5));
-  const needy = files.filter((file) => /samba|garage|helm\/|peers\/image/.test(file));
+  const needy = files.filter((file) => /samba|garage|terminal-clients|helm\/|peers\/image/.test(file));
   assert.deepEqual(needy, [], 'Add a line "// No slice: REASON" to these files.');
 });
