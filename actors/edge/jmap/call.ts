@@ -141,7 +141,9 @@ export const utcDate = z.iso.datetime().transform((text) => Date.parse(text));
 
 /** A bound in a filter. meli sends a date without a time, which stands for midnight UTC. */
 export const filterDate = z.preprocess(
-(value) => (typeof value === 'string' && value.length === 'YYYY-MM-DD'.length ? `${value}T00:00:00Z` : value), utcDate);
+  (value) => (typeof value === 'string' && value.length === 'YYYY-MM-DD'.length ? `${value}T00:00:00Z` : value),
+  utcDate,
+);
 
 export const formatUtcDate = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 

@@ -106,7 +106,10 @@ class RequestRun {
   async invoke([name, given, callId]: Invocation, isImplicit = false): Promise<void> {
     const { core } = this.#services;
     const following: Invocation[] = [];
-    const call = this.newCall((next, args) => void following.push([next, args, callId]), this.#referencedCallIds.has(callId));
+    const call = this.newCall(
+      (next, args) => void following.push([next, args, callId]),
+      this.#referencedCallIds.has(callId),
+    );
     let mayHaveChanged = false;
     try {
       const { run } = methodOf(this.#services, name, isImplicit ? null : this.#using);

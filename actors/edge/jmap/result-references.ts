@@ -14,7 +14,9 @@ const unresolved = (problem: string): JmapError => new JmapError('invalidResultR
 
 /** Returns the ids of the calls that these arguments refer to. */
 export const referencedCallIds = (args: Arguments): unknown[] =>
-  Object.keys(args).filter((key) => key.startsWith('#')).map((key) => (args[key] as Arguments | null)?.['resultOf']);
+  Object.keys(args)
+    .filter((key) => key.startsWith('#'))
+    .map((key) => (args[key] as Arguments | null)?.['resultOf']);
 
 export class ResultReferences {
   readonly #responses: readonly SerialisedResponse[];

@@ -84,10 +84,15 @@ export const tooManyObjects = (max: number): JmapError =>
  * The most emails or threads that a call may name. aerc ignores the limits of the session: it reads all emails of the threads on its
  * screen in one call, and changes all marked ones in one. The webmail relies on the refusal to read only the end of a long thread.
  */
-export const toleratedIdsMax = ({ using }: Call): number => (using.has(capability.webmail) ? limits.maxObjectsInGet : 10_000);
+export const toleratedIdsMax = ({ using }: Call): number =>
+  using.has(capability.webmail) ? limits.maxObjectsInGet : 10_000;
 
 /** Returns the distinct ids with creation ids resolved, or null for all records. */
-export function requestedIds(call: Call, ids: readonly string[] | null | undefined, max: number = limits.maxObjectsInGet): readonly string[] | null {
+export function requestedIds(
+  call: Call,
+  ids: readonly string[] | null | undefined,
+  max: number = limits.maxObjectsInGet,
+): readonly string[] | null {
   if (ids == null) return null;
   if (ids.length > max) throw tooManyObjects(max);
   return [...new Set(ids.map((id) => resolveId(call, id)))];
@@ -126,7 +131,11 @@ export class SetResults {
   #newState: string | null = null;
 
   /** @throws {JmapError} `requestTooLarge` */
-  constructor(call: Call, { ifInState, create, update, destroy }: Omit<z.output<typeof setArguments>, 'accountId'>, max: number = limits.maxObjectsInSet) {
+  constructor(
+    call: Call,
+    { ifInState, create, update, destroy }: Omit<z.output<typeof setArguments>, 'accountId'>,
+    max: number = limits.maxObjectsInSet,
+  ) {
     const count = Object.keys(create ?? {}).length + Object.keys(update ?? {}).length + (destroy?.length ?? 0);
     if (count > max) throw tooManyObjects(max);
     this.#call = call;

@@ -9,7 +9,14 @@ import {
   type MethodTable,
   parseArguments,
 } from '../call.ts';
-import { changesArguments, getArguments, getFrom, requestedIds, toleratedIdsMax, tooManyObjects } from '../standard-methods.ts';
+import {
+  changesArguments,
+  getArguments,
+  getFrom,
+  requestedIds,
+  toleratedIdsMax,
+  tooManyObjects,
+} from '../standard-methods.ts';
 import { readThreads } from './emails.ts';
 
 /** With more, a back-reference to the ids could exceed what one `/get` accepts. */

@@ -193,9 +193,7 @@ class DraftReader {
     const subParts = part.subParts?.length ? part.subParts : null;
     // Twake Mail attaches a file of another email with the partId that it has there.
     const partId = part.blobId != null && !this.#values.has(part.partId ?? '') ? null : part.partId;
-    const sources = Object.entries({ partId, blobId: part.blobId, subParts }).filter(
-      ([, value]) => value != null,
-    );
+    const sources = Object.entries({ partId, blobId: part.blobId, subParts }).filter(([, value]) => value != null);
     if (sources.length !== 1)
       for (const [property] of sources.length === 0 ? [['partId']] : sources)
         this.#refuse(path + property, 'a part needs exactly one of partId, blobId and subParts');

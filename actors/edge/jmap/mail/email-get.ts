@@ -76,7 +76,8 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
   // The rows of only one page are in memory at a time.
   const pageSize = limits.maxObjectsInGet;
   const pages = [await readPage(call, account, wanted, ids.slice(0, pageSize))];
-  for (let at = pageSize; at < ids.length; at += pageSize) pages.push(await readPage(call, account, wanted, ids.slice(at, at + pageSize)));
+  for (let at = pageSize; at < ids.length; at += pageSize)
+    pages.push(await readPage(call, account, wanted, ids.slice(at, at + pageSize)));
 
   return {
     accountId: account.id,

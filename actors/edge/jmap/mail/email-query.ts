@@ -40,7 +40,9 @@ async function emailQuery(call: Call, given: Arguments): Promise<object> {
   const head = new Head(anchor, endOf, collapses, args.calculateTotal === true && list === null);
   const directed = isBackwards ? { ...query, list: { ...list, isAscending: !list.isAscending } } : query;
   const isDeep = list !== null && anchor === null && start > deepPosition && limit <= queryIdsMax;
-  const { ids, total, ...reading } = await (isDeep ? readDeep(call, query, endOf(0)) : readHead(call, directed, head, limit));
+  const { ids, total, ...reading } = await (isDeep
+    ? readDeep(call, query, endOf(0))
+    : readHead(call, directed, head, limit));
   const window = windowOf(call, args, isBackwards ? ids.toReversed() : ids);
   return {
     accountId: query.account.id,

@@ -214,7 +214,9 @@ export async function pushCapabilities(
   baseUrl: string,
 ): Promise<Record<string, object>> {
   return {
-    ...(acceptsWebSockets() && {'urn:ietf:params:jmap:websocket': { url: `${baseUrl.replace(/^http/, 'ws')}/jmap/ws`, supportsPush: true }}),
+    ...(acceptsWebSockets() && {
+      'urn:ietf:params:jmap:websocket': { url: `${baseUrl.replace(/^http/, 'ws')}/jmap/ws`, supportsPush: true },
+    }),
     'urn:ietf:params:jmap:webpush-vapid': { applicationServerKey: (await vapidKeyOf(core, random)).publicKey },
   };
 }

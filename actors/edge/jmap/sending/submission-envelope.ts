@@ -49,7 +49,10 @@ function withStandardSpelling(envelope: unknown): unknown {
   return mailfrom === undefined || 'mailFrom' in rest ? envelope : { ...rest, mailFrom: mailfrom };
 }
 
-export const envelopeSchema = z.preprocess(withStandardSpelling, z.strictObject({ mailFrom: envelopeAddress, rcptTo: z.array(envelopeAddress) }));
+export const envelopeSchema = z.preprocess(
+  withStandardSpelling,
+  z.strictObject({ mailFrom: envelopeAddress, rcptTo: z.array(envelopeAddress) }),
+);
 
 export const invalidEmail = (properties: readonly string[], description: string): JmapError =>
   new JmapError('invalidEmail', description, { properties });

@@ -65,7 +65,13 @@ void test('a query without a limit stops reading when other requests hold the me
   budget.open().take(1_000);
 
   const request = { using: [capability.mail], methodCalls: [['Email/query', inbox, '0'] as const] };
-  const { methodResponses } = await runRequest(services, ann.caller, request, undefined, new RequestMemory(budget.open()));
+  const { methodResponses } = await runRequest(
+    services,
+    ann.caller,
+    request,
+    undefined,
+    new RequestMemory(budget.open()),
+  );
   assert.equal(methodResponses[0]![1]['type'], 'serverUnavailable');
   assert.ok(reads.rows < 20_000, `read ${reads.rows} rows`);
 });
@@ -113,9 +119,11 @@ void test('aerc sorts by a keyword alone, and moves an email with a list of mail
   const { emailId: unread } = await user.append(undefined, { atMs: 1e12 });
   const { emailId: read } = await user.append(undefined, { flags: ['\\Seen'] });
   assert.deepEqual((await user.call('Email/query', { sort: [{ keyword: '$seen' }] })).ids, [unread, read]);
-  for (const name of ['Email/query', 'Mailbox/query']) assert.equal(await user.error(name, { sort: [{}] }), 'invalidArguments');
+  for (const name of ['Email/query', 'Mailbox/query'])
+    assert.equal(await user.error(name, { sort: [{}] }), 'invalidArguments');
 
-  for (const mailboxIds of [[], ['F99'], [2]]) assert.equal(await update(user, 'Email', read, { mailboxIds }), 'invalidProperties');
+  for (const mailboxIds of [[], ['F99'], [2]])
+    assert.equal(await update(user, 'Email', read, { mailboxIds }), 'invalidProperties');
   assert.equal(await update(user, 'Email', read, { mailboxIds: ['F2'] }), null);
   assert.deepEqual((await user.call('Email/get', { ids: [read] })).list[0].mailboxIds, { F2: true });
 });
@@ -135,7 +143,9 @@ void test('meli searches by a date without a time, which is midnight UTC', async
 void test('Twake Mail lists emails and folders, and other wrong properties are still refused', async () => {
   const { emailId: id } = await ann.append(sampleMessage({ 'List-Unsubscribe': '<mailto:off@example.net>' }));
   const fields = { 'header:List-Unsubscribe:asText': '<mailto:off@example.net>', 'header:List-Post:asText': null };
-  assert.deepEqual((await ann.call('Email/get', { ids: [id], properties: Object.keys(fields) })).list, [{ id, ...fields }]);
+  assert.deepEqual((await ann.call('Email/get', { ids: [id], properties: Object.keys(fields) })).list, [
+    { id, ...fields },
+  ]);
   for (const property of ['header:From:asText', 'header:Received:asText', 'header:List-Post:asDate'])
     assert.equal(await ann.error('Email/get', { ids: [id], properties: [property] }), 'invalidArguments');
 
@@ -169,7 +179,10 @@ void test('Twake Mail forwards a file with a request for a receipt, through a ne
     ['Email/set', { accountId, create: { email } }, 'c1'],
     ['EmailSubmission/set', { accountId, create: { sent: submission }, onSuccessUpdateEmail }, 'c2'],
   );
-  assert.deepEqual(responses.map(([, { notCreated }]) => notCreated), [null, null, null, null]);
+  assert.deepEqual(
+    responses.map(([, { notCreated }]) => notCreated),
+    [null, null, null, null],
+  );
   assert.deepEqual(await textsIn(world, user, 'Outbox'), []);
   assert.partialDeepStrictEqual((await reader.call('Email/get')).list[0].attachments, [{ name: 'a.csv', size: 5 }]);
 });
@@ -185,7 +198,12 @@ void test('the session offers WebSocket only with a version of Node that serves 
   const actual = process.versions.node;
   t.after(() => pretend(actual));
 
-  for (const [version, isOffered] of Object.entries({ '24.8.0': false, '24.9.0': true, '24.10.0': true, '26.0.0': true })) {
+  for (const [version, isOffered] of Object.entries({
+    '24.8.0': false,
+    '24.9.0': true,
+    '24.10.0': true,
+    '26.0.0': true,
+  })) {
     pretend(version);
     assert.equal('urn:ietf:params:jmap:websocket' in (await readSession()).capabilities, isOffered, version);
   }

@@ -141,7 +141,8 @@ void describe('the HTTP routes of JMAP', () => {
 
   void test('an upload gets status 200 instead of 201 only from the library of aerc', async () => {
     const statusOf = async (agent: string, type: string, accountId = cy.accountId): Promise<number> =>
-      (await world.send(`/jmap/upload/${accountId}`, { ...cy.auth, 'user-agent': agent, 'content-type': type }, 'x')).status;
+      (await world.send(`/jmap/upload/${accountId}`, { ...cy.auth, 'user-agent': agent, 'content-type': type }, 'x'))
+        .status;
 
     assert.equal(await statusOf('Go-http-client/1.1', 'application/json'), 200);
     assert.equal(await statusOf('Go-http-client/2.0', 'application/json'), 200);
