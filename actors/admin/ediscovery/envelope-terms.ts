@@ -4,7 +4,7 @@
  * A negated term looks only at the header, so the envelope only ever adds messages to a result.
  */
 import { allOf, header, mapTests, not, testsOf } from '../../user-data/search/conditions.ts';
-import { folded } from '../../user-data/search/fold.ts';
+import { searchForm } from '../../user-data/search/fold.ts';
 import type { Condition } from '../../user-data/search/index-types.ts';
 import type { Hit } from './hits.ts';
 
@@ -34,9 +34,9 @@ export function envelopeTerms(condition: Condition): Term[] {
 }
 
 export function matchingAddresses({ field, text }: Term, { reversePath, recipients }: Envelope): string[] {
-  const sought = folded(text);
+  const sought = searchForm(text);
   const addresses = field === 'from' ? [reversePath] : recipients;
-  return addresses.filter((address) => address !== '' && folded(`<${address}>`).includes(sought));
+  return addresses.filter((address) => address !== '' && searchForm(`<${address}>`).includes(sought));
 }
 
 /** @param envelopes by the id of the folder, each of which has one message */

@@ -3,6 +3,7 @@
  * white space make no difference (RFC 9051 §6.4.4).
  */
 import { convertInPieces, TextBuilder } from '../../mail/long-text.ts';
+import { respelled } from './spellings.ts';
 
 /** Folded at a time: normalising makes up to 18 characters of one. */
 const pieceCharacters = 64 * 1024;
@@ -38,19 +39,22 @@ export function foldedField(text: string, charactersMax = fieldCharactersMax): s
   return result.text().slice(0, charactersMax).toWellFormed();
 }
 
-/** Both the text that is searched for and the one that is searched in. */
+/** Segments store this form, and stored mail rules rely on it. Add new equivalences to `spellings.ts` instead. */
 export const folded = (text: string): string => foldedPiece(text.replaceAll(textSeparator, ' '));
+
+/** The form in which a search compares its terms and the text. */
+export const searchForm = (text: string): string => respelled(folded(text));
 
 const foldedPiece = (text: string): string => foldedLetters(text).replace(/[\x01-\x20\x7f]{2,}|[\x01-\x1f\x7f]/g, ' ');
 
-/** Returns the test `foldedField(text).includes(term)` for folded terms. Most terms need only the cheaper half of folding. */
+/** Returns a test of whether a field contains a term in `searchForm`. Most terms need only the cheaper half of folding. */
 export function termTest(text: string): (term: string) => boolean {
-  const letters = text.length <= pieceCharacters ? foldedLetters(text).toWellFormed() : null;
+  const letters = text.length <= pieceCharacters ? respelled(foldedLetters(text).toWellFormed()) : null;
   let field: string | undefined;
   return (term) => {
     if (letters !== null && !term.includes(' ')) return letters.includes(term);
     if (letters !== null && !term.split(' ').every((word) => letters.includes(word))) return false;
-    return (field ??= foldedField(text)).includes(term);
+    return (field ??= convertInPieces(foldedField(text), /[^]/g, respelled)).includes(term);
   };
 }
 

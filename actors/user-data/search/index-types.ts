@@ -26,7 +26,7 @@ export type StringColumn =
   | 'threadId'
   | `order.${Exclude<keyof OrderFacts, NumberColumn | 'uid'>}`;
 
-/** Folded texts (`fold.ts`). A term matches a field exactly if `text.includes(folded(term))`. */
+/** Folded texts (`fold.ts`). A term matches a field exactly if `respelled(text).includes(searchForm(term))`. */
 export type Texts = Readonly<Record<TextField, string>>;
 
 export interface Document extends Facts {

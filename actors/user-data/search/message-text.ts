@@ -15,7 +15,7 @@ import type { Part } from '../../mail/mime/structure.ts';
 import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
 import type { MessageFacts } from '../mailbox/protocol.ts';
 import { extractTexts } from './attachments/extract.ts';
-import { folded, joinTexts } from './fold.ts';
+import { searchForm, joinTexts } from './fold.ts';
 import { type Gap, smallBytesMax } from './gaps.ts';
 import type { TextField } from './index-types.ts';
 
@@ -143,7 +143,7 @@ export async function readField(
   return headers.flatMap((header) =>
     headerFields(header)
       .fields.filter((field) => field.name === name.toLowerCase())
-      .map(({ valueFrom, to }) => folded(headerText(header.subarray(valueFrom, to))).trim()),
+      .map(({ valueFrom, to }) => searchForm(headerText(header.subarray(valueFrom, to))).trim()),
   );
 }
 

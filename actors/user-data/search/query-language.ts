@@ -13,7 +13,7 @@ import { parseSize } from '../../../runtime/base/sizes.ts';
 import { formatIn, instantOf } from '../../../runtime/base/time-zones.ts';
 import type { Folder } from '../mailbox/protocol.ts';
 import { addressFields, anywhere, flag, header, not, range, soughtTexts } from './conditions.ts';
-import { folded } from './fold.ts';
+import { searchForm } from './fold.ts';
 import type { Condition } from './index-types.ts';
 
 export interface QueryContext {
@@ -126,7 +126,7 @@ class QueryParser {
     if (this.#take(/\(/y) !== null) return this.all(operator, depth + 1);
     const quoted = this.#take(phrase);
     const value = quoted?.trim() ?? withoutWildcards(this.#word(depth));
-    if (folded(value).trim() === '' || (quoted === null && /^[-–—)]$/.test(value))) return null;
+    if (searchForm(value).trim() === '' || (quoted === null && /^[-–—)]$/.test(value))) return null;
     if (++this.#terms > termsMax) throw tooLarge(`${termsMax} terms`);
     const condition = operator(value, this.#context, quoted !== null);
     this.#comparisons += 'conditions' in condition ? condition.conditions.length : 1;

@@ -1,6 +1,6 @@
 /** A short piece of a message's original text around the first match of a search. It is plain text on one line, without markup. */
 import { convertInPieces } from '../../mail/long-text.ts';
-import { folded, textSeparator } from './fold.ts';
+import { searchForm, textSeparator } from './fold.ts';
 
 /** Offsets in UTF-16 code units. `to` is excluded. */
 interface Match {
@@ -28,7 +28,7 @@ const windowCharacters = 4_096;
  */
 export function snippetOf(fields: readonly string[], terms: readonly string[]): Snippet {
   const sought = foldedTerms(terms);
-  // Accents and decomposed syllables make a match longer than its folded term.
+  // Accents, stretching strokes and decomposed syllables make a match longer than its folded term.
   const overlap = 4 * Math.max(0, ...sought.map((term) => term.length));
   let first = '';
   for (const source of fields.flatMap((field) => field.split(textSeparator))) {
@@ -49,7 +49,7 @@ export const withMatches = (text: string, terms: readonly string[]): Snippet => 
 });
 
 const foldedTerms = (terms: readonly string[]): string[] =>
-  [...new Set(terms.map((term) => folded(term).trim()))].filter((term) => term !== '');
+  [...new Set(terms.map((term) => searchForm(term).trim()))].filter((term) => term !== '');
 
 const onOneLine = (text: string): string =>
   text.replace(/[\u00ad\u200b\ufeff]|\u034f/g, '').replace(/[\s\p{Cc}]{2,}|[^\S ]|\p{Cc}/gu, ' ');
@@ -82,7 +82,7 @@ const splitsCharacter = (text: string, at: number): boolean => (text.codePointAt
 
 /** Yields the matches in the order of their starts, as offsets in the unfolded text. */
 function* matchesIn(text: string, terms: readonly string[]): Generator<Match> {
-  const plain = folded(text);
+  const plain = searchForm(text);
   const present = terms.filter((term) => plain.includes(term)).sort((a, b) => b.length - a.length);
   for (let at = 0; at < plain.length && present.length > 0; at++) {
     const term = present.find((each) => plain.startsWith(each, at));
@@ -90,7 +90,7 @@ function* matchesIn(text: string, terms: readonly string[]): Generator<Match> {
     // A match may end within a character that folds to several, or before an accent. It then includes the rest.
     const lastFrom = longestPrefix(text, at + term.length - 1);
     const lastTo = lastFrom + (splitsCharacter(text, lastFrom + 1) ? 2 : 1);
-    yield { from: longestPrefix(text, at), to: longestPrefix(text, folded(text.slice(0, lastTo)).length) };
+    yield { from: longestPrefix(text, at), to: longestPrefix(text, searchForm(text.slice(0, lastTo)).length) };
   }
 }
 
@@ -99,7 +99,7 @@ function longestPrefix(text: string, foldedLength: number): number {
   let [low, high] = [0, text.length];
   while (low < high) {
     const middle = (low + high + 1) >> 1;
-    if (folded(text.slice(0, middle)).length <= foldedLength) low = middle;
+    if (searchForm(text.slice(0, middle)).length <= foldedLength) low = middle;
     else high = middle - 1;
   }
   return low - Number(splitsCharacter(text, low));

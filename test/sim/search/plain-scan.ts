@@ -1,12 +1,12 @@
-/** Random mail and conditions, and a scan that judges them by the values from which the mail was written. It shares only `folded`. */
+/** Random mail and conditions, and a scan that judges them by the values from which the mail was written. It shares only `searchForm`. */
 import type { Message } from '../../../actors/user-data/mailbox/protocol.ts';
 import type { SortCriterion } from '../../../actors/user-data/search/engine/order.ts';
-import { folded } from '../../../actors/user-data/search/fold.ts';
+import { searchForm } from '../../../actors/user-data/search/fold.ts';
 import type { Condition } from '../../../actors/user-data/search/index-types.ts';
 import type { Dice } from '../../../library/simulator/random.ts';
 
 const words =
-  'invoice voice Straße strasse Łódź CAFÉ cafeteria 請求書を送ります 請求 ภาษาไทย x-ray 12.50 a@b.example 🙂 Привет on'.split(
+  'invoice voice Straße strasse Łódź CAFÉ cafeteria 請求書を送ります 請求 ภาษาไทย x-ray 12.50 a@b.example 🙂 Привет أحمد احمـد ۱۲٫۵۰ ב־12 on'.split(
     ' ',
   );
 const topics = ['apples', 'Budget', 'budget plan', 'invoice', 'Zebra'];
@@ -101,7 +101,7 @@ function numbersOf({ internalDateMs, savedMs, sizeBytes, sample }: Scanned): Rec
 
 export function matches(message: Scanned, condition: Condition): boolean {
   const has = (text: string | undefined, term: string): boolean =>
-    text !== undefined && folded(text).includes(folded(term));
+    text !== undefined && searchForm(text).includes(searchForm(term));
   switch (condition.kind) {
     case 'and':
       return condition.conditions.every((inner) => matches(message, inner));

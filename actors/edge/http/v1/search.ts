@@ -1,6 +1,6 @@
 /** Searches the caller's mailbox with a query, with single criteria, or with both. */
 import { z } from '@hono/zod-openapi';
-import { folded } from '../../../user-data/search/fold.ts';
+import { searchForm } from '../../../user-data/search/fold.ts';
 import type { Condition } from '../../../user-data/search/index-types.ts';
 import type { SearchFilter } from '../../../user-data/search/mailbox-search.ts';
 import type { ApiContext, Caller } from './api-context.ts';
@@ -123,7 +123,7 @@ function filterOf({
   if (text !== undefined) conditions.push({ kind: 'text', fields: ['content'], text });
   if (flag !== undefined) conditions.push({ kind: 'flag', flag });
   if (withoutFlag !== undefined) conditions.push({ kind: 'not', condition: { kind: 'flag', flag: withoutFlag } });
-  const sender = folded(from);
+  const sender = searchForm(from);
   for (const word of sender.match(/[\p{L}\p{N}]+/gu)?.slice(0, senderWordsMax) ?? [])
     conditions.push(inField('from', word));
   // The row has the id without the blanks of a folded line.
@@ -144,6 +144,6 @@ function filterOf({
       internalDateMs >= sinceMs &&
       internalDateMs < beforeMs &&
       (messageId === undefined || header.messageId === messageId) &&
-      folded(header.from).includes(sender),
+      searchForm(header.from).includes(sender),
   };
 }

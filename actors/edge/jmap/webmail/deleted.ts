@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { keepDeletedKey, type KeptId, noFolder, type RecoveryNote } from '../../../user-data/mailbox/protocol.ts';
 import { recoveryWarnings } from '../../../user-data/mailbox/sharing.ts';
-import { folded } from '../../../user-data/search/fold.ts';
+import { searchForm } from '../../../user-data/search/fold.ts';
 import {
   type Arguments,
   type Call,
@@ -48,7 +48,7 @@ export async function queryDeleted(call: Call, given: Arguments): Promise<object
   const keptSeconds = Number((await settingsOf(call))(keepDeletedKey)) / 1_000;
   let next = before == null ? null : keptIdOf(before);
   if (before != null && next === null) throw invalidArguments('"before" must be the "next" of an earlier response.');
-  const words = folded(text).split(' ');
+  const words = searchForm(text).split(' ');
   const found = new Map<string, object>();
   for (let page = 0; page < pagesPerCallMax && found.size < limit; page++) {
     await call.pause();
@@ -56,7 +56,7 @@ export async function queryDeleted(call: Call, given: Arguments): Promise<object
     next = answer.next;
     for (const { id, key, receivedMs, ...shown } of answer.emails) {
       if ((id[1] === noFolder) !== areDiscarded) continue;
-      const searched = folded(`${shown.from} ${shown.subject}`);
+      const searched = searchForm(`${shown.from} ${shown.subject}`);
       if (found.has(key) || !words.every((word) => searched.includes(word))) continue;
       const times = { deletedAt: formatUtcDate(id[0]), receivedAt: formatUtcDate(receivedMs) };
       found.set(key, { id: idOf(id), key, ...shown, ...times });

@@ -12,7 +12,7 @@ import { waitAtMost } from '../../../../runtime/base/waiting.ts';
 import { isKeyText } from '../../../../runtime/store/keys.ts';
 import { accounts } from '../../../directory/account/protocol.ts';
 import { localDomains } from '../../../directory/local-domain/protocol.ts';
-import { folded } from '../../../user-data/search/fold.ts';
+import { searchForm } from '../../../user-data/search/fold.ts';
 import { type Arguments, type Call, idText, type JmapServices, parseArguments } from '../call.ts';
 import { ownAccount } from '../standard-methods.ts';
 import { settingsOf } from './settings.ts';
@@ -48,7 +48,7 @@ interface Cached {
 
 const caches = new WeakMap<JmapServices['core'], LruCache<string, Cached>>();
 
-const termsOf = (text: string): string[] => folded(text).match(/[\p{L}\p{M}\p{N}]+/gu) ?? [];
+const termsOf = (text: string): string[] => searchForm(text).match(/[\p{L}\p{M}\p{N}]+/gu) ?? [];
 const localPartOf = (address: string): string => address.slice(0, address.lastIndexOf('@'));
 const wordsOf = (address: string, name: string): string =>
   ['', ...termsOf(`${name} ${localPartOf(address)}`)].join(' ');

@@ -5,7 +5,7 @@
  * entire condition is `maybe` go on to the next stage.
  */
 import { isHeaderField } from '../document.ts';
-import { folded } from '../fold.ts';
+import { searchForm } from '../fold.ts';
 import type { Condition, HeaderField, TextField } from '../index-types.ts';
 
 export const [no, maybe, yes] = [0, 1, 2];
@@ -16,7 +16,7 @@ type ConditionOf<Kind extends Condition['kind']> = Extract<Condition, { readonly
 
 /** A test that needs only the view of the folder. */
 export type ViewTest = ConditionOf<'flag' | 'folder' | 'position'>;
-/** Terms are folded. */
+/** Terms are in `searchForm`. */
 export type StringTest =
   | ConditionOf<'emailId' | 'threadId'>
   | { readonly kind: 'column'; readonly field: HeaderField; readonly term: string }
@@ -46,11 +46,11 @@ export function planOf(condition: Condition): Plan {
     case 'not':
       return negated(planOf(condition.condition));
     case 'text': {
-      const term = folded(condition.text);
+      const term = searchForm(condition.text);
       return anyOf(condition.fields.map((field) => (term === '' ? allOf([]) : { kind: 'text', field, term })));
     }
     case 'header': {
-      const [field, term] = [condition.field.toLowerCase(), folded(condition.text)];
+      const [field, term] = [condition.field.toLowerCase(), searchForm(condition.text)];
       return isHeaderField(field) ? { kind: 'column', field, term } : { kind: 'header', field, term };
     }
     default:

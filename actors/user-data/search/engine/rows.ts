@@ -4,6 +4,7 @@ import type { Message, MessageFacts, Uid } from '../../mailbox/protocol.ts';
 import { blockOf } from '../../mirror/folder-block.ts';
 import { factsOf } from '../document.ts';
 import type { Facts, NumberColumn, StringColumn } from '../index-types.ts';
+import { respelled } from '../spellings.ts';
 import { maybe, type MessageTest, no, type Verdicts, yes } from './plan.ts';
 import { allFinished, type FolderView, type SearchCore, type SearchRun } from './run.ts';
 
@@ -93,7 +94,10 @@ export function damageFor(run: SearchRun, test: MessageTest, { damage }: RowFact
 }
 
 export function matchesFacts(test: Exclude<MessageTest, { kind: 'text' | 'header' }>, facts: RowFacts): boolean {
-  if (test.kind === 'column') return facts.strings[test.field]?.includes(test.term) === true;
+  if (test.kind === 'column') {
+    const text = facts.strings[test.field];
+    return text !== null && respelled(text).includes(test.term);
+  }
   if (test.kind !== 'range') return facts.strings[test.kind] === test.id;
   const value = test.column === 'saved' ? facts.savedSeconds : facts.numbers[test.column];
   return value >= test.min && value <= test.max;

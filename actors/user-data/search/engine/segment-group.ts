@@ -4,7 +4,7 @@
  * A segment never changes and its id is random, so its cached parts and results are never stale.
  */
 import type { SegmentEntry } from '../../mailbox/protocol.ts';
-import { folded } from '../fold.ts';
+import { searchForm } from '../fold.ts';
 import type { NumberColumn, StringColumn } from '../index-types.ts';
 import { SegmentReader } from '../segment/reader.ts';
 import { maybe, type MessageTest, type StringTest, type Verdicts, yes } from './plan.ts';
@@ -75,7 +75,7 @@ async function find(reader: SegmentReader, test: StringTest): Promise<{ position
   if (test.kind === 'text') return await reader.find(test.field, test.term);
   // The index does not record which field contains a word.
   if (test.kind === 'header')
-    return { ...(await reader.find('header', test.term.trim() || folded(test.field))), isExact: false };
+    return { ...(await reader.find('header', test.term.trim() || searchForm(test.field))), isExact: false };
   if (test.kind === 'column') return { positions: await reader.match(test.field, test.term), isExact: true };
   const containing = await reader.match(test.kind, test.id);
   const ids = containing.length === 0 ? [] : await reader.strings(test.kind);

@@ -153,15 +153,77 @@ const plainOf = ({ bytes, table }: MergeInput, kind: PartKind): Buffer => decode
 export function mergeSegments(segments: readonly Uint8Array[], isLive: (id: DocumentId) => boolean): Uint8Array {
   const ids: DocumentId[] = [];
   const inputs = segments.map((bytes): MergeInput => {
-    const table = decodeTable(bufferOf(bytes), bytes.length);
-    const stored = decodeNumbers(decodePart(partOf(table, 'ids'), bytes));
+    const { table, ids: stored } = openInput(bytes);
     invariant((stored[0] ?? Infinity) > (ids.at(-1) ?? 0), 'segments are merged in the order of their ids');
     return { bytes, table, targets: Int32Array.from(stored, (id) => (isLive(id) ? ids.push(id) - 1 : -1)) };
   });
-  const liveValues = <Value>(kind: PartKind, decode: (plain: Buffer, count: number) => Iterable<Value>): Value[] =>
-    inputs.flatMap((input) =>
-      [...decode(plainOf(input, kind), input.targets.length)].filter((_, at) => input.targets[at]! >= 0),
-    );
+  return writeMerged(ids, inputs, (all) => (visit) => {
+    for (const postings of all) postings(visit);
+  });
+}
+
+/**
+ * Returns the segment with the documents of `patch` in place of its own that have the same ids.
+ * @throws {OperationError} `segmentDamaged`
+ */
+export function replaceDocuments(segment: Uint8Array, patch: Uint8Array): Uint8Array {
+  const old = openInput(segment);
+  const fresh = openInput(patch);
+  const replaced = Int32Array.from(fresh.ids, (id) => old.ids.indexOf(id));
+  invariant(!replaced.includes(-1), 'a patch has only documents of its segment');
+  const kept = Int32Array.from(old.ids.keys());
+  for (const position of replaced) kept[position] = -1;
+
+  const inputs = [
+    { ...fresh, targets: replaced },
+    { ...old, targets: kept },
+  ];
+  return writeMerged([...old.ids], inputs, ([few, many]) => interleaved(few!, many!));
+}
+
+function openInput(bytes: Uint8Array): Omit<MergeInput, 'targets'> & { readonly ids: Float64Array } {
+  const table = decodeTable(bufferOf(bytes), bytes.length);
+  return { bytes, table, ids: decodeNumbers(decodePart(partOf(table, 'ids'), bytes)) };
+}
+
+/** @param few is held in memory. It reports the words 0, 1, 2 and so on, one after the other. */
+function interleaved(few: Postings, many: Postings): Postings {
+  let positions: Int32Array = new Int32Array(256);
+  const bounds = [0];
+  let count = 0;
+  few((word, position) => {
+    positions = withIndex(positions, count);
+    positions[count++] = position;
+    bounds[word + 1] = count;
+  });
+
+  return (visit) => {
+    const cursors = Int32Array.from(bounds).subarray(0, -1);
+    const visitBelow = (word: number, limit: number): void => {
+      while (cursors[word]! < bounds[word + 1]! && positions[cursors[word]!]! < limit)
+        visit(word, positions[cursors[word]!++]!);
+    };
+    many((word, position) => {
+      if (word < cursors.length) visitBelow(word, position);
+      visit(word, position);
+    });
+    for (let word = 0; word < cursors.length; word++) visitBelow(word, Infinity);
+  };
+}
+
+function writeMerged(
+  ids: readonly DocumentId[],
+  inputs: readonly MergeInput[],
+  combine: (all: readonly Postings[]) => Postings,
+): Uint8Array {
+  const liveValues = <Value>(kind: PartKind, decode: (plain: Buffer, count: number) => ArrayLike<Value>): Value[] => {
+    const values = Array<Value>(ids.length);
+    for (const input of inputs) {
+      const own = decode(plainOf(input, kind), input.targets.length);
+      for (const [at, target] of input.targets.entries()) if (target >= 0) values[target] = own[at]!;
+    }
+    return values;
+  };
 
   const writer = new SegmentWriter();
   writer.add('ids', encodeNumbers(ids));
@@ -169,10 +231,7 @@ export function mergeSegments(segments: readonly Uint8Array[], isLive: (id: Docu
   for (const column of stringColumns) writer.add(column, encodeStrings(liveValues(column, decodeStrings)));
   for (const field of textFields) {
     const words = new WordList();
-    const all = inputs.map((input) => adoptWords(input, field, words));
-    writeField(writer, field, words, (visit) => {
-      for (const postings of all) postings(visit);
-    });
+    writeField(writer, field, words, combine(inputs.map((input) => adoptWords(input, field, words))));
   }
   return writer.finish();
 }

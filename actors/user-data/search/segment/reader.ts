@@ -1,9 +1,11 @@
 /**
  * Answers questions about one segment (`format.ts`), and reads only the parts that they need.
  *
+ * Terms are in `searchForm`, and the stored words are respelled as they are read.
  * Every method can throw `segmentDamaged`, and passes on the errors of `read`. Returned columns may be cached: do not change them.
  */
 import type { NumberColumn, StringColumn, TextField } from '../index-types.ts';
+import { innerSeparators, mayHaveVariants, respell, respelled } from '../spellings.ts';
 import {
   bufferOf,
   decodeNumbers,
@@ -17,6 +19,7 @@ import {
   readPostings,
   searchStrings,
   tableEndOf,
+  textFields,
 } from './format.ts';
 import { forEachWord, lineFeed } from './words.ts';
 
@@ -76,9 +79,11 @@ export class SegmentReader {
 
   /** Returns the ascending positions whose value contains the folded term. The empty term matches all but null. */
   async match(column: StringColumn, term: string): Promise<Uint32Array> {
-    if (term.isWellFormed()) return searchStrings(await this.#parts.load(column), this.ids.length, Buffer.from(term));
+    const count = this.ids.length;
+    if (term.isWellFormed())
+      return searchStrings(respelledColumn(await this.#parts.load(column), count), count, Buffer.from(term));
     const values = await this.strings(column);
-    return Uint32Array.from(values.keys()).filter((position) => values[position]?.includes(term));
+    return Uint32Array.from(values.keys()).filter((position) => respelled(values[position] ?? '').includes(term));
   }
 
   /** Finds the documents whose field contains the folded term. */
@@ -87,7 +92,9 @@ export class SegmentReader {
     const rounds = new Uint8Array(this.ids.length);
     if (needles.length > 0) {
       const words = await this.#parts.load(`${field}.words`);
-      for (const [round, needle] of needles.entries()) {
+      const hasCompounds = !isExact && innerSeparators.some((each) => term.includes(each) && words.includes(each));
+      for (const [round, bounded] of needles.entries()) {
+        const needle = hasCompounds ? bufferOf(bounded.filter((byte) => byte !== lineFeed)) : bounded;
         await this.#visitMatches(field, words, needle, (position) => {
           if (rounds[position] === round) rounds[position] = round + 1;
         });
@@ -98,6 +105,14 @@ export class SegmentReader {
     for (let at = rounds.indexOf(needles.length); at >= 0; at = rounds.indexOf(needles.length, at + 1))
       positions.push(at);
     return { positions: new Uint32Array(positions), isExact };
+  }
+
+  /** Returns the positions of the documents that have a word with one of the byte sequences. */
+  async findBytes(field: TextField, needles: readonly Buffer[]): Promise<Set<number>> {
+    const words = await this.#parts.load(`${field}.words`);
+    const positions = new Set<number>();
+    for (const needle of needles) await this.#visitMatches(field, words, needle, (at) => positions.add(at));
+    return positions;
   }
 
   /** Visits the postings of each word that matches the needle. */
@@ -161,6 +176,25 @@ function needlesOf(term: string): { readonly needles: Buffer[]; readonly isExact
   return { needles: longest.map((needle) => Buffer.from(needle)), isExact };
 }
 
+/** Values keep their sizes. No term contains the filler. */
+function respelledColumn(plain: Buffer, count: number): Buffer {
+  const sizes = new Uint32Array(plain.buffer, plain.byteOffset, count);
+  if (!mayHaveVariants(plain.subarray(sizes.byteLength))) return plain;
+
+  const copy = new Uint8Array(plain);
+  let at = sizes.byteLength;
+  for (const size of sizes) if (size > 0) respell(copy.subarray(at, (at += size - 1)), 0);
+  return bufferOf(copy);
+}
+
+/** Each run of words keeps its offset, and ends in empty lines if it has become shorter. */
+function respellWords(words: Buffer, postings: readonly Part[]): void {
+  for (const [index, { wordsAt }] of postings.entries()) {
+    const run = words.subarray(wordsAt, postings[index + 1]?.wordsAt);
+    if (mayHaveVariants(run)) respell(run, lineFeed);
+  }
+}
+
 class PartLoader {
   readonly table: readonly Part[];
   readonly #read: Read;
@@ -200,6 +234,8 @@ class PartLoader {
         const range = end <= this.#head.length ? this.#head.subarray(start) : await this.#read(start, end - start);
         for (const part of within) {
           const plain = decodePart(part, range, start);
+          const field = textFields.find((each) => part.kind === `${each}.words`);
+          if (field !== undefined) respellWords(plain, postingsOf(this.table, field));
           plains.set(part, plain);
           this.#cache?.set(part.offset, plain);
         }
