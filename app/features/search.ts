@@ -12,7 +12,12 @@ export default {
     if (isWitness) return null;
     const { SearchService } = await import('../../actors/operations/search-index/service.ts');
     const { isOn } = await import('../../cluster/membership/metadata/features.ts');
-    return new SearchService({ clock, log, isSupported: () => isOn(map(), '0.2.0') });
+    return new SearchService({
+      clock,
+      log,
+      isSupported: () => isOn(map(), '0.2.0'),
+      catchesUp: () => isOn(map(), '0.3.0'),
+    });
   },
   runsInRehearsal: true,
   lifeCycle: 'The search index is stored in the mailbox, and is removed with it.',

@@ -16,6 +16,7 @@ import {
   segmentBytesOf,
 } from '../../operations/search-index/protocol.ts';
 import { type IndexState, mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { outdatedMessagesOf } from '../../user-data/search/indexer/schedule.ts';
 import { byAccount } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, ifUnknown, mailboxOf, query, settingOf } from '../directory.ts';
@@ -52,6 +53,7 @@ const mailboxIndex = adminRow({
       messages: state.messages,
       // Deleted messages stay in the count until the next update.
       indexed: Math.min(state.messages, state.manifest.indexedMessages),
+      outdated: Math.min(state.messages, outdatedMessagesOf(state.manifest)),
       indexBytes: segmentBytesOf(state),
       checkpoint: state.manifest.checkpoint,
       request: request ?? null,
@@ -129,10 +131,14 @@ const index: CliRow = {
     const counts = `${formatCount(state.indexed)} of ${formatPlural(state.messages, 'message')}`;
     const pending = request?.isPending === true ? ' Indexing continues in the background.' : '';
     const note = state.enabled ? pending : ' The index is off. Turn it on with "ringpost set search.index on".';
+    const old =
+      state.outdated > 0
+        ? `\nUp to ${formatPlural(state.outdated, 'message')} from an earlier version's index will be read again.`
+        : '';
     const jmap = state.jmapBacklog == null ? '' : `\nJMAP has ${emailWorkText(state.jmapBacklog)}.`;
     await cli.print(
       state,
-      () => `${state.address}: ${counts} indexed, in ${formatSize(state.indexBytes)}.${note}${jmap}`,
+      () => `${state.address}: ${counts} indexed, in ${formatSize(state.indexBytes)}.${note}${old}${jmap}`,
     );
   },
 };

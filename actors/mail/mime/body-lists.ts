@@ -2,7 +2,6 @@
 import { decodedText, headerForms, printable } from '../header-forms.ts';
 import { extendedValueText, parameterOf } from './parameters.ts';
 import type { Parameters, Part } from './structure.ts';
-import { hasText, parameterTexts } from './text.ts';
 
 export type BodyLists = Readonly<Record<'textBody' | 'htmlBody' | 'attachments', readonly Part[]>>;
 
@@ -27,17 +26,6 @@ export function relatedRootOf({ parameters, parts }: Part): Part {
   const start = contentIdOf(parameterOf(parameters, 'start'));
   const texts = parts.filter(({ type }) => type === 'text' || type === 'multipart');
   return texts.find(({ id }) => start !== null && contentIdOf(id) === start) ?? texts[0] ?? parts[0]!;
-}
-
-/** True for a part that a mail client offers as a file. Signatures and the images that HTML embeds do not count. */
-export function hasAttachment(part: Part, isInRelated = false): boolean {
-  const { type, subtype, disposition } = part;
-  if (type === 'multipart')
-    return subtype !== 'encrypted' && part.parts.some((inner) => hasAttachment(inner, subtype === 'related'));
-  if (subtype.endsWith('-signature')) return false;
-  if (disposition?.type === 'attachment') return true;
-  if (hasText(part)) return parameterTexts(part).length > 0;
-  return !(type === 'image' && isInRelated);
 }
 
 /** Follows the algorithm that the RFC suggests. */

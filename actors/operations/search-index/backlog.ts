@@ -10,7 +10,12 @@ import type { ErrorData } from '../../../runtime/base/errors.ts';
 import { isFuture } from '../../../runtime/base/time-range.ts';
 import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { BlockId, FolderId, IndexState, ModSeq } from '../../user-data/mailbox/protocol.ts';
-import { fewMessages, hasIndexWork, searchedBlocksMax } from '../../user-data/search/indexer/schedule.ts';
+import {
+  fewMessages,
+  hasIndexWork,
+  outdatedMessagesOf,
+  searchedBlocksMax,
+} from '../../user-data/search/indexer/schedule.ts';
 import { type EmailWork, emailWorkOf, type Job } from './protocol.ts';
 
 export interface Entry {
@@ -24,6 +29,8 @@ export interface Entry {
   /** The end of the back-off. */
   notBeforeMs: number;
   unindexed: number;
+  /** Indexed by an earlier version, and not yet checked or read again. */
+  outdated: number;
   /** False if it is here only for JMAP. */
   isForIndex: boolean;
   emailWork: EmailWork | null;
@@ -44,6 +51,8 @@ export interface BacklogOptions {
   readonly isOn: boolean;
   readonly preparesEmails: boolean;
   readonly keepTextBytesMin: () => number;
+  /** True once no node writes outdated documents. */
+  readonly catchesUp: () => boolean;
 }
 
 type BackOff = Pick<Entry, 'notBeforeMs' | 'failures' | 'error'>;
@@ -100,6 +109,7 @@ export class Backlog {
     const entry = this.#entries.get(mailboxId);
     if (entry === undefined) return;
     entry.unindexed = isOn ? Math.max(0, state.messages - state.manifest.indexedMessages) : 0;
+    entry.outdated = isOn && this.#o.catchesUp() ? outdatedMessagesOf(state.manifest) : 0;
     entry.emailWork = emailWork;
     entry.isForIndex = isOn && (indexDelayMs !== null || emailWork === null);
 
@@ -149,6 +159,7 @@ export class Backlog {
       searched: [],
       notBeforeMs: 0,
       unindexed: 0,
+      outdated: 0,
       isForIndex: this.#o.isOn,
       emailWork: null,
       isUrgent: false,
@@ -231,7 +242,11 @@ export class Backlog {
     if (state.mustDrop !== null || this.isPurgeDue(state)) return soonMs;
     // The tail can wait, and must not hide other work, such as a lost segment.
     const withoutTail = { ...state, highestModSeq: manifest.checkpoint };
-    const now = { nowMs: this.#clock.nowMs(), keepTextBytesMin: this.#o.keepTextBytesMin() };
+    const now = {
+      nowMs: this.#clock.nowMs(),
+      keepTextBytesMin: this.#o.keepTextBytesMin(),
+      catchesUp: this.#o.catchesUp(),
+    };
     if (state.version !== '' && hasIndexWork(withoutTail, now)) return soonMs;
     if (changes > 0) return changes >= batchChanges ? batchMs : this.#untilRoundMs();
     return manifest.retry?.atMs == null ? null : Math.max(soonMs, manifest.retry.atMs - now.nowMs);

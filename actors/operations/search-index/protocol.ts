@@ -59,6 +59,7 @@ export interface Job {
   /** The size from which a body can move to object storage. */
   readonly keepTextBytesMin: number;
   readonly purgeDead: boolean;
+  readonly catchesUp?: boolean;
   /** Where the check of all segments continues. Undefined checks none. */
   readonly verifyFrom: number | undefined;
   /** The blocks that searches wait for, the most urgent first. */

@@ -83,6 +83,7 @@ export class Scheduler {
   #awaitsCalm = false;
   #isStopped = false;
   #indexed = 0;
+  #catchesUp: boolean | null = null;
 
   constructor(options: SchedulerOptions) {
     this.#o = options;
@@ -167,7 +168,7 @@ export class Scheduler {
     if (due.length === 0) return null;
     return {
       mailboxes: due.length,
-      unindexedMessages: due.reduce((sum, { unindexed }) => sum + unindexed, 0),
+      unindexedMessages: due.reduce((sum, { unindexed, outdated }) => sum + unindexed + outdated, 0),
       indexedMessages: this.#indexed,
       failingMailboxes: due.filter(isFailing).length,
       pausedFor: this.#o.shortage(),
@@ -195,6 +196,10 @@ export class Scheduler {
   /** Returns true if more checks wait. */
   async #tick(): Promise<boolean> {
     const nowMs = this.#o.clock.monotonicMs();
+    // The end of a rolling upgrade gives work to mailboxes that the last sweep has passed.
+    if (this.#catchesUp === false && this.#o.catchesUp()) for (const shard of this.#sweeps.keys()) this.gained(shard);
+    this.#catchesUp = this.#o.catchesUp();
+
     let checks = 0;
     for (const mailboxId of this.#changed) {
       if (checks++ === checksPerTick) break;
@@ -318,6 +323,7 @@ export class Scheduler {
       purgeDead,
       verifyFrom,
       keepTextBytesMin: this.#o.keepTextBytesMin(),
+      catchesUp: this.#o.catchesUp() && this.#o.shortage() === null,
       skipsIndex: !this.#o.isOn,
       // Only the feed shows what to purge, so searches must not keep the indexer from it.
       firstBlocks: entry.mustPurge ? [] : searched.map(({ id }) => id),

@@ -16,6 +16,8 @@ export interface SearchServiceOptions {
   readonly log: Logger;
   /** True once all nodes know the rows of the index. */
   readonly isSupported: () => boolean;
+  /** True once no node writes outdated documents. */
+  readonly catchesUp: () => boolean;
 }
 
 export class SearchService implements Service<SettingsAnswers['all']> {

@@ -26,6 +26,10 @@ export interface SegmentEntry {
   readonly created?: readonly [min: string, max: string];
   /** Since when it may contain deleted mail. */
   readonly deadSinceMs?: number;
+  /** None of its documents is outdated for that version of the reading. A merge by release 0.2.0 drops this field and the next. */
+  readonly textVersion?: number;
+  /** The number of outdated documents, and the last one that was tried or the time at which all had been tried. */
+  readonly catchUp?: { readonly left: number; readonly afterId?: number; readonly triedMs?: number };
 }
 
 /** The part of the manifest that the indexer writes. */

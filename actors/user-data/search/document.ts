@@ -4,7 +4,6 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import { headerBytesMax } from '../../mail/header-fields.ts';
 import type { HeaderFacts } from '../../mail/message.ts';
-import { hasAttachment } from '../../mail/mime/body-lists.ts';
 import { decodeOutline } from '../../mail/mime/outline.ts';
 import { isUsable, packStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
@@ -14,7 +13,7 @@ import { sentDayOf } from '../../mail/sent-date.ts';
 import { mailboxes, type MessageFacts, nullIfUnsupported } from '../mailbox/protocol.ts';
 import { folded, foldedField, textSeparator } from './fold.ts';
 import type { Document, Facts, HeaderField } from './index-types.ts';
-import type { MessageText } from './message-text.ts';
+import { filesByLabels, type MessageText } from './message-text.ts';
 import { orderFactsOf } from './order-facts.ts';
 
 type Core = Pick<CoreApi, 'readBody' | 'query'>;
@@ -43,9 +42,15 @@ export const documentOf = (facts: Facts, { header, content, attachment }: Messag
 
 /**
  * Reads nothing if the row has a structure and references. If the body is needed but damaged, the facts are those of the row.
+ * @param hasFiles without it, `hasAttachment` is NaN if it depends on the content
  * @throws {OperationError} a transient error
  */
-export async function factsOf(core: Core, mailboxId: string, message: MessageFacts): Promise<Facts> {
+export async function factsOf(
+  core: Core,
+  mailboxId: string,
+  message: MessageFacts,
+  hasFiles?: boolean,
+): Promise<Facts> {
   const { structure, header } = await completeRow(core, mailboxId, message);
   const { envelope, root } = structure;
   const order = orderFactsOf({ ...message, header }, envelope);
@@ -59,7 +64,7 @@ export async function factsOf(core: Core, mailboxId: string, message: MessageFac
       sentDay: sentDayOf(envelope.date),
       size: order.size,
       isReply: Number(order.isReply),
-      hasAttachment: Number(hasAttachment(root)),
+      hasAttachment: Number(hasFiles ?? filesByLabels(root) ?? NaN),
     },
     strings: {
       subject: column(envelope.subject),

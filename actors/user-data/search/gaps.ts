@@ -5,6 +5,7 @@
  */
 import { fieldCharactersMax, textSeparator } from './fold.ts';
 import type { Document, TextField, Texts } from './index-types.ts';
+import { textVersion } from './indexer/schedule.ts';
 
 /** The names are stored in the index and shown in exports. */
 export const gapKinds = {
@@ -12,13 +13,14 @@ export const gapKinds = {
   longText: { field: 'content', text: 'The text is longer than a search reads.' },
   manyParts: { field: 'content', text: 'The message has more parts than a search reads.' },
   unknownEncoding: { field: 'content', text: 'A text has an unknown transfer encoding.' },
-  encryptedMessage: { field: 'content', text: 'The message is encrypted, or wrapped by S/MIME.' },
-  oldIndex: { field: 'content', text: 'An earlier version indexed it, and did not record what it skipped.' },
+  encryptedMessage: { field: 'content', text: 'The message is encrypted, or its S/MIME content cannot be opened.' },
+  oldIndex: { field: 'content', text: 'An earlier version indexed it, and may have skipped some of it.' },
   encryptedFile: { field: 'attachment', text: 'A file needs a password.' },
   damagedFile: { field: 'attachment', text: 'A file is damaged, or is not in a known form of its format.' },
   unsupportedFile: { field: 'attachment', text: 'A file has a format that is not searched, such as an archive.' },
   image: { field: 'attachment', text: 'It has an image or a page without text, such as a scan.' },
-  embeddedContent: { field: 'attachment', text: 'A file has form fields, charts or other files in it.' },
+  embeddedContent: { field: 'attachment', text: 'A file has a form, or embedded content that cannot be read.' },
+  unknownFont: { field: 'attachment', text: 'A PDF file has text in an East Asian font that cannot be decoded.' },
   largeFile: { field: 'attachment', text: 'A file is too large, or needs too much memory.' },
   longFile: { field: 'attachment', text: 'The text of a file is longer than a search reads.' },
   manyFiles: { field: 'attachment', text: 'The message has more files than a search reads.' },
@@ -32,6 +34,8 @@ export const smallBytesMax = 64 * 1024;
 
 /** Every document has it, unless an earlier version has indexed it. */
 export const checkedWord = 'CHECKED';
+/** Unlike a field of the manifest, it survives a merge by an older node. */
+export const versionWord = `VERSION${'I'.repeat(textVersion)}`;
 export const gapWordStart = 'GAP';
 export const gapWord = (gap: Gap): string => `${gapWordStart}${gap.toUpperCase()}END`;
 
@@ -43,8 +47,10 @@ export function withCuts(gaps: readonly Gap[], { content, attachment }: Omit<Tex
   return [...all];
 }
 
-export function withGapWords({ texts, ...facts }: Document, gaps: readonly Gap[]): Document {
-  const attachment = [texts.attachment, checkedWord, ...withCuts(gaps, texts).map(gapWord)].join(textSeparator);
+/** @param gaps null if they are unknown */
+export function withGapWords({ texts, ...facts }: Document, gaps: readonly Gap[] | null): Document {
+  const words = gaps === null ? [] : [checkedWord, ...withCuts(gaps, texts).map(gapWord)];
+  const attachment = [texts.attachment, versionWord, ...words].join(textSeparator);
   return { ...facts, texts: { ...texts, attachment } };
 }
 

@@ -13,11 +13,13 @@ import { unpackRoot } from '../../mail/mime/packed.ts';
 import { hyphenLinesMax, levelsMax, partsMax, structureOf } from '../../mail/mime/read-structure.ts';
 import type { Part } from '../../mail/mime/structure.ts';
 import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
+import { hasFiles, openContainers, readView } from '../../mail/mime/view.ts';
 import type { MessageFacts } from '../mailbox/protocol.ts';
 import { extractTexts } from './attachments/extract.ts';
 import { searchForm, joinTexts } from './fold.ts';
 import { type Gap, smallBytesMax } from './gaps.ts';
 import type { TextField } from './index-types.ts';
+import { unflowed, unwrapped } from './wrapped-words.ts';
 
 /** Unfolded texts. Each field is a result of `joinTexts`. */
 export type MessageText = Readonly<Record<TextField, string>>;
@@ -28,6 +30,8 @@ interface ReadText extends MessageText {
   /** Those of files are known only `withAttachments`. */
   readonly gaps: readonly Gap[];
   readonly source: MessageParts;
+  /** True for a single text that contains no files. */
+  readonly isOnlyText: boolean;
 }
 
 interface TextOptions {
@@ -43,7 +47,8 @@ const partBytesMax = 4 * 1024 * 1024;
 /** Of all texts of a mail before decoding, which may leave nothing of them. */
 const textBytesMax = 8 * 1024 * 1024;
 
-type Bytes = (from: number, to: number) => Promise<Uint8Array>;
+/** A document that is labelled as text. The last form is the header of a compound file in any charset. */
+const documentStart = /^(?:%PDF-|\{\\rtf|PK\x03\x04|[^]{2,6}\x1a[^]\0{8})/;
 
 /** @throws {OperationError} `bodyMissing`, `bodyDamaged`, or a transient error */
 export async function readText(
@@ -51,7 +56,8 @@ export async function readText(
   message: MessageFacts,
   { withAttachments = false, withHeader = true }: TextOptions = {},
 ): Promise<ReadText> {
-  const { bytes, root } = await openMessage(core, message);
+  const stored = await openMessage(core, message);
+  const { read: bytes, root, isCut } = await openContainers(stored);
   const headers = withHeader ? [headerText(message.prefix)] : [];
   const contents: string[] = [];
   // Link targets and alt texts follow all visible text, so that they interrupt no phrase.
@@ -63,6 +69,7 @@ export async function readText(
   let headersBytesLeft = headerBytesMax;
   let textBytesLeft = textBytesMax;
   const gaps = new Set<Gap>(root.contentFrom > smallBytesMax ? ['longHeader'] : []);
+  if (isCut === true) gaps.add('manyParts');
   let parts = 0;
   const read = async (part: Part, level: number, isAttachedMessage = false): Promise<void> => {
     if (++parts >= partsMax || level >= levelsMax) gaps.add('manyParts');
@@ -91,19 +98,41 @@ export async function readText(
       if (text.includes('BEGIN PGP MESSAGE-----')) gaps.add('encryptedMessage');
       if (level > 0 && part.lines >= hyphenLinesMax && text.includes('\n--')) gaps.add('manyParts');
       if (to === part.contentTo && to <= wholeBytesMax) decoded.set(part, text);
-      contents.push(part.subtype === 'html' ? searchableHtml(text, attributes) : text);
+      if (part.subtype === 'calendar') contents.push((await import('../../mail/calendar/text.ts')).calendarText(text));
+      contents.push(unwrapped(part.subtype === 'html' ? searchableHtml(text, attributes) : unflowed(text, part)));
+      if (withAttachments && documentStart.test(text)) files.push(part);
     } else if (withAttachments && part.type !== 'multipart') files.push(part);
   };
   await read(root, 0);
-  const { texts, failed } = await extractTexts(files, bytes, message.body.sizeBytes, gaps);
+  const { texts, extracted, failed } = await extractTexts(files, bytes, message.body.sizeBytes, gaps);
   return {
     header: withHeader ? joinTexts(headers) : '',
     content: joinTexts([...contents, ...attributes]),
     attachment: joinTexts([...texts, ...fileNames]),
-    files: { extracted: texts.length, failed },
+    files: { extracted, failed },
     gaps: [...gaps],
-    source: { root, prefix: message.prefix, read: bytes, decoded },
+    source: { ...stored, decoded },
+    isOnlyText: isBody(root),
   };
+}
+
+/** Returns true if the reader shows a file or a photo. */
+export const showsFiles = async (message: MessageParts): Promise<boolean> =>
+  filesByLabels(message.root) ?? hasFiles(await readView(message));
+
+const isBody = (part: Part): boolean =>
+  part.type === 'text' &&
+  /^(?:plain|html)$/.test(part.subtype) &&
+  part.disposition === null &&
+  parameterTexts(part).length === 0;
+
+/** Returns `showsFiles` for the most common structures, and null if it depends on the content. */
+export function filesByLabels({ subtype, parts }: Part): boolean | null {
+  const isDocument = (part: Part): boolean =>
+    /^(?:pdf|zip|msword)$|^vnd\.o/.test(part.subtype) && part.id === null && part.disposition?.type === 'attachment';
+  if (subtype === 'mixed' && parts.some(isDocument)) return true;
+
+  return subtype === 'alternative' && parts.length > 0 && parts.every(isBody) ? false : null;
 }
 
 /** A zstd frame with a checksum. It holds the lengths of the first two fields in characters, then all three in UTF-8. */
@@ -138,7 +167,7 @@ export async function readField(
   message: MessageFacts,
   name: string,
 ): Promise<readonly string[]> {
-  const { bytes, root } = await openMessage(core, message);
+  const { read: bytes, root } = await openMessage(core, message);
   const headers = [message.prefix, await bytes(0, Math.min(root.contentFrom, headerBytesMax))];
   return headers.flatMap((header) =>
     headerFields(header)
@@ -147,17 +176,21 @@ export async function readField(
   );
 }
 
-async function openMessage(
+export async function openMessage(
   core: Pick<CoreApi, 'readBody'>,
-  { body: { hash, sizeBytes }, structure: packed }: MessageFacts,
-): Promise<{ readonly bytes: Bytes; readonly root: Part }> {
+  { body: { hash, sizeBytes }, structure: packed, prefix }: MessageFacts,
+): Promise<MessageParts> {
   const known = packed === null ? null : unpackRoot(packed);
   if (known !== null && sizeBytes > wholeBytesMax) {
-    const bytes: Bytes = async (from, to) =>
+    const read: MessageParts['read'] = async (from, to) =>
       from >= to ? new Uint8Array(0) : await core.readBody(hash, { offset: from, length: to - from });
-    return { bytes, root: known };
+    return { prefix, read, root: known };
   }
   // Small ranges that are requested together share a call to the core.
   const whole = sizeBytes === 0 ? new Uint8Array(0) : await core.readBody(hash, { offset: 0, length: sizeBytes });
-  return { bytes: (from, to) => Promise.resolve(whole.subarray(from, to)), root: known ?? structureOf(whole).root };
+  return {
+    prefix,
+    read: (from, to) => Promise.resolve(whole.subarray(from, to)),
+    root: known ?? structureOf(whole).root,
+  };
 }

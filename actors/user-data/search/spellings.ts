@@ -41,7 +41,10 @@ export const innerSeparators: readonly string[] = ['-', "'", '"', '.', ','];
 
 /** The keys are the UTF-8 bytes as one number. */
 const usualBytesOf: ReadonlyMap<number, Buffer> = new Map(
-  [...usualOf].map(([other, usual]) => [Buffer.from(other).readUIntBE(0, Buffer.byteLength(other)), Buffer.from(usual)]),
+  [...usualOf].map(([other, usual]) => [
+    Buffer.from(other).readUIntBE(0, Buffer.byteLength(other)),
+    Buffer.from(usual),
+  ]),
 );
 const variantStarts = [0xd6, 0xd7, 0xd8, 0xd9, 0xda, 0xdb, '\u200c', '\u200d'];
 

@@ -160,7 +160,13 @@ export class SearchRun {
         dice.chance(faultShare) ? Promise.reject(tryLater('objectStoreDown', 'No answer.')) : this.#core.readBody(hash),
     };
     const keepTextBytesMin = dice.pick([0, 280, 280, 280, 280, Infinity]);
-    return indexMailbox(core, mailboxId, { clock: this.#indexerClock, random: dice, keepTextBytesMin, ...options });
+    return indexMailbox(core, mailboxId, {
+      clock: this.#indexerClock,
+      random: dice,
+      keepTextBytesMin,
+      catchesUp: true,
+      ...options,
+    });
   }
 
   #note(command: MailboxCommand): void {

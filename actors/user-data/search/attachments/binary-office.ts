@@ -1,83 +1,79 @@
 /**
- * The text of Word and Excel 97 to 2003 files ([MS-DOC], [MS-XLS]), which are streams in a compound file ([MS-CFB]).
+ * The text of Word, Excel and PowerPoint 97 to 2003 files ([MS-DOC], [MS-XLS], [MS-PPT]), which are streams in a compound file.
  *
  * Offsets are not validated one by one: a read outside a buffer throws, and every loop is bounded by the size of the file.
  */
 import { decodeText } from '../../../mail/charsets.ts';
 import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
-
-/** Returns a stream of the root storage, or null if there is none of that name. */
-type Streams = (name: string) => Buffer | null;
+import type { Storage } from './compound-file.ts';
+import type { FileReading } from './file-text.ts';
+import { outlookText, propertiesStream } from './outlook-item.ts';
+import { withoutHeaderCodes } from './zipped-office.ts';
 
 /** @throws if the file is damaged, encrypted, or in an older format */
-export function binaryOfficeText(file: Buffer, gaps: Set<Gap>): Iterable<string> {
-  const streams = compoundFile(file, gaps);
-  const document = streams('worddocument');
-  if (document !== null) return wordText(document, streams);
-  const workbook = streams('workbook');
-  if (workbook === null) throw new UnreadFile(streams('encryptioninfo') === null ? 'unsupportedFile' : 'encryptedFile');
-  return excelText(workbook);
+export async function* binaryOfficeText(root: Storage, reading: FileReading): AsyncGenerator<string> {
+  const has = (name: string): boolean => root.names.includes(name);
+  // An embedded file of a later version of Office, or of another program.
+  const wrapped = ['package', 'contents'].find(has);
+  if (has(propertiesStream)) return yield* outlookText(root, reading);
+  if (has('encryptioninfo') || has('encryptedsummary')) throw new UnreadFile('encryptedFile');
+
+  if (has('worddocument')) yield* wordText(root.stream('worddocument')!, root.stream);
+  else if (has('workbook')) yield* excelText(root.stream('workbook')!, reading.gaps);
+  else if (has('powerpoint document')) yield* slidesText(root, reading.gaps);
+  else if (wrapped === undefined) throw new UnreadFile('unsupportedFile');
+  else yield* reading.embeddedFile(() => root.stream(wrapped)!);
+
+  // Word keeps its pictures in the stream Data.
+  if (root.sizeOf('data') + root.sizeOf('pictures') > smallBytesMax) reading.gaps.add('image');
+  yield* objectsText(root, reading);
 }
 
-/** Higher numbers mark the end of a chain, or an unused place. */
-const numberMax = 0xff_ff_ff_fa;
-const entryBytes = 128;
-const miniSectorBytes = 64;
-const miniStreamBytesMax = 4_095;
-
-function compoundFile(file: Buffer, gaps: Set<Gap>): Streams {
-  const sectorBytes = file.readUInt16LE(30) === 12 ? 4_096 : 512;
-  const sectors = file.subarray(sectorBytes);
-  const table = allocationTable(file, sectorBytes);
-  const read = (first: number): Buffer => chain(sectors, sectorBytes, table, first);
-  const directory = read(file.readUInt32LE(48));
-  // Only the children of the root count: an embedded document has streams of the same names.
-  const children = new Set([directory.readUInt32LE(76)]);
-  const entries = new Map<string, Buffer>();
-  for (const number of children) {
-    if (number > numberMax) continue;
-    const entry = directory.subarray(number * entryBytes, (number + 1) * entryBytes);
-    entries.set(entry.toString('utf16le', 0, entry.readUInt16LE(64) - 2).toLowerCase(), entry);
-    children.add(entry.readUInt32LE(68)).add(entry.readUInt32LE(72));
-  }
-
-  // A storage with children holds embedded objects or macros. Word keeps its pictures in the stream Data.
-  for (const [name, entry] of entries) {
-    if (entry.readUInt32LE(76) <= numberMax) gaps.add('embeddedContent');
-    if (name === 'data' && entry.readUInt32LE(120) > smallBytesMax) gaps.add('image');
-  }
-
-  return (name) => {
-    const entry = entries.get(name);
-    if (entry === undefined) return null;
-    const [first, size] = [entry.readUInt32LE(116), entry.readUInt32LE(120)];
-    if (size > miniStreamBytesMax) return read(first).subarray(0, size);
-    const [miniSectors, miniTable] = [read(directory.readUInt32LE(116)), read(file.readUInt32LE(60))];
-    return chain(miniSectors, miniSectorBytes, miniTable, first).subarray(0, size);
-  };
+/** A storage holds an embedded object, a pool of them, or macros. */
+async function* objectsText(parent: Storage, reading: FileReading): AsyncGenerator<string> {
+  for (const name of parent.storages)
+    yield* reading.embedded(() =>
+      (name === 'objectpool' ? objectsText : binaryOfficeText)(parent.storage(name), reading),
+    );
 }
 
-/** The header lists the first 109 sectors of the table. Each further list ends with the sector of the next. */
-function allocationTable(file: Buffer, sectorBytes: number): Buffer {
-  const sector = (number: number): Buffer => file.subarray((number + 1) * sectorBytes, (number + 2) * sectorBytes);
-  const count = Math.min(file.readUInt32LE(44), file.length / sectorBytes);
-  const pieces: Buffer[] = [];
-  let list: Buffer = Buffer.concat([file.subarray(76, 512), file.subarray(68, 72)]);
-  while (pieces.length < count) {
-    if (list.length === 4) list = sector(list.readUInt32LE(0));
-    pieces.push(sector(list.readUInt32LE(0)));
-    list = list.subarray(4);
-  }
-  return Buffer.concat(pieces);
-}
+const slideRecord = {
+  master: 1_016,
+  textHeader: 3_999,
+  wideText: 4_000,
+  narrowText: 4_008,
+  string: 4_026,
+  embeddedObject: 4_113,
+  tagData: 5_003,
+};
+/** On a master, text of any other kind is a prompt. */
+const textBoxKind = 4;
+const encryptedToken = 0xf3d1_c4df;
 
-function chain(sectors: Buffer, sectorBytes: number, table: Buffer, first: number): Buffer {
-  const pieces: Buffer[] = [];
-  for (let number = first; number <= numberMax; number = table.readUInt32LE(4 * number)) {
-    if (pieces.length * sectorBytes > sectors.length) throw new Error('a chain of sectors has a loop');
-    pieces.push(sectors.subarray(number * sectorBytes, (number + 1) * sectorBytes));
+/** Enters every container, so it covers notes, comments and masters. */
+function* slidesText({ stream }: Storage, gaps: Set<Gap>): Generator<string> {
+  const user = stream('current user');
+  if (user !== null && user.length >= 16 && user.readUInt32LE(12) === encryptedToken)
+    throw new UnreadFile('encryptedFile');
+
+  const records = stream('powerpoint document')!;
+  let masterEnd = 0;
+  let isPrompt = false;
+  for (let at = 0; at + 8 <= records.length; ) {
+    const type = records.readUInt16LE(at + 2);
+    const isContainer = (records[at]! & 15) === 15 || type === slideRecord.tagData;
+    const from = at + 8;
+    at = from + (isContainer ? 0 : records.readUInt32LE(at + 4));
+    if (at > records.length) gaps.add('damagedFile');
+    if (type === slideRecord.embeddedObject) gaps.add('embeddedContent');
+    if (type === slideRecord.master) masterEnd = from + records.readUInt32LE(from - 4);
+    if (type === slideRecord.textHeader) isPrompt = from < masterEnd && records[from] !== textBoxKind;
+
+    const isText = !isPrompt && (type === slideRecord.narrowText || type === slideRecord.wideText);
+    if (!isText && type !== slideRecord.string) continue;
+    const text = records.toString(type === slideRecord.narrowText ? 'latin1' : 'utf16le', from, at);
+    if (!text.startsWith('___PPT')) yield `${text}\n`;
   }
-  return Buffer.concat(pieces);
 }
 
 /** Offsets and flags in the File Information Block. */
@@ -85,7 +81,7 @@ const fib = { version: 2, flags: 10, clx: 0x1a2, word97: 0xc0, isEncrypted: 0x10
 const isCompressed = 2 ** 30;
 
 /** Follows the piece table, which covers the main text, notes, headers and text boxes. */
-function* wordText(document: Buffer, streams: Streams): Generator<string> {
+function* wordText(document: Buffer, streams: Storage['stream']): Generator<string> {
   const flags = document.readUInt16LE(fib.flags);
   const table = streams(flags & fib.usesTable1 ? '1table' : '0table');
   if (table === null || flags & fib.isEncrypted || document.readUInt16LE(fib.version) < fib.word97) {
@@ -111,19 +107,24 @@ function* wordText(document: Buffer, streams: Streams): Generator<string> {
 
 const record = {
   formula: 6,
+  header: 0x14,
+  footer: 0x15,
   filePass: 0x2f,
   continue: 0x3c,
+  sheet: 0x85,
   mulRk: 0xbd,
   sst: 0xfc,
+  textObject: 0x1b6,
   number: 0x203,
   label: 0x204,
   string: 0x207,
   rk: 0x27e,
+  chartText: 0x100d,
 };
 /** The row, column and format that precede the value of a cell. */
 const cellBytes = 6;
 
-function* excelText(workbook: Buffer): Generator<string> {
+function* excelText(workbook: Buffer, gaps: Set<Gap>): Generator<string> {
   for (let at = 0; at + 4 <= workbook.length; ) {
     const type = workbook.readUInt16LE(at);
     const pieces: Buffer[] = [];
@@ -133,7 +134,24 @@ function* excelText(workbook: Buffer): Generator<string> {
       pieces.push(workbook.subarray(from, at));
     } while (at + 4 <= workbook.length && workbook.readUInt16LE(at) === record.continue);
     for (const value of valuesOf(type, pieces)) yield `${value}\n`;
+
+    try {
+      const label = labelOf(type, pieces);
+      if (label !== '') yield `${label}\n`;
+    } catch {
+      gaps.add('embeddedContent');
+    }
   }
+}
+
+/** Returns the text outside the cells: a sheet name, header, footer, chart title, comment or text box. */
+function labelOf(type: number, pieces: readonly Buffer[]): string {
+  const data = pieces[0]!;
+  const characters = (bytes: Buffer): string => bytes.toString(bytes[0]! & 1 ? 'utf16le' : 'latin1', 1);
+  if (type === record.sheet) return characters(data.subarray(7));
+  if (type === record.chartText) return characters(data.subarray(3));
+  if (type === record.header || type === record.footer) return withoutHeaderCodes(characters(data.subarray(2)));
+  return type === record.textObject ? pieces.slice(1).map(characters).join('').slice(0, data.readUInt16LE(10)) : '';
 }
 
 function* valuesOf(type: number, pieces: readonly Buffer[]): Generator<string | number> {

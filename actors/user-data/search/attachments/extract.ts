@@ -9,6 +9,7 @@ import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import { LimitedThread } from '../../../../runtime/threads/limited-thread.ts';
 import { transferable } from '../../../../runtime/threads/sendable.ts';
 import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
+import { isUntyped } from '../../../mail/mime/file-types.ts';
 import type { Part } from '../../../mail/mime/structure.ts';
 import { parameterTexts } from '../../../mail/mime/text.ts';
 import { type Gap, smallBytesMax } from '../gaps.ts';
@@ -30,8 +31,9 @@ const budgets = [
 const failures = { cpu: 'timeout', memory: 'largeFile', crash: 'damagedFile' } as const;
 
 const documentType =
-  /^(?:(?:x-)?pdf|msword)$|^vnd\.ms-(?:word|excel)|^vnd\.openxmlformats-officedocument\.|^vnd\.oasis\.opendocument\./;
-const documentName = /\.(?:pdf|(?:doc|dot|xls|xlt)[xm]?|pp[ts][xm]|o[dt][tspg])$/i;
+  /^(?:x-)?(?:pdf|msword|(?:ms)?excel|rtf|csv|xml|json)$|^vnd\.ms-(?:word|excel|powerpoint|outlook)|^vnd\.openxmlformats-officedocument\.|^vnd\.oasis\.opendocument\./;
+const documentName =
+  /\.(?:pdf|(?:doc|dot|xls|xlt)[xm]?|pp[ts][xm]?|f?o[dt][tspg]|rtf|msg|mht(?:ml)?|html?|xml|json|tsv|txt)$/i;
 const documentStart = /^(?:%PDF-|PK\x03\x04|\xd0\xcf\x11\xe0)/;
 
 const thread = new LimitedThread<ExtractRequest, Extracted>(
@@ -45,7 +47,7 @@ const filesInMemory = new Limiter(2);
 type Bytes = (from: number, to: number) => Promise<Uint8Array>;
 
 /**
- * Returns one text for each file that was read.
+ * Returns one text for each file that was read. A PDF file that has lost the text of a font also counts as failed.
  * @param gaps receives the reason for everything that was not read
  * @throws {OperationError} `workerLost`, which is transient, or what `bytes` throws
  */
@@ -54,9 +56,10 @@ export async function extractTexts(
   bytes: Bytes,
   bodyBytes: number,
   gaps: Set<Gap>,
-): Promise<{ readonly texts: readonly string[]; readonly failed: number }> {
+): Promise<{ readonly texts: readonly string[]; readonly extracted: number; readonly failed: number }> {
   const left = { ...perMessage, characters: Math.min(perMessage.characters, charactersPerByteMax * bodyBytes) };
   const memoryBytes = Math.max(memoryBytesMin, scaledToMemory(memoryBytesMax));
+  let extracted = 0;
   const extract = async ({ contentFrom, contentTo, encoding }: Part): Promise<string | null> => {
     const size = contentTo - contentFrom;
     const spent = budgets.find(([name]) => left[name] <= 0)?.[1];
@@ -70,6 +73,7 @@ export async function extractTexts(
     const outcome = await thread.ask(request, { cpuMs: Math.min(perFile.cpuMs, left.cpuMs), memoryBytes });
     const text = 'answer' in outcome ? outcome.answer.text : null;
     for (const gap of 'answer' in outcome ? outcome.answer.gaps : [failures[outcome.failure]]) gaps.add(gap);
+    if ('answer' in outcome && text !== null && !outcome.answer.gaps.includes('unknownFont')) extracted++;
     left.files--;
     left.bytes -= size;
     // A failure also costs the start of new threads.
@@ -83,7 +87,7 @@ export async function extractTexts(
     else if (hasContent(part)) gaps.add(part.type === 'image' ? 'image' : 'unsupportedFile');
   }
   const texts = results.filter((text) => text !== null);
-  return { texts, failed: results.length - texts.length };
+  return { texts, extracted, failed: results.length - extracted };
 }
 
 /** Returns false for signatures, metadata and the logos that HTML embeds. */
@@ -99,8 +103,9 @@ async function isDocument(part: Part, bytes: Bytes): Promise<boolean> {
   // RFC 1740: an applefile has the name of the document, but only its metadata.
   if (contentFrom === contentTo || subtype === 'applefile') return false;
   const names = parameterTexts(part);
-  if (documentType.test(subtype) || names.some((name) => documentName.test(name.trim()))) return true;
-  if (subtype !== 'octet-stream' || names.some((name) => /\.[a-z]\w{1,4}$/i.test(name))) return false;
+  if (part.type === 'text' || documentType.test(subtype) || names.some((name) => documentName.test(name.trim())))
+    return true;
+  if (!isUntyped(part) || names.some((name) => /\.[a-z]\w{1,4}$/i.test(name))) return false;
   const start = contentDecoder(encoding)?.write(await bytes(contentFrom, Math.min(contentTo, contentFrom + 64))) ?? [];
   return documentStart.test(String.fromCharCode(...start));
 }

@@ -3,12 +3,11 @@ import { getDocument } from 'unpdf/pdfjs';
 import { memoryLimitBytes } from '../../../../runtime/base/memory.ts';
 import { pressureCollector } from '../../../../runtime/threads/memory-pressure.ts';
 import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
+import { dehyphenated, unwrapped } from '../wrapped-words.ts';
 
 const streamBytesMax = 32 * 2 ** 20;
 /** PDF.js allocates 16 bytes for each character of a line. */
 const stringCharactersMax = 2 ** 20;
-/** These scripts have no spaces, so a line may end within a word. */
-const wrappedWord = /(?<=[\u0e00-\u0e7f\u2e80-\u9fff])\n(?=[\u0e00-\u0e7f\u2e80-\u9fff])/g;
 const collectIfTight = pressureCollector(memoryLimitBytes());
 
 /** PDF.js catches most errors and continues, so a refused allocation is also noted here. */
@@ -35,13 +34,44 @@ async function hasEmbeddedContent(document: Awaited<ReturnType<typeof getDocumen
   return (await document.getAttachments()) !== null;
 }
 
+interface Annotation {
+  readonly contentsObj?: { readonly str: string };
+  readonly fieldType?: string;
+  readonly fieldValue?: unknown;
+}
+
+/** Returns the text of a comment, or the entry in a form field. */
+function annotationTexts({ contentsObj, fieldType, fieldValue }: Annotation): string[] {
+  const values = [contentsObj?.str, fieldType === 'Btn' ? null : fieldValue].flat();
+  return values.flatMap((value) => (typeof value === 'string' && value !== '' ? value : []));
+}
+
+/** PDF.js asks this class for the predefined CMaps of East Asian fonts, and silently drops the text of a font without its CMap. */
+const noFontData = (gaps: Set<Gap>): object =>
+  class {
+    fetch({ kind }: { readonly kind: string }): Promise<never> {
+      if (kind === 'cMapUrl') gaps.add('unknownFont');
+      return Promise.reject(new Error('no font data is installed'));
+    }
+  };
+
 /** Yields page by page. @throws if the file is damaged, needs a password or expands too far */
 export async function* pdfText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<string> {
   isOverLimit = false;
   // A scan can carry a stamp or a page number as text. The dictionary of an image is never compressed.
   const scanCharactersMax = file.length > smallBytesMax && file.includes('/BitsPerComponent') ? 200 : 0;
   const data = new Uint8Array(file.buffer, file.byteOffset, file.length);
-  const task = getDocument({ data, verbosity: 0, useWasm: false, useSystemFonts: false, disableFontFace: true });
+  const task = getDocument({
+    data,
+    verbosity: 0,
+    useWasm: false,
+    useSystemFonts: false,
+    disableFontFace: true,
+    BinaryDataFactory: noFontData(gaps),
+  });
+  // These follow all pages, so that they interrupt no phrase.
+  const notes = new Set<string>();
+  const otherReadings = new Set<string>();
   try {
     const document = await task.promise;
     for (let number = 1; number <= document.numPages; number++) {
@@ -50,10 +80,17 @@ export async function* pdfText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<str
       if (isOverLimit) throw new RangeError('the file expands too far');
       const lines = items.map((item) => ('str' in item ? item.str + (item.hasEOL ? '\n' : '') : ''));
       if (lines.join('').trim().length <= scanCharactersMax) gaps.add('image');
-      yield `${repairThai(lines.join('')).replace(wrappedWord, '')}\n`;
+      yield `${dehyphenated(unwrapped(repairThai(lines.join(''))), otherReadings)}\n`;
+
+      const annotations: Annotation[] | null = await page.getAnnotations().catch(() => null);
+      if (annotations === null || isOverLimit) gaps.add('embeddedContent');
+      isOverLimit = false;
+      for (const note of annotations?.flatMap(annotationTexts) ?? []) notes.add(note);
       page.cleanup();
       collectIfTight();
     }
+
+    for (const text of [...notes, ...otherReadings]) yield `| ${text}\n`;
     if (await hasEmbeddedContent(document).catch(() => true)) gaps.add('embeddedContent');
   } catch (error) {
     if (isOverLimit) throw new UnreadFile('largeFile');

@@ -1,11 +1,10 @@
-/** The thread that extracts the text of attached files. The content of a file decides its format, whatever its name or type. */
+/** The thread that extracts the text of attached files. */
 import { countPassingBytes } from '../../../../runtime/base/memory.ts';
 import { serveLimited } from '../../../../runtime/threads/limited-thread.ts';
 import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
 import { type Gap, UnreadFile } from '../gaps.ts';
-import { binaryOfficeText } from './binary-office.ts';
-import { confinePdfLibrary, pdfText } from './pdf.ts';
-import { zippedOfficeText } from './zipped-office.ts';
+import { FileReading } from './file-text.ts';
+import { confinePdfLibrary } from './pdf.ts';
 
 export interface ExtractRequest {
   /** As it stands in the message. */
@@ -25,10 +24,11 @@ const stepBytes = 64 * 1024;
 
 /** The text of an error is dropped, because it may quote the file. */
 async function extract(request: ExtractRequest): Promise<Extracted> {
-  const gaps = new Set<Gap>();
+  const reading = new FileReading();
+  const { gaps } = reading;
   try {
     let text = '';
-    for await (const piece of piecesOf(decoded(request), gaps)) {
+    for await (const piece of reading.text(decoded(request))) {
       text += piece;
       if (text.length >= request.charactersMax) break;
     }
@@ -39,14 +39,6 @@ async function extract(request: ExtractRequest): Promise<Extracted> {
   } catch (error) {
     return { text: null, gaps: [error instanceof UnreadFile ? error.gap : 'damagedFile'] };
   }
-}
-
-function piecesOf(file: Buffer, gaps: Set<Gap>): AsyncIterable<string> | Iterable<string> {
-  const start = file.toString('latin1', 0, 1_024);
-  if (start.startsWith('PK\x03\x04')) return zippedOfficeText(file, gaps);
-  if (start.startsWith('\xd0\xcf\x11\xe0')) return binaryOfficeText(file, gaps);
-  if (start.includes('%PDF-')) return pdfText(file, gaps);
-  throw new UnreadFile('unsupportedFile');
 }
 
 /** Decodes in place and in steps, so that a large file is in memory only once. No transfer encoding shortens its content. */

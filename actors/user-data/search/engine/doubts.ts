@@ -2,6 +2,7 @@
 import { checkedWord, type Gap, gapKinds, gapWord, gapWordStart, smallBytesMax } from '../gaps.ts';
 import { evaluate, type Judge, maybe, type MessageTest, no, type Plan, type Test, type Verdicts } from './plan.ts';
 import type { Group } from './rows.ts';
+import type { SegmentGroup } from './segment-group.ts';
 
 const hasWord = (term: string): MessageTest => ({ kind: 'text', field: 'attachment', term });
 const isLarge: MessageTest = { kind: 'range', column: 'size', min: smallBytesMax, max: Infinity };
@@ -20,7 +21,7 @@ export function hidesFrom(test: Test, gap: Gap): boolean {
 }
 
 /** Returns the gaps of the messages of one segment that have any, by their index in the group. */
-export async function indexedGaps(group: Group): Promise<Map<number, Gap[]>> {
+export async function indexedGaps(group: SegmentGroup): Promise<Map<number, Gap[]>> {
   const gaps = new Map<number, Gap[]>();
   if ((await group.judge(hasWord(gapWordStart))).some((verdict) => verdict !== no)) {
     for (const gap of Object.keys(gapKinds) as Gap[]) {
@@ -34,6 +35,9 @@ export async function indexedGaps(group: Group): Promise<Map<number, Gap[]>> {
     const verdicts = await group.judge(test);
     for (let i = 0; i < verdicts.length; i++) if (checked[i] === no && verdicts[i] !== no) gaps.set(i, ['oldIndex']);
   }
+
+  for (const [i, verdict] of (await group.outdated()).entries())
+    if (verdict !== no) gaps.set(i, [...new Set<Gap>(gaps.get(i)).add('oldIndex')]);
   return gaps;
 }
 

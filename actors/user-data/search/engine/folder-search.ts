@@ -13,7 +13,7 @@ import {
   isViewTest,
   type Judge,
   maybe,
-  needsText,
+  mayNeedBody,
   no,
   type Plan,
   positionsOf,
@@ -21,7 +21,7 @@ import {
   type ViewTest,
   yes,
 } from './plan.ts';
-import { type Group, readRows, rowGroupsOf, rowsAtOnce } from './rows.ts';
+import { asksForFiles, type Group, readRows, rowGroupsOf, rowsAtOnce } from './rows.ts';
 import type { FolderView, SearchRun } from './run.ts';
 import { groupBySegment, type Placement, SegmentGroup } from './segment-group.ts';
 
@@ -42,6 +42,8 @@ export class FolderSearch {
   readonly view: FolderView;
   /** The indexed candidates by position, if the run asks for unsearched mail. `isDecided`: the searched text is known not to match. */
   readonly doubts = new Map<number, { readonly gaps: readonly Gap[]; readonly isDecided: boolean }>();
+  /** The column `hasAttachment` by position, or NaN, once `filter` has needed it. It saves the read of a body. */
+  hasAttachment: Float64Array | null = null;
   #placement: Placement | null = null;
 
   constructor(index: MailboxIndex, view: FolderView) {
@@ -65,13 +67,18 @@ export class FolderSearch {
       const { positions } = group;
       const judge: Judge = async (test, open) => {
         await this.run.pause();
-        return isViewTest(test) ? this.judgeView(test, open, (i) => positions[i]!) : await group.judge(test);
+        if (isViewTest(test)) return this.judgeView(test, open, (i) => positions[i]!);
+        if (asksForFiles(test)) {
+          this.hasAttachment ??= new Float64Array(verdicts.length).fill(Number.NaN);
+          await group.copyNumbers('hasAttachment', this.hasAttachment);
+        }
+        return await group.judge(test);
       };
       const judged = await evaluate(plan, positions.length, judge);
       if (this.run.unsearched !== undefined) await this.#addDoubts(group, plan, judge, judged);
       scatter(judged, positions, verdicts);
     };
-    await this.#eachGroup(positionsOf(verdicts, maybe), judgeGroup, needsText(plan));
+    await this.#eachGroup(positionsOf(verdicts, maybe), judgeGroup, mayNeedBody(plan));
     return verdicts;
   }
 

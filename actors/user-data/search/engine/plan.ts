@@ -73,7 +73,12 @@ function costOf(plan: Plan): number {
 
 export const isViewTest = (test: Test): test is ViewTest => costs[test.kind] < costs.range;
 export const needsOnlyView = (plan: Plan): boolean => costOf(plan) < costs.range;
-export const needsText = (plan: Plan): boolean => costOf(plan) >= costs.text;
+
+export function mayNeedBody(plan: Plan): boolean {
+  if (plan.kind === 'and') return plan.plans.some(mayNeedBody);
+  if (plan.kind === 'not') return mayNeedBody(plan.plan);
+  return plan.kind === 'range' ? plan.column === 'hasAttachment' : costOf(plan) >= costs.text;
+}
 
 /** Skips a test once the tests before it have decided all `count` messages. */
 export function evaluate(plan: Plan, count: number, judge: Judge): Promise<Verdicts> {

@@ -89,9 +89,11 @@ export async function rowFactsOf({ core, mailboxId }: SearchRun, message: Messag
 
 /** Returns the damage that keeps the facts from deciding the test, if the search reports damage. */
 export function damageFor(run: SearchRun, test: MessageTest, { damage }: RowFacts): ErrorData | null {
-  const needsStructure = test.kind === 'column' || (test.kind === 'range' && test.column === 'hasAttachment');
+  const needsStructure = test.kind === 'column' || asksForFiles(test);
   return run.damaged !== undefined && needsStructure ? damage : null;
 }
+
+export const asksForFiles = (test: MessageTest): boolean => test.kind === 'range' && test.column === 'hasAttachment';
 
 export function matchesFacts(test: Exclude<MessageTest, { kind: 'text' | 'header' }>, facts: RowFacts): boolean {
   if (test.kind === 'column') {
@@ -129,6 +131,7 @@ class RowGroup implements Group {
     const verdicts = new Uint8Array(this.positions.length).fill(maybe);
     if (test.kind !== 'text' && test.kind !== 'header')
       await this.visit((facts, _at, i) => {
+        if (asksForFiles(test) && Number.isNaN(facts.numbers.hasAttachment)) return;
         if (damageFor(this.#run, test, facts) === null) verdicts[i] = matchesFacts(test, facts) ? yes : no;
       });
     return verdicts;

@@ -6,6 +6,7 @@
 import type { SegmentEntry } from '../../mailbox/protocol.ts';
 import { searchForm } from '../fold.ts';
 import type { NumberColumn, StringColumn } from '../index-types.ts';
+import { isUpToDate } from '../indexer/schedule.ts';
 import { SegmentReader } from '../segment/reader.ts';
 import { maybe, type MessageTest, type StringTest, type Verdicts, yes } from './plan.ts';
 import type { Group } from './rows.ts';
@@ -58,6 +59,17 @@ export class OpenSegment {
       const reader = await this.reader();
       const { positions, isExact } = await find(reader, test);
       return marked(reader.ids.length, positions, isExact ? yes : maybe);
+    });
+  }
+
+  /** Returns a verdict for each slot. */
+  outdated(): Promise<Verdicts> {
+    return this.#result('outdated', async () => {
+      if (isUpToDate(this.entry)) return new Uint8Array(this.entry.documents);
+      const { outdatedDocuments } = await import('../outdated.ts');
+      // Its many terms must not decode the words again if the cache is full.
+      const found = await outdatedDocuments(await SegmentReader.open(this.#read, this.entry.sizeBytes, new Map()));
+      return marked(this.entry.documents, Uint32Array.from(found.keys()), yes);
     });
   }
 
@@ -115,6 +127,10 @@ export class SegmentGroup implements Group {
     if (test.kind !== 'range') return gather(await this.#segment.judge(test), this.#slots);
     if (test.column === 'saved') return within(this.#placement.savedSeconds, this.positions, test.min, test.max);
     return within(await (await this.#segment.reader()).numbers(test.column), this.#slots, test.min, test.max);
+  }
+
+  async outdated(): Promise<Verdicts> {
+    return gather(await this.#segment.outdated(), this.#slots);
   }
 
   async copyNumbers(column: NumberColumn, target: Float64Array): Promise<void> {

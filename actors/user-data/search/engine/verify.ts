@@ -9,7 +9,7 @@ import type { Message } from '../../mailbox/protocol.ts';
 import { foldedField, termTest } from '../fold.ts';
 import { type Gap, smallBytesMax, withCuts } from '../gaps.ts';
 import type { TextField } from '../index-types.ts';
-import { decodeText, type MessageText, readField, readText } from '../message-text.ts';
+import { decodeText, type MessageText, openMessage, readField, readText, showsFiles } from '../message-text.ts';
 import { hidesFrom } from './doubts.ts';
 import { FolderSearch } from './folder-search.ts';
 import type { MailboxIndex } from './mailbox-index.ts';
@@ -136,6 +136,7 @@ class MessageReading {
   readonly #termTests: Partial<Record<TextField, (term: string) => boolean>> = {};
   readonly #fields = new Map<string, readonly string[]>();
   #facts: RowFacts | null = null;
+  #hasAttachment: Promise<number> | null = null;
   /** Kept text does not say what it lacks. */
   #text: (MessageText & { readonly gaps?: readonly Gap[] }) | null = null;
   #gaps: readonly Gap[] | null = null;
@@ -222,6 +223,10 @@ class MessageReading {
     const { folder, message } = this.#candidate;
     if (test.kind === 'text')
       return (this.#termTests[test.field] ??= termTest((await this.text())[test.field]))(test.term);
+    if (test.kind === 'range' && test.column === 'hasAttachment') {
+      const value = await (this.#hasAttachment ??= this.#readHasAttachment());
+      return value >= test.min && value <= test.max;
+    }
     if (test.kind !== 'header') {
       this.#facts ??= await rowFactsOf(folder.run, message);
       const damage = damageFor(folder.run, test, this.#facts);
@@ -232,6 +237,14 @@ class MessageReading {
       this.#fields.get(test.field) ?? (await this.#unlessDamaged(readField(this.#bodies, message, test.field), []));
     this.#fields.set(test.field, values);
     return values.some((value) => value.includes(test.term));
+  }
+
+  async #readHasAttachment(): Promise<number> {
+    const { folder, at, message } = this.#candidate;
+    const known =
+      folder.hasAttachment?.[at] ?? (this.#facts ??= await rowFactsOf(folder.run, message)).numbers.hasAttachment;
+    if (!Number.isNaN(known)) return known;
+    return Number(await this.#unlessDamaged(openMessage(this.#bodies, message).then(showsFiles), false));
   }
 
   /** One body that is lost does not hide the other messages. */

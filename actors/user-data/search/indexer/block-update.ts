@@ -5,7 +5,6 @@
  */
 import {
   type BlockId,
-  indexBatchBytes,
   type IndexManifest,
   type SegmentEntry,
   type StoredBlock,
@@ -22,7 +21,7 @@ import {
 } from '../../mirror/folder-block.ts';
 import type { DocumentId } from '../index-types.ts';
 import { DocumentBatch } from './documents.ts';
-import { IndexDamage, type IndexRows, type KeptText } from './index-rows.ts';
+import { IndexDamage, type IndexRows } from './index-rows.ts';
 import { retryDelayMs } from './schedule.ts';
 
 export const feedChangesMax = 1_000;
@@ -203,7 +202,7 @@ class BlockUpdate {
   async commit(position: Partial<IndexManifest>): Promise<void> {
     const rows = this.#rows;
     const { keepTextBytesMin } = rows.occasion;
-    const texts = await this.#commitTextsAhead();
+    const texts = await rows.commitTextsAhead(this.#documents.texts, this.#documents.nextId);
     const segments = [...this.#segments, ...(await this.#documents.stage())].map((each) => this.#counted(each));
     const { keptBytesMin = 0, repair = null } = { ...rows.manifest, ...position };
     // A raised threshold applies to this step already, so a repair can no longer reach a lower one.
@@ -221,21 +220,6 @@ class BlockUpdate {
       Array.from(this.#changed, (block) => block.encode()),
       texts,
     );
-  }
-
-  /** Writes the kept texts that do not fit into the final commit, and returns the others. */
-  async #commitTextsAhead(): Promise<KeptText[]> {
-    const { texts, nextId } = this.#documents;
-    let [from, bytes] = [0, 0];
-    for (const [at, [, text]] of texts.entries()) {
-      bytes += text.length;
-      // Half a batch leaves space in the turn for the largest text.
-      if (bytes < indexBatchBytes / 2) continue;
-      await this.#rows.pace();
-      await this.#rows.commit({ nextDocumentId: nextId }, [], texts.slice(from, at + 1));
-      [from, bytes] = [at + 1, 0];
-    }
-    return texts.slice(from);
   }
 
   #counted(segment: SegmentEntry): SegmentEntry {

@@ -4,11 +4,14 @@ import { InvariantError } from '../../../../runtime/base/invariant.ts';
 import { indexBatchBytes, type Message, type SegmentEntry } from '../../mailbox/protocol.ts';
 import { createdOf, identityOf, mayHoldAny, takeDocuments } from '../copies.ts';
 import { documentOf, factsOf } from '../document.ts';
+import { textSeparator } from '../fold.ts';
 import { withGapWords } from '../gaps.ts';
 import type { DocumentId, Facts } from '../index-types.ts';
-import { encodeText, readText } from '../message-text.ts';
+import { decodeText, encodeText, type MessageText, readText, showsFiles } from '../message-text.ts';
 import { SegmentBuilder } from '../segment/builder.ts';
+import { unwrapped } from '../wrapped-words.ts';
 import type { IndexerCore, IndexOptions, IndexRows, KeptText } from './index-rows.ts';
+import { textVersion } from './schedule.ts';
 
 const stepMessagesMax = 1_024;
 const stepBodyBytesMax = 64 * 1024 * 1024;
@@ -24,6 +27,15 @@ const lookupsInPassMax = 8;
 interface Content {
   readonly facts: Facts;
   readonly text: Awaited<ReturnType<typeof readText>>;
+}
+
+export interface OldDocument {
+  readonly id: DocumentId;
+  /** False if its kept text is enough. */
+  readonly needsBody: boolean;
+  /** True if the index knows its gaps. */
+  readonly isChecked: boolean;
+  readonly hasFiles: boolean;
 }
 
 export const stepMessagesOf = (options: IndexOptions): number => options.stepMessagesMax ?? stepMessagesMax;
@@ -56,6 +68,10 @@ export class DocumentBatch {
     this.#firstId = rows.manifest.nextDocumentId;
     this.#keptBytesMin = rows.occasion.keepTextBytesMin;
     this.#readsLeft = stepMessagesOf(rows.options);
+  }
+
+  get count(): number {
+    return this.#builder.count;
   }
 
   get nextId(): DocumentId {
@@ -106,13 +122,50 @@ export class DocumentBatch {
     const times = this.#created.sort();
     const stored = await this.#rows.stage(this.#builder.finish());
     const created = [times[0]!, times.at(-1)!] as const;
-    return [{ ...stored, firstId: this.#firstId, lastId: this.nextId - 1, documents, created }];
+    return [{ ...stored, firstId: this.#firstId, lastId: this.nextId - 1, documents, created, textVersion }];
   }
 
-  #add(message: Message, content: Content): void {
+  /** Makes a document again under its id, unless the message is unreadable. Ids must ascend, and the batch ends with `finish`. */
+  async renew({ id, needsBody, isChecked, hasFiles }: OldDocument, message: Message): Promise<void> {
+    const rows = this.#rows;
+    await rows.pace();
+    const [stored] = (await rows.query({ kind: 'keptTexts', documentIds: [id] })).texts;
+    const kept = stored ? decodeText(stored) : null;
+    if (kept !== null && !needsBody) {
+      const text = { ...kept, content: unwrapped(kept.content) };
+      const facts = await factsOf(this.#core, rows.mailboxId, message, hasFiles);
+      this.#builder.add(id, withGapWords(documentOf(facts, text), isChecked ? [] : null));
+      if (text.content !== kept.content) this.#keep(id, { text });
+      rows.counts.indexed++;
+      return;
+    }
+
+    const read = await this.#read(message);
+    if (read === null) {
+      rows.counts.unreadable++;
+      return;
+    }
+
+    // A file that was read before can fail now, on a node with less memory or a slower CPU.
+    const hasLost = kept !== null && read.text.files.failed > 0 && kept.attachment !== read.text.attachment;
+    const attachment = hasLost ? read.text.attachment + textSeparator + kept.attachment : read.text.attachment;
+    const content = { ...read, text: { ...read.text, attachment } };
+    this.#add(message, content, id);
+
+    // A search trusts kept text, so the old one must not stay.
+    const isStale = (): boolean => Boolean(stored) && this.texts.at(-1)?.[0] !== id;
+    if (isStale()) this.#keep(id, content);
+    if (isStale()) await rows.prune([], [id]);
+  }
+
+  /** Returns the documents as a segment, or null if there are none. */
+  finish(): Uint8Array | null {
+    return this.count === 0 ? null : this.#builder.finish();
+  }
+
+  #add(message: Message, content: Content, id: DocumentId = this.nextId): void {
     const { facts, text } = content;
     const { counts } = this.#rows;
-    const id = this.nextId;
     this.#builder.add(id, withGapWords(documentOf(facts, text), text.gaps));
     this.#ids.set(identityOf(message), id);
     this.#created.push(createdOf(message.emailId));
@@ -124,7 +177,7 @@ export class DocumentBatch {
     counts.skippedAttachments += text.files.failed;
   }
 
-  #keep(id: DocumentId, { text }: Content): void {
+  #keep(id: DocumentId, { text }: { readonly text: MessageText }): void {
     const bytes = encodeText(text);
     if (bytes.length > keptTextBytesMax) return;
     this.texts.push([id, bytes]);
@@ -142,7 +195,8 @@ export class DocumentBatch {
     try {
       const text = await readText(this.#core, message, { withAttachments: true });
       await this.#rows.options.onRead?.(message, text.source);
-      return { text, facts: await factsOf(this.#core, this.#rows.mailboxId, message) };
+      const hasFiles = !text.isOnlyText && (await showsFiles(text.source));
+      return { text, facts: await factsOf(this.#core, this.#rows.mailboxId, message, hasFiles) };
     } catch (error) {
       const { code } = errorData(error);
       if (error instanceof InvariantError || code === 'stopping') throw error;

@@ -7,6 +7,7 @@
 import { errorData } from '../../../../runtime/base/errors.ts';
 import type { IndexState } from '../../mailbox/protocol.ts';
 import { continueRepair, fillAhead, followFeed } from './block-update.ts';
+import { catchUp, hurryCatchUp } from './catch-up.ts';
 import { stepMessagesOf } from './documents.ts';
 import { IndexDamage, type IndexerCore, type IndexOptions, IndexRows } from './index-rows.ts';
 import { dueRepair, hasIndexWork, hasLostSegment, isBehind } from './schedule.ts';
@@ -29,6 +30,7 @@ export async function indexMailbox(core: IndexerCore, mailboxId: string, options
   for (let steps = 0; steps < (options.stepsMax ?? Infinity) && !isDone(); steps++) {
     try {
       if (hasIndexWork(rows.state, rows.occasion)) await step(rows);
+      if (verifyFrom === 0 && !hasLostSegment(rows.manifest)) await hurryCatchUp(rows);
       if (verifyFrom !== undefined) verifyFrom = await verify(rows, verifyFrom);
     } catch (error) {
       if (!(error instanceof IndexDamage)) throw error;
@@ -57,6 +59,8 @@ async function step(rows: IndexRows): Promise<void> {
     // During the first pass over the feed, messages have yet to claim their documents.
     if (checkpoint === removedSince) await purgeDeadDocuments(rows);
     if (isCurrent && repair) await continueRepair(rows, repair);
+    // It finds messages through the blocks, so they must be complete.
+    if (isCurrent && !repair) await catchUp(rows);
     await mergeSmallSegments(rows);
   } catch (error) {
     if (errorData(error).code === 'storageFull') await dropOverdueSegments(rows);

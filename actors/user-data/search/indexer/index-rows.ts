@@ -46,6 +46,8 @@ export interface IndexOptions {
   readonly stepMessagesMax?: number;
   /** Removes the words of deleted mail now. */
   readonly purgeDead?: boolean;
+  /** Reads the messages again in which an earlier version may have missed text. */
+  readonly catchesUp?: boolean;
   /** Checks the blocks and the segments: 0 to start, and then the value of the previous result. */
   readonly verifyFrom?: number | undefined;
 }
@@ -94,8 +96,8 @@ export class IndexRows {
   }
 
   get occasion(): Occasion {
-    const { clock, keepTextBytesMin = Infinity, purgeDead = false } = this.options;
-    return { nowMs: clock.nowMs(), keepTextBytesMin, purgeDead };
+    const { clock, keepTextBytesMin = Infinity, purgeDead = false, catchesUp = false } = this.options;
+    return { nowMs: clock.nowMs(), keepTextBytesMin, purgeDead, catchesUp };
   }
 
   async pace(): Promise<void> {
@@ -121,6 +123,20 @@ export class IndexRows {
     };
     const command = { kind: 'commitIndex', version: this.state.version, manifest, blocks, texts } as const;
     this.state = await this.core.ask(mailboxes.ref(this.mailboxId), command, asIndexer);
+  }
+
+  /** Writes the kept texts that do not fit into the final commit, and returns the others. */
+  async commitTextsAhead(texts: readonly KeptText[], nextId: DocumentId): Promise<KeptText[]> {
+    let [from, bytes] = [0, 0];
+    for (const [at, [, text]] of texts.entries()) {
+      bytes += text.length;
+      // Half a batch leaves space in the turn for the largest text.
+      if (bytes < indexBatchBytes / 2) continue;
+      await this.pace();
+      await this.commit({ nextDocumentId: nextId }, [], texts.slice(from, at + 1));
+      [from, bytes] = [at + 1, 0];
+    }
+    return texts.slice(from);
   }
 
   async prune(segmentIds: readonly string[] = [], documentIds: readonly DocumentId[] = []): Promise<void> {
@@ -162,11 +178,15 @@ export class IndexRows {
   }
 
   /** Runs `use`, and attributes the damage that it finds to the segment. */
-  async withSegment<Result>(segment: SegmentEntry, use: (reader: SegmentReader) => Promise<Result>): Promise<Result> {
+  async withSegment<Result>(
+    segment: SegmentEntry,
+    use: (reader: SegmentReader) => Promise<Result>,
+    cache?: Map<number, Buffer>,
+  ): Promise<Result> {
     await this.pace();
     try {
       const read = (offset: number, length: number): Promise<Uint8Array> => this.segmentBytes(segment, offset, length);
-      return await use(await SegmentReader.open(read, segment.sizeBytes));
+      return await use(await SegmentReader.open(read, segment.sizeBytes, cache));
     } catch (error) {
       throw isSegmentDamaged(error) ? new IndexDamage(segment.id) : error;
     }

@@ -11,7 +11,10 @@ const retryMsMax = 6 * 3_600_000;
 const mergedDocumentsMax = 4_096;
 const mergedBytesMax = 4 * 1024 * 1024;
 const mergedSegmentsMin = 4;
+const catchUpRetryMs = 3_600_000;
 
+/** Counts the changes to the reading of messages that existing indexes must follow (`outdated.ts`). */
+export const textVersion = 1;
 /** A search or a list reads fewer messages in a few milliseconds. */
 export const fewMessages = 48;
 /** About a million messages. */
@@ -27,6 +30,7 @@ export interface Occasion {
   readonly nowMs: number;
   readonly keepTextBytesMin: number;
   readonly purgeDead?: boolean;
+  readonly catchesUp?: boolean;
 }
 
 export function hasIndexWork(state: IndexState, occasion: Occasion): boolean {
@@ -39,7 +43,23 @@ export const isBehind = ({ version, messages, manifest, highestModSeq }: IndexSt
   version === '' ? messages > 0 : manifest.checkpoint < highestModSeq;
 
 const hasUpkeep = (manifest: IndexManifest, occasion: Occasion): boolean =>
-  dueRepair(manifest, occasion) !== null || duePurges(manifest, occasion).length > 0 || dueMerge(manifest).length > 0;
+  dueRepair(manifest, occasion) !== null ||
+  duePurges(manifest, occasion).length > 0 ||
+  dueMerge(manifest).length > 0 ||
+  dueCatchUp(manifest, occasion) !== undefined;
+
+export const isUpToDate = (segment: SegmentEntry): boolean => (segment.textVersion ?? 0) >= textVersion;
+
+/** An upper bound: all documents of a segment count until the indexer has looked at it. */
+export const outdatedMessagesOf = ({ segments }: IndexManifest): number =>
+  segments.reduce((sum, each) => sum + (isUpToDate(each) ? 0 : (each.catchUp?.left ?? each.documents)), 0);
+
+/** Returns the newest segment that may have outdated documents to read now. */
+export function dueCatchUp({ segments }: IndexManifest, { nowMs, catchesUp }: Occasion): SegmentEntry | undefined {
+  const isWaiting = ({ catchUp }: SegmentEntry): boolean =>
+    Math.abs(nowMs - (catchUp?.triedMs ?? Infinity)) < catchUpRetryMs;
+  return catchesUp === true ? segments.findLast((each) => !isUpToDate(each) && !isWaiting(each)) : undefined;
+}
 
 export const referencesOf = (segments: readonly SegmentEntry[]): number =>
   segments.reduce((sum, { references = 0 }) => sum + references, 0);

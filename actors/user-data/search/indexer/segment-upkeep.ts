@@ -6,7 +6,7 @@ import { mergeSegments } from '../segment/builder.ts';
 import { bufferOf, decodePart, decodeTable } from '../segment/format.ts';
 import { feedChangesMax } from './block-update.ts';
 import type { IndexRows } from './index-rows.ts';
-import { dueMerge, duePurges, isOverdue, referencesOf } from './schedule.ts';
+import { dueMerge, duePurges, isOverdue, isUpToDate, referencesOf, textVersion } from './schedule.ts';
 
 const stepSegmentsMax = 8;
 
@@ -25,6 +25,7 @@ export async function mergeSmallSegments(rows: IndexRows): Promise<void> {
     documents: run.reduce((sum, { documents }) => sum + documents, 0),
     references: referencesOf(run),
     created: [times[0] ?? '', times.at(-1) ?? ''],
+    ...(run.every(isUpToDate) && { textVersion }),
     ...(deadSince.length > 0 && { deadSinceMs: Math.min(...deadSince) }),
   });
 }
@@ -40,7 +41,7 @@ export async function purgeDeadDocuments(rows: IndexRows): Promise<void> {
   // The texts go first: after the rewrite, nothing would lead to them.
   if (dead.size > 0) await rows.prune([], [...dead]);
   const isLive = (id: DocumentId): boolean => !dead.has(id);
-  for (const [at, { deadSinceMs: _since, ...segment }] of due.entries()) {
+  for (const [at, { deadSinceMs: _since, catchUp: _progress, ...segment }] of due.entries()) {
     const documents = idsOfDue[at]!.filter(isLive).length;
     if (documents === 0) await replace(rows, [segment]);
     else if (documents === segment.documents) await replace(rows, [segment], segment);
@@ -96,7 +97,7 @@ export async function verify(rows: IndexRows, from: DocumentId): Promise<Documen
 }
 
 /** Checks every part, because a failing merge does not tell which input is damaged. */
-function intactBytes(rows: IndexRows, segment: SegmentEntry): Promise<Uint8Array> {
+export function intactBytes(rows: IndexRows, segment: SegmentEntry): Promise<Uint8Array> {
   return rows.withSegment(segment, async () => {
     const bytes = await rows.segmentBytes(segment);
     for (const part of decodeTable(bufferOf(bytes), bytes.length)) decodePart(part, bytes);
@@ -104,7 +105,7 @@ function intactBytes(rows: IndexRows, segment: SegmentEntry): Promise<Uint8Array
   });
 }
 
-function replace(rows: IndexRows, run: readonly SegmentEntry[], ...by: SegmentEntry[]): Promise<void> {
+export function replace(rows: IndexRows, run: readonly SegmentEntry[], ...by: SegmentEntry[]): Promise<void> {
   const { segments } = rows.manifest;
   const at = segments.findIndex(({ id }) => id === run[0]!.id);
   return rows.commit({ segments: segments.toSpliced(at, run.length, ...by) });

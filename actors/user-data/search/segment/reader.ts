@@ -176,14 +176,14 @@ function needlesOf(term: string): { readonly needles: Buffer[]; readonly isExact
   return { needles: longest.map((needle) => Buffer.from(needle)), isExact };
 }
 
-/** Values keep their sizes. No term contains the filler. */
+/** Values keep their sizes. UTF-8 never contains the filler. */
 function respelledColumn(plain: Buffer, count: number): Buffer {
   const sizes = new Uint32Array(plain.buffer, plain.byteOffset, count);
   if (!mayHaveVariants(plain.subarray(sizes.byteLength))) return plain;
 
   const copy = new Uint8Array(plain);
   let at = sizes.byteLength;
-  for (const size of sizes) if (size > 0) respell(copy.subarray(at, (at += size - 1)), 0);
+  for (const size of sizes) if (size > 0) respell(copy.subarray(at, (at += size - 1)), 0xff);
   return bufferOf(copy);
 }
 

@@ -55,6 +55,7 @@ class World {
   shortage: Shortage | null = null;
   shards = [0];
   isSupported = true;
+  catchesUp = false;
   reads = 0;
   readonly firstBlocks: string[] = [];
   /** If set, jobs return its result. */
@@ -94,6 +95,7 @@ class World {
       isOn,
       preparesEmails: this.#preparesEmails,
       isSupported: () => this.isSupported,
+      catchesUp: () => this.catchesUp,
       shortage: () => this.shortage,
       keepTextBytesMin: () => keptBytesMin,
       run: async (job) => await (this.slowJob?.promise ?? this.#run(job)),
@@ -336,4 +338,19 @@ void test('indexing gets 2 % of the time in a burst, 20 % when it is late, and a
   assert.deepEqual([pace.restMs(10), pace.restMs(10, true)], [490, 40]);
   clock.advance(3_000);
   assert.ok(pace.restMs(10) < 1);
+});
+
+void test('an old index becomes a backlog when the last node is upgraded, and waits for disk space', async () => {
+  const world = new World([{ messages: 600, indexed: 600 }]);
+  await world.pass(minuteMs);
+  assert.deepEqual([world.turns, world.scheduler.progress()], [[], null]);
+
+  world.catchesUp = true;
+  world.shortage = 'disk space';
+  await world.pass(minuteMs);
+  assert.deepEqual([world.turns, world.scheduler.progress()?.unindexedMessages], [[], 600]);
+
+  world.shortage = null;
+  await world.pass(5_000);
+  assert.equal(world.turns[0], 0);
 });

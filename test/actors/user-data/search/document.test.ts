@@ -6,7 +6,13 @@ import { searchableHtml } from '../../../../actors/mail/mime/html-text.ts';
 import { bodyOutline } from '../../../../actors/mail/mime/outline.ts';
 import { factsOf } from '../../../../actors/user-data/search/document.ts';
 import { folded, foldedField } from '../../../../actors/user-data/search/fold.ts';
-import { decodeText, encodeText, readField, readText } from '../../../../actors/user-data/search/message-text.ts';
+import {
+  decodeText,
+  encodeText,
+  readField,
+  readText,
+  showsFiles,
+} from '../../../../actors/user-data/search/message-text.ts';
 import { snippetOf } from '../../../../actors/user-data/search/snippet.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { cpuBudget } from '../../../support/cpu-time.ts';
@@ -47,11 +53,14 @@ void test('files count as attachments, but signatures and embedded images do not
     ['mixed', 'image/png', 1],
     ['mixed', 'text/csv; name=a.csv', 1],
     ['alternative', 'text/html', 0],
-    ['related', 'image/png; name=logo.png', 0],
+    ['related', 'image/png; name=logo.png\r\nContent-ID: <logo>', 0],
+    ['related', 'image/png; name=photo.png\r\nContent-ID: <unused>', 1],
     ['signed', 'application/pgp-signature', 0],
   ] as const) {
-    const { core, message } = sampleMessage(multipart(['\r\nHi', filePart(type)], subtype));
-    assert.equal((await factsOf(core, 'm', message)).numbers.hasAttachment, expected, type);
+    const { core, message } = sampleMessage(
+      multipart(['Content-Type: text/html\r\n\r\nHi <img src="cid:logo">', filePart(type)], subtype),
+    );
+    assert.equal(Number(await showsFiles((await readText(core, message)).source)), expected, type);
   }
 });
 

@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { Document } from '../../../../actors/user-data/search/index-types.ts';
-import { mergeSegments, SegmentBuilder } from '../../../../actors/user-data/search/segment/builder.ts';
+import {
+  mergeSegments,
+  replaceDocuments,
+  SegmentBuilder,
+} from '../../../../actors/user-data/search/segment/builder.ts';
 import {
   bufferOf,
   decodePart,
@@ -14,6 +18,7 @@ import {
   textFields,
 } from '../../../../actors/user-data/search/segment/format.ts';
 import { SegmentReader } from '../../../../actors/user-data/search/segment/reader.ts';
+import { respelled } from '../../../../actors/user-data/search/spellings.ts';
 
 const documentOf = (content: string, value: string | null = null, number = 0): Document => ({
   numbers: Object.fromEntries(numberColumns.map((column, at) => [column, number + at])) as Document['numbers'],
@@ -50,13 +55,14 @@ async function assertAgrees(
       documents.map(({ strings }) => strings[column]),
     );
   const all = [...documents.keys()];
-  for (const term of terms) {
+  for (const term of terms.map(respelled)) {
+    const has = (text: string | null): boolean => text !== null && respelled(text).includes(term);
     assert.deepEqual(
       [...(await reader.match('from', term))],
-      all.filter((at) => documents[at]!.strings.from?.includes(term)),
+      all.filter((at) => has(documents[at]!.strings.from)),
     );
     for (const field of textFields) {
-      const contains = (at: number): boolean => documents[at]!.texts[field].includes(term);
+      const contains = (at: number): boolean => has(documents[at]!.texts[field]);
       const { positions, isExact } = await reader.find(field, term);
       assert.deepEqual([...(isExact ? positions : positions.filter(contains))], all.filter(contains));
       if (/^[\p{L}\p{N}]+$/u.test(term)) assert.ok(isExact);
@@ -64,8 +70,10 @@ async function assertAgrees(
   }
 }
 
-void test('a segment agrees with includes, before and after a merge', async () => {
-  const unit = fc.constantFrom(...Array.from('aaabb0  .@$\0\n£€ÿя東京の。กี𠮷😀\u200c\ufe0f\ufffd'));
+void test('a segment agrees with includes, before and after a merge or a replacement', async () => {
+  const unit = fc.constantFrom(
+    ...Array.from('aaabb0  .@$\0\n£€ÿя東京の。กี𠮷😀\u0623\u0627\u0640\u06f0\u066b\u05be\u200c\ufe0f\ufffd'),
+  );
   const text = fc.oneof(fc.string({ unit, maxLength: 40, size: 'max' }), fc.string({ unit: 'binary' }));
   const document = fc
     .tuple(text, fc.option(text), fc.constantFrom(0, -7, 2 ** 40, NaN))
@@ -91,9 +99,14 @@ void test('a segment agrees with includes, before and after a merge', async () =
         both.filter((_, at) => isLive(at + 1)),
         terms,
       );
+
+      const patch = new SegmentBuilder();
+      const renewed = a.map((old, at) => (isLive(at) ? (b[at] ?? old) : old));
+      for (const [at, each] of renewed.entries()) if (each !== a[at]) patch.add(at + 1, each);
+      await assertAgrees(replaceDocuments(build(a), patch.finish()), renewed, terms);
     },
   );
-  await fc.assert(property, { seed: 1, numRuns: 150 });
+  await fc.assert(property, { seed: 1, numRuns: 150, endOnFailure: true });
 });
 
 const wordOf = (number: number): string => (Math.imul(number, 0x9e3779b1) >>> 0).toString(36);
@@ -170,4 +183,11 @@ void test('many distinct words fill a builder, and the stored size bounds the pl
   const segment = build(repetitive);
   assert.ok(plainOf(segment).length <= segment.length * 8);
   await assertAgrees(segment, repetitive, ['aa', 'b']);
+});
+
+void test('words that respelling shortens are found in every part of the postings', async () => {
+  const words = Array.from({ length: 4_200 }, (_, at) => `\u06f1${wordOf(at)}\u200c\u0623`);
+  const documents = Array.from({ length: 600 }, (_, at) => documentOf(words.slice(7 * at, 7 * at + 7).join(' ')));
+  const terms = [0, 2_047, 2_048, 4_095, 4_096, 4_199].flatMap((at) => [words[at]!, ` ${words[at]} `]);
+  await assertAgrees(build(documents), documents, terms);
 });
