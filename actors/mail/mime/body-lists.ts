@@ -10,6 +10,8 @@ export const leavesOf = (part: Part): readonly Part[] =>
   part.parts.length === 0 ? [part] : part.parts.flatMap(leavesOf);
 
 export function fileNameOf({ disposition, parameters }: Part): string | null {
+  if (disposition === null && !parameters.some(([name]) => name.startsWith('name'))) return null;
+
   const textOf = (list: Parameters, name: string): string => {
     const extended = parameterOf(list, `${name}*`);
     return extended === null ? decodedText(parameterOf(list, name) ?? '') : printable(extendedValueText(extended));

@@ -9,7 +9,7 @@ import type { BodyPart, Email, Message, MessageView } from './objects.ts';
 
 const messageProperties = [
   ...['blobId', 'from', 'sender', 'replyTo', 'to', 'cc', 'bcc', 'subject', 'sentAt'],
-  ...['messageId', 'inReplyTo', 'references', 'textBody', 'htmlBody', 'attachments', 'bodyValues'],
+  ...['messageId', 'inReplyTo', 'references', 'bodyValues'],
   'header:Mail-Followup-To:asAddresses',
   'header:List-Id:asText',
   'ringpost:origin',
@@ -93,7 +93,7 @@ async function read(accountId: string, ids: readonly string[]): Promise<Message[
 }
 
 /** Returns the result of the call, in which each email has a `view`. */
-export async function callWithView(
+async function callWithView(
   method: 'Email/get' | 'Email/parse',
   args: { readonly properties: readonly string[]; readonly [name: string]: unknown },
   options: Options = {},

@@ -93,9 +93,6 @@ export interface Message {
   readonly inReplyTo: readonly string[] | null;
   readonly references: readonly string[] | null;
   readonly view: MessageView;
-  readonly textBody: readonly BodyPart[];
-  readonly htmlBody: readonly BodyPart[];
-  readonly attachments: readonly BodyPart[];
   readonly bodyValues: Readonly<Record<string, { readonly value: string; readonly isTruncated: boolean }>>;
 }
 
