@@ -40,7 +40,7 @@ void test('an index of release 0.2.0 catches up by itself', async (t) => {
   const { cluster } = await startSite(t, commit, 3, { shards: 16 });
   const nodes = ['n1', 'n2', 'n3'].map((id) => cluster.node(id));
   const first = nodes[0]!;
-  await addAccount(first, ann);
+  await addAccount(first.life, ann);
   await withImap(first, ann, async (imap) => {
     for (const part of parts) await imap.append('INBOX', multipart([part]));
   });
@@ -57,13 +57,14 @@ void test('an index of release 0.2.0 catches up by itself', async (t) => {
     await node.terminate();
     useCurrent(node, keyFile);
     await node.start();
-    await cluster.waitSettled();
+    await cluster.waitServed({ isAtGoal: true });
   }
   await t.test('after the last node is upgraded', () => assertCatchesUp(first));
 
   await t.test('after a restore', async () => {
     for (const node of nodes) await node.end();
     rmSync(first.dir, { recursive: true });
+    first.moreSets = [];
     await first.make(['restore', '--from', `${first.dir}.backups`]);
     await first.start();
     await assertCatchesUp(first);

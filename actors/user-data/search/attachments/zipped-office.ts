@@ -1,4 +1,5 @@
 /** The text of Office Open XML (docx, xlsx, pptx) and OpenDocument files. Their XML is inflated and parsed as a stream. */
+import { buffer } from 'node:stream/consumers';
 import { createInflateRaw } from 'node:zlib';
 import { xmlParser } from '../../../../runtime/xml/reader.ts';
 import { zipEntries, type ZipEntry } from '../../../mail/zip.ts';
@@ -85,7 +86,7 @@ export async function* zippedOfficeText(file: Buffer, reading: FileReading): Asy
     for (const entry of named(pattern)) yield* reading.embedded(() => xmlText(entry, elements, reading));
   }
   for (const entry of named(fileEntry))
-    yield* reading.embedded(async () => reading.text(Buffer.concat(await Array.fromAsync(chunksOf(entry, reading)))));
+    yield* reading.embedded(async () => reading.text(await buffer(chunksOf(entry, reading))));
 }
 
 /** Reads a document that is one XML file. It may be cut off. */
