@@ -133,7 +133,7 @@ function characterBits(character: string, letters: string): number {
   if (character < '\x80') return 0;
   const rank = Math.max(letters.indexOf(character), letters.indexOf(character.toLowerCase()));
   if (rank >= 0) return 3 + (5 * rank) / Math.max(letters.length, 15);
-  if ('\u00a0’©®'.includes(character)) return bits.commonSign;
+  if ('\u00a0©®'.includes(character)) return bits.commonSign;
   if (punctuation.test(character)) return bits.punctuation;
   if (/[\p{C}\ufffd\u2500-\u25ff]/u.test(character)) return bits.invalid;
   return /[\p{Ll}\p{Lu}]/u.test(character) ? bits.foreignLetter : bits.symbol;

@@ -5,7 +5,7 @@
  */
 import { decodeText } from '../../../mail/charsets.ts';
 import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
-import type { Storage } from './compound-file.ts';
+import type { Storage } from '../../../mail/compound-file.ts';
 import type { FileReading } from './file-text.ts';
 import { outlookText, propertiesStream } from './outlook-item.ts';
 import { withoutHeaderCodes } from './zipped-office.ts';

@@ -7,7 +7,7 @@ import { contentText, hasText, headerText } from '../../../mail/mime/text.ts';
 import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
 import { unwrapped } from '../wrapped-words.ts';
 import { binaryOfficeText } from './binary-office.ts';
-import { compoundFile } from './compound-file.ts';
+import { compoundFile } from '../../../mail/compound-file.ts';
 import { pdfText } from './pdf.ts';
 import { flatOfficeText, zippedOfficeText } from './zipped-office.ts';
 

@@ -2,7 +2,7 @@
 import { codePageText } from '../../../mail/charsets.ts';
 import { expandRtf } from '../../../mail/mime/containers/compressed-rtf.ts';
 import { unwrapped } from '../wrapped-words.ts';
-import type { Storage } from './compound-file.ts';
+import type { Storage } from '../../../mail/compound-file.ts';
 import type { FileReading } from './file-text.ts';
 
 export const propertiesStream = '__properties_version1.0';

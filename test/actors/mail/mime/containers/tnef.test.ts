@@ -5,6 +5,7 @@ import type { Email } from 'postal-mime';
 import { filesMax } from '../../../../../actors/mail/mime/containers/entities.ts';
 import { unpackTnef } from '../../../../../actors/mail/mime/containers/tnef.ts';
 import { boundedStructureOf } from '../../../../../actors/mail/mime/read-structure.ts';
+import { compoundOf } from '../../../../support/attached-files.ts';
 import {
   attachmentWith,
   attribute,
@@ -139,6 +140,26 @@ void test('a signed message and a file from a Mac lose their wrappers', async ()
   const wrapped = bytesOf(Buffer.alloc(128).fill(4, 86, 87), 'data and resources');
   const email = await opened(file('a', wrapped, [0x3702, Buffer.from('2a864886f714030b01', 'hex')]));
   assert.deepEqual(filesOf(email), [['a', bytesOf('data')]]);
+});
+
+void test('an OLE object gives its picture or file, or stays as it is', async () => {
+  const packaged = bytesOf(
+    numbers(0),
+    '\x02\0Prices\0icon.dll\0\0\0\x03\0',
+    numbers(9),
+    'C:\\a.exe\0',
+    numbers(2),
+    'MZ..',
+  );
+  const workbook = compoundOf({ Workbook: bytesOf('x') });
+  for (const [object, name, bytes] of [
+    [compoundOf({ CONTENTS: bytesOf('BM1') }), 'Object.bmp', bytesOf('BM1')],
+    [compoundOf({ '\x01Ole10Native': packaged }), 'a.exe', bytesOf('MZ')],
+    [workbook, 'Object.xls', workbook],
+    [workbook.subarray(0, 99), 'Object', workbook.subarray(0, 99)],
+  ] as const) {
+    assert.deepEqual(filesOf(await opened(attachmentWith([0x3001, 'Object'], [0x3701, { object }]))), [[name, bytes]]);
+  }
 });
 
 void test('meetings, tasks and contacts become iCalendar and vCard', async () => {
