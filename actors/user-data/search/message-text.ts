@@ -92,13 +92,15 @@ export async function readText(
     else if (hasText(part)) {
       const to = Math.min(part.contentTo, part.contentFrom + Math.min(partBytesMax, textBytesLeft));
       textBytesLeft -= to - part.contentFrom;
-      const text = partText(await bytes(part.contentFrom, to), part);
+      const content = await bytes(part.contentFrom, to);
+      const text = partText(content, part);
       if (to < part.contentTo) gaps.add('longText');
       if (contentDecoder(part.encoding) === null) gaps.add('unknownEncoding');
       if (text.includes('BEGIN PGP MESSAGE-----')) gaps.add('encryptedMessage');
       if (level > 0 && part.lines >= hyphenLinesMax && text.includes('\n--')) gaps.add('manyParts');
       if (to === part.contentTo && to <= wholeBytesMax) decoded.set(part, text);
-      if (part.subtype === 'calendar') contents.push((await import('../../mail/calendar/text.ts')).calendarText(text));
+      if (part.subtype === 'calendar')
+        contents.push((await import('../../mail/calendar/text.ts')).calendarPartText(content, part));
       contents.push(unwrapped(part.subtype === 'html' ? searchableHtml(text, attributes) : unflowed(text, part)));
       if (withAttachments && documentStart.test(text)) files.push(part);
     } else if (withAttachments && part.type !== 'multipart') files.push(part);
