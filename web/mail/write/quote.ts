@@ -107,7 +107,20 @@ function forEditor(box: HTMLElement): string {
     element.removeAttribute('background');
     if (element.style.display === 'none') element.remove();
   }
-  return box.hasAttributes() ? box.outerHTML : box.innerHTML;
+
+  // It also drops these blocks, and a font's colour that is given by name.
+  const dropped = 'address, article, aside, details, figcaption, figure, footer, header, section, summary, font[color]';
+  for (const element of box.querySelectorAll<HTMLElement>(dropped)) {
+    const holder = box.ownerDocument.createElement(element.localName === 'font' ? 'span' : 'div');
+    holder.style.cssText = element.style.cssText;
+    holder.style.color ||= element.getAttribute('color') ?? '';
+    element.replaceWith(holder);
+    holder.append(element);
+  }
+
+  // Text outside a block would run into that of the next part.
+  const endsInBlock = /^(?:DIV|P|[OU]L|TABLE|BLOCKQUOTE)$/.test(box.lastChild?.nodeName ?? '');
+  return endsInBlock && !box.hasAttributes() ? box.innerHTML : box.outerHTML;
 }
 
 /** @throws {Refusal} */

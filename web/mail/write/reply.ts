@@ -48,13 +48,15 @@ function identityOf(address: Mailbox, identities: readonly Identity[]): Identity
 const wildcardOf = (address: Mailbox, identities: readonly Identity[]): Identity | undefined =>
   identities.find((each) => addressKey(each) === addressKey(address).replace(/^.*@/, '*@'));
 
-/** The addresses for `kinds`. There are none for the usual message, which another person has sent to one identity. */
+/** The addresses for `kinds`. There are none for the usual message, which another person has sent to the primary address. */
 export function addressesToAsk(message: Original, identities: readonly Identity[]): string[] {
   const delivered = envelopeOf(message, 'deliveredTo');
   const authors = (message.from ?? []).filter((each) => delivered.length === 0 || identityOf(each, identities));
   const all = [delivered, envelopeOf(message, 'claimedTo'), authors, message.replyTo ?? [], namedIn(message)].flat();
   const keys = [...new Set(all.map(addressKey))].filter((key) => key.length <= 320);
-  return keys.length === 1 && isAmong({ email: keys[0]! }, identities) ? [] : keys.slice(0, askedAddressesMax);
+  return keys.length === 1 && isAmong({ email: keys[0]! }, identities.slice(0, 1))
+    ? []
+    : keys.slice(0, askedAddressesMax);
 }
 
 /** Returns undefined unless the address has an identity, or leads to the user's mailbox. */

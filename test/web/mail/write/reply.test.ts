@@ -36,6 +36,14 @@ void test('a reply to a message from one of the own addresses', () => {
   equal(reply({ from: 'boss', to: 'ann bob' }, true), 'ann > boss / bob');
 });
 
+void test('a shared mailbox answers from its alias only if the user may send as it', () => {
+  const from = (kind: string | null): string | undefined => {
+    const message: any = { 'ringpost:origin': { deliveredTo: ['help@x.org'] }, kinds: new Map([['help@x.org', kind]]) };
+    return senderFor(message, identities, 'desk@x.org')?.from.email;
+  };
+  deepEqual(['colleague', 'own', null].map(from), ['help@x.org', 'desk@x.org', 'desk@x.org']);
+});
+
 void test('prefixes do not pile up', () => {
   equal(subjectWith('Re:', 'AW: SV: re[2]: RE : Fwd: Plan:\r\n B'), 'Re: Plan: B');
   equal(subjectWith('Fwd:', 'Re: [list] Re: Plan'), 'Fwd: [list] Plan');
