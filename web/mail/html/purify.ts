@@ -56,7 +56,8 @@ const unparsedCharactersMax = 50_000;
 let framePurifier: typeof DOMPurify | undefined;
 
 function resolveUrls(root: HTMLElement, pictures: readonly BodyPart[]): void {
-  const located = new Map(pictures.map((part) => [part.location, part]));
+  // Some fax gateways leave out the "cid:".
+  const located = new Map(pictures.map((part) => [part.location ?? part.cid, part]));
   // The parser has renamed the base element. HTML requires it to come before the links; a later one belongs to pasted or quoted text.
   const first = root.querySelector('basefont[href], a[href]');
   const base = first?.localName === 'basefont' ? first.getAttribute('href')! : undefined;
