@@ -38,10 +38,12 @@ export class VariableResolver {
 
   /** @param scopes the variables of the rule, or of the element and its ancestors, nearest first */
   resolve(text: string, scopes: readonly Variables[], depth = 0): string {
+    if (depth >= depthMax) return text;
+
     const uses = /\bvar\(\s*(--[\w-]{1,100})\s*(,?)/gi;
     let resolved = '';
     let at = 0;
-    for (let use = uses.exec(text); use !== null && depth < depthMax; use = uses.exec(text)) {
+    for (let use = uses.exec(text); use !== null; use = uses.exec(text)) {
       const name = use[1]!;
       const end = closingAt(text, uses.lastIndex);
       const known = (scopes.find((scope) => scope.has(name)) ?? this.#ofPage).get(name);
