@@ -54,6 +54,8 @@ function confined(html: string, pictures: readonly BodyPart[] = []): { box: HTML
   for (const element of body.querySelectorAll<HTMLElement>('*'))
     confine(element, element, element.matches('blockquote[type=cite]:not([style])') ? `${quoteStyle};` : '');
   confine(body, box, `background-color:${body.getAttribute('bgcolor')};color:${body.getAttribute('text')};`);
+  // The reader shows the body whatever its sheet says.
+  if (box.style.display === 'none') box.style.removeProperty('display');
   if (body.dir || root.dir) box.dir = body.dir || root.dir;
   while (body.firstChild) box.append(body.firstChild);
   return { box, isCut };
