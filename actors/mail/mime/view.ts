@@ -84,7 +84,7 @@ class ViewReader {
   readonly #message: OpenedMessage;
   readonly #isBrief: boolean;
   readonly #leaves: readonly Part[];
-  /** The texts of all versions, and the parts that only describe another. */
+  /** The texts that are shown, blank or repeated, and the parts that only describe another. */
   readonly #notFiles = new Set<Part>();
   readonly #texts = new Map<Part, string>();
   #textBytesLeft = textBytesMax;
@@ -163,8 +163,25 @@ class ViewReader {
     const chosen = all.findLast(({ rich }) => rich.some(isHtml)) ?? all.at(-1);
     if (chosen === undefined) return nothing;
 
-    for (const part of parts) if (isOtherText(part) && !isAttached(part)) this.#notFiles.add(part);
-    return { rich: chosen.rich, plain: (all.find(({ plain }) => !plain.some(isHtml)) ?? chosen).plain };
+    for (const part of parts.filter((each) => isOtherText(each) && !isBodyText(each) && !isAttached(each)))
+      if (/^(?:x-amp|watch)-html$/.test(part.subtype) || (await this.#isBlank(part))) this.#notFiles.add(part);
+
+    const shown = { rich: chosen.rich, plain: (all.find(({ plain }) => !plain.some(isHtml)) ?? chosen).plain };
+    await this.#offerOthers(all, shown);
+    return shown;
+  }
+
+  /** The text of a further version is a file, unless it repeats a shown one. */
+  async #offerOthers(all: readonly Versions[], shown: Versions): Promise<void> {
+    const textsOf = ({ rich, plain }: Versions): Part[] => [...rich, ...plain].filter(hasText);
+    const shownParts = new Set(textsOf(shown));
+    const others = all.flatMap(textsOf).filter((part) => !shownParts.has(part));
+    if (others.length === 0) return;
+
+    const shownTexts = new Set<string>();
+    for (const part of shownParts) shownTexts.add(await this.#text(part));
+    for (const part of others)
+      if (!shownTexts.has(await this.#text(part)) || this.#textBytesLeft === 0) this.#notFiles.delete(part);
   }
 
   /** Beside the root, shows the texts that nothing can refer to, such as a footer that a gateway has added. */

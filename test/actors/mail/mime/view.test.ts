@@ -36,6 +36,12 @@ async function listsOf(message: string): Promise<string> {
 const choices: Readonly<Record<string, readonly [message: string, lists: string]>> = {
   'HTML before its plain version': [alternative(page, text), 'body 1, plain 2'],
   'the last HTML': [alternative(text, page, page, part('text/x-amp-html', 'x')), 'body 3, plain 1'],
+  'three different versions': [alternative(text, plain('Other'), plain(' '), page), 'body 4, plain 1, files 2'],
+  'versions within a version': [alternative(page, alternative(text, plain('Other'))), 'body 1, plain 2, files 3'],
+  'a version in Markdown': [
+    alternative(text, part('text/markdown', 'x'), part('text/watch-html', 'x'), page),
+    'body 4, plain 1, files 2',
+  ],
   'blank HTML': [alternative(text, html('<style>p{}</style><p>&nbsp;</p>')), 'body 1'],
   'blank HTML with a picture beside it': [alternative(text, related(html(''), picture(cid))), 'body 1, files 3'],
   'a blank plain version': [alternative(plain(' '), page), 'body 2'],
