@@ -3,7 +3,7 @@
  *
  * It never throws, and time is linear in the input.
  */
-import { bufferOf } from '../../charsets.ts';
+import { bufferOf, decodeText } from '../../charsets.ts';
 import { contentDecoder } from '../content-decoder.ts';
 import { type Damage, firstDelimiter, isMimeNotice, strayTextAt } from '../damage.ts';
 import type { Part } from '../structure.ts';
@@ -39,7 +39,8 @@ function withKnownEncoding(header: string, content: Buffer, { encoding }: Part):
   const meant = encoding.endsWith('64') ? 'base64' : 'quoted-printable';
   const bytes = encoding.includes('uu') ? uudecode(content) : decoded(content, meant);
   const labels = header.match(/^content-(?:type|disposition|id|location)[ \t]*:.*(?:\r?\n[ \t].*)*/gim) ?? [];
-  return bytes && bytesEntity(labels.map((field) => `${field}\r\n`).join(''), 'application/octet-stream', bytes);
+  const fields = labels.map((field) => `${decodeText(Buffer.from(field, 'latin1'), null)}\r\n`);
+  return bytes && bytesEntity(fields.join(''), 'application/octet-stream', bytes);
 }
 
 /** Text before the first part and after the last was visible without the repair, so it stays visible. */
@@ -76,6 +77,9 @@ function withoutBase64(content: Buffer, part: Part): Entity | null {
   const plainAt = /\S{15}=$/.test(valid.slice(-16)) ? valid.length : valid.lastIndexOf('\n') + 1;
   // A stray character within base64 is skipped by the decoder.
   if (/^[A-Za-z\d+/]{59}[A-Za-z\d]/m.test(source.slice(plainAt, plainAt + 256))) return null;
+  const line = source.slice(plainAt, plainAt + 256).split(/\r?\n/, 1)[0]!;
+  if (line.length >= 24 && /^[A-Za-z\d+/]*[^\s.][A-Za-z\d+/]*=*$/.test(line) && !source.includes(' ', plainAt)) return null;
+
   if (!/\S{24}|\w=/.test(source.slice(0, plainAt)))
     return /\S \S|[<\x80-\xff]/.test(source) ? textOf(content, part) : null;
 

@@ -26,8 +26,7 @@ export const textLeaf = (subtype: string, text: string): Entity =>
 /** Labels that are not valid in a header are left out. */
 export function fileLeaf({ bytes, name, type, cid, location }: ContainedFile): Entity {
   const validType = type && /^(?!multipart\/)[\w.+-]{1,40}\/[\w.+-]{1,100}$/i.test(type) ? type.toLowerCase() : untyped;
-  // The end of a long name tells what the file is.
-  const baseName = name?.slice(-nameCharactersMax).split(/[/\\]/).at(-1);
+  const baseName = name && shortName(name);
   const id = /^<?([ -;=?-~]{1,900})>?$/.exec(cid ?? '')?.[1];
 
   let header = `Content-Type: ${validType}\r\n`;
@@ -35,6 +34,13 @@ export function fileLeaf({ bytes, name, type, cid, location }: ContainedFile): E
   if (id !== undefined) header += `Content-ID: <${id}>\r\n`;
   if (location && /^[ -~]{1,900}$/.test(location)) header += `Content-Location: ${location}\r\n`;
   return validType === 'message/rfc822' ? bytesEntity(header, validType, bytes) : leaf(header, bytes);
+}
+
+/** The end of a long name tells what the file is. Windows drops dots and spaces there. */
+function shortName(path: string): string {
+  let end = path.length;
+  if (end > nameCharactersMax) while (path[end - 1] === '.' || path[end - 1] === ' ') end--;
+  return path.slice(Math.max(0, end - nameCharactersMax), end).split(/[/\\]/).at(-1)!;
 }
 
 /** Returns a single part as it is, and an empty text for no parts. */

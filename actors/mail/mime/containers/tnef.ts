@@ -53,9 +53,12 @@ class Converter {
 
     // [MS-OXOSMIME]: a signed message is its only attachment, complete with a header.
     const signed = message.attachments.length === 1 ? signedEntityOf(message.attachments[0]!) : null;
-    if (signed !== null) return [signed];
-
     const { plain, html, files: bodyFiles } = this.#bodyOf(message);
+    if (signed !== null) {
+      if (plain !== null || html !== null || bodyFiles.length > 0) this.isComplete = false;
+      return [signed];
+    }
+
     const files = [
       ...message.attachments.flatMap((attachment) => (this.#takeRoom() && this.#fileOf(attachment, depth)) || []),
       ...bodyFiles.filter(() => this.#takeRoom()),
@@ -104,8 +107,9 @@ class Converter {
 
   #fileOf(attachment: Properties, depth: number): ContainedFile | null {
     const bytes = attachment.bytes(ids.data);
-    const name =
-      attachment.text(ids.fileName) ?? attachment.text(ids.shortFileName) ?? attachment.text(ids.displayName);
+    // A MAPI string ends at its first NUL.
+    const names = [ids.fileName, ids.shortFileName, ids.displayName].map((id) => attachment.text(id)?.split('\0', 1)[0]);
+    const name = names.find(Boolean) ?? null;
     if (bytes === null) {
       this.isComplete = false;
       // A link to a file on a server has only a path.
@@ -146,7 +150,11 @@ function signedEntityOf(attachment: Properties): Entity | null {
   const bytes = attachment.text(ids.mediaType) === 'multipart/signed' ? attachment.bytes(ids.data) : null;
   const end = bytes?.indexOf('\r\n\r\n') ?? -1;
   if (bytes === null || end < 0) return null;
-  return { header: bytes.toString('utf8', 0, end + 2), content: [bytes.subarray(end + 4)], is8bit: true };
+
+  // Other fields would join the header of an attached message.
+  const header = bytes.toString('latin1', 0, Math.min(end, fieldCharactersMax)).replace(/\r\n(?=[ \t])/g, '');
+  const type = /^content-type:[ \t]*multipart\/signed\b.*/im.exec(header)?.[0];
+  return type === undefined ? null : { header: `${type}\r\n`, content: [bytes.subarray(end + 4)], is8bit: true };
 }
 
 function htmlOf(properties: Properties): string | null {

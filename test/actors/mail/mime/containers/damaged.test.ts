@@ -48,6 +48,11 @@ const repaired: Record<string, readonly [message: string, ...shown: string[]]> =
   ],
   'words after the padding': [`${base64}${btoa('Hello, Ann')} and Bob`, 'Hello, Ann', 'and Bob'],
   'a stray sign in base64': [`${base64}SGVs!\n bG8=`, 'Hello'],
+  'a stray sign in the last line of base64': [`${base64}${'YWJj'.repeat(19)}\nYWJj!${'YWJj'.repeat(9)}`, 'abc'.repeat(29)],
+  'a raw name and a misspelt encoding': [
+    'Content-Type: application/pdf; name="\xc3\xbc.pdf"\nContent-Transfer-Encoding: base-64\n\nYWJj',
+    'ü.pdf=abc',
+  ],
   'a misspelt encoding': ['Content-Transfer-Encoding: quoted printable\n\na=3Db', 'a=b'],
   'uuencode as an encoding': [
     `${pdf}Content-Transfer-Encoding: x-uuencode\n\n${uuencoded('b', bytesOf('data'))}`,

@@ -247,3 +247,19 @@ void test('damage never throws, and gives a bounded entity', () => {
   });
   fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
+
+void test('a file that is labelled as signed adds no field and hides nothing', async () => {
+  const labelled = (content: string): Buffer => file('a', bytesOf(content), [0x370e, 'multipart/signed']);
+  const signed = labelled('Subject: Other\r\nContent-Type: multipart/signed;\r\n boundary=b\r\n\r\n--b\r\n\r\nHello\r\n--b--');
+  const inner = await parsed(filesOf(await opened(embedded(messageWith([0x37, 'Budget']), signed)))[0]![1]);
+  assert.equal(inner.headers.filter(({ key }) => key === 'subject').length, 1);
+  assert.equal(inner.text?.trim(), 'Hello');
+
+  assert.deepEqual(filesOf(await opened(labelled('one\r\n\r\ntwo'))), [['a', bytesOf('one\r\n\r\ntwo')]]);
+  assert.equal(unpackTnef(tnefOf(messageWith([0x1000, 'A note']), signed))!.isComplete, false);
+});
+
+void test('a name ends at its NUL, and padding does not displace its ending', async () => {
+  for (const name of ['a.exe\0.txt', 'a.exe'.padEnd(400), 'a.exe'.padEnd(400, '.')])
+    assert.equal(filesOf(await opened(file(name, bytesOf('MZ'))))[0]![0], 'a.exe');
+});
