@@ -12,6 +12,8 @@ import { guessCharset, isMostlyUtf8, utf8Sequences } from './charset-guess.ts';
 import { convertInPieces, TextBuilder } from './long-text.ts';
 
 export type Decode = (bytes: Uint8Array) => string;
+/** One way to read bytes that may have a charset label. */
+export type Reading = (bytes: Uint8Array, label: string | null) => string;
 
 const known = new Map<string, Decode | null>();
 /** There are a few hundred real labels; senders can make up more. */
@@ -50,10 +52,29 @@ export function decoderFor(label: string): Decode | null {
   return decode;
 }
 
+/** Never guesses: without a known label, bytes are UTF-8 or Windows-1252. Stored keys rely on this. */
+export function labelledText(bytes: Uint8Array, label: string | null): string {
+  const decode = (label === null ? null : decoderFor(label)) ?? unlabelledText;
+  return decode === unlabelledText && !isUtf8(bytes) ? utf8OrWesternText(bytes) : decode(bytes);
+}
+
+/** Decodes the raw bytes of a header field. UTF-8 comes first (RFC 6532). @param label that of the message's text */
+export function rawFieldText(bytes: Uint8Array, label: string | null): string {
+  if (label === null || isUtf8(bytes) || wideCharset.test(label) || decoderFor(label) === utf7Text)
+    return unlabelledText(bytes);
+
+  // Latin-1 is the default label of many programs.
+  const isForeign = westernCharset.test(label) && /[\x80-\xff]{4}/.test(bufferOf(bytes).toString('latin1'));
+  const text = isForeign ? null : decodeText(bytes, label);
+  return text === null || text.includes('\ufffd') ? unlabelledText(bytes) : text;
+}
+
 /** Follows the label, unless the bytes contradict it. */
 export function decodeText(bytes: Uint8Array, label: string | null): string {
   const decode = label === null ? null : decoderFor(label);
   if (label === null || decode === null || decode === unlabelledText) return unlabelledText(bytes);
+  // Such a text stays valid UTF-8 when a footer in UTF-8 is appended.
+  if (decode === utf7Text || (/2022|5022/.test(label) && bufferOf(bytes).includes('\x1b$'))) return decode(bytes);
   if (isMislabelledUtf8(bufferOf(bytes), label)) return unlabelledText(bytes);
 
   const text = decode(bytes);

@@ -4,7 +4,7 @@
  *
  * Nothing here throws, and time is linear in the text.
  */
-import { decodeText } from './charsets.ts';
+import { decodeText, rawFieldText, type Reading } from './charsets.ts';
 import { contentDecoder } from './mime/content-decoder.ts';
 
 interface EncodedWord {
@@ -20,7 +20,14 @@ export const decodeEncodedWords = (text: string): string =>
   text.includes('=?') ? decodeFieldBytes(Buffer.from(text).toString('latin1')) : text;
 
 /** @param field unfolded, one character per byte */
-export function decodeFieldBytes(field: string): string {
+export const decodeFieldBytes = (field: string): string => decodeField(field, decodeText);
+
+/** Reads raw 8-bit bytes in the charset of the message's text, as Thunderbird does. */
+export const decodeFieldIn = (field: string, charset: string | null): string =>
+  decodeField(field, (bytes, label) => (label === null ? rawFieldText(bytes, charset) : decodeText(bytes, label)));
+
+/** @param read gets no label for the bytes outside encoded words */
+export function decodeField(field: string, read: Reading): string {
   let decoded = '';
   let at = 0;
   // Adjacent words of one charset are decoded together.
@@ -30,17 +37,17 @@ export function decodeFieldBytes(field: string): string {
     // RFC 2047 §6.2: white space between two encoded words is not shown.
     const isAdjacent = run.length > 0 && /^[ \t]*$/.test(gap);
     if (!isAdjacent || word.charset !== run[0]?.charset) {
-      decoded += runText(run) + (isAdjacent ? '' : rawText(gap));
+      decoded += runText(run, read) + (isAdjacent ? '' : rawText(gap, read));
       run = [];
     }
     run.push(word);
     at = word.to;
   }
-  return decoded + runText(run) + rawText(field.slice(at));
+  return decoded + runText(run, read) + rawText(field.slice(at), read);
 }
 
-const rawText = (bytes: string): string =>
-  /[\x1b\x80-\xff]/.test(bytes) ? decodeText(Buffer.from(bytes, 'latin1'), null) : bytes;
+const rawText = (bytes: string, read: Reading): string =>
+  /[\x1b\x80-\xff]/.test(bytes) ? read(Buffer.from(bytes, 'latin1'), null) : bytes;
 
 function* wordsIn(field: string): Iterable<EncodedWord> {
   const opening = /=\?([^?\s]{1,60})\?([bq])\?/gi;
@@ -56,7 +63,7 @@ function* wordsIn(field: string): Iterable<EncodedWord> {
   }
 }
 
-function runText(run: readonly EncodedWord[]): string {
+function runText(run: readonly EncodedWord[], read: Reading): string {
   if (run[0] === undefined) return '';
   const pieces: Uint8Array[] = [];
   let quoted = '';
@@ -68,7 +75,7 @@ function runText(run: readonly EncodedWord[]): string {
     pieces.push(qBytes(quoted));
     quoted = '';
   }
-  return decodeText(Buffer.concat(pieces), run[0].charset);
+  return read(Buffer.concat(pieces), run[0].charset);
 }
 
 function base64Bytes(text: string): Uint8Array {

@@ -4,7 +4,8 @@
  * Only those parts change. Signed and encrypted content, attachments, and text that cannot be extended without guessing its encoding
  * stay byte for byte, so a message without any other text gets no footer.
  */
-import { bufferOf, decoderFor, documentText } from './charsets.ts';
+import { isUtf8 } from 'node:buffer';
+import { bufferOf, decoderFor, documentText, labelledText } from './charsets.ts';
 import { rawValues, replaceFields } from './edit-header.ts';
 import { formatParameter } from './header-writer.ts';
 import { contentDecoder } from './mime/content-decoder.ts';
@@ -78,6 +79,8 @@ function editedPart(bytes: Uint8Array, { part, boundaries }: BodyPart, lines: re
   // An unknown charset is assumed to extend ASCII, unless the text has the controls of one that does not.
   const isUnknown = charset !== null && decoderFor(charset) === null;
   if (isUnknown && (isRecoded ? /[^\t-\r -~]/ : /[^\t-\r -\xff]/).test(content.toString('latin1'))) return null;
+  // A recipient cannot undo a conversion from a wrongly guessed charset.
+  if (isRecoded && !isUtf8(content) && text !== labelledText(content, charset)) return null;
   const result = isRecoded ? Buffer.from(append(text)) : Buffer.from(append(content.toString('latin1')), 'latin1');
   // Quoted-printable would turn a bare line end or a boundary in the text into a real one.
   const isBase64 =

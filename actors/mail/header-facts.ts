@@ -3,8 +3,9 @@
  *
  * It never throws, runs in linear time and reads at most 256 KiB. It does not parse MIME or validate the header.
  */
-import { isAscii } from 'node:buffer';
-import { decodeEncodedWords, decodeFieldBytes } from './encoded-words.ts';
+import { isAscii, isUtf8 } from 'node:buffer';
+import { labelledText } from './charsets.ts';
+import { decodeField, decodeFieldIn } from './encoded-words.ts';
 import { endOfField, endOfLine, headerBytesMax, isEmptyLine } from './header-fields.ts';
 import { referenceKeysOf } from './message-ids.ts';
 import type { HeaderFacts } from './message.ts';
@@ -57,7 +58,7 @@ export function headerFacts(bytes: Uint8Array): ScannedHeader {
     else if (name === seenByName) addWords((seenBy ??= new Set()), header.subarray(at + name.length, next));
     else if (name === 'references' || name === 'in-reply-to') found[name] ??= idsText(header, at, next);
     // RFC 5322 §3.6: each of them at most once. Of several, the first is what most programs show.
-    else if (name !== null) found[name] ??= fieldText(header, at + name.length, next);
+    else if (name !== null) found[name] ??= fieldText(header, name, at + name.length, next);
     at = next;
   }
   const facts = {
@@ -89,7 +90,8 @@ function hasName(header: Buffer, at: number, lineEnd: number, name: FieldName): 
 /** The value of a field that lists message identifiers. Some clients wrap a long one in encoded words. */
 function idsText(header: Buffer, from: number, to: number): string {
   const text = header.toString('utf8', header.indexOf(colon, from) + 1, to);
-  return text.length > fieldBytesMax ? text : decodeEncodedWords(text);
+  if (text.length > fieldBytesMax || !text.includes('=?')) return text;
+  return decodeField(Buffer.from(text).toString('latin1'), labelledText);
 }
 
 /** @param field from behind its name on: the colon, the value, line ends within and behind */
@@ -100,15 +102,20 @@ function addWords(words: Set<string>, field: Buffer): void {
 /** One line of printable ASCII, as nearly all are. */
 const plainField = /^:[ -~]*\r\n$/;
 
+/** The first charset that the message or a part declares. */
+const textCharset = /^content-type:(?:.|\r?\n[ \t]){0,300}?charset *= *"?([\w.:-]+)/im;
+
 /** @param from behind its name */
-function fieldText(header: Buffer, from: number, to: number): string {
+function fieldText(header: Buffer, name: FieldName, from: number, to: number): string {
   const text = to - from > factCharactersMax ? '' : header.toString('latin1', from, to);
   if (plainField.test(text) && !text.includes('=?')) return text.slice(1).trim();
   const field = header.subarray(from, to);
   const value = whole(field.subarray(field.indexOf(colon) + 1).subarray(0, fieldBytesMax));
-  const printable = decodeFieldBytes(value.toString('latin1').replace(/\r?\n/g, ''))
-    .replace(/\p{Cc}+/gu, ' ')
-    .trim();
+  const raw = value.toString('latin1').replace(/\r?\n/g, '');
+  const charset = isUtf8(value) ? null : (textCharset.exec(header.toString('latin1'))?.[1] ?? null);
+  // Threads, loop marks and duplicate checks need the same identifier from every release.
+  const decoded = name === 'message-id' ? decodeField(raw, labelledText) : decodeFieldIn(raw, charset);
+  const printable = decoded.replace(/\p{Cc}+/gu, ' ').trim();
   return printable.slice(0, factCharactersMax).toWellFormed();
 }
 

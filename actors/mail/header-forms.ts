@@ -4,7 +4,7 @@
  * Encoded words are decoded as leniently as for search, but never within an address.
  */
 import { unfolded } from './address-list.ts';
-import { decodeFieldBytes } from './encoded-words.ts';
+import { decodeFieldIn } from './encoded-words.ts';
 import { headerFields } from './header-fields.ts';
 import { addressesOf } from './mime/addresses.ts';
 import { trimmed } from './mime/entity-header.ts';
@@ -42,12 +42,15 @@ export function rawFields(header: Buffer): readonly RawField[] {
   });
 }
 
-/** Each takes a `RawField.value`. */
+/** Each takes a `RawField.value`. The charset is that of `fieldCharsetOf`, and never applies to an address. */
 export const headerForms = {
   Raw: (value: string): string => (isPlain(value) ? value : Buffer.from(value, 'latin1').toString('utf8')),
-  Text: (value: string): string => decodedText(unfolded(value).replace(/^[ \t]+/, '')),
-  Addresses: (value: string): readonly EmailAddress[] => flatAddresses(addressesOf(trimmed(unfolded(value)))),
-  GroupedAddresses: (value: string): readonly AddressGroup[] => groupsOf(addressesOf(trimmed(unfolded(value)))),
+  Text: (value: string, charset: string | null = null): string =>
+    decodedText(unfolded(value).replace(/^[ \t]+/, ''), charset),
+  Addresses: (value: string, charset: string | null = null): readonly EmailAddress[] =>
+    flatAddresses(addressesOf(trimmed(unfolded(value))), charset),
+  GroupedAddresses: (value: string, charset: string | null = null): readonly AddressGroup[] =>
+    groupsOf(addressesOf(trimmed(unfolded(value))), charset),
   // Some clients omit the brackets.
   MessageIds: (value: string): readonly string[] | null =>
     bracketed(value) ?? /^[^\s@<>]+@[^\s@<>]+$/.exec(headerForms.Raw(value).trim())?.slice() ?? null,
@@ -79,8 +82,8 @@ export const isNamedField = (name: string): name is NamedField => Object.hasOwn(
 const isPlain = (bytes: string): boolean => !/[^ -~]/.test(bytes);
 
 /** Decodes encoded words, drops control characters other than tabs, and normalises. @param bytes unfolded */
-export function decodedText(bytes: string): string {
-  return isPlain(bytes) && !bytes.includes('=?') ? bytes : printable(decodeFieldBytes(bytes));
+export function decodedText(bytes: string, charset: string | null = null): string {
+  return isPlain(bytes) && !bytes.includes('=?') ? bytes : printable(decodeFieldIn(bytes, charset));
 }
 
 export const printable = (text: string): string =>
@@ -89,30 +92,30 @@ export const printable = (text: string): string =>
     .toWellFormed()
     .normalize('NFC');
 
-export function flatAddresses(entries: readonly AddressEntry[]): readonly EmailAddress[] {
-  return entries.filter(({ host }) => host !== null).map(addressOf);
+export function flatAddresses(entries: readonly AddressEntry[], charset: string | null): readonly EmailAddress[] {
+  return entries.filter(({ host }) => host !== null).map((entry) => addressOf(entry, charset));
 }
 
-function groupsOf(entries: readonly AddressEntry[]): readonly AddressGroup[] {
+function groupsOf(entries: readonly AddressEntry[], charset: string | null): readonly AddressGroup[] {
   const groups: AddressGroup[] = [];
   let members: EmailAddress[] | null = null;
   for (const entry of entries) {
     if (entry.host !== null) {
       if (members === null) groups.push({ name: null, addresses: (members = []) });
-      members.push(addressOf(entry));
+      members.push(addressOf(entry, charset));
     } else if (entry.mailbox === null) members = null;
-    else groups.push({ name: decodedText(entry.mailbox).trim(), addresses: (members = []) });
+    else groups.push({ name: decodedText(entry.mailbox, charset).trim(), addresses: (members = []) });
   }
   return groups;
 }
 
-function addressOf({ name, mailbox, host }: AddressEntry): EmailAddress {
+function addressOf({ name, mailbox, host }: AddressEntry, charset: string | null): EmailAddress {
   const local = mailbox ?? '';
   // Without its quotes, `"ann@example.org"` would pass for an address.
   const needsQuotes = host ? /[ "(),:;<>@[\\\]]/.test(local) : local.includes('@');
   const written = needsQuotes ? quoted(local) : local;
   return {
-    name: (name !== null && decodedText(name).trim()) || null,
+    name: (name !== null && decodedText(name, charset).trim()) || null,
     email: headerForms.Raw(host ? `${written}@${host}` : written),
   };
 }

@@ -2,12 +2,12 @@
  * The values of a message that conditions compare. Each is decoded on first use, once for all rules and recipients.
  *
  * A sender chooses the form of the message. So repeated fields and attached messages count, and a list that a limit has cut is
- * marked as incomplete.
+ * marked as incomplete. Mail clients differ on a missing or wrong charset, so a text counts both as labelled and as the webmail shows it.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatAddress, parseSender } from '../../mail/address.ts';
-import { bufferOf } from '../../mail/charsets.ts';
-import { decodeFieldBytes } from '../../mail/encoded-words.ts';
+import { bufferOf, decodeText, labelledText } from '../../mail/charsets.ts';
+import { decodeField, decodeFieldIn } from '../../mail/encoded-words.ts';
 import { headerBytesMax, type HeaderField, headerFields } from '../../mail/header-fields.ts';
 import { addressesOf } from '../../mail/mime/addresses.ts';
 import { contentDecoder } from '../../mail/mime/content-decoder.ts';
@@ -16,10 +16,10 @@ import { typeByName } from '../../mail/mime/file-types.ts';
 import { searchableHtml } from '../../mail/mime/html-text.ts';
 import { openContainers } from '../../mail/mime/open-containers.ts';
 import { noBytes } from '../../mail/mime/open-message.ts';
-import { extendedValueText, parameterized, parametersMax } from '../../mail/mime/parameters.ts';
+import { extendedValueText, parameterized, parameterOf, parametersMax } from '../../mail/mime/parameters.ts';
 import { boundedStructureOf } from '../../mail/mime/read-structure.ts';
 import type { AddressEntry, Part } from '../../mail/mime/structure.ts';
-import { hasText, partText } from '../../mail/mime/text.ts';
+import { fieldCharsetOf, hasText, partText } from '../../mail/mime/text.ts';
 import { octetsOf } from '../../mail/sieve/key-list.ts';
 import { folded, foldedField } from '../../user-data/search/fold.ts';
 import type { RuledMail } from './protocol.ts';
@@ -103,7 +103,8 @@ class Entities {
     for (const { parameters } of [part, ...parsed])
       for (const [name, value] of parameters) {
         if (!/^(?:file)?name(?:\*|$)/.test(name)) continue;
-        names.add(name.endsWith('*') ? extendedValueText(value) : decodeFieldBytes(value));
+        for (const read of [decodeText, labelledText])
+          names.add(name.endsWith('*') ? extendedValueText(value, read) : decodeField(value, read));
       }
     const types = new Set([
       `${part.type}/${part.subtype}`,
@@ -249,11 +250,18 @@ export class MessageFacts {
     return this.#top.isComplete && this.#from.length <= authorsMax;
   }
 
+  /** @param root that of an attached message, if the field is in one */
+  #readings(raw: string, root?: Part): string[] {
+    const part = /[\x80-\xff]/.test(raw) ? (root ?? this.#parts.all[0]?.part) : undefined;
+    const charset = part === undefined ? null : fieldCharsetOf(part);
+    return [...new Set([decodeFieldIn(raw, charset), decodeField(raw, labelledText)])];
+  }
+
   /** @param name in lower case */
   field(name: string): Values {
     let values = this.#fields.get(name);
     if (values === undefined) {
-      const octets = this.#top.raw(name).map((raw) => octetsOf(folded(decodeFieldBytes(raw))));
+      const octets = this.#top.raw(name).flatMap((raw) => this.#readings(raw).map((text) => octetsOf(folded(text))));
       this.#fields.set(name, (values = { octets, isComplete: this.#top.isComplete }));
     }
     return values;
@@ -276,7 +284,7 @@ export class MessageFacts {
     const names = authors.flatMap(({ name, mailbox, host }) => name ?? (host ? null : mailbox) ?? []);
     // `Smith, John <…>` without quotes parses as two entries.
     if (names.length > 1) names.push(names.join(' '));
-    return names.map(decodeFieldBytes);
+    return names.flatMap((name) => this.#readings(name));
   }
 
   /** The subject, and each text part without markup. */
@@ -285,19 +293,28 @@ export class MessageFacts {
     const octets = [...this.field('subject').octets];
     let { isComplete } = this.#parts;
     let bytesLeft = textBytesMax;
-    for (const { part, bytes } of this.#parts.all) {
+    for (const entity of this.#parts.all) {
+      const { part, bytes } = entity;
       if (part.message?.envelope.subject)
-        octets.push(octetsOf(folded(decodeFieldBytes(part.message.envelope.subject))));
+        for (const text of this.#readings(part.message.envelope.subject, part.message.root))
+          octets.push(octetsOf(folded(text)));
       if (!hasText(part)) continue;
       const content = bytes.subarray(part.contentFrom, Math.min(part.contentTo, part.contentFrom + bytesLeft));
-      const source = partText(content, part);
-      const links = new Set<string>();
-      const visible = part.subtype === 'html' ? [searchableHtml(source, links), ...links].join(' ') : source;
-      // Folding can make a text longer. The margin leaves one that was cut too long even after it is trimmed.
-      const text = foldedOctets(visible, bytesLeft + 100);
-      if (content.length < part.contentTo - part.contentFrom || text.length > bytesLeft) isComplete = false;
-      bytesLeft = Math.max(0, bytesLeft - Math.max(content.length, text.length));
-      octets.push(text);
+      const sources = new Set([partText(content, part)]);
+      if (part.type === 'text')
+        sources.add(labelledText(contentOf(entity, bytesLeft), parameterOf(part.parameters, 'charset')));
+
+      let length = content.length;
+      for (const source of sources) {
+        const links = new Set<string>();
+        const visible = part.subtype === 'html' ? [searchableHtml(source, links), ...links].join(' ') : source;
+        // Folding can make a text longer. The margin leaves one that was cut too long even after it is trimmed.
+        const text = foldedOctets(visible, bytesLeft + 100);
+        if (content.length < part.contentTo - part.contentFrom || text.length > bytesLeft) isComplete = false;
+        length = Math.max(length, text.length);
+        octets.push(text);
+      }
+      bytesLeft = Math.max(0, bytesLeft - length);
     }
     return (this.#texts = { octets, isComplete });
   }

@@ -4,7 +4,7 @@
  * Guarantees: every text gives an answer, in time linear in its length. The pieces of a continued parameter (RFC 2231 §3) are
  * joined, as RFC 9051 §7.5.2 asks. Encoded values stay encoded, under a name that ends in `*`.
  */
-import { decodeText } from '../charsets.ts';
+import { decodeText, type Reading } from '../charsets.ts';
 import { trimmed } from './entity-header.ts';
 import type { Parameters } from './structure.ts';
 
@@ -87,10 +87,10 @@ const percentEncoded = (bytes: string): string =>
   bytes.replace(/[^\w.-]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`);
 
 /** Decodes `charset'language'text` (RFC 2231 §4). */
-export function extendedValueText(value: string): string {
+export function extendedValueText(value: string, read: Reading = decodeText): string {
   const [, charset = null, text = value] = /^([^']*)'[^']*'(.*)$/s.exec(value) ?? [];
   const bytes = text.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
-  return decodeText(Buffer.from(bytes, 'latin1'), charset);
+  return read(Buffer.from(bytes, 'latin1'), charset);
 }
 
 export function parameterOf(parameters: Parameters, name: string): string | null {

@@ -9,10 +9,11 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { flatAddresses, headerForms, type NamedField, namedFields } from '../header-forms.ts';
 import { summaryBytesMax } from '../message.ts';
 import { type MessageParts, openStored, readFields, type StoredMessage, usableStructure } from './open-message.ts';
-import { envelopeText, type PackedStructure } from './packed.ts';
+import { envelopeText, type PackedStructure, unpackRoot } from './packed.ts';
 import { readPreview } from './preview.ts';
 import type { AddressEntry, EnvelopeFields } from './structure.ts';
 import { readEnvelope, StructureTextReader } from './structure-text-reader.ts';
+import { fieldCharsetOf } from './text.ts';
 import { hasFiles, readView } from './view.ts';
 
 const version = '1';
@@ -47,13 +48,14 @@ export async function readSummary(core: Pick<CoreApi, 'readBody'>, message: Stor
 export async function summaryOf(message: MessageParts, structure: PackedStructure | null): Promise<string> {
   const fields = await readFields(message, message.root);
   const envelope = structure === null ? null : envelopeOf(structure);
+  const charset = fieldCharsetOf(message.root);
   const values: Stored[3] = {};
   const sizes: [NamedField, number][] = [];
   for (const name of Object.keys(namedFields) as NamedField[]) {
     const lowerName = namedFields[name][0].toLowerCase();
     const field = fields.findLast((each) => each.lowerName === lowerName);
-    const value = field === undefined ? null : headerForms[namedFields[name][1]](field.value);
-    if (isDeepStrictEqual(value, envelopeField(envelope, name))) continue;
+    const value = field === undefined ? null : headerForms[namedFields[name][1]](field.value, charset);
+    if (isDeepStrictEqual(value, envelopeField(envelope, name, charset))) continue;
     values[name] = value;
     sizes.push([name, Buffer.byteLength(JSON.stringify(value))]);
   }
@@ -73,11 +75,12 @@ export function parseSummary(text: string, message: Pick<StoredMessage, 'structu
   const [preview, attachment, needsEnvelope, values, written] = JSON.parse(text.slice(version.length)) as Stored;
   const structure = needsEnvelope ? usableStructure(message) : null;
   if (needsEnvelope && structure === null) return null;
+  const charset = structure !== null && /[\x80-\xff]/.test(structure) ? fieldCharsetOf(unpackRoot(structure)!) : null;
   let envelope: EnvelopeFields | undefined;
   const field = (name: NamedField): unknown => {
     const value = values[name];
     if (value !== undefined) return value === omitted ? undefined : value;
-    return structure === null ? null : envelopeField((envelope ??= envelopeOf(structure)), name);
+    return structure === null ? null : envelopeField((envelope ??= envelopeOf(structure)), name, charset);
   };
   const isStale = written === undefined && (misreadText.test(preview) || misreadPart.test(message.structure ?? ''));
   return { preview, hasAttachment: attachment === 1, isStale, field };
@@ -91,14 +94,14 @@ const envelopeOf = (structure: PackedStructure): EnvelopeFields =>
   readEnvelope(new StructureTextReader(envelopeText(structure)!));
 
 /** The value of a property as far as the envelope tells it. Stored summaries rely on it: a change needs a new `version`. */
-export function envelopeField(envelope: EnvelopeFields | null, name: NamedField): unknown {
+export function envelopeField(envelope: EnvelopeFields | null, name: NamedField, charset: string | null): unknown {
   if (envelope === null || name === 'references') return null;
   const value = envelope[name === 'sentAt' ? 'date' : name];
   if (value === null) return null;
-  if (typeof value === 'string') return headerForms[namedFields[name][1]](value);
+  if (typeof value === 'string') return headerForms[namedFields[name][1]](value, charset);
   // The envelope fills an absent Sender or Reply-To from From.
   const isFilled = (name === 'sender' || name === 'replyTo') && isSameList(value, envelope.from);
-  return isFilled || value.length === 0 ? null : flatAddresses(value);
+  return isFilled || value.length === 0 ? null : flatAddresses(value, charset);
 }
 
 const isSameList = (a: readonly AddressEntry[], b: readonly AddressEntry[]): boolean =>

@@ -3,21 +3,31 @@
  *
  * Nothing here throws. Callers bound the bytes that they pass. HTML is left as it is.
  */
+import { isUtf8 } from 'node:buffer';
 import { documentText } from '../charsets.ts';
-import { decodeFieldBytes } from '../encoded-words.ts';
+import { decodeFieldIn } from '../encoded-words.ts';
 import { contentDecoder } from './content-decoder.ts';
 import { extendedValueText, parameterOf } from './parameters.ts';
 import type { Part } from './structure.ts';
 
 /** Decodes a header field. @param bytes one character per byte, as in a `Structure` */
-export const fieldText = (bytes: string): string => decodeFieldBytes(bytes);
+export const fieldText = (bytes: string, charset: string | null = null): string => decodeFieldIn(bytes, charset);
+
+/** The charset for raw 8-bit bytes in the header of a part: its own, or the first that a part within it declares. */
+export function fieldCharsetOf({ parameters, parts }: Part): string | null {
+  let charset = parameterOf(parameters, 'charset');
+  for (const part of parts) charset ??= fieldCharsetOf(part);
+  return charset;
+}
 
 /** Decodes a header or some of its fields: unfolded, one line per field. */
-export function headerText(bytes: Uint8Array): string {
+export function headerText(bytes: Uint8Array, charset: string | null = null): string {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
   const lines = text.replace(/\r?\n(?=[ \t])/g, '');
-  // Raw ISO-2022-JP is recognised only in 7-bit text, and another field may have 8-bit bytes.
-  return lines.includes('\x1b') ? lines.split('\n').map(fieldText).join('\n') : fieldText(lines);
+  if (!lines.includes('\x1b') && isUtf8(bytes)) return fieldText(lines);
+
+  // Each field may have raw bytes in another charset.
+  return lines.replace(/[^\n]+/g, (line) => fieldText(line, charset));
 }
 
 /** Text parts, and reports such as message/delivery-status (RFC 3464) and message/disposition-notification (RFC 8098). */

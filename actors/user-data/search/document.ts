@@ -8,7 +8,7 @@ import { decodeOutline } from '../../mail/mime/outline.ts';
 import { isUsable, packStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
 import type { AddressEntry, Structure } from '../../mail/mime/structure.ts';
-import { fieldText } from '../../mail/mime/text.ts';
+import { fieldCharsetOf, fieldText } from '../../mail/mime/text.ts';
 import { sentDayOf } from '../../mail/sent-date.ts';
 import { mailboxes, type MessageFacts, nullIfUnsupported } from '../mailbox/protocol.ts';
 import { folded, foldedField, textSeparator } from './fold.ts';
@@ -53,7 +53,11 @@ export async function factsOf(
 ): Promise<Facts> {
   const { structure, header } = await completeRow(core, mailboxId, message);
   const { envelope, root } = structure;
-  const order = orderFactsOf({ ...message, header }, envelope);
+  const charset = fieldCharsetOf(root);
+  const column = (field: string | null): string | null =>
+    field === null ? null : foldedField(fieldText(field, charset).replaceAll(textSeparator, ' '), columnCharactersMax);
+
+  const order = orderFactsOf({ ...message, header }, envelope, charset);
   const from = column(listText(envelope.from));
   // The envelope drops comments, and in From they often name the sender. No folded term contains a line feed.
   const comments = message.header.from.includes('(') ? `\n${folded(message.header.from)}` : '';
@@ -120,9 +124,6 @@ async function completeRow(
     header,
   };
 }
-
-const column = (field: string | null): string | null =>
-  field === null ? null : foldedField(fieldText(field).replaceAll(textSeparator, ' '), columnCharactersMax);
 
 function listText(list: readonly AddressEntry[]): string | null {
   if (list.length === 0) return null;

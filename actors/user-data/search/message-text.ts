@@ -12,7 +12,7 @@ import type { MessageParts } from '../../mail/mime/open-message.ts';
 import { unpackRoot } from '../../mail/mime/packed.ts';
 import { hyphenLinesMax, levelsMax, partsMax, structureOf } from '../../mail/mime/read-structure.ts';
 import type { Part } from '../../mail/mime/structure.ts';
-import { hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
+import { fieldCharsetOf, hasText, headerText, parameterTexts, partText } from '../../mail/mime/text.ts';
 import { hasFiles, openContainers, readView } from '../../mail/mime/view.ts';
 import type { MessageFacts } from '../mailbox/protocol.ts';
 import { extractTexts } from './attachments/extract.ts';
@@ -78,7 +78,9 @@ export async function readText(
     headersBytesLeft -= headerTo - part.headerFrom;
     if (headerTo < part.contentFrom) gaps.add('longText');
     if (headerTo > part.headerFrom) {
-      const header = withHeader || isAttachedMessage ? headerText(await bytes(part.headerFrom, headerTo)) : '';
+      // The content of a container has other labels than the stored part.
+      const charset = fieldCharsetOf(part === root ? stored.root : part);
+      const header = withHeader || isAttachedMessage ? headerText(await bytes(part.headerFrom, headerTo), charset) : '';
       headers.push(header);
       for (const text of parameterTexts(part)) {
         headers.push(text);
@@ -171,10 +173,11 @@ export async function readField(
 ): Promise<readonly string[]> {
   const { read: bytes, root } = await openMessage(core, message);
   const headers = [message.prefix, await bytes(0, Math.min(root.contentFrom, headerBytesMax))];
+  const charset = fieldCharsetOf(root);
   return headers.flatMap((header) =>
     headerFields(header)
       .fields.filter((field) => field.name === name.toLowerCase())
-      .map(({ valueFrom, to }) => searchForm(headerText(header.subarray(valueFrom, to))).trim()),
+      .map(({ valueFrom, to }) => searchForm(headerText(header.subarray(valueFrom, to), charset)).trim()),
   );
 }
 

@@ -33,10 +33,11 @@ const keyBytesMax = 256;
 export function orderFactsOf(
   { uid, internalDateMs, sizeBytes, header }: MessageFacts,
   envelope: EnvelopeFields,
+  charset: string | null,
 ): OrderFacts {
   const arrival = Math.floor(internalDateMs / 1_000);
   const sent = sentSecondsOf(envelope.date);
-  const { text, isReply } = baseSubjectOf(fieldText(envelope.subject ?? ''));
+  const { text, isReply } = baseSubjectOf(fieldText(envelope.subject ?? '', charset));
   return {
     uid,
     arrival,
@@ -47,8 +48,8 @@ export function orderFactsOf(
     from: mailboxKey(envelope.from[0]),
     to: mailboxKey(envelope.to[0]),
     cc: mailboxKey(envelope.cc[0]),
-    displayFrom: displayKey(envelope.from[0]),
-    displayTo: displayKey(envelope.to[0]),
+    displayFrom: displayKey(envelope.from[0], charset),
+    displayTo: displayKey(envelope.to[0], charset),
     id: header.messageId === null ? null : messageIdKey(header.messageId),
     references: header.referenceKeys?.join(' ') ?? '',
   };
@@ -57,10 +58,12 @@ export function orderFactsOf(
 const mailboxKey = (address: AddressEntry | undefined): string => collationKey(fieldText(address?.mailbox ?? ''));
 
 /** RFC 5957 §3: the display name, or else the address. */
-function displayKey(address: AddressEntry | undefined): string {
+function displayKey(address: AddressEntry | undefined, charset: string | null): string {
   if (address === undefined) return '';
   const { name, mailbox, host } = address;
-  return collationKey(fieldText(name ?? '').trim() || fieldText(host ? `${mailbox}@${host}` : (mailbox ?? '')));
+  return collationKey(
+    fieldText(name ?? '', charset).trim() || fieldText(host ? `${mailbox}@${host}` : (mailbox ?? '')),
+  );
 }
 
 /** RFC 5051 i;unicode-casemap: upper case, decomposed, compared as UTF-8 bytes. */

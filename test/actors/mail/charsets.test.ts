@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import iconv from 'iconv-lite';
 import { documentText } from '../../../actors/mail/charsets.ts';
 import { decodeFieldBytes } from '../../../actors/mail/encoded-words.ts';
+import { headerFacts } from '../../../actors/mail/header-facts.ts';
 
 const russian = 'Добрый день, высылаю договор на подпись';
 const japanese = '明日の会議の資料をお送りします';
@@ -74,4 +75,15 @@ void test('any bytes give a text that is no longer than they are', () => {
     assert.ok(documentText(bytes, label, true).length <= bytes.length);
   });
   fc.assert(property, { seed: 1, numRuns: 1_000 });
+});
+
+void test('a footer in UTF-8 does not garble a text in a 7-bit charset', () => {
+  assert.match(documentText(Buffer.from(`\x1b$BF|K\\\x1b(B\r\n${japanese}`), 'iso-2022-jp', false), /^日本/);
+  assert.equal(documentText(Buffer.from(`Gr+APw-n ${russian}`), 'utf-7', false), `Grün ${russian}`);
+});
+
+void test('a message id does not depend on a guess', () => {
+  const factsOf = (field: string) => headerFacts(Buffer.from(`${field}\r\n\r\n`, 'latin1')).facts;
+  assert.equal(factsOf('Message-ID: <1@êîìïüþòåð>').messageId, '1@êîìïüþòåð');
+  assert.deepEqual(factsOf('References: =?latin1?q?<1@=C3=BC>?='), factsOf('References: =?utf-8?q?<1@=C3=83=C2=BC>?='));
 });

@@ -95,3 +95,12 @@ void test('a subject gets its tag once', () => {
     assert.equal(withSubjectTag(once, tag), once);
   }
 });
+
+void test('a text is not converted from a charset that is only guessed', () => {
+  const message = bytesOf(leaf('text/plain', 'Äîáðûé äåíü'));
+  assert.deepEqual(withFooter(message, 'Équipe'), message);
+  assert.deepEqual(textsOf(withFooter(message, 'Team')), ['Добрый день\r\n\r\n-- \r\nTeam\r\n']);
+
+  const mislabelled = Buffer.from(leaf('text/plain; charset=iso-8859-1', 'Grüße'));
+  assert.deepEqual(textsOf(withFooter(mislabelled, 'Équipe')), ['Grüße\r\n\r\n-- \r\nÉquipe\r\n']);
+});

@@ -13,7 +13,7 @@ import { readPreview } from '../../../mail/mime/preview.ts';
 import { isEncoded } from '../../../mail/mime/read-structure.ts';
 import type { Part } from '../../../mail/mime/structure.ts';
 import { envelopeField } from '../../../mail/mime/summary.ts';
-import { contentText, hasText } from '../../../mail/mime/text.ts';
+import { contentText, fieldCharsetOf, hasText } from '../../../mail/mime/text.ts';
 import { hasFiles, type MessageView, readView } from '../../../mail/mime/view.ts';
 import { partBlobId } from '../blobs.ts';
 import { type Call, invalidArguments } from '../call.ts';
@@ -177,7 +177,7 @@ export class EmailContent {
         return await this.#parts(this.#bodyLists[name]);
       default:
         return this.#isUnreadable && isNamedField(name)
-          ? this.#spent(envelopeField(envelope, name))
+          ? this.#spent(envelopeField(envelope, name, fieldCharsetOf(root)))
           : await this.#header(root, name);
     }
   }
@@ -187,8 +187,9 @@ export class EmailContent {
     if (this.#lastHeader?.part !== part) this.#lastHeader = { part, fields: await readFields(this.#message, part) };
     const { fields } = this.#lastHeader;
     const property = this.#wanted.headers.get(name);
+    const charset = fieldCharsetOf(part);
     const parsed = (field: RawField): unknown =>
-      this.#spent(headerForms[property?.form ?? 'Raw'](field.value), field.name);
+      this.#spent(headerForms[property?.form ?? 'Raw'](field.value, charset), field.name);
     if (property === undefined) return fields.map((field) => ({ name: field.name, value: parsed(field) }));
     const found = fields.filter(({ lowerName }) => lowerName === property.lowerName);
     if (property.isAll) return found.map(parsed);

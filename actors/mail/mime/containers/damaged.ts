@@ -78,7 +78,8 @@ function withoutBase64(content: Buffer, part: Part): Entity | null {
   // A stray character within base64 is skipped by the decoder.
   if (/^[A-Za-z\d+/]{59}[A-Za-z\d]/m.test(source.slice(plainAt, plainAt + 256))) return null;
   const line = source.slice(plainAt, plainAt + 256).split(/\r?\n/, 1)[0]!;
-  if (line.length >= 24 && /^[A-Za-z\d+/]*[^\s.][A-Za-z\d+/]*=*$/.test(line) && !source.includes(' ', plainAt)) return null;
+  if (line.length >= 24 && /^[A-Za-z\d+/]*[^\s.][A-Za-z\d+/]*=*$/.test(line) && !source.includes(' ', plainAt))
+    return null;
 
   if (!/\S{24}|\w=/.test(source.slice(0, plainAt)))
     return /\S \S|[<\x80-\xff]/.test(source) ? textOf(content, part) : null;

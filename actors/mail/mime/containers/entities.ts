@@ -40,7 +40,10 @@ export function fileLeaf({ bytes, name, type, cid, location }: ContainedFile): E
 function shortName(path: string): string {
   let end = path.length;
   if (end > nameCharactersMax) while (path[end - 1] === '.' || path[end - 1] === ' ') end--;
-  return path.slice(Math.max(0, end - nameCharactersMax), end).split(/[/\\]/).at(-1)!;
+  return path
+    .slice(Math.max(0, end - nameCharactersMax), end)
+    .split(/[/\\]/)
+    .at(-1)!;
 }
 
 /** Returns a single part as it is, and an empty text for no parts. */

@@ -108,7 +108,9 @@ class Converter {
   #fileOf(attachment: Properties, depth: number): ContainedFile | null {
     const bytes = attachment.bytes(ids.data);
     // A MAPI string ends at its first NUL.
-    const names = [ids.fileName, ids.shortFileName, ids.displayName].map((id) => attachment.text(id)?.split('\0', 1)[0]);
+    const names = [ids.fileName, ids.shortFileName, ids.displayName].map(
+      (id) => attachment.text(id)?.split('\0', 1)[0],
+    );
     const name = names.find(Boolean) ?? null;
     if (bytes === null) {
       this.isComplete = false;

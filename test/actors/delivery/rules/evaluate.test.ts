@@ -313,3 +313,15 @@ void test('only the condition for ZIP files sees the names in them', async () =>
   ] as const)
     assert.equal(await holds(inZip, message), expected, message.slice(0, 80));
 });
+
+void test('a text matches as it is labelled and as the webmail shows it', async () => {
+  for (const [message, value] of [
+    ['Content-Type: text/plain; charset=iso-8859-1\r\n\r\n\xff\xfe confidential', 'confidential'],
+    ['Subject: \x82\xb1\x82\xf1\x82\xc9\x82\xbf\x82\xcd\x83confidential\r\n\r\n', 'confidential'],
+    ['Subject: Zap\xb3ata\r\nContent-Type: text/plain; charset=iso-8859-2\r\n\r\n', 'Zapłata'],
+    ['\r\nÄîáðûé äåíü', 'Добрый'],
+  ] as const) {
+    const bytes = Buffer.from(message, 'latin1');
+    assert.equal(await holds({ kind: 'text', match: 'contains', values: [value] }, { bytes }), true, message);
+  }
+});

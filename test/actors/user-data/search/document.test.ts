@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { searchableHtml } from '../../../../actors/mail/mime/html-text.ts';
 import { bodyOutline } from '../../../../actors/mail/mime/outline.ts';
+import { parseSummary, readSummary } from '../../../../actors/mail/mime/summary.ts';
 import { factsOf } from '../../../../actors/user-data/search/document.ts';
 import { folded, foldedField } from '../../../../actors/user-data/search/fold.ts';
 import {
@@ -175,4 +176,33 @@ void test('the indexed header has the words that a scan finds in a field, whatev
   const { core, message } = sampleMessage('Organization: \x1b$BF|K\\\x1b(B\r\nX-Note: caf\xe9\r\n\r\nHi');
   assert.deepEqual(await readField(core, message, 'organization'), ['日本']);
   assert.equal(foldedField((await readText(core, message)).header), 'organization: 日本 x-note: cafe ');
+});
+
+void test('raw fields are listed and searched in the charset of the text, unless they contradict it', async () => {
+  for (const [raw, charset, text] of [
+    ['Micha\xb3', 'iso-8859-2', 'Michał'],
+    ['\xdf', 'windows-1251', 'Я'],
+    ['Micha\xc5\x82', 'iso-8859-2', 'Michał'],
+    ['Äîãîâîð', 'iso-8859-1', 'Договор'],
+    ['René', 'utf-16', 'René'],
+    ['René', 'utf-8', 'René'],
+    ['René', 'gbk', 'René'],
+  ] as const) {
+    const body = `Content-Type: text/plain;\r\n charset="${charset}"\r\n\r\nHi`;
+    for (const content of [body, `Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n${body}\r\n--b--`]) {
+      const { core, message } = sampleMessage(`From: ${raw} <a@b>\r\nSubject: ${raw}\r\nX-A: \xc3\xa9\r\n${content}`);
+      assert.deepEqual([message.header.subject, message.header.from], [text, `${text} <a@b>`]);
+
+      // The second is a summary of an earlier release.
+      for (const stored of [await readSummary(core, message), '1["Hi",0,1,{}]']) {
+        const summary = parseSummary(stored, message)!;
+        assert.deepEqual([summary.field('subject'), summary.field('from')], [text, [{ name: text, email: 'a@b' }]]);
+      }
+
+      const { strings } = await factsOf(core, 'm', message);
+      assert.deepEqual([strings.subject, strings.from], [foldedField(text), foldedField(`${text} <a@b>`)]);
+      assert.deepEqual(await readField(core, message, 'subject'), [strings.subject]);
+      assert.match((await readText(core, message)).header, new RegExp(`Subject: ${text}\\s+X-A: é`));
+    }
+  }
 });

@@ -48,7 +48,10 @@ const repaired: Record<string, readonly [message: string, ...shown: string[]]> =
   ],
   'words after the padding': [`${base64}${btoa('Hello, Ann')} and Bob`, 'Hello, Ann', 'and Bob'],
   'a stray sign in base64': [`${base64}SGVs!\n bG8=`, 'Hello'],
-  'a stray sign in the last line of base64': [`${base64}${'YWJj'.repeat(19)}\nYWJj!${'YWJj'.repeat(9)}`, 'abc'.repeat(29)],
+  'a stray sign in the last line of base64': [
+    `${base64}${'YWJj'.repeat(19)}\nYWJj!${'YWJj'.repeat(9)}`,
+    'abc'.repeat(29),
+  ],
   'a raw name and a misspelt encoding': [
     'Content-Type: application/pdf; name="\xc3\xbc.pdf"\nContent-Transfer-Encoding: base-64\n\nYWJj',
     'ü.pdf=abc',

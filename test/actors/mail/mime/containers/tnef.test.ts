@@ -250,7 +250,9 @@ void test('damage never throws, and gives a bounded entity', () => {
 
 void test('a file that is labelled as signed adds no field and hides nothing', async () => {
   const labelled = (content: string): Buffer => file('a', bytesOf(content), [0x370e, 'multipart/signed']);
-  const signed = labelled('Subject: Other\r\nContent-Type: multipart/signed;\r\n boundary=b\r\n\r\n--b\r\n\r\nHello\r\n--b--');
+  const signed = labelled(
+    'Subject: Other\r\nContent-Type: multipart/signed;\r\n boundary=b\r\n\r\n--b\r\n\r\nHello\r\n--b--',
+  );
   const inner = await parsed(filesOf(await opened(embedded(messageWith([0x37, 'Budget']), signed)))[0]![1]);
   assert.equal(inner.headers.filter(({ key }) => key === 'subject').length, 1);
   assert.equal(inner.text?.trim(), 'Hello');
