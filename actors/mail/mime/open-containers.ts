@@ -4,10 +4,11 @@
  * Unpacked content gets offsets past the end of the body, so code that walks parts and reads ranges needs no special case. A
  * container that is damaged or exceeds a limit stays a file.
  */
+import { type EmailAddress, headerForms } from '../header-forms.ts';
 import { fileNameOf, leavesOf } from './body-lists.ts';
 import { type Damage, damageOf, preambleOf } from './damage.ts';
 import { endingOf, isUntyped, mediaTypeOf, typeByName, typeBySignature } from './file-types.ts';
-import { isMessage, type MessageParts, openBytes, readContent } from './open-message.ts';
+import { isMessage, type MessageParts, openBytes, readContent, readFields } from './open-message.ts';
 import { parameterOf } from './parameters.ts';
 import { boundedStructureOf, partsMax } from './read-structure.ts';
 import { latin1Of } from './sections.ts';
@@ -69,6 +70,7 @@ class ContainerOpener {
   readonly #segments: { readonly offset: number; readonly bytes: Uint8Array }[] = [];
   readonly #used = { count: 0, bytes: 0, samples: 0, parts: 0 };
   #isCut = false;
+  #author: Promise<EmailAddress | null> | undefined;
 
   constructor(stored: MessageParts, options: OpenOptions) {
     const read = (from: number, to: number): Promise<Uint8Array> => {
@@ -115,6 +117,12 @@ class ContainerOpener {
     return kind === null ? leaf : await this.#openContainer(leaf, kind, inner);
   }
 
+  /** Of the outermost message. The reader opens an attached message on its own. */
+  async #readAuthor(): Promise<EmailAddress | null> {
+    const field = (await readFields(this.#stored, this.#stored.root)).findLast(({ lowerName }) => lowerName === 'from');
+    return headerForms.Addresses(field?.value ?? '')[0] ?? null;
+  }
+
   async #typeOf(part: Part): Promise<string> {
     const type = typeByName(part);
     if (!isUntyped(part) || type !== mediaTypeOf(part)) return type;
@@ -148,7 +156,8 @@ class ContainerOpener {
 
   async #openContainer(part: Part, kind: ContainerKind, scope: Scope): Promise<Part> {
     const bytes = await this.#readWithinLimits(part, scope);
-    const unpacked = bytes === null ? null : await unpack(kind, bytes, part);
+    const author = kind === 'tnef' ? await (this.#author ??= this.#readAuthor()) : null;
+    const unpacked = bytes === null ? null : await unpack(kind, bytes, part, author);
     return unpacked === null ? part : await this.#replace(part, kind, unpacked, scope);
   }
 
@@ -253,11 +262,16 @@ interface Unpacked {
   readonly isComplete: boolean;
 }
 
-async function unpack(kind: ContainerKind, bytes: Uint8Array, part: Part): Promise<Unpacked | null> {
+async function unpack(
+  kind: ContainerKind,
+  bytes: Uint8Array,
+  part: Part,
+  author: EmailAddress | null,
+): Promise<Unpacked | null> {
   const complete = (entity: Uint8Array | null): Unpacked | null => entity && { entity, isComplete: true };
   switch (kind) {
     case 'tnef':
-      return (await import('./containers/tnef.ts')).unpackTnef(bytes);
+      return (await import('./containers/tnef.ts')).unpackTnef(bytes, author);
     case 'partial':
       return { entity: bytes, isComplete: false };
     case 'signed':

@@ -6,10 +6,12 @@ import type { Entity } from '../write-entity.ts';
 import { textLeaf } from './entities.ts';
 import { ids, type Properties, type PropertyKey, type TnefMessage } from './tnef-reader.ts';
 
+const isAddress = (text: string | null | undefined): boolean => /^[^\0- @]+@[^\0- @]+$/.test(text ?? '');
+
 /** Exchange's own addresses, such as `/O=EXAMPLE/CN=ANN`, are left out. */
 function personOf(properties: Properties, nameId: number, ...addressIds: number[]): EmailAddress | null {
   const name = properties.text(nameId);
-  const email = addressIds.map((id) => properties.text(id)).find((text) => /^[^\0- @]+@[^\0- @]+$/.test(text ?? ''));
+  const email = addressIds.map((id) => properties.text(id)).find(isAddress);
   return name === null && !email ? null : { name, email: email ?? '' };
 }
 
@@ -41,10 +43,10 @@ const named = {
   members: '62004:8054',
 };
 
-/** Returns null for an ordinary message. */
-export function itemOf(message: TnefMessage): Entity | null {
+/** Returns null for an ordinary message. @param from see `unpackTnef` */
+export function itemOf(message: TnefMessage, from: EmailAddress | null): Entity | null {
   const kind = message.properties.text(ids.messageClass)?.toLowerCase() ?? '';
-  if (/^ipm\.(?:appointment|schedule\.meeting|microsoft schedule)/.test(kind)) return meetingOf(message, kind);
+  if (/^ipm\.(?:appointment|schedule\.meeting|microsoft schedule)/.test(kind)) return meetingOf(message, kind, from);
   if (/^ipm\.task\b/.test(kind)) return taskOf(message.properties);
   if (kind.startsWith('ipm.contact')) return contactOf(message.properties);
   return kind.startsWith('ipm.distlist') ? membersOf(message) : null;
@@ -104,10 +106,12 @@ const methods: readonly (readonly [kind: RegExp, method: string, answer?: string
 ];
 
 /** A series gets its first occurrence, and Outlook's own words for how it repeats. */
-function meetingOf(message: TnefMessage, kind: string): Entity {
+function meetingOf(message: TnefMessage, kind: string, from: EmailAddress | null): Entity {
   const { properties } = message;
   const [, method = 'PUBLISH', answer] = methods.find(([pattern]) => pattern.test(kind)) ?? [];
   const isAllDay = Boolean(properties.bytes(named.isAllDay)?.[0]);
+  const written = authorOf(message);
+  const author = written?.email || method === 'PUBLISH' || !isAddress(from?.email) ? written : from;
   const guests = answer ? [] : [...recipientsOf(message, 'to'), ...recipientsOf(message, 'cc')];
 
   return calendarOf(properties, method, 'VEVENT', [
@@ -117,7 +121,7 @@ function meetingOf(message: TnefMessage, kind: string): Entity {
     ...timeLine('RECURRENCE-ID', properties.time(named.replacedStart), isAllDay),
     ...textLine('LOCATION', properties.text(named.place) ?? properties.text(named.requestedPlace)),
     ...textLine('DESCRIPTION', properties.text(named.recurrenceText)),
-    ...personLine(answer ? `ATTENDEE;PARTSTAT=${answer}` : 'ORGANIZER', authorOf(message)),
+    ...personLine(answer ? `ATTENDEE;PARTSTAT=${answer}` : 'ORGANIZER', author),
     ...guests.flatMap((guest) => personLine('ATTENDEE', guest)),
   ]);
 }

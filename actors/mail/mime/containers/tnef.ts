@@ -4,6 +4,7 @@
  * It never throws. Attached messages nest at most 5 deep, and `filesMax` bounds the parts of all of them together.
  */
 import { bufferOf, documentText } from '../../charsets.ts';
+import type { EmailAddress } from '../../header-forms.ts';
 import { foldedFieldOf, formatAddresses, formatText, formatZonedDate } from '../../header-writer.ts';
 import type { Entity } from '../write-entity.ts';
 import { expandRtf } from './compressed-rtf.ts';
@@ -19,13 +20,16 @@ export interface UnpackedTnef {
   readonly isComplete: boolean;
 }
 
-/** Returns null if the bytes are not TNEF, or too damaged to give anything. */
-export function unpackTnef(bytes: Uint8Array): UnpackedTnef | null {
+/**
+ * Returns null if the bytes are not TNEF, or too damaged to give anything.
+ * @param from the author of the enclosing message, whom Outlook often does not repeat in the container
+ */
+export function unpackTnef(bytes: Uint8Array, from: EmailAddress | null = null): UnpackedTnef | null {
   const converter = new Converter();
   const message = readTnef(bufferOf(bytes), converter.allowance);
   if (message === null) return null;
 
-  const parts = converter.partsOf(message, 0);
+  const parts = converter.partsOf(message, 0, from);
   const { isComplete } = converter;
   return parts.length === 0 && !isComplete ? null : { entity: entityBytes(grouped('mixed', parts)), isComplete };
 }
@@ -48,7 +52,7 @@ class Converter {
   #filesLeft = filesMax;
   #rtfBytesLeft = rtfBytesMax;
 
-  partsOf(message: TnefMessage, depth: number): readonly Entity[] {
+  partsOf(message: TnefMessage, depth: number, from: EmailAddress | null = null): readonly Entity[] {
     if (!message.isComplete) this.isComplete = false;
 
     // [MS-OXOSMIME]: a signed message is its only attachment, complete with a header.
@@ -70,7 +74,7 @@ class Converter {
     if (html !== null)
       versions.push(grouped('related', [textLeaf('html', html), ...files.filter(isRelated).map(fileLeaf)]));
 
-    const item = itemOf(message);
+    const item = itemOf(message, from);
     return [
       ...(versions.length === 0 ? [] : [grouped('alternative', versions)]),
       ...(item === null ? [] : [item]),

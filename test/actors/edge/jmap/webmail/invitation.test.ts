@@ -1,0 +1,45 @@
+/** `Invitation/parse` for the meetings that Outlook sends in winmail.dat. */
+// Tier: heavy
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { messageWith, type Property, tnefOf } from '../../../mail/mime/containers/samples.ts';
+import { jmapWorld, sampleMessage } from '../jmap-world.ts';
+
+void test('a meeting in winmail.dat is answered to its author, or else to the author of the message', async (t) => {
+  const world = await jmapWorld();
+  t.after(() => world.stop());
+  const { ann } = world;
+  const fields = {
+    From: 'Cy <cy@example.net>',
+    'Content-Type': 'application/ms-tnef',
+    'Content-Transfer-Encoding': 'base64',
+  };
+
+  const answer = async (kind: string, ...more: Property[]): Promise<any> => {
+    const start: Property = [[0x62002, 0x820d], new Date('2030-05-06T22:00Z')];
+    const bytes = tnefOf(messageWith([0x1a, `IPM.Schedule.Meeting.${kind}`], [0x37, 'Budget'], start, ...more));
+    const { emailId } = await ann.append(sampleMessage(fields, bytes.toString('base64')));
+    const [email] = (await ann.call('Email/get', { ids: [emailId], properties: ['ringpost:view', 'preview'] })).list;
+    assert.equal(email.preview, 'Budget');
+
+    const reply = { name: null, email: 'ann@example.org', answer: 'ACCEPTED' };
+    return await ann.call('Invitation/parse', { blobId: email['ringpost:view'].calendar.blobId, reply });
+  };
+
+  const cases: readonly (readonly [organiser: string, ...properties: Property[]])[] = [
+    ['dee@example.net', [0x5d02, 'dee@example.net']],
+    ['cy@example.net', [0x42, 'Cy'], [0x65, '/O=EXAMPLE/CN=CY']],
+    ['cy@example.net'],
+  ];
+  for (const [email, ...properties] of cases) {
+    const { invitation, replies } = await answer('Request', ...properties);
+    assert.partialDeepStrictEqual(invitation.events, [
+      { organiser: { email }, start: { ms: Date.UTC(2030, 4, 6, 22) } },
+    ]);
+    assert.match(replies[0], /^ATTENDEE;PARTSTAT=ACCEPTED:mailto:ann@example\.org\r$/m);
+  }
+
+  const { invitation, replies } = await answer('Resp.Neg');
+  assert.deepEqual(invitation.events[0].attendees, [{ name: 'Cy', email: 'cy@example.net', status: 'DECLINED' }]);
+  assert.deepEqual(replies, []);
+});
