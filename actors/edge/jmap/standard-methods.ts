@@ -104,12 +104,13 @@ export function getFrom<Item extends { readonly id: string }>(
   args: Pick<z.output<typeof getArguments>, 'ids' | 'properties'>,
   known: readonly (keyof Item & string)[],
   records: readonly Item[],
+  idsMax: number = limits.maxObjectsInGet,
 ): { readonly list: readonly object[]; readonly notFound: readonly string[] } {
   const unknown = args.properties?.find((name) => !(known as readonly string[]).includes(name));
   if (unknown !== undefined) throw invalidArguments(`Unknown property "${unknown.slice(0, 100)}".`);
   const names = [...new Set(['id', ...(args.properties ?? known)])] as (keyof Item)[];
   const byId = new Map(records.map((record) => [record.id, record]));
-  const ids = requestedIds(call, args.ids, toleratedIdsMax(call)) ?? [...byId.keys()];
+  const ids = requestedIds(call, args.ids, idsMax) ?? [...byId.keys()];
   const found = ids.flatMap((id) => byId.get(id) ?? []);
   return {
     list: found.map((record) => Object.fromEntries(names.map((name) => [name, record[name]]))),

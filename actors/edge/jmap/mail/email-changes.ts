@@ -75,12 +75,11 @@ async function getThreads(call: Call, given: Arguments): Promise<object> {
   const args = parseArguments(getArguments, given);
   const account = await call.account(args.accountId);
   const ids = requestedIds(call, args.ids, toleratedIdsMax(call)) ?? (await allThreadIds(call, account));
-  const { state, threads } = await readThreads(call, account, ids);
+  const { state, threads } = await readThreads(call, account, ids, (count) => call.spend(32 * count));
   const records = threads.flatMap((emails, at) =>
     emails.length === 0 ? [] : [{ id: ids[at]!, emailIds: emails.map(({ id }) => id) }],
   );
-  call.spend(32 * records.reduce((sum, { emailIds }) => sum + emailIds.length, 0));
-  return { accountId: account.id, state, ...getFrom(call, args, ['id', 'emailIds'], records) };
+  return { accountId: account.id, state, ...getFrom(call, args, ['id', 'emailIds'], records, toleratedIdsMax(call)) };
 }
 
 async function allThreadIds(call: Call, { ref, viewer }: Account): Promise<readonly string[]> {

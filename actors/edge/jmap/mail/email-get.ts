@@ -75,9 +75,10 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
 
   // The rows of only one page are in memory at a time.
   const pageSize = limits.maxObjectsInGet;
-  const pages = [await readPage(call, account, wanted, ids.slice(0, pageSize))];
+  const shared: SharedByPages = { isPaged: ids.length > pageSize, renewals: 0, skipsObjects: false };
+  const pages = [await readPage(call, account, wanted, ids.slice(0, pageSize), shared)];
   for (let at = pageSize; at < ids.length; at += pageSize)
-    pages.push(await readPage(call, account, wanted, ids.slice(at, at + pageSize)));
+    pages.push(await readPage(call, account, wanted, ids.slice(at, at + pageSize), shared));
 
   return {
     accountId: account.id,
@@ -87,19 +88,31 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
   };
 }
 
+interface SharedByPages {
+  readonly isPaged: boolean;
+  renewals: number;
+  /** After one transient error, the call does not wait for object storage again. */
+  skipsObjects: boolean;
+}
+
 interface Page {
   readonly state: string;
   readonly list: readonly Properties[];
   readonly notFound: readonly string[];
 }
 
-async function readPage(call: Call, account: Account, wanted: Wanted, ids: readonly string[]): Promise<Page> {
+async function readPage(
+  call: Call,
+  account: Account,
+  wanted: Wanted,
+  ids: readonly string[],
+  shared: SharedByPages,
+): Promise<Page> {
   const listed = wanted.content.filter(isInSummary);
   const parts = { isBrief: wanted.content.length === 0, withSummaries: listed.length > 0 };
   const { state, emails } = await readEmails(call, account, ids, parts);
   const list: Properties[] = [];
   const incomplete: Incomplete[] = [];
-  let renewals = 0;
   for (const email of emails) {
     if (email === null) continue;
     if (list.length % 64 === 63) await call.pause();
@@ -109,11 +122,11 @@ async function readPage(call: Call, account: Account, wanted: Wanted, ids: reado
     const summary = email.summary === null ? null : parseSummary(email.summary, email.message!);
     const missing = email.message === null ? 0 : wanted.content.length - addSummary(properties, summary, listed);
     call.spend(jsonBytes(properties) + 2 * propertyBytes * missing);
-    const isStale = summary?.isStale === true && !listed.every(isNamedField) && renewals++ < renewalsMax;
+    const isStale = summary?.isStale === true && !listed.every(isNamedField) && shared.renewals++ < renewalsMax;
     if (email.message === null || (missing === 0 && !isStale)) continue;
     incomplete.push({ id: email.id, message: email.message, properties, isStale });
   }
-  await new BodyReader(call, account, wanted, list.length > 1).complete(incomplete);
+  await new BodyReader(call, account, wanted, shared.isPaged || list.length > 1, shared).complete(incomplete);
   return { state, list, notFound: ids.filter((_, at) => emails[at] === null) };
 }
 
@@ -165,16 +178,16 @@ class BodyReader {
   readonly #mustRead: boolean;
   readonly #core: Pick<CoreApi, 'readBody'>;
   readonly #renewed: [id: string, summary: string][] = [];
-  /** After one transient error, the call does not wait for object storage again. */
-  #skipsObjects = false;
+  readonly #shared: SharedByPages;
 
-  constructor(call: Call, account: Account, wanted: Wanted, isList: boolean) {
+  constructor(call: Call, account: Account, wanted: Wanted, isList: boolean, shared: SharedByPages) {
     const { clock } = call.services;
     const core = bodiesFor(call);
     const wantsText = wanted.fetchTextBodyValues || wanted.fetchHTMLBodyValues || wanted.fetchAllBodyValues;
     this.#call = call;
     this.#account = account;
     this.#wanted = wanted;
+    this.#shared = shared;
     // A client that opens one email should try again, instead of caching incomplete content.
     this.#mustRead = !isList && !wanted.content.every(isInSummary);
     const late = (): Error => tryLater('deadlinePassed', 'The message was not read in time.');
@@ -218,10 +231,11 @@ class BodyReader {
       await new EmailContent(call, this.#wanted, open, emailBlobId(id), core === noBodies).complete(properties);
     };
     try {
-      if (!this.#skipsObjects || (await readOutline(call, account, message)) === null) return await addFrom(this.#core);
+      if (!this.#shared.skipsObjects || (await readOutline(call, account, message)) === null)
+        return await addFrom(this.#core);
     } catch (error) {
       if (!(error instanceof OperationError) || (error.transient && this.#mustRead)) throw error;
-      this.#skipsObjects ||= error.transient;
+      this.#shared.skipsObjects ||= error.transient;
     }
     await addFrom(noBodies);
     // A row of an earlier release has no envelope.

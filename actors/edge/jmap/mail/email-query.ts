@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import type { FoundEmail } from '../../../user-data/search/engine/engine.ts';
 import { type Arguments, type Call, capability, type MethodTable, parseArguments, resolveId } from '../call.ts';
+import { requestMsMax } from '../protocol.ts';
 import { queryArguments, queryIdsMax, queryLimitOf, windowOf } from '../standard-methods.ts';
 import { recallList, rememberList } from './email-query-cache.ts';
 import { emailQueryChanges } from './email-query-changes.ts';
@@ -16,6 +17,8 @@ const emailQueryArguments = queryArguments.extend({ collapseThreads: z.boolean()
 const deepPosition = 1_000;
 /** The size of an id in JSON. */
 const idBytes = 30;
+/** A search may read the text of every result. After this time, one without `limit` settles for a page instead of failing. */
+const unpagedSearchMsMax = requestMsMax / 2;
 
 export const emailQueryMethods: MethodTable = {
   'Email/query': { capability: capability.mail, run: emailQuery },
@@ -49,6 +52,7 @@ async function emailQuery(call: Call, given: Arguments): Promise<object> {
     queryState: queryStateOf(query, reading),
     canCalculateChanges: !query.isTimed,
     ...window,
+    ...(head.isShortened && { limit: window.ids.length }),
     ...(isBackwards && { position: Math.max(0, total + start) }),
     ...(args.calculateTotal === true && { total }),
     collapseThreads: collapses,
@@ -57,11 +61,14 @@ async function emailQuery(call: Call, given: Arguments): Promise<object> {
 
 /** @param limit the most ids of the response. They count against the memory of the request while they are read. */
 async function readHead(call: Call, query: EmailQuery, head: Head, limit: number = queryIdsMax) {
+  const { clock } = call.services;
+  const lateMs = query.list === null && limit > queryIdsMax ? clock.monotonicMs() + unpagedSearchMsMax : null;
   const returned = (): number => Math.min(head.ids.length, limit);
   const take = (emails: readonly FoundEmail[]): void => {
     const before = returned();
     head.take(emails);
     call.spend(idBytes * (returned() - before));
+    if (lateMs !== null && clock.monotonicMs() >= lateMs) head.shortenBy(limit - queryIdsMax);
   };
 
   const { state, isSkewed, total } = await readResults(call, query, { take, wanted: () => head.wanted() });
@@ -81,6 +88,7 @@ async function readDeep(call: Call, query: EmailQuery, count: number) {
 class Head implements Reader {
   readonly ids: string[] = [];
   count = 0;
+  isShortened = false;
   readonly #anchor: string | null;
   readonly #endOf: (anchorAt: number) => number;
   readonly #threadIds: Set<string> | null;
@@ -106,6 +114,13 @@ class Head implements Reader {
       if (id === this.#anchor) this.#end = this.#endOf(this.count);
       this.count++;
     }
+  }
+
+  /** Ends the window here, unless it would lack more than `missingMax` ids. */
+  shortenBy(missingMax: number): void {
+    if (this.#countsAll || this.#end === null || this.#end - this.count > missingMax) return;
+    this.#end = this.count;
+    this.isShortened = true;
   }
 
   wanted(): number {

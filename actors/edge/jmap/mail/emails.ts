@@ -47,11 +47,15 @@ export async function readEmails(
   return { state, emails };
 }
 
-/** Returns the visible emails of each thread, oldest first. A thread without any does not exist for the viewer. */
+/**
+ * Returns the visible emails of each thread, oldest first. A thread without any does not exist for the viewer.
+ * @param onRead receives the number of emails of each page, and can throw to end the read
+ */
 export async function readThreads(
   call: Pick<Call, 'services' | 'options' | 'pause'>,
   { ref, viewer }: Account,
   threadIds: readonly string[],
+  onRead?: (count: number) => void,
 ): Promise<{ readonly state: string; readonly threads: readonly (readonly EmailEntry[])[] }> {
   const threads = threadIds.map((): EmailEntry[] => []);
   let state: string | undefined;
@@ -66,6 +70,7 @@ export async function readThreads(
     };
     const page: MailboxAnswers['threadEmails'] = await call.services.core.query(ref, query, call.options);
     state ??= page.state;
+    onRead?.(page.threads.reduce((sum, entries) => sum + entries.length, 0));
     for (const [i, entries] of page.threads.entries()) threads[at + i]!.push(...entries);
     after = page.next;
     at += page.threads.length - Number(after !== null);

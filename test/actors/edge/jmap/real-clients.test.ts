@@ -8,6 +8,8 @@ import { RequestMemory } from '../../../../actors/edge/jmap/memory.ts';
 import { runRequest } from '../../../../actors/edge/jmap/request.ts';
 import { Sessions } from '../../../../actors/edge/jmap/session.ts';
 import { ByteBudget } from '../../../../actors/edge/http/v1/byte-budget.ts';
+import { MailboxSearch } from '../../../../actors/user-data/search/mailbox-search.ts';
+import { tryLater } from '../../../../runtime/base/errors.ts';
 import { type JmapUser, jmapUser, sampleMessage } from './jmap-world.ts';
 import { queryWorld } from './mail/query-world.ts';
 import { coreWith, create, draft, envelope, textsIn, update } from './sending/sending-world.ts';
@@ -76,6 +78,28 @@ void test('a query without a limit stops reading when other requests hold the me
   assert.ok(reads.rows < 20_000, `read ${reads.rows} rows`);
 });
 
+void test('a slow search without a limit returns what it has found, but at least a page', async (t) => {
+  let nowMs = 0;
+  const clock = Object.assign(Object.create(world.services.clock), { monotonicMs: () => nowMs, soon: setImmediate });
+  const user = jmapUser({ ...world.services, clock }, ann.caller);
+  const search = t.mock.method(MailboxSearch.prototype, 'findEmails');
+
+  for (const [stepMs, count] of [
+    [10, 2_250],
+    [40, 1_000],
+  ] as const) {
+    search.mock.mockImplementation(async ({ check }: any, { take }: any) => {
+      for (let at = 0; ; at++) {
+        nowMs += stepMs;
+        if (!take([{ id: idAt(at), threadId: 'T' }])) return;
+        await check();
+      }
+    });
+    const { ids, limit } = await user.call('Email/query', { filter: { body: 'kind regards' } });
+    assert.deepEqual([ids.length, limit], [count, count]);
+  }
+});
+
 void test('a query that another call refers to returns what one /get accepts', async () => {
   const reference = { resultOf: 'a', name: 'Email/query', path: '/ids' };
   const [chained, got, other] = await longFolder(5_000).user.request(
@@ -101,6 +125,30 @@ void test('aerc reads and changes more emails in one call than the session allow
     assert.equal((await callAsClient(user, name, { [key]: missing })).type, 'requestTooLarge');
     assert.equal(await user.error(name, { [key]: ids }), 'requestTooLarge', 'for the webmail');
   }
+  assert.equal((await callAsClient(user, 'Mailbox/get', { ids })).type, 'requestTooLarge');
+});
+
+void test('an outage of object storage does not fail a list whose last page has one email', async (t) => {
+  const real = [await ann.append(), await ann.append(), await ann.append()].map(({ emailId }) => emailId);
+  const ids = [...Array.from({ length: 998 }, (_, i) => idAt(i)), ...real];
+  t.mock.method(world.core, 'readBody', () => Promise.reject(tryLater('objectStoreDown', 'Down.')));
+
+  assert.equal((await callAsClient(ann, 'Email/get', { ids, fetchTextBodyValues: true })).list?.length, 3);
+});
+
+void test('Thread/get stops reading when its response is too large', async (t) => {
+  const thread = Array.from({ length: 400 }, (_, i) => ({ id: idAt(i), receivedSeconds: i }));
+  const query = world.core.query.bind(world.core) as (...args: any[]) => Promise<any>;
+  let threadsRead = 0;
+  t.mock.method(world.core, 'query', async (ref: any, asked: any, options: any) => {
+    if (asked.kind !== 'threadEmails') return await query(ref, asked, options);
+    threadsRead += asked.threadIds.length;
+    return { state: 's', threads: asked.threadIds.map(() => thread), next: null };
+  });
+
+  const ids = Array.from({ length: 10_000 }, (_, i) => idAt(i));
+  assert.equal((await callAsClient(ann, 'Thread/get', { ids })).type, 'requestTooLarge');
+  assert.ok(threadsRead <= 3_000, `read ${threadsRead} threads`);
 });
 
 void test('aerc sends with "mailfrom", under the same sender rules', async () => {
