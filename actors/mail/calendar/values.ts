@@ -11,7 +11,7 @@ export function wallTimeOf(text: string): number | null {
   if (day === undefined) return null;
 
   const ms = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second === '60' ? '59' : second}Z`);
-  return new Date(ms).getUTCDate() === Number(day) ? ms : null;
+  return new Date(hour === '24' ? ms - 1 : ms).getUTCDate() === Number(day) ? ms : null;
 }
 
 /** §3.3.6: days follow the calendar, and hours the clock. */

@@ -138,15 +138,16 @@ export class Zones {
     if (name === 'UTC') return wallMs;
     if (name.length > nameLengthMax) return null;
 
-    if (!this.#resolved.has(name) && this.#resolved.size < zonesMax) {
+    const key = keyOf(name);
+    if (!this.#resolved.has(key) && this.#resolved.size < zonesMax) {
       // A place can follow a prefix, such as `/mozilla.org/20050126_1/`.
       const place = name.includes('/') ? knownZone(placeName.exec(name)?.[0] ?? name) : null;
       this.#resolved.set(
-        name,
+        key,
         place ?? definedZone(this.definitionOf(name)) ?? conventionalZone(name.replace(/^\//, '')),
       );
     }
-    const zone = this.#resolved.get(name);
+    const zone = this.#resolved.get(key);
     return zone ? wallMs - zone(wallMs) : null;
   }
 }

@@ -13,6 +13,7 @@ import {
 } from '../../../../actors/mail/calendar/content-lines.ts';
 import { readInvitation, repliesTo } from '../../../../actors/mail/calendar/invitation.ts';
 import { calendarText } from '../../../../actors/mail/calendar/text.ts';
+import { Zones } from '../../../../actors/mail/calendar/zones.ts';
 import { openBytes } from '../../../../actors/mail/mime/open-message.ts';
 import { readPreview } from '../../../../actors/mail/mime/preview.ts';
 import { cpuBudget } from '../../../support/cpu-time.ts';
@@ -165,4 +166,18 @@ void test('the work for the largest calendars is bounded', () => {
     check();
   }
   assert.equal(parseCalendar(fileOf(...Array.from({ length: 9 }, (_, at) => `BEGIN:X${at}`))), null);
+});
+
+void test('the definition of a zone is read once for all spellings of its name', () => {
+  const zone = ['BEGIN:VTIMEZONE', 'TZID:Home', 'BEGIN:STANDARD', 'DTSTART:16010101T000000', 'TZOFFSETTO:+0100'];
+  const zones = new Zones(parseCalendar(fileOf(...zone))!);
+  assert.equal(zones.instantOf('Home', 0), -3_600_000);
+
+  zones.definitionOf('Home')!.components.length = 0;
+  for (const name of ['HOME', '"home"']) assert.equal(zones.instantOf(name, 0), -3_600_000);
+});
+
+void test('an event can end at 24:00', () => {
+  assert.equal(read('DTSTART:20270731T220000Z', 'DTEND:20270731T240000Z').end?.ms, Date.UTC(2027, 7, 1));
+  assert.equal(read('DTSTART:20270231T220000Z').start, null);
 });
