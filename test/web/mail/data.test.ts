@@ -12,7 +12,7 @@ Object.assign(globalThis, {
     addEventListener() {},
     querySelectorAll: () => [],
     createElement: () => ({ remove() {} }),
-    body: { appendChild() {} },
+    body: { appendChild: (node: object) => node },
   },
   WebSocket: class {
     constructor() {
@@ -141,4 +141,19 @@ void test('leaving is questioned once a change of the user has waited, but not f
   await until('both are written', () => !store.isWriting, 5_000);
   await new Promise(setImmediate);
   equal(isQuestioned(), false);
+});
+
+void test('a deputy answers an invitation as herself, also if the server cannot say whose addresses she has', async () => {
+  const { guestOf } = await import('../../../web/mail/invitation/answers.ts');
+  const people = (...names: string[]) => names.map((name) => ({ name: '', email: `${name}@example.org` }));
+  Object.assign(store, { username: 'ann@example.org', identities: people('ann', 'boss', 'shop') });
+  globalThis.fetch = async () => Response.json({ methodResponses: [['error', { type: 'unknownMethod' }, '0']] });
+
+  const guest = async (names: string[], deliveredTo: string[]): Promise<string | undefined> => {
+    const message = { accountId: 'A', 'ringpost:origin': { deliveredTo } };
+    const events = [{ organiser: people('cy')[0], attendees: people(...names) }];
+    return (await guestOf({ message, events } as any))?.from.email;
+  };
+  equal(await guest(['boss', 'ann'], []), 'ann@example.org');
+  equal(await guest(['boss', 'ann', 'shop'], ['shop@example.org']), 'shop@example.org');
 });

@@ -9,7 +9,7 @@ import type { Address, BodyPart, Email, Message } from '../data/objects.ts';
 import { store } from '../data/store.ts';
 import { nameOf } from '../format.ts';
 import { contentTypeOf } from '../html/text.ts';
-import { answererOf, remember } from '../origin/facts.ts';
+import { answererOf, originOf, remember } from '../origin/facts.ts';
 import { words } from '../words.ts';
 import { addressKey } from '../write/addresses.ts';
 import { type Sender, senderAs } from '../write/reply.ts';
@@ -40,9 +40,15 @@ export async function parseInvitation(
 }
 
 /** Prefers an address on the guest list. A member of an invited group answers in person, and not for the group. */
-async function guestOf({ message, events }: AnswersProps): Promise<Sender | undefined> {
+export async function guestOf({
+  message,
+  events,
+}: Pick<AnswersProps, 'message' | 'events'>): Promise<Sender | undefined> {
   const { attendees, organiser } = events[0]!;
-  const to = attendees.filter((each) => each.email !== '' && !isSame(each, organiser!));
+  const guests = attendees.filter((each) => each.email !== '' && !isSame(each, organiser!));
+  // The user may also send as a colleague who comes earlier on the list.
+  const own = [...(originOf(message)?.deliveredTo ?? []), store.username];
+  const to = [...own.flatMap((email) => guests.filter((each) => isSame(each, { name: null, email }))), ...guests];
   const original = await originalOf(to.length === 0 ? message : { ...message, to, cc: null, bcc: null });
 
   const sender = answererOf(original);
@@ -96,9 +102,14 @@ export function Answers(props: AnswersProps): VNode<any> | null {
       text.answers[answer],
     );
   };
+  const { attendees, moreAttendees } = events[0]!;
+  const isUnlisted =
+    attendees.length > 0 && moreAttendees === 0 && !attendees.some((each) => isSame(each, sender.from));
   const notes = [
     events.length > 1 && text.answersFor(events.length),
-    !events[0]!.attendees.some((each) => isSame(each, sender.from)) && text.answersAs(sender.from.email),
+    isUnlisted
+      ? text.answersAsUnlisted(sender.from.email)
+      : sender.from.email !== store.username && text.answersAs(sender.from.email),
     !message.from?.some((each) => isSame(each, organiser)) && text.goesTo(organiser.email),
   ];
   return h(

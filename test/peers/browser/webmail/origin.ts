@@ -141,6 +141,7 @@ export async function run(t: TestContext): Promise<void> {
     await page.locator('.invitation').getByText('Cancelled').waitFor();
     equal(await page.getByRole('button', { name: 'Maybe' }).count(), 0);
     await open(page, 'Review REQUEST');
+    await shows(page, `You answer as ${invited}.`);
     await shows(page, `Your answer goes to ${organiser}.`);
     await shows(page, 'Join the meeting · call.example.net');
     await page.locator('.invitation').getByText('Bring the drawings.', { exact: true }).waitFor();
