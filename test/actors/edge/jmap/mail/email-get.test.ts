@@ -186,6 +186,16 @@ void test('Email/parse reads an attached message, also an encoded one, with the 
   assert.deepEqual((await bob.call('Email/get', { ...asBob, ids: [emailId] })).notFound, [emailId]);
 });
 
+void test('a raw subject and name are read in the charset of the message', async () => {
+  const raw = `From: Micha\xb3 <m@example.net>\r\nSubject: Zap\xb3ata\r\nContent-Type: text/plain; charset=iso-8859-2\r\n\r\nHi`;
+  const { emailId } = await ann.append(bytesOf(raw));
+  const email = await get(emailId, { properties: ['from', 'subject', 'header:Subject:asText'] });
+  assert.deepEqual(
+    [email.from[0].name, email.subject, email['header:Subject:asText']],
+    ['Michał', 'Zapłata', 'Zapłata'],
+  );
+});
+
 void test('the nesting of blobs is bounded', async () => {
   const { emailId } = await ann.append('Content-Type: message/rfc822\r\n\r\n'.repeat(12));
   const blobIds = [7, 8, 9].map((levels) => `${'P1_'.repeat(levels)}G${emailId}`);
