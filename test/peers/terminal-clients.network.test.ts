@@ -117,20 +117,8 @@ class Terminal {
       SSL_CERT_FILE: join(directory, 'authority'),
       ...variables,
     };
-    const start = [
-      'set',
-      '-g',
-      'remain-on-exit',
-      'on',
-      ';',
-      'new-session',
-      '-d',
-      '-x',
-      '160',
-      '-y',
-      '24',
-      join(programs, client),
-    ];
+    const command = ['sh', '-c', '"$0"; echo "The client has ended."; cat', join(programs, client)];
+    const start = ['new-session', '-d', '-x', '160', '-y', '24', ...command];
     execFileSync('tmux', ['-S', this.#socket, ...start], { env });
     atEnd(t, async () => void spawnSync('tmux', ['-S', this.#socket, 'kill-server']));
   }
@@ -212,7 +200,7 @@ async function resumeAerc(t: TestContext, world: World): Promise<void> {
   const first = start();
   await first.shows(/row 0 +mail 5000\./);
   first.command('quit');
-  await first.shows(/Pane is dead/);
+  await first.shows(/The client has ended/);
 
   await world.put(count + 1, 1);
   const aerc = start();
