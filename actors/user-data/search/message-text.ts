@@ -19,7 +19,7 @@ import { extractTexts } from './attachments/extract.ts';
 import { searchForm, joinTexts } from './fold.ts';
 import { type Gap, smallBytesMax } from './gaps.ts';
 import type { TextField } from './index-types.ts';
-import { unflowed, unwrapped } from './wrapped-words.ts';
+import { unflowed, unwrapped, wrappedPassages } from './wrapped-words.ts';
 
 /** Unfolded texts. Each field is a result of `joinTexts`. */
 export type MessageText = Readonly<Record<TextField, string>>;
@@ -50,6 +50,15 @@ const textBytesMax = 8 * 1024 * 1024;
 /** A document that is labelled as text. The last form is the header of a compound file in any charset. */
 const documentStart = /^(?:%PDF-|\{\\rtf|PK\x03\x04|[^]{2,6}\x1a[^]\0{8})/;
 
+const isBinary = (text: string): boolean => /[\0-\x06]/.test(text.slice(0, 4_096));
+
+/** By the offset of their content, which a leaf keeps when it is opened or gets another type. */
+function leavesByOffset(part: Part, leaves = new Map<number, Part>()): Map<number, Part> {
+  const inner = part.message === null ? part.parts : [part.message.root];
+  for (const each of inner) leavesByOffset(each, leaves);
+  return inner.length === 0 ? leaves.set(part.contentFrom, part) : leaves;
+}
+
 /** @throws {OperationError} `bodyMissing`, `bodyDamaged`, or a transient error */
 export async function readText(
   core: Pick<CoreApi, 'readBody'>,
@@ -58,10 +67,12 @@ export async function readText(
 ): Promise<ReadText> {
   const stored = await openMessage(core, message);
   const { read: bytes, root, isCut } = await openContainers(stored);
+  const storedLeaves = root === stored.root ? null : leavesByOffset(stored.root);
   const headers = withHeader ? [headerText(message.prefix)] : [];
   const contents: string[] = [];
   // Link targets and alt texts follow all visible text, so that they interrupt no phrase.
   const attributes = new Set<string>();
+  const passages: string[] = [];
   const decoded = new Map<Part, string>();
   const files: Part[] = [];
   const fileNames = new Set<string>();
@@ -70,10 +81,35 @@ export async function readText(
   let textBytesLeft = textBytesMax;
   const gaps = new Set<Gap>(root.contentFrom > smallBytesMax ? ['longHeader'] : []);
   if (isCut === true) gaps.add('manyParts');
+
+  const readLeaf = async (part: Part, declared: Part, level: number): Promise<void> => {
+    const to = Math.min(part.contentTo, part.contentFrom + Math.min(partBytesMax, textBytesLeft));
+    textBytesLeft -= to - part.contentFrom;
+    const content = await bytes(part.contentFrom, to);
+    const text = partText(content, hasText(part) ? part : declared);
+    // Where the name and the type of a part disagree, either may be the wrong one.
+    const isFile = documentStart.test(text) || (hasText(part) !== hasText(declared) && isBinary(text));
+    if (withAttachments && (isFile || !hasText(part))) files.push(part);
+    if (isFile && !hasText(part)) return;
+
+    if (to < part.contentTo) gaps.add('longText');
+    if (contentDecoder(part.encoding) === null) gaps.add('unknownEncoding');
+    if (text.includes('BEGIN PGP MESSAGE-----')) gaps.add('encryptedMessage');
+    if (level > 0 && part.lines >= hyphenLinesMax && text.includes('\n--')) gaps.add('manyParts');
+    if (to === part.contentTo && to <= wholeBytesMax) decoded.set(part, text);
+    if (part.subtype === 'calendar')
+      contents.push((await import('../../mail/calendar/text.ts')).calendarPartText(content, part));
+
+    const shown = part.subtype === 'html' ? searchableHtml(text, attributes) : unflowed(text, part);
+    contents.push(unwrapped(shown));
+    for (const passage of wrappedPassages(shown)) passages.push(passage);
+  };
+
   let parts = 0;
   const read = async (part: Part, level: number, isAttachedMessage = false): Promise<void> => {
     if (++parts >= partsMax || level >= levelsMax) gaps.add('manyParts');
     if (part.subtype === 'encrypted' || part.subtype.endsWith('pkcs7-mime')) gaps.add('encryptedMessage');
+    const declared = storedLeaves?.get(part.contentFrom) ?? part;
     const headerTo = Math.min(part.contentFrom, part.headerFrom + headersBytesLeft);
     headersBytesLeft -= headerTo - part.headerFrom;
     if (headerTo < part.contentFrom) gaps.add('longText');
@@ -82,7 +118,7 @@ export async function readText(
       const charset = fieldCharsetOf(part === root ? stored.root : part);
       const header = withHeader || isAttachedMessage ? headerText(await bytes(part.headerFrom, headerTo), charset) : '';
       headers.push(header);
-      for (const text of parameterTexts(part)) {
+      for (const text of parameterTexts(declared)) {
         headers.push(text);
         if (withAttachments) fileNames.add(text);
       }
@@ -91,27 +127,14 @@ export async function readText(
     }
     for (const inner of part.parts) await read(inner, level + 1);
     if (part.message !== null) await read(part.message.root, level + 1, true);
-    else if (hasText(part)) {
-      const to = Math.min(part.contentTo, part.contentFrom + Math.min(partBytesMax, textBytesLeft));
-      textBytesLeft -= to - part.contentFrom;
-      const content = await bytes(part.contentFrom, to);
-      const text = partText(content, part);
-      if (to < part.contentTo) gaps.add('longText');
-      if (contentDecoder(part.encoding) === null) gaps.add('unknownEncoding');
-      if (text.includes('BEGIN PGP MESSAGE-----')) gaps.add('encryptedMessage');
-      if (level > 0 && part.lines >= hyphenLinesMax && text.includes('\n--')) gaps.add('manyParts');
-      if (to === part.contentTo && to <= wholeBytesMax) decoded.set(part, text);
-      if (part.subtype === 'calendar')
-        contents.push((await import('../../mail/calendar/text.ts')).calendarPartText(content, part));
-      contents.push(unwrapped(part.subtype === 'html' ? searchableHtml(text, attributes) : unflowed(text, part)));
-      if (withAttachments && documentStart.test(text)) files.push(part);
-    } else if (withAttachments && part.type !== 'multipart') files.push(part);
+    else if (part.parts.length === 0 && (hasText(part) || hasText(declared))) await readLeaf(part, declared, level);
+    else if (withAttachments && part.type !== 'multipart') files.push(part);
   };
   await read(root, 0);
   const { texts, extracted, failed } = await extractTexts(files, bytes, message.body.sizeBytes, gaps);
   return {
     header: withHeader ? joinTexts(headers) : '',
-    content: joinTexts([...contents, ...attributes]),
+    content: joinTexts([...contents, ...attributes, ...passages]),
     attachment: joinTexts([...texts, ...fileNames]),
     files: { extracted, failed },
     gaps: [...gaps],

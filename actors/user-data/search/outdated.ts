@@ -3,7 +3,7 @@
  *
  * After a change to the reading of messages, raise `textVersion`, and add the signs of the affected mail here.
  */
-import { smallBytesMax, versionWord } from './gaps.ts';
+import { gapWord, smallBytesMax, versionWord } from './gaps.ts';
 import type { TextField } from './index-types.ts';
 import type { SegmentReader } from './segment/reader.ts';
 import { unspacedStarts } from './wrapped-words.ts';
@@ -13,20 +13,28 @@ export type Outdated = 'parts' | 'wraps';
 
 const wholeWords = (list: string): string[] => list.split(/\s+/).map((word) => ` ${word} `);
 
+/** Text in another charset nearly always has one of these if it is read as Windows-1252. */
+const garbled = Array.from('ðþ÷¤¦¬ƒ\u2044\ufffd');
+
 /** A term counts if a field has all its words. The field `header` has the media types of all parts, and `attachment` the names. */
 const signs: Readonly<Record<TextField, readonly string[]>> = {
-  header:
-    wholeWords(`pdf msword officedocument opendocument vnd.ms rtf application/ms-tnef pkcs7-mime.p7m pkcs7-mime.smime-type
+  header: [
+    ...wholeWords(`pdf msword officedocument opendocument vnd.ms rtf application/ms-tnef pkcs7-mime.p7m pkcs7-mime.smime-type
     application/octet application/download application/unknown application/xml application/json application/csv
-    application/ics message/rfc822.base64 text/calendar text/enriched text/richtext delsp=yes`),
+    application/ics message/rfc822.base64 text/calendar text/enriched text/richtext delsp=yes
+    message/rfc822.quoted-printable message/partial.number`),
+    ...garbled,
+  ],
   attachment: [
     ...['.doc', '.dot', '.xl', '.pp', '.od', '.fod'],
     ...wholeWords('pdf ott ots otp rtf eml msg mht mhtml csv tsv txt log md ics vcf htm html xml json winmail p7m'),
+    gapWord('unknownEncoding'),
   ],
   content: [
     ...wholeWords('begin.600 begin.640 begin.644 begin.660 begin.664 begin.666 begin.700 begin.755 begin.777'),
-    // Text in another charset nearly always has one of these if it is read as Windows-1252.
-    ...Array.from('ðþ÷¤¦¬ƒ\u2044\ufffd'),
+    // A multipart with a wrong boundary was read as one text.
+    ' content-transfer-encoding ',
+    ...garbled,
   ],
 };
 

@@ -25,6 +25,23 @@ export function unwrapped(text: string): string {
   return result.text() + text.slice(at);
 }
 
+const phraseCharactersMax = 200;
+
+/** Returns the passages that `unwrapped` changes, as written. A line end there may also stand for a space, as within a name. */
+export function wrappedPassages(text: string): string[] {
+  if (Buffer.byteLength(text) === text.length) return [];
+
+  const passages: { readonly from: number; to: number }[] = [];
+  for (const { 0: match, index } of text.matchAll(wrap)) {
+    const from = Math.max(0, index - phraseCharactersMax);
+    const to = index + match.length + phraseCharactersMax;
+    const last = passages.at(-1);
+    if (last !== undefined && from <= last.to) last.to = to;
+    else passages.push({ from, to });
+  }
+  return passages.map(({ from, to }) => text.slice(from, to));
+}
+
 /** Joins the soft lines of a text with DelSp=yes, which may end within a word (RFC 3676 §4.2). */
 export function unflowed(text: string, { parameters }: Part): string {
   const has = (name: string, value: string): boolean => parameterOf(parameters, name)?.toLowerCase() === value;

@@ -69,8 +69,9 @@ export async function extractTexts(
     }
 
     const content = transferable(await bytes(contentFrom, contentTo));
-    const request = { content, encoding, charactersMax: Math.min(perFile.characters, left.characters) };
-    const outcome = await thread.ask(request, { cpuMs: Math.min(perFile.cpuMs, left.cpuMs), memoryBytes });
+    const cpuMs = Math.min(perFile.cpuMs, left.cpuMs);
+    const request = { content, encoding, cpuMs, charactersMax: Math.min(perFile.characters, left.characters) };
+    const outcome = await thread.ask(request, { cpuMs, memoryBytes });
     const text = 'answer' in outcome ? outcome.answer.text : null;
     for (const gap of 'answer' in outcome ? outcome.answer.gaps : [failures[outcome.failure]]) gaps.add(gap);
     if ('answer' in outcome && text !== null && !outcome.answer.gaps.includes('unknownFont')) extracted++;
@@ -82,13 +83,18 @@ export async function extractTexts(
     return text;
   };
   const results: (string | null)[] = [];
-  for (const part of parts) {
+  for (const part of parts.toSorted((a, b) => Number(isData(a)) - Number(isData(b)))) {
     if (await isDocument(part, bytes)) results.push(await filesInMemory.run(() => extract(part)));
     else if (hasContent(part)) gaps.add(part.type === 'image' ? 'image' : 'unsupportedFile');
   }
   const texts = results.filter((text) => text !== null);
   return { texts, extracted, failed: results.length - extracted };
 }
+
+/** Such files are often long, so they get what the documents leave of the limits. */
+const isData = (part: Part): boolean =>
+  /^(?:x-)?(?:csv|xml|json)$/.test(part.subtype) ||
+  parameterTexts(part).some((name) => /\.(?:html?|xml|json|tsv|txt)$/i.test(name));
 
 /** Returns false for signatures, metadata and the logos that HTML embeds. */
 function hasContent({ type, subtype, id, disposition, contentFrom, contentTo }: Part): boolean {

@@ -13,7 +13,6 @@ import { flatOfficeText, zippedOfficeText } from './zipped-office.ts';
 
 type Pieces = AsyncIterable<string> | Iterable<string>;
 
-/** Low enough that embedded content cannot use up the CPU time of the file around it. */
 const embeddedMax = { depth: 8, count: 2_000, bytes: 16 * 2 ** 20 };
 const xmlBytesMax = 64 * 2 ** 20;
 const textBytesMax = 8 * 2 ** 20;
@@ -22,7 +21,13 @@ const textBytesMax = 8 * 2 ** 20;
 export class FileReading {
   readonly gaps = new Set<Gap>();
   readonly #embedded = { depth: 0, count: 0, bytes: 0 };
+  /** False once secondary content must give way, so that the main text is finished in time. */
+  readonly hasSpareTime: () => boolean;
   #xmlBytes = 0;
+
+  constructor(hasSpareTime: () => boolean) {
+    this.hasSpareTime = hasSpareTime;
+  }
 
   /** @throws if the file is damaged, encrypted, beyond a limit or of another format */
   text(file: Buffer): Pieces {
@@ -31,7 +36,7 @@ export class FileReading {
     if (start.startsWith('\xd0\xcf\x11\xe0')) return binaryOfficeText(compoundFile(file), this);
     // PDF.js takes the memory of its input, which an embedded file may share.
     if (start.includes('%PDF-'))
-      return pdfText(this.#embedded.depth === 0 ? file : Buffer.from(new Uint8Array(file).buffer), this.gaps);
+      return pdfText(this.#embedded.depth === 0 ? file : Buffer.from(new Uint8Array(file).buffer), this);
     if (start.slice(0, 16).includes('{\\rtf')) return this.#richText(file);
     if (/^[\w-]+:/.test(start) && /^(?:mime-version|content-type|received):/im.test(start)) return this.#mimeText(file);
     return this.#plainText(file);
@@ -42,8 +47,13 @@ export class FileReading {
     const used = this.#embedded;
     try {
       if (++used.depth > embeddedMax.depth || ++used.count > embeddedMax.count) throw new UnreadFile('largeFile');
+      if (!this.hasSpareTime()) throw new UnreadFile('timeout');
+
       yield '\n';
-      yield* await read();
+      for await (const piece of await read()) {
+        yield piece;
+        if (!this.hasSpareTime()) throw new UnreadFile('timeout');
+      }
     } catch {
       this.gaps.add('embeddedContent');
     } finally {

@@ -4,6 +4,7 @@ import { memoryLimitBytes } from '../../../../runtime/base/memory.ts';
 import { pressureCollector } from '../../../../runtime/threads/memory-pressure.ts';
 import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
 import { dehyphenated, unwrapped } from '../wrapped-words.ts';
+import type { FileReading } from './file-text.ts';
 
 const streamBytesMax = 32 * 2 ** 20;
 /** PDF.js allocates 16 bytes for each character of a line. */
@@ -56,7 +57,7 @@ const noFontData = (gaps: Set<Gap>): object =>
   };
 
 /** Yields page by page. @throws if the file is damaged, needs a password or expands too far */
-export async function* pdfText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<string> {
+export async function* pdfText(file: Buffer, { gaps, hasSpareTime }: FileReading): AsyncGenerator<string> {
   isOverLimit = false;
   // A scan can carry a stamp or a page number as text. The dictionary of an image is never compressed.
   const scanCharactersMax = file.length > smallBytesMax && file.includes('/BitsPerComponent') ? 200 : 0;
@@ -82,7 +83,7 @@ export async function* pdfText(file: Buffer, gaps: Set<Gap>): AsyncGenerator<str
       if (lines.join('').trim().length <= scanCharactersMax) gaps.add('image');
       yield `${dehyphenated(unwrapped(repairThai(lines.join(''))), otherReadings)}\n`;
 
-      const annotations: Annotation[] | null = await page.getAnnotations().catch(() => null);
+      const annotations: Annotation[] | null = hasSpareTime() ? await page.getAnnotations().catch(() => null) : null;
       if (annotations === null || isOverLimit) gaps.add('embeddedContent');
       isOverLimit = false;
       for (const note of annotations?.flatMap(annotationTexts) ?? []) notes.add(note);

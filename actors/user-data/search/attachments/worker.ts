@@ -11,6 +11,8 @@ export interface ExtractRequest {
   readonly content: Uint8Array<ArrayBuffer>;
   readonly encoding: string;
   readonly charactersMax: number;
+  /** After this time the thread is ended, and all text of the file is lost. */
+  readonly cpuMs: number;
 }
 
 export interface Extracted {
@@ -22,9 +24,15 @@ export interface Extracted {
 const idleMs = 10_000;
 const stepBytes = 64 * 1024;
 
+function usedCpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1_000;
+}
+
 /** The text of an error is dropped, because it may quote the file. */
 async function extract(request: ExtractRequest): Promise<Extracted> {
-  const reading = new FileReading();
+  const halfTimeMs = usedCpuMs() + request.cpuMs / 2;
+  const reading = new FileReading(() => usedCpuMs() < halfTimeMs);
   const { gaps } = reading;
   try {
     let text = '';

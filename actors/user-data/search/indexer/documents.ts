@@ -9,7 +9,7 @@ import { withGapWords } from '../gaps.ts';
 import type { DocumentId, Facts } from '../index-types.ts';
 import { decodeText, encodeText, type MessageText, readText, showsFiles } from '../message-text.ts';
 import { SegmentBuilder } from '../segment/builder.ts';
-import { unwrapped } from '../wrapped-words.ts';
+import { unwrapped, wrappedPassages } from '../wrapped-words.ts';
 import type { IndexerCore, IndexOptions, IndexRows, KeptText } from './index-rows.ts';
 import { textVersion } from './schedule.ts';
 
@@ -132,7 +132,8 @@ export class DocumentBatch {
     const [stored] = (await rows.query({ kind: 'keptTexts', documentIds: [id] })).texts;
     const kept = stored ? decodeText(stored) : null;
     if (kept !== null && !needsBody) {
-      const text = { ...kept, content: unwrapped(kept.content) };
+      const readings = [unwrapped(kept.content), ...wrappedPassages(kept.content)];
+      const text = { ...kept, content: readings.join(textSeparator) };
       const facts = await factsOf(this.#core, rows.mailboxId, message, hasFiles);
       this.#builder.add(id, withGapWords(documentOf(facts, text), isChecked ? [] : null));
       if (text.content !== kept.content) this.#keep(id, { text });
@@ -146,8 +147,9 @@ export class DocumentBatch {
       return;
     }
 
-    // A file that was read before can fail now, on a node with less memory or a slower CPU.
-    const hasLost = kept !== null && read.text.files.failed > 0 && kept.attachment !== read.text.attachment;
+    // A file that was read before can fail now, on a node with less memory or a slower CPU. New text can also push old text over a limit.
+    const isPartial = read.text.files.failed > 0 || read.text.gaps.includes('longFile');
+    const hasLost = kept !== null && isPartial && kept.attachment !== read.text.attachment;
     const attachment = hasLost ? read.text.attachment + textSeparator + kept.attachment : read.text.attachment;
     const content = { ...read, text: { ...read.text, attachment } };
     this.#add(message, content, id);

@@ -10,8 +10,9 @@ import { SearchEngine, type SearchScope, viewOf } from '../../../../actors/user-
 import { type Gap, versionWord } from '../../../../actors/user-data/search/gaps.ts';
 import type { Condition, Document } from '../../../../actors/user-data/search/index-types.ts';
 import { outdatedMessagesOf, referencesOf } from '../../../../actors/user-data/search/indexer/schedule.ts';
+import { encodeText } from '../../../../actors/user-data/search/message-text.ts';
 import { SegmentBuilder } from '../../../../actors/user-data/search/segment/builder.ts';
-import { pdfOf } from '../../../support/attached-files.ts';
+import { pdfOf, zipOf } from '../../../support/attached-files.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { onlyInLongRun } from '../../../support/long-run.ts';
 import { IndexedMailbox } from './indexed-mailbox.ts';
@@ -133,6 +134,37 @@ void test('a file that fails at the second reading keeps its words', async () =>
   mail.bodies.set([...mail.bodies.keys()][0]!, Buffer.from(source.replace('JVBERi', 'AAAAAA')));
   assert.equal((await mail.index(catchesUp)).skippedAttachments, 1);
   assert.deepEqual(await find(mail, 'heron'), [1]);
+});
+
+void test('a file that is cut at the second reading keeps its words', async () => {
+  const source = (xml: string): string => {
+    const file = zipOf({ 'word/document.xml': `<t>${xml} heron</t>` });
+    return multipart([filePart('application/msword', file).padEnd(1_000)]);
+  };
+  const mail = await oldMailbox([source('')]);
+  mail.bodies.set([...mail.bodies.keys()][0]!, Buffer.from(source('x'.repeat(20_000))));
+  assert.equal((await mail.index(catchesUp)).extractedAttachments, 1);
+  assert.deepEqual(await find(mail, 'heron'), [1]);
+});
+
+void test('lines of kept text that are joined are still found apart', async () => {
+  const mail = await oldMailbox(['\r\n山田']);
+  const { version, manifest } = mail.box.query({ kind: 'indexState' });
+  const text = encodeText({ header: '', content: '山田\r\n太郎', attachment: '' });
+  mail.box.ask({ kind: 'commitIndex', version, manifest, texts: [[1, text]] });
+  await mail.index(catchesUp);
+  assert.deepEqual([await find(mail, '山田太郎'), await find(mail, '山田 太郎')], [[1], [1]]);
+});
+
+void test('a garbled header, a wrong boundary and an unusual encoding are read again', async () => {
+  const mail = await oldMailbox([
+    'Subject: Äîãîâîð\r\n\r\nHi',
+    '\r\nContent-Transfer-Encoding: base64',
+    'Content-Transfer-Encoding: other\r\n\r\nHi',
+    'Content-Type: message/rfc822\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\nFrom: a@b\r\n\r\nHi',
+    'Content-Type: message/partial; number=1\r\n\r\nFrom: a@b\r\n\r\nHi',
+  ]);
+  assert.equal((await mail.index(catchesUp)).indexed, 5);
 });
 
 void test('a segment that has grown is split, and deleted mail is still purged', onlyInLongRun, async () => {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { FileReading } from '../../../../actors/user-data/search/attachments/file-text.ts';
 import { folded, searchForm, termTest } from '../../../../actors/user-data/search/fold.ts';
 import { readText } from '../../../../actors/user-data/search/message-text.ts';
 import { snippetOf } from '../../../../actors/user-data/search/snippet.ts';
@@ -112,6 +113,51 @@ void test('wrapped words are joined, and other lines stay apart', async () => {
     assert.ok((await read(`${type}; charset=utf-8`, content)).finds(term), `${type}: ${term}`);
 });
 
+void test('a phrase is found as it was written, wherever its lines were joined', async () => {
+  const word = fc.constantFrom('山田', '太郎', 'สมชาย', 'ใจดี', 'x'.repeat(90));
+  const words = fc.array(fc.tuple(word, fc.constantFrom(' ', '\r\n', ' \r\n')), { minLength: 3, maxLength: 30 });
+  const property = fc.asyncProperty(words, async (pairs) => {
+    const { finds } = await read('text/plain; charset=utf-8', pairs.flat().join(''));
+    for (const at of pairs.keys())
+      assert.ok(
+        finds(
+          pairs
+            .slice(at, at + 3)
+            .flat()
+            .join(''),
+        ),
+      );
+  });
+  await fc.assert(property, { seed: 1 });
+});
+
+void test('text that is named like another format stays in the body, which IMAP searches', async () => {
+  for (const name of ['export.xls', 'note.eml', 'list.gz'])
+    assert.match((await read(`text/plain; name=${name}`, phrase)).content, /red walnut/, name);
+  assert.equal((await read('text/plain; name=a.pdf', pdfOf('(main) Tj'))).content, 'Hi');
+});
+
+void test('a binary file that is named like a text is a gap', async () => {
+  const { content, gaps } = await read(named('pay.csv'), Buffer.from('8c0d04090302a1b2c3', 'hex'));
+  assert.deepEqual([content.startsWith('Hi'), gaps], [true, ['unsupportedFile']]);
+});
+
+void test('data files do not use up the limits before a document', async () => {
+  const data = Array<string>(100).fill(filePart('application/json'));
+  const { core, message } = sampleMessage(multipart([...data, filePart('application/pdf', pdfOf('(heron) Tj'))]));
+  assert.match((await readText(core, message, { withAttachments: true })).attachment, /heron/);
+});
+
+void test('embedded content and comments give way to the main text when time runs short', async () => {
+  for (const name of ['nested.docx', 'comment.pdf']) {
+    const reading = new FileReading(() => false);
+    let text = '';
+    for await (const piece of reading.text(Buffer.from(new Uint8Array(Buffer.from(files[name]!)).buffer)))
+      text += piece;
+    assert.deepEqual([text.trim(), [...reading.gaps]], ['main', ['embeddedContent']]);
+  }
+});
+
 void test('all text of a file is found, whatever its labels', async () => {
   for (const [name, file] of Object.entries(files)) {
     const { finds, gaps } = await read(named(name), file);
@@ -125,8 +171,8 @@ void test('signed S/MIME is searched, and only encrypted S/MIME is a gap', async
   const entity = `Content-Type: text/plain\r\n\r\n${phrase}`;
   const start = `308006092a864886f70d010702a08030800201013100308006092a864886f70d010701a08004${entity.length.toString(16)}`;
   const signed = joined(start, `${entity}\0\0\0\0\x31${'\0'.repeat(7)}`);
-  const { finds, gaps } = await read('application/pkcs7-mime; smime-type=signed-data', signed);
-  assert.deepEqual([finds(phrase), gaps], [true, []]);
+  const { finds, gaps } = await read('application/pkcs7-mime; smime-type=signed-data; name=smime.p7m', signed);
+  assert.deepEqual([finds(phrase), finds('smime.p7m'), gaps], [true, true, []]);
   assert.ok((await read('application/pkcs7-mime; smime-type=enveloped-data', 'x')).gaps.includes('encryptedMessage'));
 });
 

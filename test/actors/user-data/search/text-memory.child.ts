@@ -9,6 +9,7 @@ for (const [type, unit] of [
   ['plain', 'a\0'],
   ['plain', '\x80'],
   ['plain; charset=utf-7', '+-'],
+  ['plain; charset=windows-874', '\xa1\n'],
   ['html', 'a<p>'],
   ['html', 'a&lt'],
 ] as const) {
