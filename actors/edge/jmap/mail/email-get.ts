@@ -25,7 +25,7 @@ import {
   type MethodTable,
   parseArguments,
 } from '../call.ts';
-import { jsonBytes } from '../memory.ts';
+import { jsonBytes, MemoryBusyError } from '../memory.ts';
 import { getArguments, requestedIds, toleratedIdsMax, tooManyObjects } from '../standard-methods.ts';
 import {
   contentArguments,
@@ -49,8 +49,11 @@ const batchLimits = { emails: 16, bytes: 8 * 1024 * 1024 } as const;
 /** How long the other emails of a list wait for one read. Object storage fails only after 25 seconds. */
 const listReadMsMax = 8_000;
 /** Stale summaries that one call makes again. */
-const renewalsMax = 50;
+const renewalLimits = { emails: 50, bytes: 16 * 1024 * 1024 } as const;
 const renewalCommitMs = 2_000;
+/** After a failure, so that an outage of object storage or a full disk does not slow down every list. */
+const renewalPauseMs = 5 * 60_000;
+const renewalsResumeMs = new WeakMap<object, number>();
 
 const setOf = (keys: readonly string[]): object => Object.fromEntries(keys.map((key) => [key, true]));
 
@@ -75,7 +78,7 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
 
   // The rows of only one page are in memory at a time.
   const pageSize = limits.maxObjectsInGet;
-  const shared: SharedByPages = { isPaged: ids.length > pageSize, renewals: 0, skipsObjects: false };
+  const shared: SharedByPages = { isPaged: ids.length > pageSize, renewals: { emails: 0, bytes: 0 }, skipsObjects: false };
   const pages = [await readPage(call, account, wanted, ids.slice(0, pageSize), shared)];
   for (let at = pageSize; at < ids.length; at += pageSize)
     pages.push(await readPage(call, account, wanted, ids.slice(at, at + pageSize), shared));
@@ -90,7 +93,7 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
 
 interface SharedByPages {
   readonly isPaged: boolean;
-  renewals: number;
+  readonly renewals: { emails: number; bytes: number };
   /** After one transient error, the call does not wait for object storage again. */
   skipsObjects: boolean;
 }
@@ -122,12 +125,26 @@ async function readPage(
     const summary = email.summary === null ? null : parseSummary(email.summary, email.message!);
     const missing = email.message === null ? 0 : wanted.content.length - addSummary(properties, summary, listed);
     call.spend(jsonBytes(properties) + 2 * propertyBytes * missing);
-    const isStale = summary?.isStale === true && !listed.every(isNamedField) && shared.renewals++ < renewalsMax;
+    const isStale = summary?.isStale === true && !listed.every(isNamedField) && takeRenewal(call, shared, email);
     if (email.message === null || (missing === 0 && !isStale)) continue;
     incomplete.push({ id: email.id, message: email.message, properties, isStale });
   }
   await new BodyReader(call, account, wanted, shared.isPaged || list.length > 1, shared).complete(incomplete);
   return { state, list, notFound: ids.filter((_, at) => emails[at] === null) };
+}
+
+/** Returns false if the stale summary must do for this call. */
+function takeRenewal({ services }: Call, { renewals }: SharedByPages, { sizeBytes }: Email): boolean {
+  if (renewals.emails >= renewalLimits.emails || renewals.bytes >= renewalLimits.bytes) return false;
+  if (services.clock.monotonicMs() < (renewalsResumeMs.get(services.core) ?? -Infinity)) return false;
+
+  renewals.emails++;
+  renewals.bytes += sizeBytes;
+  return true;
+}
+
+function pauseRenewals({ services }: Call): void {
+  renewalsResumeMs.set(services.core, services.clock.monotonicMs() + renewalPauseMs);
 }
 
 async function allIds(
@@ -209,10 +226,11 @@ class BodyReader {
     }
     if (this.#renewed.length === 0) return;
 
-    // The node stores them, because the caller may only be a reader. If that fails, the next list makes them again.
+    // The node stores them, because the caller may only be a reader. If that fails, a later list makes them again.
     const command = { kind: 'putSummaries', summaries: this.#renewed, upTo: 0 } as const;
     const options = { principal: { kind: 'node', id: 'jmap' }, timeoutMs: renewalCommitMs } as const;
-    await this.#call.services.core.ask(this.#account.ref, command, options).catch(fallback(null));
+    const answer = await this.#call.services.core.ask(this.#account.ref, command, options).catch(fallback(null));
+    if (answer === null) pauseRenewals(this.#call);
   }
 
   async #renewSummary({ id, message, properties }: Incomplete, open: OpenMessage): Promise<void> {
@@ -234,6 +252,14 @@ class BodyReader {
       if (!this.#shared.skipsObjects || (await readOutline(call, account, message)) === null)
         return await addFrom(this.#core);
     } catch (error) {
+      if (email.isStale && (error instanceof MemoryBusyError || (error instanceof OperationError && error.transient)))
+        pauseRenewals(call);
+      if (email.isStale && error instanceof MemoryBusyError) {
+        const isComplete = this.#wanted.content.every((name) => properties[name] !== undefined);
+        if (!isComplete) await this.#completeOne({ ...email, isStale: false });
+        return;
+      }
+
       if (!(error instanceof OperationError) || (error.transient && this.#mustRead)) throw error;
       this.#shared.skipsObjects ||= error.transient;
     }

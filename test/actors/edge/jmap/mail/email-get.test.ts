@@ -2,6 +2,7 @@
 // Alone: it awaits at its top.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { MemoryBusyError, RequestMemory } from '../../../../../actors/edge/jmap/memory.ts';
 import { bodyOutline } from '../../../../../actors/mail/mime/outline.ts';
 import { readSummary } from '../../../../../actors/mail/mime/summary.ts';
 import { refused, tryLater } from '../../../../../runtime/base/errors.ts';
@@ -252,9 +253,23 @@ void test('a summary of release 0.2.0 is made again once, if it is probably wron
       (each: any) => `${each.preview} ${each.hasAttachment}`,
     );
 
+  const { clock } = world.services;
+  let skippedMs = 0;
+  t.mock.property(world.services, 'clock', { ...clock, monotonicMs: () => clock.monotonicMs() + skippedMs });
+  const failsAndPauses = async (first: string): Promise<void> => {
+    assert.deepEqual(await list(), [first, 'old true']);
+    assert.deepEqual(await list(), ['old true', 'old true']);
+    skippedMs += 5 * 60_000;
+  };
+
+  t.mock.method(RequestMemory.prototype, 'waitForBlob', () => Promise.reject(new MemoryBusyError()), { times: 1 });
+  await failsAndPauses('old true');
+  t.mock.method(core, 'ask', () => Promise.reject(tryLater('deadlinePassed', 'Not committed.')), { times: 1 });
+  await failsAndPauses('Signed false');
+
   const reads = t.mock.method(core, 'readBody');
   reads.mock.mockImplementationOnce(() => Promise.reject(tryLater('deadlinePassed', 'The store is down.')));
-  assert.deepEqual(await list(), ['old true', 'old true']);
+  await failsAndPauses('old true');
   assert.deepEqual(await list(), ['Signed false', 'old true']);
   assert.deepEqual(await list(), ['Signed false', 'old true']);
   assert.equal(reads.mock.callCount(), 2);
