@@ -10,16 +10,18 @@ import { bufferOf, decodeText, labelledText } from '../../mail/charsets.ts';
 import { decodeField, decodeFieldIn } from '../../mail/encoded-words.ts';
 import { headerBytesMax, type HeaderField, headerFields } from '../../mail/header-fields.ts';
 import { addressesOf } from '../../mail/mime/addresses.ts';
+import { fileNameOf as declaredNameOf, leavesOf } from '../../mail/mime/body-lists.ts';
 import { contentDecoder } from '../../mail/mime/content-decoder.ts';
 import { trimmed } from '../../mail/mime/entity-header.ts';
-import { typeByName } from '../../mail/mime/file-types.ts';
+import { endingOf, offeredNameOf, typeByName } from '../../mail/mime/file-types.ts';
 import { searchableHtml } from '../../mail/mime/html-text.ts';
-import { openContainers } from '../../mail/mime/open-containers.ts';
+import { containerLimits, openContainers, type OpenedMessage } from '../../mail/mime/open-containers.ts';
 import { noBytes } from '../../mail/mime/open-message.ts';
 import { extendedValueText, parameterized, parameterOf, parametersMax } from '../../mail/mime/parameters.ts';
 import { boundedStructureOf } from '../../mail/mime/read-structure.ts';
 import type { AddressEntry, Part } from '../../mail/mime/structure.ts';
 import { fieldCharsetOf, hasText, partText } from '../../mail/mime/text.ts';
+import { readOpenedView } from '../../mail/mime/view.ts';
 import { octetsOf } from '../../mail/sieve/key-list.ts';
 import { folded, foldedField } from '../../user-data/search/fold.ts';
 import type { RuledMail } from './protocol.ts';
@@ -30,13 +32,15 @@ export interface Values {
   readonly isComplete: boolean;
 }
 
-/** Of all text parts together. */
+/** Of all stored text parts together, and again of those in containers. */
 export const textBytesMax = 4 * 1024 * 1024;
 /** Attached messages with a transfer encoding. Each is decoded and parsed again. */
 const encodedMessagesMax = 100;
 const encodedBytesMax = 64 * 1024 * 1024;
 /** Of the Content-Type and Content-Disposition fields of all parts. */
 const partFieldBytesMax = 1024 * 1024;
+/** A container of half this size still fits into one string. */
+const unpackedBytesMax = 640 * 1024 * 1024;
 const authorsMax = 20;
 /** For all ZIP files of a message. */
 const zipLimits = { entries: 10_000, nameCharacters: 1024 * 1024 } as const;
@@ -130,9 +134,49 @@ function contentOf({ part, bytes }: Entity, encodedLength?: number): Buffer {
   return decoder === null ? content : Buffer.concat([decoder.write(content), decoder.end()]);
 }
 
-interface Attachments {
+interface EntityList {
   readonly all: readonly Entity[];
   readonly isComplete: boolean;
+}
+
+/** Lists the parts within containers. */
+interface Unpacked extends EntityList {
+  readonly message: OpenedMessage;
+}
+
+async function unpack(bytes: Buffer, root: Part): Promise<Unpacked> {
+  const contents: Buffer[] = [];
+  const read = (from: number, to: number): Promise<Uint8Array> => Promise.resolve(bytes.subarray(from, to));
+  // Samples cost no reads here. A server that accepts large mail must not quarantine it for its size.
+  const bytesMax = Math.min(Math.max(containerLimits.bytes, 4 * bytes.length), unpackedBytesMax);
+  const message = await openContainers(
+    { root, prefix: noBytes, read },
+    {
+      limits: { ...containerLimits, samples: Infinity, bytes: bytesMax },
+      onUnpack: (entity) => contents.push(bufferOf(entity)),
+    },
+  );
+
+  const { all, isComplete } = new Entities(contents);
+  return { message, all, isComplete: isComplete && !message.isCut };
+}
+
+/** The names that the webmail invents or completes. The unnamed parts of bounces, invitations and signed mail get none. */
+async function offeredNames(opened: OpenedMessage): Promise<string[]> {
+  const names: string[] = [];
+  const roots = [opened.root];
+  for (const root of roots) {
+    for (const { message } of leavesOf(root)) if (message !== null) roots.push(message.root);
+
+    for (const file of (await readOpenedView({ ...opened, root }, true)).files) {
+      const name = offeredNameOf(file);
+      if (name === declaredNameOf(file)) continue;
+
+      const isDeclared = declaredNameOf(file) !== null || file.disposition?.type === 'attachment';
+      if (isDeclared || !/^(?:eml|txt|ics|p7s|p7m|asc|)$/.test(endingOf(name))) names.push(octetsOf(fileNameOf(name)));
+    }
+  }
+  return names;
 }
 
 const officeEnding = /\.(?:(?:do[ct]|xl[ast]|p[op][st]|vsd)[xmb]|o[dt][tspg]|pages|numbers|key|epub|o?xps)$/;
@@ -151,7 +195,7 @@ function isZip(entity: Entity): boolean {
 }
 
 /** Nothing is inflated. A damaged archive leaves the list incomplete. */
-async function namesInZips({ all, isComplete }: Attachments): Promise<Values> {
+async function namesInZips({ all, isComplete }: EntityList): Promise<Values> {
   const { zipEntries } = await import('../../mail/zip.ts');
   const names = new Set<string>();
   const left: Record<keyof typeof zipLimits, number> = { ...zipLimits };
@@ -223,8 +267,9 @@ export class MessageFacts {
   #entities: Entities | undefined;
   #authors: readonly AddressEntry[] | undefined;
   #senders: Values | undefined;
-  #texts: Values | undefined;
-  #attachments: Promise<Attachments> | undefined;
+  #texts: Promise<Values> | undefined;
+  #unpacking: Promise<Unpacked> | undefined;
+  #attachments: Promise<EntityList> | undefined;
   #names: Promise<Values> | undefined;
   #types: Promise<Values> | undefined;
   #zippedNames: Promise<Values> | undefined;
@@ -240,6 +285,10 @@ export class MessageFacts {
 
   get #parts(): Entities {
     return (this.#entities ??= new Entities([this.#bytes], this.#top));
+  }
+
+  get #unpacked(): Promise<Unpacked> {
+    return (this.#unpacking ??= unpack(this.#bytes, this.#parts.all[0]!.part));
   }
 
   get #from(): readonly AddressEntry[] {
@@ -288,12 +337,18 @@ export class MessageFacts {
   }
 
   /** The subject, and each text part without markup. */
-  texts(): Values {
-    if (this.#texts !== undefined) return this.#texts;
-    const octets = [...this.field('subject').octets];
-    let { isComplete } = this.#parts;
+  texts(): Promise<Values> {
+    return (this.#texts ??= this.#unpacked.then((unpacked) => {
+      const lists = [this.field('subject'), this.#textsOf(this.#parts), this.#textsOf(unpacked)];
+      return { octets: lists.flatMap(({ octets }) => octets), isComplete: lists.every(({ isComplete }) => isComplete) };
+    }));
+  }
+
+  #textsOf(entities: EntityList): Values {
+    const octets: string[] = [];
+    let { isComplete } = entities;
     let bytesLeft = textBytesMax;
-    for (const entity of this.#parts.all) {
+    for (const entity of entities.all) {
       const { part, bytes } = entity;
       if (part.message?.envelope.subject)
         for (const text of this.#readings(part.message.envelope.subject, part.message.root))
@@ -316,11 +371,11 @@ export class MessageFacts {
       }
       bytesLeft = Math.max(0, bytesLeft - length);
     }
-    return (this.#texts = { octets, isComplete });
+    return { octets, isComplete };
   }
 
   attachmentNames(): Promise<Values> {
-    return (this.#names ??= this.#ofAttachments(({ names }) => names));
+    return (this.#names ??= this.#readNames());
   }
 
   attachmentTypes(): Promise<Values> {
@@ -331,27 +386,27 @@ export class MessageFacts {
     return (this.#zippedNames ??= (this.#attachments ??= this.#readAttachments()).then(namesInZips));
   }
 
+  async #readNames(): Promise<Values> {
+    const { octets, isComplete } = await this.#ofAttachments(({ names }) => names);
+    const offered = await offeredNames((await this.#unpacked).message);
+    return { octets: [...new Set([...octets, ...offered])], isComplete };
+  }
+
   async #ofAttachments(read: (entity: Entity) => readonly string[]): Promise<Values> {
     const { all, isComplete } = await (this.#attachments ??= this.#readAttachments());
     return { octets: [...new Set(all.flatMap(read))].map(octetsOf), isComplete };
   }
 
   /** A container counts beside its files. These rarely declare a type, so they also have that of their name. */
-  async #readAttachments(): Promise<Attachments> {
-    const stored = this.#parts;
-    const contents: Buffer[] = [];
-    const read = (from: number, to: number) => Promise.resolve(this.#bytes.subarray(from, to));
-    const message = { root: stored.all[0]!.part, prefix: noBytes, read };
-    const { isCut } = await openContainers(message, { onUnpack: (entity) => contents.push(bufferOf(entity)) });
-
-    const packed = new Entities(contents);
-    const typed = packed.all.map((entity) => {
+  async #readAttachments(): Promise<EntityList> {
+    const { all, isComplete } = await this.#unpacked;
+    const typed = all.map((entity) => {
       const declared = entity.types.filter((type) => type !== 'application/octet-stream');
       return { ...entity, types: [...declared, typeByName(entity.part)] };
     });
     return {
-      all: [...stored.all, ...typed].filter(isAttachment),
-      isComplete: stored.isComplete && packed.isComplete && !isCut,
+      all: [...this.#parts.all, ...typed].filter(isAttachment),
+      isComplete: this.#parts.isComplete && isComplete,
     };
   }
 }

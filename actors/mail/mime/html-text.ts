@@ -143,3 +143,14 @@ function withoutReferences(text: string, decode: 'decodeHTML' | 'decodeHTMLAttri
   entities ??= createRequire(import.meta.url)('entities/decode') as typeof Entities;
   return convertInPieces(text, /&/g, entities[decode]);
 }
+
+/** Converts text/enriched with the minimal conformance of RFC 1896, with `<lt>` and `<nl>` of its predecessor. */
+export function enrichedText(source: string): string {
+  let keepsLines = false;
+  return source.replaceAll('\r\n', '\n').replace(/<<|<param>[^<]*<\/param>|<\/?[a-z\d-]{1,60}>|\n+/gi, (match) => {
+    const token = match.toLowerCase();
+    if (token.startsWith('\n')) return keepsLines ? token : token.slice(1) || ' ';
+    if (token.endsWith('nofill>')) keepsLines = token === '<nofill>';
+    return token === '<<' || token === '<lt>' ? '<' : token === '<nl>' ? '\n' : '';
+  });
+}

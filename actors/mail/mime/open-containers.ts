@@ -8,6 +8,7 @@ import { type EmailAddress, headerForms } from '../header-forms.ts';
 import { fileNameOf, leavesOf } from './body-lists.ts';
 import { type Damage, damageOf, preambleOf } from './damage.ts';
 import { endingOf, isUntyped, mediaTypeOf, typeByName, typeBySignature } from './file-types.ts';
+import { enrichedText } from './html-text.ts';
 import { isMessage, type MessageParts, openBytes, readContent, readFields } from './open-message.ts';
 import { parameterOf } from './parameters.ts';
 import { boundedStructureOf, partsMax } from './read-structure.ts';
@@ -25,7 +26,10 @@ const enrichedBytesMax = 1024 * 1024;
 
 type ContainerKind = 'tnef' | 'signed' | 'uuencode' | 'enriched' | 'partial';
 
+type Limits = Readonly<Record<keyof typeof containerLimits, number>>;
+
 export interface OpenOptions {
+  readonly limits?: Limits;
   /** True leaves attached messages closed and unread. */
   readonly isShallow?: boolean;
   /** Called with the memory that the message will need, before a container is read. */
@@ -39,7 +43,7 @@ export interface OpenedMessage extends MessageParts {
   readonly ids?: ReadonlyMap<Part, string>;
   /** The multiparts that stand for containers. */
   readonly containers?: ReadonlyMap<Part, ContainerKind | 'damaged'>;
-  /** True if a limit has kept a container closed. */
+  /** True if a limit has kept a container closed, or has left files in it. */
   readonly isCut?: boolean;
 }
 
@@ -65,6 +69,7 @@ class ContainerOpener {
   readonly #stored: MessageParts;
   readonly #message: MessageParts;
   readonly #options: OpenOptions;
+  readonly #limits: Limits;
   readonly #ids = new Map<Part, string>();
   readonly #containers = new Map<Part, ContainerKind | 'damaged'>();
   readonly #segments: { readonly offset: number; readonly bytes: Uint8Array }[] = [];
@@ -81,6 +86,7 @@ class ContainerOpener {
     this.#stored = stored;
     this.#message = { ...stored, read };
     this.#options = options;
+    this.#limits = options.limits ?? containerLimits;
   }
 
   async open(): Promise<OpenedMessage> {
@@ -126,7 +132,7 @@ class ContainerOpener {
   async #typeOf(part: Part): Promise<string> {
     const type = typeByName(part);
     if (!isUntyped(part) || type !== mediaTypeOf(part)) return type;
-    if (this.#used.samples++ >= containerLimits.samples) return type;
+    if (this.#used.samples++ >= this.#limits.samples) return type;
 
     // A file with another ending is what that says, even if it starts like a picture.
     if (/^(?:dat|tmp|)$/.test(endingOf(fileNameOf(part)))) {
@@ -179,7 +185,7 @@ class ContainerOpener {
     const labels = { type: 'multipart', subtype: 'mixed', parameters: [], disposition: null, encoding: '7bit' };
     const multipart: Part = { ...part, ...labels, parts };
     this.#containers.set(multipart, kind);
-    this.#isCut ||= !isComplete;
+    this.#isCut ||= !isComplete || unpacked.isCut === true;
     return multipart;
   }
 
@@ -198,7 +204,7 @@ class ContainerOpener {
 
   async #readWithinLimits(part: Part, { depth }: Scope): Promise<Uint8Array | null> {
     const bytes = this.#used.bytes + 2 * (part.contentTo - part.contentFrom);
-    if (depth > containerLimits.depth || bytes > containerLimits.bytes || this.#used.count++ >= containerLimits.count) {
+    if (depth > this.#limits.depth || bytes > this.#limits.bytes || this.#used.count++ >= this.#limits.count) {
       this.#isCut = true;
       return null;
     }
@@ -211,7 +217,7 @@ class ContainerOpener {
   #place(bytes: Uint8Array, root: Part): Part | null {
     this.#used.bytes += bytes.length;
     this.#used.parts += leavesOf(root).length;
-    if (this.#used.bytes > containerLimits.bytes || this.#used.parts > partsMax) {
+    if (this.#used.bytes > this.#limits.bytes || this.#used.parts > partsMax) {
       this.#isCut = true;
       return null;
     }
@@ -260,6 +266,7 @@ function containerKindOf(part: Part): ContainerKind | null {
 interface Unpacked {
   readonly entity: Uint8Array;
   readonly isComplete: boolean;
+  readonly isCut?: boolean;
 }
 
 async function unpack(
@@ -278,24 +285,16 @@ async function unpack(
       return complete((await import('./containers/signed-data.ts')).unpackSignedData(bytes));
     case 'uuencode': {
       const { unpackUuencoded } = await import('./containers/uuencode.ts');
-      return complete(unpackUuencoded(bytes, parameterOf(part.parameters, 'charset')));
+      const { filesMax } = await import('./containers/entities.ts');
+      const entity = unpackUuencoded(bytes, parameterOf(part.parameters, 'charset'));
+      // Files beyond the limit remain in the text, which is one more part.
+      return entity && { entity, isComplete: true, isCut: boundedStructureOf(entity).root.parts.length > filesMax };
     }
     case 'enriched': {
       const text = enrichedText(contentText(bytes, part));
       return complete(Buffer.from(`Content-Type: text/plain; charset=utf-8\r\n\r\n${text}`));
     }
   }
-}
-
-/** The minimal conformance of RFC 1896, with `<lt>` and `<nl>` of its predecessor. */
-function enrichedText(source: string): string {
-  let keepsLines = false;
-  return source.replaceAll('\r\n', '\n').replace(/<<|<param>[^<]*<\/param>|<\/?[a-z\d-]{1,60}>|\n+/gi, (match) => {
-    const token = match.toLowerCase();
-    if (token.startsWith('\n')) return keepsLines ? token : token.slice(1) || ' ';
-    if (token.endsWith('nofill>')) keepsLines = token === '<nofill>';
-    return token === '<<' || token === '<lt>' ? '<' : token === '<nl>' ? '\n' : '';
-  });
 }
 
 const endOf = ({ contentTo, parts, message }: Part): number =>

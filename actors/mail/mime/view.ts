@@ -53,8 +53,11 @@ const nothing: Versions = { rich: [], plain: [] };
 
 export async function readView(stored: MessageParts, options: ViewOptions = {}): Promise<MessageView> {
   const message = await openContainers(withKeptReads(stored), { ...options, isShallow: true });
-  return await new ViewReader(message, options.isBrief ?? false).read();
+  return await readOpenedView(message, options.isBrief ?? false);
 }
+
+export const readOpenedView = (message: OpenedMessage, isBrief: boolean): Promise<MessageView> =>
+  new ViewReader(message, isBrief).read();
 
 /** The caller reads the texts again, and each read can be a request to object storage. */
 function withKeptReads(message: MessageParts): MessageParts {
@@ -87,6 +90,7 @@ class ViewReader {
   /** The texts that are shown, blank or repeated, and the parts that only describe another. */
   readonly #notFiles = new Set<Part>();
   readonly #texts = new Map<Part, string>();
+  readonly #knownLetters = new Map<Part, string>();
   #textBytesLeft = textBytesMax;
   #isSigned = false;
 
@@ -214,9 +218,13 @@ class ViewReader {
     let letters = '';
     for (const part of parts.filter(hasText)) {
       const source = await this.#text(part);
-      letters += (isHtml(part) ? searchableHtml(source, new Set()) : source)
-        .replace(/<<[^<>]*>>|<(?:https?|mailto|tel):[^<>]*>|\[cid:[^[\]]*\]|(?<!\S)\d{1,2}\.(?=\s)/g, '')
-        .replace(/[^\p{L}\p{N}]/gu, '');
+      const own =
+        this.#knownLetters.get(part) ??
+        (isHtml(part) ? searchableHtml(source, new Set()) : source)
+          .replace(/<<[^<>]*>>|<(?:https?|mailto|tel):[^<>]*>|\[cid:[^[\]]*\]|(?<!\S)\d{1,2}\.(?=\s)/g, '')
+          .replace(/[^\p{L}\p{N}]/gu, '');
+      this.#knownLetters.set(part, own);
+      letters += own;
     }
     return letters;
   }

@@ -78,7 +78,11 @@ async function getEmails(call: Call, given: Arguments): Promise<object> {
 
   // The rows of only one page are in memory at a time.
   const pageSize = limits.maxObjectsInGet;
-  const shared: SharedByPages = { isPaged: ids.length > pageSize, renewals: { emails: 0, bytes: 0 }, skipsObjects: false };
+  const shared: SharedByPages = {
+    isPaged: ids.length > pageSize,
+    renewals: { emails: 0, bytes: 0 },
+    skipsObjects: false,
+  };
   const pages = [await readPage(call, account, wanted, ids.slice(0, pageSize), shared)];
   for (let at = pageSize; at < ids.length; at += pageSize)
     pages.push(await readPage(call, account, wanted, ids.slice(at, at + pageSize), shared));

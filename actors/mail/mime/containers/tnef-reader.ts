@@ -120,9 +120,10 @@ export interface TnefMessage {
 export interface Allowance {
   values: number;
   damaged: number;
+  isExceeded: boolean;
 }
 
-export const newAllowance = (): Allowance => ({ values: 100_000, damaged: 100 });
+export const newAllowance = (): Allowance => ({ values: 100_000, damaged: 100, isExceeded: false });
 
 const signature = 0x22_3e_9f_78;
 const streamHeaderBytes = 6;
@@ -239,6 +240,7 @@ class TnefReader implements TnefMessage {
       if (size === undefined && !variableTypes.includes(type)) throw new RangeError('unknown type of property');
 
       const count = size === undefined || tag & multipleValues ? this.#number() : 1;
+      if (count > this.#data.length) throw new RangeError('more values than bytes');
       this.#count(Math.max(count, 1));
       target.set(
         key,
@@ -271,7 +273,10 @@ class TnefReader implements TnefMessage {
   }
 
   #count(values = 1): void {
-    if (values > this.#allowance.values) throw new RangeError('too many values');
+    if (values > this.#allowance.values) {
+      this.#allowance.isExceeded = true;
+      throw new RangeError('too many values');
+    }
     this.#allowance.values -= values;
   }
 }

@@ -18,6 +18,8 @@ export interface UnpackedTnef {
   readonly entity: Uint8Array;
   /** If false, the entity may lack something, so the container must stay available as a file. */
   readonly isComplete: boolean;
+  /** True if a limit was reached, so Outlook may show further files. */
+  readonly isCut: boolean;
 }
 
 /**
@@ -31,7 +33,9 @@ export function unpackTnef(bytes: Uint8Array, from: EmailAddress | null = null):
 
   const parts = converter.partsOf(message, 0, from);
   const { isComplete } = converter;
-  return parts.length === 0 && !isComplete ? null : { entity: entityBytes(grouped('mixed', parts)), isComplete };
+  const isCut = converter.allowance.isExceeded || converter.allowance.damaged <= 0;
+  if (parts.length === 0 && !isComplete && !isCut) return null;
+  return { entity: entityBytes(grouped('mixed', parts)), isComplete, isCut };
 }
 
 const depthMax = 5;
@@ -84,6 +88,7 @@ class Converter {
 
   #takeRoom(): boolean {
     if (this.#filesLeft-- > 0) return true;
+    this.allowance.isExceeded = true;
     this.isComplete = false;
     return false;
   }
@@ -123,6 +128,7 @@ class Converter {
       return path === null ? null : { bytes: Buffer.from(path), name: `${name ?? 'link'}.txt`, type: 'text/plain' };
     }
 
+    if (attachment.is(ids.data, 'object') && depth >= depthMax) this.allowance.isExceeded = true;
     const message = attachment.is(ids.data, 'object') && depth < depthMax ? readTnef(bytes, this.allowance) : null;
     if (message !== null) {
       this.#filesLeft -= partsPerMessage;

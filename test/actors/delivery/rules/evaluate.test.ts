@@ -17,7 +17,7 @@ import { folded } from '../../../../actors/user-data/search/fold.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { zipped } from '../../../support/attached-files.ts';
-import { encoded, signed, winmail } from '../../mail/mime/view-mails.ts';
+import { encoded, html, part, signed, tnef, winmail } from '../../mail/mime/view-mails.ts';
 
 const query = async ({ kind, key }: { kind: string; key: string }) => {
   assert.equal(kind, 'local-domain');
@@ -324,4 +324,55 @@ void test('a text matches as it is labelled and as the webmail shows it', async 
     const bytes = Buffer.from(message, 'latin1');
     assert.equal(await holds({ kind: 'text', match: 'contains', values: [value] }, { bytes }), true, message);
   }
+});
+
+const named = (pattern: string): Condition => ({ kind: 'attachmentName', values: [pattern] });
+
+void test('no number of other files hides a file in a container', async () => {
+  const untyped = (content: string): string => encoded('application/octet-stream', content);
+  const filler = part('message/rfc822', multipart(...Array<string>(50).fill(untyped('x'))));
+  assert.equal(await holds(named('*.exe'), multipart(filler, untyped(tnef('', { 'a.exe': 'MZ' })))), true);
+});
+
+void test('a container with too many files is undecided, and a damaged one is not', async () => {
+  const files = Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`${at}.txt`, 'x']));
+  const block = (name: string): string => `begin 644 ${name}\r\n#0V%T\r\n\`\r\nend\r\n`;
+  const emptyAttributes = '\x01'.padEnd(11, '\0').repeat(100_000);
+  const program = tnef('', { 'a.exe': 'MZ' });
+
+  for (const [message, expected] of [
+    [winmail('', files), false],
+    [winmail('', { ...files, 'a.exe': 'MZ' }), null],
+    [plain(block('a.txt').repeat(500) + block('a.exe')), null],
+    [encoded('application/ms-tnef', program.slice(0, 6) + emptyAttributes + program.slice(6)), null],
+    [encoded('application/ms-tnef', tnef('', { 'a.txt': 'cut off' }).slice(0, -4)), false],
+  ] as const)
+    assert.equal(await holds(named('*.exe'), message), expected);
+});
+
+void test('a large container is opened if the server accepts such mail', async () => {
+  const bytes = Buffer.concat([Buffer.from(part('application/ms-tnef', tnef('', { a: 'x' })), 'latin1')], 65 << 20);
+  bytes.fill('x', 1024);
+  assert.equal(await holds(named('*.exe'), { bytes }), false);
+});
+
+void test('a file also has the name under which the webmail offers it', async () => {
+  const page = html('<img src="cid:a">');
+  const unnamed = html('x', 'Content-Disposition: attachment');
+  for (const [message, pattern, expected] of [
+    [multipart(page, unnamed), '*.html', true],
+    [encoded('message/rfc822', signed(multipart(page, unnamed))), '*.html', true],
+    [multipart(page, html('x', 'Content-ID: <b>')).replace('mixed', 'related'), '*.html', true],
+    [encoded('image/svg+xml; name=Invoice', 'x'), 'invoice.svg', true],
+    [encoded('application/octet-stream', '{\\rtf1}'), '*.rtf', true],
+    [multipart(page, encoded('image/png', 'x', 'Content-ID: <a>')), '*', false],
+    [multipart(page, part('text/rfc822-headers', 'A: b'), part('message/rfc822', plain('x'))), '*', false],
+  ] as const)
+    assert.equal(await holds(named(pattern), message), expected, message);
+});
+
+void test('the text in a container counts', async () => {
+  const message = signed(winmail('<p>Top <b>secret</b></p>'));
+  assert.equal(await holds({ kind: 'text', match: 'contains', values: ['top secret'] }, message), true);
+  assert.equal(await holds({ kind: 'text', match: 'contains', values: ['other'] }, message), false);
 });
