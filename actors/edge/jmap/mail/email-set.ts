@@ -109,8 +109,10 @@ function setChangeOf<Item>(
       if (set === undefined) throw invalidProperties([name], `${name} must be an object.`);
       return { replace: bounded(name, Object.entries(set)).map((entry) => added(...entry)) };
     }
-    const item = value === null ? itemOf(key) : added(key, value);
-    if (item !== null) (value === null ? remove : add).push(item);
+    // Some versions of Bulwark clear a keyword with false.
+    const isRemoval = value === null || (value === false && name === 'keywords');
+    const item = isRemoval ? itemOf(key) : added(key, value);
+    if (item !== null) (isRemoval ? remove : add).push(item);
   }
   return { add: bounded(name, add), remove: bounded(name, remove) };
 }

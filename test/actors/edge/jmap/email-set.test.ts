@@ -36,6 +36,14 @@ void test('keywords and mailboxes reach every copy, and IMAP sees them', async (
   assert.deepEqual(list, [{ id, keywords: { $flagged: true, 'a/b': true }, mailboxIds: { F1: true, F2: true } }]);
 });
 
+void test('false removes a keyword, but no mailbox', async () => {
+  const user = await newUser();
+  const { emailId: id } = await user.append(undefined, { flags: ['\\Seen'] });
+  await user.call('Email/set', { update: { [id]: { 'keywords/$seen': false, 'mailboxIds/F2': true } } });
+  const { notUpdated } = await user.call('Email/set', { update: { [id]: { 'mailboxIds/F1': false } } });
+  assert.deepEqual([await imapFlags(user, 1), notUpdated[id].type], [[[]], 'invalidProperties']);
+});
+
 void test('a refused patch changes nothing of its email, and does not stop the others', async () => {
   const user = await newUser();
   const seen = { 'keywords/$seen': true };
@@ -43,7 +51,7 @@ void test('a refused patch changes nothing of its email, and does not stop the o
     [{ ...seen, mailboxIds: {} }, 'invalidProperties'],
     [{ ...seen, 'mailboxIds/F99': true }, 'invalidProperties'],
     [{ ...seen, 'keywords/a b': true }, 'invalidProperties'],
-    [{ ...seen, 'keywords/x': false }, 'invalidProperties'],
+    [{ ...seen, 'keywords/x': 0 }, 'invalidProperties'],
     [{ ...seen, subject: 'Other' }, 'invalidProperties'],
     [{ ...seen, keywords: {} }, 'invalidPatch'],
     [{ keywords: Object.fromEntries(Array.from({ length: 101 }, (_, i) => [`k${i}`, true])) }, 'tooManyKeywords'],
