@@ -77,3 +77,7 @@ export const elementsOf = (parent: XmlElement, name: string): XmlElement[] =>
 
 /** Returns the text of the first element with this name, or '' if there is none. */
 export const textOf = (parent: XmlElement, name: string): string => elementsOf(parent, name)[0]?.text ?? '';
+
+/** Returns the encoding that the declaration at the start of a document names (XML 1.0 §4.3.3). */
+export const declaredEncodingOf = (start: string): string | undefined =>
+  /^<\?xml[^>]* encoding=["']([\w-]+)/.exec(start)?.[1];

@@ -1,4 +1,6 @@
 /** The text of a file of any supported format. Its content decides the format, whatever its name or type. */
+import { declaredEncodingOf } from '../../../../runtime/xml/reader.ts';
+import { compoundFile } from '../../../mail/compound-file.ts';
 import { leavesOf } from '../../../mail/mime/body-lists.ts';
 import { readRtf } from '../../../mail/mime/containers/rtf.ts';
 import { searchableHtml } from '../../../mail/mime/html-text.ts';
@@ -7,7 +9,6 @@ import { contentText, hasText, headerText } from '../../../mail/mime/text.ts';
 import { type Gap, smallBytesMax, UnreadFile } from '../gaps.ts';
 import { unwrapped } from '../wrapped-words.ts';
 import { binaryOfficeText } from './binary-office.ts';
-import { compoundFile } from '../../../mail/compound-file.ts';
 import { pdfText } from './pdf.ts';
 import { flatOfficeText, zippedOfficeText } from './zipped-office.ts';
 
@@ -107,7 +108,7 @@ export class FileReading {
 
     const isOffice = /<(?:\w+:)?(?:Workbook|wordDocument)\s|<(?:office:document|pkg:package)\s/.test(start);
     const isHtml = !isOffice && /<(?:!doctype html|html|head|body|table|div|p|h\d|meta|style)[\s>]/i.test(start);
-    const charset = /^<\?xml[^>]* encoding=["']([\w-]+)/.exec(start)?.[1];
+    const charset = declaredEncodingOf(start);
     const parameters = charset === undefined ? [] : [['charset', charset] as const];
     const text = contentText(this.#bounded(file), { subtype: isHtml ? 'html' : 'plain', parameters });
     // Text can carry other files in base64, as electronic invoices do.
