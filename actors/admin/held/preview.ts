@@ -26,6 +26,7 @@ export async function previewOf(core: Pick<CoreApi, 'readBody'>, body: BodyRef):
   const parts = (view.plain ?? view.body).filter(hasText);
   // The preview shows no picture, so it lists them all.
   const attachments = [...view.files, ...view.body.filter((part) => !hasText(part)), ...view.inline];
+  if (view.calendarCopy !== null) attachments.push(view.calendarCopy);
 
   const texts = parts.slice(0, partsMax).map(async (part) => {
     const content = await view.message.read(part.contentFrom, part.contentTo);

@@ -27,6 +27,8 @@ export interface MessageView {
   readonly files: readonly Part[];
   /** One of the files. */
   readonly calendar: Part | null;
+  /** An attachment that repeats the calendar, and is not among the files. A brief view does not look for it. */
+  readonly calendarCopy: Part | null;
   /** The signature is not checked. */
   readonly isSigned: boolean;
 }
@@ -75,12 +77,12 @@ function withKeptReads(message: MessageParts): MessageParts {
 }
 
 /** Signatures, ciphertext and the unnamed texts of reports and invitations do not count. */
-export function hasFiles({ message, body, files }: MessageView): boolean {
+export function hasFiles({ message, body, files, calendarCopy }: MessageView): boolean {
   const counts = (part: Part): boolean => {
     if (part.subtype.endsWith('-signature')) return false;
     return !hasText(part) || part.subtype === 'rfc822' || isAttached(part) || fileNameOf(part) !== null;
   };
-  return message.root.subtype !== 'encrypted' && (files.some(counts) || body.some(isPicture));
+  return message.root.subtype !== 'encrypted' && (files.some(counts) || calendarCopy !== null || body.some(isPicture));
 }
 
 class ViewReader {
@@ -113,17 +115,30 @@ class ViewReader {
     const pictures = new Set([...body.filter(isPicture), ...references.keys()]);
     const files = this.#leaves.filter((part) => !this.#notFiles.has(part) && !pictures.has(part));
     const calendars = files.filter((part) => mediaTypeOf(part) === 'text/calendar');
+    const calendar =
+      calendars.find(({ parameters }) => parameters.some(([name]) => name === 'method')) ?? calendars[0] ?? null;
+    const calendarCopy = calendar && (await this.#copyOf(calendar, calendars));
     return {
       message,
       body,
       plain: plain.some((part) => !body.includes(part)) ? plain : null,
       inline: [...references.keys()],
       references,
-      files,
-      calendar:
-        calendars.find(({ parameters }) => parameters.some(([name]) => name === 'method')) ?? calendars[0] ?? null,
+      files: files.filter((part) => part !== calendarCopy),
+      calendar,
+      calendarCopy,
       isSigned: this.#isSigned,
     };
+  }
+
+  /** Google sends an invitation as a version of the text, which has the method, and again as a file, which has the name. */
+  async #copyOf(calendar: Part, calendars: readonly Part[]): Promise<Part | null> {
+    const named = calendars.find((part) => fileNameOf(part) !== null);
+    if (this.#isBrief || named === undefined || fileNameOf(calendar) !== null) return null;
+
+    const contentOf = async (part: Part): Promise<string> => (await this.#text(part)).replaceAll('\r', '').trim();
+    const isSame = (await contentOf(calendar)) === (await contentOf(named));
+    return isSame && this.#textBytesLeft > 0 ? named : null;
   }
 
   /** @param isMain true in the place of a body, where a name does not make a text a file */

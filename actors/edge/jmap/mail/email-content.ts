@@ -141,7 +141,10 @@ export class EmailContent {
         const facts = Object.entries(factsOf(parts[at]!)).filter(([name]) => name in stored);
         return { ...stored, ...this.#spent(Object.fromEntries(facts)) };
       });
-    const asFile = (part: Part): object => ({ name: offeredNameOf(part), ...view.references.get(part) });
+    const asFile = (part: Part): object => ({
+      name: offeredNameOf(part === view.calendar ? (view.calendarCopy ?? part) : part),
+      ...view.references.get(part),
+    });
     const asBody = (part: Part): object =>
       hasText(part) ? { type: part.subtype === 'html' ? 'text/html' : 'text/plain' } : asFile(part);
 

@@ -1,14 +1,36 @@
-/** `Invitation/parse` for the meetings that Outlook sends in winmail.dat. */
+/** Invitations as Outlook and Google wrap them. */
 // Tier: heavy
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { messageWith, type Property, tnefOf } from '../../../mail/mime/containers/samples.ts';
+import { encoded, multipart, part, plain } from '../../../mail/mime/view-mails.ts';
 import { jmapWorld, sampleMessage } from '../jmap-world.ts';
 
-void test('a meeting in winmail.dat is answered to its author, or else to the author of the message', async (t) => {
-  const world = await jmapWorld();
-  t.after(() => world.stop());
-  const { ann } = world;
+const world = await jmapWorld();
+after(() => world.stop());
+const { ann } = world;
+
+void test('an invitation that is also attached is one file, with its method and its name', async () => {
+  const event = 'BEGIN:VCALENDAR\r\nSUMMARY:Budget\r\nEND:VCALENDAR';
+  const versions = multipart('alternative', plain('Hello'), part('text/calendar; method=REQUEST', event));
+  const filesWith = async (attached: string): Promise<string[]> => {
+    const file = encoded('application/ics; name=invite.ics', attached, 'Content-Disposition: attachment');
+    const { emailId } = await ann.append(multipart('mixed', versions, file));
+    const [{ blobId }] = (await ann.call('Email/get', { ids: [emailId], properties: ['blobId'] })).list;
+    const { parsed } = await ann.call('Email/parse', {
+      blobIds: [blobId],
+      properties: ['ringpost:view', 'hasAttachment'],
+    });
+    assert.equal(parsed[blobId].hasAttachment, true);
+    return parsed[blobId]['ringpost:view'].files.map(({ partId, name }: any) => `${partId} ${name}`);
+  };
+
+  assert.deepEqual(await filesWith(event), ['2 invite.ics']);
+  assert.deepEqual(await filesWith(`${event.replaceAll('\r', '')}\n`), ['2 invite.ics']);
+  assert.deepEqual(await filesWith(event.replace('Budget', 'Dinner')), ['2 invitation.ics', '3 invite.ics']);
+});
+
+void test('a meeting in winmail.dat is answered to its author, or else to the author of the message', async () => {
   const fields = {
     From: 'Cy <cy@example.net>',
     'Content-Type': 'application/ms-tnef',
