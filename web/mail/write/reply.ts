@@ -35,14 +35,20 @@ const envelopeOf = (message: Original, field: 'deliveredTo' | 'claimedTo'): Mail
   (message['ringpost:origin']?.[field] ?? []).map((email) => ({ email }));
 const isAmong = (address: Mailbox, list: readonly Mailbox[]): boolean =>
   list.some((each) => addressKey(each) === addressKey(address));
-const isOfKind = ({ kinds }: Original, address: Mailbox, ...wanted: AddressKind[]): boolean =>
-  wanted.some((kind) => kinds?.get(addressKey(address)) === kind);
+const keyWithoutPlus = (address: Mailbox): string => addressKey(address).replace(/^([^+@]+)\+[\w.+=-]*@/, '$1@');
+const isRefused = ({ kinds }: Original, address: Mailbox): boolean => kinds?.get(addressKey(address)) === null;
+
+/** A send-as right does not cover plus addresses, so the server describes only the address that they extend. */
+function isOfKind({ kinds }: Original, address: Mailbox, ...wanted: AddressKind[]): boolean {
+  const kind = kinds?.get(addressKey(address)) ?? kinds?.get(keyWithoutPlus(address));
+  return kind != null && wanted.includes(kind);
+}
 
 /** An identity of a whole domain does not count: its addresses are also those of colleagues. */
 function identityOf(address: Mailbox, identities: readonly Identity[]): Identity | undefined {
   const find = (key: string): Identity | undefined =>
     identities.find((each) => addressKey(each) === key && !isWildcard(each));
-  return find(addressKey(address)) ?? find(addressKey(address).replace(/^([^+@]+)\+[\w.+=-]*@/, '$1@'));
+  return find(addressKey(address)) ?? find(keyWithoutPlus(address));
 }
 
 const wildcardOf = (address: Mailbox, identities: readonly Identity[]): Identity | undefined =>
@@ -53,7 +59,8 @@ export function addressesToAsk(message: Original, identities: readonly Identity[
   const delivered = envelopeOf(message, 'deliveredTo');
   const authors = (message.from ?? []).filter((each) => delivered.length === 0 || identityOf(each, identities));
   const all = [delivered, envelopeOf(message, 'claimedTo'), authors, message.replyTo ?? [], namedIn(message)].flat();
-  const keys = [...new Set(all.map(addressKey))].filter((key) => key.length <= 320);
+  const withIdentities = all.flatMap((each): Mailbox[] => [each, identityOf(each, identities) ?? each]);
+  const keys = [...new Set(withIdentities.map(addressKey))].filter((key) => key.length <= 320);
   return keys.length === 1 && isAmong({ email: keys[0]! }, identities.slice(0, 1))
     ? []
     : keys.slice(0, askedAddressesMax);
@@ -62,11 +69,8 @@ export function addressesToAsk(message: Original, identities: readonly Identity[
 /** Returns undefined unless the address has an identity, or leads to the user's mailbox. */
 function senderAt(message: Original, address: Mailbox, identities: readonly Identity[]): Sender | undefined {
   const identity = identityOf(address, identities);
-  if (identity !== undefined) {
-    // A send-as right does not cover plus addresses.
-    const isRefused = message.kinds?.get(addressKey(address)) === null;
-    return senderAs(identity, isRefused || isAmong(address, [identity]) ? identity.email : address.email);
-  }
+  if (isRefused(message, address)) return identity && !isRefused(message, identity) ? senderAs(identity) : undefined;
+  if (identity !== undefined) return senderAs(identity, isAmong(address, [identity]) ? identity.email : address.email);
   if (!isOfKind(message, address, 'own', 'shared')) return undefined;
 
   // In an alias domain, the same local part is the same mailbox.
@@ -79,18 +83,20 @@ function senderAt(message: Original, address: Mailbox, identities: readonly Iden
 const isSelf = (message: Original, address: Mailbox, identities: readonly Identity[]): boolean =>
   senderAt(message, address, identities) !== undefined && !isOfKind(message, address, 'shared', 'colleague', 'group');
 
+const hasArrived = (message: Original, identities: readonly Identity[]): boolean =>
+  envelopeOf(message, 'deliveredTo').length + envelopeOf(message, 'claimedTo').length > 0 ||
+  namedIn(message).some((each) => isSelf(message, each, identities));
+
 /** Returns undefined for a received message, although its From may be one of the user's addresses. */
 function ownAuthor(message: Original, identities: readonly Identity[]): Sender | undefined {
   const author = message.from?.map((each) => senderAt(message, each, identities)).find(Boolean);
   if (author === undefined || message.isInSent) return author;
 
-  const isDelivered = envelopeOf(message, 'deliveredTo').length + envelopeOf(message, 'claimedTo').length > 0;
-  const hasArrived = isDelivered || namedIn(message).some((each) => isSelf(message, each, identities));
   // A contact form names the customer in Reply-To.
   const isForCustomer = message.replyTo?.some(
     (each) => !senderAt(message, each, identities) && !isAmong(each, author.identity.replyTo ?? []),
   );
-  if (hasArrived && (isForCustomer || !isSelf(message, author.from, identities))) return undefined;
+  if (hasArrived(message, identities) && (isForCustomer || !isSelf(message, author.from, identities))) return undefined;
 
   // A manager writes to her deputy, who may send as her.
   const isToOther = message.to?.some((each) => (identityOf(each, identities) ?? author.identity) !== author.identity);
@@ -123,7 +129,9 @@ function receivingAddresses(message: Original, identities: readonly Identity[]):
 
 /** Prefers the alias at which the message reached the shared mailbox. */
 function sharedSender(message: Original, identities: readonly Identity[], email: string): Sender | undefined {
-  const alias = envelopeOf(message, 'deliveredTo').findLast((each) => isOfKind(message, each, 'colleague'));
+  const alias = envelopeOf(message, 'deliveredTo').findLast(
+    (each) => !isRefused(message, each) && isOfKind(message, each, 'colleague'),
+  );
   const address = alias ?? { email };
   const identity =
     identityOf(address, identities) ?? identityOf({ email }, identities) ?? wildcardOf(address, identities);
@@ -170,7 +178,9 @@ export function replyRecipients(
     const keys = new Set([from, ...taken].map(addressKey));
     return filled(addresses).filter((each) => !keys.has(addressKey(each)) && !isSelf(message, each, identities));
   };
-  const isOwn = ownAuthor(message, identities) !== undefined;
+  // The address from which a message was sent may have been removed since.
+  const isOwn =
+    ownAuthor(message, identities) !== undefined || (message.isInSent === true && !hasArrived(message, identities));
   const followUp = isToAll && !isOwn ? others(message['header:Mail-Followup-To:asAddresses']) : [];
   if (followUp.length > 0) return { to: followUp, cc: [], bcc: [] };
 

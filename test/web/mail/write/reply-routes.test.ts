@@ -86,6 +86,17 @@ void test('the fields of the sender do not choose another identity', async () =>
   equal(await reply(deliver('ann@', { From: 'shop@', To: 'cy@' }), forged), 'ann > cy');
 });
 
+void test('a plus address counts like the granted address that it extends', async () => {
+  equal(await reply(deliver('ann@', { To: 'boss+x@' })), 'ann > bob / boss+x');
+  equal(await reply(deliver('ann@', { To: 'ann@', 'Reply-To': 'boss+x@' })), 'ann > boss+x');
+  equal(await reply(deliver('ann@', { To: 'sales+x@' })), 'sales > bob / sales+x');
+});
+
+void test('an identity that was removed after the page has read it is not used', async () => {
+  const kinds = new Map([['shop@example.org', null]]);
+  equal(await reply(deliver('shop@', { To: 'shop@' }), { kinds }), 'usual > bob / shop');
+});
+
 void test('imported mail is answered from the address that the old server has noted', async () => {
   equal(await reply(append({ To: 'list@', 'Delivered-To': 'ann@', 'X-Original-To': 'shop@' })), 'shop > bob / list');
   equal(await reply(append({ To: 'list@', 'Envelope-To': 'a@any.example' })), 'a@any.example > bob / list');

@@ -36,6 +36,18 @@ void test('a reply to a message from one of the own addresses', () => {
   equal(reply({ from: 'boss', to: 'ann bob' }, true), 'ann > boss / bob');
 });
 
+void test('a reply to mail that was sent from a former address goes to its recipients', () => {
+  const ann = { name: null, email: 'ann@x.org' };
+  const recipient = (fields: object): string | undefined => {
+    const message: any = { from: [{ email: 'old@x.org' }], to: [{ email: 'bob@x.org' }], isInSent: true, ...fields };
+    return replyRecipients(message, false, identities, ann).to[0]?.email;
+  };
+  equal(recipient({}), 'bob@x.org');
+
+  for (const received of [{ isInSent: false }, { cc: [ann] }, { 'ringpost:origin': { deliveredTo: [ann.email] } }])
+    equal(recipient(received), 'old@x.org');
+});
+
 void test('a shared mailbox answers from its alias only if the user may send as it', () => {
   const from = (kind: string | null): string | undefined => {
     const message: any = { 'ringpost:origin': { deliveredTo: ['help@x.org'] }, kinds: new Map([['help@x.org', kind]]) };
