@@ -39,11 +39,21 @@ export const isWritable = ({ email }: Address): boolean =>
     email,
   );
 
-/** A longer Content-ID does not count, and neither does the "[cid:…]" in Outlook's plain text. */
-export const refersTo = (html: string, cid: string): boolean =>
-  [cid, encodeURIComponent(cid.toWellFormed()), encodeURI(cid.toWellFormed()), cid.replaceAll('&', '&amp;')].some(
-    (form) => html.includes(`="cid:${form}"`),
-  );
+/**
+ * A longer Content-ID does not count, and neither does the "[cid:…]" in Outlook's plain text. The page of release 0.2.0 has
+ * stored the HTML of other clients unchanged, with any kind of quotes.
+ */
+export function refersTo(html: string, cid: string): boolean {
+  const forms = [
+    cid,
+    encodeURIComponent(cid.toWellFormed()),
+    encodeURI(cid.toWellFormed()),
+    cid.replaceAll('&', '&amp;'),
+  ];
+  for (const [, double, single, bare] of html.matchAll(/=\s*(?:"cid:([^"<]*)"|'cid:([^'<]*)'|cid:([^\s<>]*))/g))
+    if (forms.includes((double ?? single ?? bare)!)) return true;
+  return false;
+}
 
 /** The attachments that belong into the message, in the order in which the server lists their parts. */
 export function includedFiles({ html, quote, attachments }: Draft): readonly Attachment[] {

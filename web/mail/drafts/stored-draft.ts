@@ -90,6 +90,9 @@ function optionsOf(email: DraftEmail, from: Address): Record<string, string> {
     const value = fieldOf(email, name) ?? '';
     const isDefault = optionFields.priority.includes(name) && /^(?:3|normal)/i.test(value);
     if (/^[ -~]{1,900}$/.test(value) && !isDefault) options[name] = value;
+    // The composer does not show where a receipt goes.
+    if (value !== '' && optionFields.receipt.includes(name) && from.email !== email.from?.[0]?.email)
+      options[name] = from.email;
   }
   return options;
 }

@@ -202,6 +202,28 @@ void test('the draft of another client keeps its sender, lines, options and file
   );
 });
 
+void test('a receipt goes to the user if the draft had another author', async () => {
+  const { user, device } = await begin();
+  const raw = sampleMessage({ From: 'cy@example.net', 'Disposition-Notification-To': 'cy@example.net' });
+  const { draft } = await device.open((await user.append(raw, { folder: 'Drafts' })).emailId);
+  assert.deepEqual(draft.options, { 'Disposition-Notification-To': user.caller.facts.address });
+});
+
+void test("a draft from the page of 0.2.0 keeps the pictures in another client's HTML", async () => {
+  const { device, keeper } = await begin();
+  const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => keeper.attach(file(name), { isInline: true }).cid!);
+  keeper.update({
+    html: `<img src='cid:${a}'><img SRC = cid:${b}><img src=cid:${c} alt=c>[cid:${d}]<img src="cid:${d}x">`,
+  });
+  await device.settle();
+
+  const { attachments } = (await device.open(keeper.kept.baseId!)).draft;
+  assert.deepEqual(
+    attachments.map(({ cid }) => cid),
+    [a, b, c],
+  );
+});
+
 void test('received mail in Drafts is edited as a copy', async () => {
   const { user, device, texts } = await begin();
   for (const fields of [{}, { From: user.caller.facts.address, Received: 'by example.org' }]) {
