@@ -1,5 +1,5 @@
 /**
- * Finds the APIs that Chrome 129, Firefox 120 or Safari 17.5 lack, although the type checker knows them.
+ * Finds the APIs that Chrome 129, Firefox 121 or Safari 17.5 lack, although the type checker knows them.
  *
  * It lists those that a page is likely to use. The `lib` of `web/tsconfig.json` keeps out all JavaScript after ES2024.
  */
