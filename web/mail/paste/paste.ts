@@ -92,7 +92,7 @@ function fillPictures(root: HTMLElement, rtf: string): void {
 
 /** Safari hands over the pictures of a document as blob: URLs. Returns null if there are none. */
 export function embedBlobs(html: string): Promise<string> | null {
-  const pieces = html.split(/(?<= src=")(blob:[^"]{1,400})/);
+  const pieces = html.split(/(?<=<img[^<]{0,2000} src=")(blob:[^"]{1,400})/);
   if (pieces.length === 1 || html.includes('data-cid=')) return null;
 
   // The page's policy lets it show them, but not fetch them.

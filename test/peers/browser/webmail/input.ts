@@ -52,6 +52,7 @@ const others: Readonly<Record<string, readonly [string, RegExp]>> = {
     `<style>p.p1{font:italic 11px Helvetica} span.s1{text-decoration:line-through}</style><p class=p1><span class=s1>Page</span></p>`,
     /<s><i>Page/,
   ],
+  'source code': ['<span>&lt;img src="blob:kept"&gt;</span>', /blob:kept/],
   'a dark web page': [`<span style="color:#9cf;background:#111;font-weight:600">Night</span>`, /^<\w+[^>]*><b>Night/],
 };
 
