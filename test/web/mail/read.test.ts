@@ -166,6 +166,9 @@ void test('a CSS variable takes its nearest value, and its expansion is bounded'
   const text = 'var(--b) var(--c) var(--d, rgb(1,2,var(--e,3))) var(--f)';
   equal(resolver.resolve(text, [variablesIn('top:0;--c:blue')]).replaceAll(' ', ''), 'redbluergb(1,2,3)var(--f)');
 
+  const values = ['url(data:image/png;base64,AA)', '"Hi; there!"', 'red'];
+  deepEqual([...variablesIn(`--a:${values[0]};--b:${values[1]};--c:red!important`).values()], values);
+
   const css = textOf('var(--a)', 'var(--a)'.repeat(50), 'var(--b,', '(', ')', 'x');
   const isBounded = fc.property(css, css, (value, use) => {
     const resolved = new VariableResolver().resolve(use, [variablesIn(`--a:${value}`)]);

@@ -11,7 +11,7 @@ import type { BodyPart } from '../data/objects.ts';
 import { forwardKeys } from './frame-keys.ts';
 import { loadFrame, loadParser, parserWindow, takeSpare } from './frames.ts';
 import { loadInlineImages } from './images.ts';
-import { repairColours, repairPositions } from './legible.ts';
+import { repairColours, repairPositions, setStyles } from './legible.ts';
 import { guardLinks, prepareLinks } from './links.ts';
 import { firstLimits, wholeLimits } from './parse.ts';
 import { type Purified, purify } from './purify.ts';
@@ -43,12 +43,13 @@ export const mailSheet = `
 html{height:auto!important;min-height:0!important;margin:0!important}
 body{margin:0;font:15px/1.5 Inter,system-ui,sans-serif;font-variant-ligatures:no-contextual;overflow-wrap:break-word;
 height:auto!important;min-height:0!important;
-display:flow-root!important;position:relative!important;overflow:visible!important}
+position:relative!important;overflow:visible!important}
 pre{white-space:pre-wrap}
 :where([data-tag=button],[data-tag=input],[data-tag=select]){display:inline-block;padding:1px 6px}
 blockquote[type=cite]{margin:.5em 0;padding-inline-start:12px;border-inline-start:2px solid #8a93a380}
-img:not([src]){display:inline-block;overflow:hidden;font-size:12px}
-img[width][height]:not([src]){content:linear-gradient(#8881,#8881)}
+img:not([src]){display:inline-block;overflow:hidden;font-size:12px;line-height:normal}
+img[width][height]:not([src]){box-shadow:inset 0 0 0 1000px #8881}
+img[width][height]:not([src]):is([data-cid],[alt=""],:not([alt])){content:linear-gradient(#0000,#0000)}
 :where(body>:first-child){margin-top:0}`;
 export const plainMailSheet = 'img{max-width:100%;object-fit:contain}:where(img[src]){height:auto}';
 const themedSheet = (darkMedia: string): string => `
@@ -69,6 +70,10 @@ export function prepareRoot(root: HTMLElement, sheet: string): HTMLElement {
   // A frameset has no body.
   const body = root.querySelector('body') ?? root.appendChild(root.ownerDocument.createElement('body'));
   if (!root.dir && !body.dir) body.dir = 'auto';
+
+  // A reply quotes the body, so no style may hide it from the user.
+  setStyles(root, { display: 'block', visibility: 'visible', opacity: '1' });
+  setStyles(body, { display: 'flow-root', visibility: 'visible', opacity: '1' });
   return body;
 }
 

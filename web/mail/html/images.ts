@@ -31,7 +31,9 @@ export interface InlineImages {
 
 function isVisible(element: Element): boolean {
   if (!element.hasAttribute('data-cid')) return false;
-  if (!element.isConnected || element.localName !== 'img' || !element.hasAttribute('src')) return true;
+  if (!element.isConnected) return true;
+  if (element.localName !== 'img') return element.getClientRects().length > 0;
+  if (!element.hasAttribute('src')) return true;
 
   const { complete, naturalWidth, naturalHeight, offsetWidth, offsetHeight } = element as HTMLImageElement;
   const { visibility, opacity } = getComputedStyle(element);

@@ -12,6 +12,8 @@ const white: Colour = [255, 255, 255, 1];
 const contrastMin = 1.5;
 const fontPxMin = 4;
 const picturesMax = 100;
+/** One rule can give each element a long data: URL, which the browser writes out each time. */
+const backgroundCharactersMax = 10_000_000;
 
 let pixel: CanvasRenderingContext2D | undefined;
 
@@ -52,13 +54,17 @@ export const needsGround = (ink: string): boolean =>
 /** Returns a function that gives the colour behind an element's text, or null where an image lies there. */
 function groundFinder(): (element: Element | null) => Colour | null {
   const known = new Map<Element, Colour | null>();
+  let charactersLeft = backgroundCharactersMax;
   const groundOf = (element: Element | null): Colour | null => {
     if (element === null) return white;
     if (!known.has(element)) known.set(element, find(element));
     return known.get(element) ?? null;
   };
   const find = (element: Element): Colour | null => {
+    if (charactersLeft < 0) return null;
+
     const { backgroundImage, backgroundColor, backgroundClip } = getComputedStyle(element);
+    charactersLeft -= backgroundImage.length;
     const colour = colourOf(backgroundColor);
     // A translucent gradient only tints the photo below it, which may be blocked.
     const isTint = backgroundImage.endsWith(', none') && !/url\(|rgb\(/.test(backgroundImage);
@@ -78,22 +84,24 @@ const hasWords = (element: Element): boolean =>
     (node) => node.nodeType === Node.TEXT_NODE && /[\p{L}\p{N}\p{S}]/u.test(node.nodeValue!),
   );
 
-function liesOn(pictures: readonly Element[], element: Element): boolean {
-  return pictures.some((picture) => {
-    const box = element.getBoundingClientRect();
-    const { left, right, top, bottom } = picture.getBoundingClientRect();
-    return !element.contains(picture) && left < box.right && right > box.left && top <= box.top && bottom >= box.bottom;
-  });
+function liesOn(pictures: readonly (readonly [Element, DOMRect])[], element: Element): boolean {
+  const { left, right, top, bottom } = element.getBoundingClientRect();
+  return pictures.some(
+    ([picture, box]) =>
+      box.bottom >= bottom && box.top <= top && box.left < right && box.right > left && !element.contains(picture),
+  );
 }
 
-function setStyles(element: HTMLElement, styles: Record<string, string>): void {
+export function setStyles(element: HTMLElement, styles: Record<string, string>): void {
   for (const [name, value] of Object.entries(styles)) element.style.setProperty(name, value, 'important');
 }
 
 /** Makes text black or white where it has the colour of its ground. The message must lie on white. */
 export function repairColours(body: HTMLElement): void {
   const groundOf = groundFinder();
-  const pictures = [...body.querySelectorAll('img[src]')].slice(0, picturesMax);
+  const pictures = [...body.querySelectorAll('img[src]')]
+    .slice(0, picturesMax)
+    .map((picture) => [picture, picture.getBoundingClientRect()] as const);
   const inheritors = new Set<Element | null>();
   const repairs = new Map<HTMLElement, { readonly ink: string; readonly shadow: string }>();
   for (const element of [body, ...body.querySelectorAll<HTMLElement>('*')]) {

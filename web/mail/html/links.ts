@@ -6,7 +6,7 @@ import { callsListeners } from './frame-keys.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
 import { safeId } from './stand-ins.ts';
-import { type Deception, deceptionOf, linkUrl, percentDecoded } from './urls.ts';
+import { type Deception, deceptionOf, linkUrl, percentDecoded, referenceCharactersMax } from './urls.ts';
 
 const linkSelector = 'a[href], area[href]';
 
@@ -34,7 +34,7 @@ export function prepareLinks(root: Element): void {
     const place = inner.get(link);
     if (place !== undefined) {
       // Where no listener runs, the browser follows this itself, without a request.
-      place.id ||= `mail-place-${++places}`;
+      if (place.id === '' || place.id.length > referenceCharactersMax) place.id = `mail-place-${++places}`;
       link.setAttribute('href', `#${place.id}`);
       link.setAttribute('target', '_self');
       continue;

@@ -10,7 +10,7 @@ import { CssCleaner, resolveVariables } from './css.ts';
 import { parserWindow } from './frames.ts';
 import { cutText, disarmed, firstLimits, type Limits, parseHtml } from './parse.ts';
 import { placeStandIns } from './stand-ins.ts';
-import { absoluteUrl, cidOf, isRasterData, linkUrl, remoteUrl } from './urls.ts';
+import { absoluteUrl, cidOf, isRasterData, linkUrl, referenceCharactersMax, remoteUrl } from './urls.ts';
 
 export interface Purified {
   /** The html element. An image that is held back has `data-cid` or `data-remote-src` instead of its URL. */
@@ -56,11 +56,13 @@ const unparsedCharactersMax = 50_000;
 let framePurifier: typeof DOMPurify | undefined;
 
 function resolveUrls(root: HTMLElement, pictures: readonly BodyPart[]): void {
+  const usable = pictures.filter(({ cid }) => (cid ?? '').length <= referenceCharactersMax);
   // Some fax gateways leave out the "cid:".
-  const located = new Map(pictures.map((part) => [part.location ?? part.cid, part]));
+  const located = new Map(usable.map((part) => [part.location ?? part.cid, part]));
   // The parser has renamed the base element. HTML requires it to come before the links; a later one belongs to pasted or quoted text.
   const first = root.querySelector('basefont[href], a[href]');
-  const base = first?.localName === 'basefont' ? first.getAttribute('href')! : undefined;
+  const href = first?.getAttribute('href') ?? '';
+  const base = first?.localName === 'basefont' && href.length <= referenceCharactersMax ? href : undefined;
   for (const name of ['href', 'src', 'background']) {
     for (const element of root.querySelectorAll(`[${name}]`)) {
       const given = element.getAttribute(name)!.trim();

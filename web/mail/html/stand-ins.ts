@@ -28,7 +28,7 @@ function textInPlaceOf(element: Element): string | null {
     case 'input':
       return textOfInput(element as HTMLInputElement);
     case 'select':
-      return joined((element as HTMLSelectElement).selectedOptions);
+      return joined(element.querySelectorAll('option:checked'));
     case 'svg':
       return joined(element.querySelectorAll('text:not(text *)'));
     case 'math':

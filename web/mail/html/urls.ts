@@ -1,5 +1,8 @@
 /** Decides which URLs of a message may be loaded or opened, and whether the text of a link misleads. */
 
+/** For a base, an id or a Content-ID, which is copied into each element that refers to it. */
+export const referenceCharactersMax = 1_000;
+
 /** Types that no browser runs as a document. SVG is not one of them. */
 export const isRasterType = (type: string): boolean => /^image\/(?:png|p?jpe?g|gif|webp|avif|bmp)$/i.test(type);
 

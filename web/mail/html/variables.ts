@@ -8,7 +8,8 @@ export type Variables = ReadonlyMap<string, string>;
 const depthMax = 8;
 /** For a whole message, because variables that use each other grow exponentially. */
 const charactersMax = 1_000_000;
-const definition = /(?:^|;|\*\/)\s*(--[\w-]{1,100})\s*:([^;!]*)/g;
+/** A string or a URL in a value can contain ";" and "!". */
+const definition = /(?:^|;|\*\/)\s*(--[\w-]{1,100})\s*:((?:[^;!"'(]+|"[^"]*"|'[^']*'|\([^()]*\)|["'(]){0,1000})/g;
 
 export const variablesIn = (declarations: string): Variables =>
   new Map(Array.from(declarations.matchAll(definition), ([, name, value]) => [name!, value!.trim()]));

@@ -43,17 +43,14 @@ function element(tag: string, ...children: (Node | string)[]): HTMLElement {
   return made;
 }
 
-function headerOf({ message, email }: Printed, hasNewSubject: boolean): HTMLElement {
+function headerOf({ message, email }: Printed, hasNewSubject: boolean, shown: readonly BodyPart[]): HTMLElement {
   const { fields } = words.read;
   const date = message.sentAt ?? email?.receivedAt;
   const rows: [string, string[]][] = [
     ...addressFields(message).map(([name, addresses]): [string, string[]] => [name, addresses.map(addressText)]),
     [fields.date, date ? [fullDate(date)] : []],
     [fields.subject, hasNewSubject ? [message.subject!] : []],
-    [
-      fields.attachments,
-      listedFiles(message, message.view.inline).map((part) => `${fileNameOf(part)} (${formatSize(part.size)})`),
-    ],
+    [fields.attachments, listedFiles(message, shown).map((part) => `${fileNameOf(part)} (${formatSize(part.size)})`)],
   ];
   const cell = (values: string[]) => values.flatMap((value, at) => [at > 0 ? ', ' : '', element('bdi', value)]);
   const filled = rows.filter(([, values]) => values.length > 0);
@@ -81,7 +78,7 @@ function addPart(page: HTMLElement, printed: Printed, part: BodyPart, value: Mes
   const body = prepareRoot(mail.root, mailSheet + (mail.hasColours ? '' : plainMailSheet));
   const images = loadInlineImages(mail.root, message.accountId, picturesOf(message));
   holder.appendChild(element('div')).attachShadow({ mode: 'open' }).append(mail.root);
-  return { root: mail.root, body, images };
+  return { message, root: mail.root, body, images };
 }
 
 export async function print(messages: readonly Printed[]): Promise<void> {
@@ -101,11 +98,12 @@ export async function print(messages: readonly Printed[]): Promise<void> {
   content.head.appendChild(content.createElement('style')).textContent = sheet;
   page.append(Object.assign(element('h1', content.title), { dir: 'auto' }));
   const bodies: NonNullable<ReturnType<typeof addPart>>[] = [];
+  const headers = new Map<Printed, HTMLElement>();
   const renamed = subjectChanges(messages.map(({ message }) => message));
   for (const printed of messages) {
     const { message } = printed;
     const values = await wholeValues(message);
-    page.append(headerOf(printed, renamed.includes(message)));
+    headers.set(printed, page.appendChild(headerOf(printed, renamed.includes(message), message.view.inline)));
     const notice = protectionNotice(message);
     if (notice !== null) page.append(element('p', element('i', notice)));
     if (message.view.calendar !== null) {
@@ -137,6 +135,12 @@ export async function print(messages: readonly Printed[]): Promise<void> {
     repairPositions(body);
     repairColours(body);
     fitWidth(root, body, 0.2);
+  }
+
+  // Only the layout tells which pictures cannot be seen.
+  for (const [printed, header] of headers) {
+    const shown = bodies.flatMap(({ message, images }) => (message === printed.message ? images.shown() : []));
+    header.replaceWith(headerOf(printed, renamed.includes(printed.message), shown));
   }
   frame.contentWindow!.print();
 }

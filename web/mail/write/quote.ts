@@ -55,7 +55,7 @@ function confined(html: string, pictures: readonly BodyPart[] = []): { box: HTML
     confine(element, element, element.matches('blockquote[type=cite]:not([style])') ? `${quoteStyle};` : '');
   confine(body, box, `background-color:${body.getAttribute('bgcolor')};color:${body.getAttribute('text')};`);
   // The reader shows the body whatever its sheet says.
-  if (box.style.display === 'none') box.style.removeProperty('display');
+  for (const name of ['display', 'visibility', 'opacity']) box.style.removeProperty(name);
   if (body.dir || root.dir) box.dir = body.dir || root.dir;
   while (body.firstChild) box.append(body.firstChild);
   return { box, isCut };

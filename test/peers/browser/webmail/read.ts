@@ -201,6 +201,51 @@ async function innerLinks(user: User): Promise<void> {
   }
 }
 
+async function descriptions(user: User): Promise<void> {
+  const images = ['Sale ends on Friday', ''].map(
+    (alt) => `<img src="https://far.example/a" width=200 height=60 alt="${alt}">`,
+  );
+  await open(user, htmlMail('Sale', `<div style="font-size:0;line-height:0">${images.join('')}</div>`));
+  const sizes = await inFrame(user, '[...document.images].map((each) => [each.offsetWidth, each.offsetHeight].join())');
+  deepEqual(sizes, ['200,60', '200,60']);
+  const style = 'getComputedStyle(document.images[0])';
+  deepEqual(await inFrame(user, `[${style}.content, ${style}.lineHeight]`), ['normal', 'normal']);
+}
+
+async function hiddenBody(user: User): Promise<void> {
+  const hidden = 'display:none!important;visibility:hidden;opacity:0';
+  const isSeen = "querySelector('p')?.checkVisibility({ opacityProperty: true, visibilityProperty: true })";
+  await open(user, htmlMail('Hidden', `<style>html{${hidden}}</style><body style="${hidden}"><p>I agree</p>`));
+  ok(await inFrame(user, `document.${isSeen}`));
+
+  await press(user, /^Reply$/);
+  await user.page.locator('.composer-quote-bar [aria-expanded=false]').click();
+  await until(user, `document.querySelector('.composer-quote iframe')?.contentDocument.${isSeen}`);
+  await press(user, 'Discard draft');
+}
+
+async function longValues(user: User): Promise<void> {
+  const long = 'x'.repeat(5_000);
+  const links = `<a href="page">Away</a><a href="#end">Down</a><a name=end id=${long}>End</a>`;
+  await open(user, htmlMail('Values', `<base href="https://far.example/${long}/">${links}`));
+  deepEqual(await inFrame(user, '[...document.links].map((link) => link.href.length < 200)'), [true]);
+}
+
+async function foreignControl(user: User): Promise<void> {
+  await open(user, htmlMail('Drawing', '<svg hidden><select></select></svg>Text'));
+  equal((await shownText(user)).trim(), 'Text');
+}
+
+async function unseenPictures(user: User): Promise<void> {
+  const html = '<img src="cid:a"><div style="display:none"><img src="cid:b"><table background="cid:c"></table></div>';
+  const pictures = ['a', 'b', 'c'].map((name) => filePart('image/png', `${name}.png`, barChart([1]), name));
+  await open(user, mail('Unseen', multipart('related', [textPart('html', html), ...pictures])));
+  await user.page.keyboard.press('Control+p');
+  const header = "document.querySelector('.read-print iframe')?.contentDocument.querySelector('dl')?.textContent";
+  await until(user, `${header}?.includes('b.png')`);
+  deepEqual((await user.page.evaluate<string>(header)).match(/\w\.png/g), ['b.png', 'c.png']);
+}
+
 async function versions(user: User): Promise<void> {
   const { page, tab } = user;
   const names = (): Promise<string[]> => page.locator('.read-file bdi').allInnerTexts();
@@ -392,6 +437,11 @@ export async function run(t: TestContext, world: World): Promise<void> {
   await t.test('a changed subject shows in the list, the reader and the print', () => changedSubject(user));
   await t.test('cleaning leaves text legible', () => legibleText(user));
   await t.test('links lead to places within the message, and follow its base', () => innerLinks(user));
+  await t.test('a blocked image keeps its size and shows its description', () => descriptions(user));
+  await t.test('a body that hides itself shows in the reader, as in its quote', () => hiddenBody(user));
+  await t.test('a long base or id is not copied into each link', () => longValues(user));
+  await t.test('a control within a drawing leaves the message readable', () => foreignControl(user));
+  await t.test('the print lists the pictures that it does not show', () => unseenPictures(user));
   await t.test('each version and picture can be reached, and protected mail has a notice', () => versions(user));
   await t.test('only a quote that ends a reply is folded', () => quotes(user));
   await t.test('images load on request, and a deceptive link warns', (t) => remoteContent(t, user, world));
