@@ -48,7 +48,9 @@ async function unsubscribe(message: Message, email: Email): Promise<boolean> {
     if (await post(email)) return true;
   }
   const failure = isOneClick ? `${text.postFailed} ` : '';
-  const request = requestOf(message);
+  // The user may not send as a removed alias, or as a colleague whose mail is forwarded here.
+  const { originalOf } = await import('../write/start.ts');
+  const request = requestOf(await originalOf(message)) ?? requestOf(message);
   if (request === null) {
     const isAgreed = await confirmed({ title, text: failure + text.byLink(host), submitLabel: text.open });
     if (isAgreed) window.open(url!, '_blank', 'noopener,noreferrer');

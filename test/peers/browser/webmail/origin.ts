@@ -49,11 +49,11 @@ export async function run(t: TestContext): Promise<void> {
   zone.set('TXT s._domainkey.shop.example', keyRecord);
   const { page, tab, jmap, address, add } = await world.newUser(t, { path: null });
 
-  async function deliver(raw: string): Promise<void> {
+  async function deliver(raw: string, to = address): Promise<void> {
     const client = new SmtpClient({ port });
     client.write('PROXY TCP4 192.0.2.7 192.0.2.1 40000 25\r\n');
     await client.hello('out.shop.example');
-    equal((await transmit(client, { from: 'b@shop.example', to: [address] }, Buffer.from(raw))).outcome, 'accepted');
+    equal((await transmit(client, { from: 'b@shop.example', to: [to] }, Buffer.from(raw))).outcome, 'accepted');
     await client.quit();
   }
 
@@ -68,7 +68,11 @@ export async function run(t: TestContext): Promise<void> {
     const list =
       'List-Unsubscribe: <https://missing.shop.example/off>, <mailto:off@shop.example?subject=stop%2017>\n' +
       'List-Unsubscribe-Post: List-Unsubscribe=One-Click\n';
-    await deliver(signed('shop.example', message('Timber Shop <news@shop.example>', address, 'Oak is in', list)));
+    // The request cannot come from an alias that is gone.
+    const alias = 'former@example.org';
+    await world.cli(['address', 'add', alias, '--to', address]);
+    await deliver(signed('shop.example', message('Timber Shop <news@shop.example>', alias, 'Oak is in', list)), alias);
+    await world.cli(['address', 'remove', alias]);
     await deliver(message('Timber Shop <pay@shop.example>', address, 'Pay now', list));
     await page.goto(`${world.origin}/mail`);
     await open(page, 'Oak is in');
@@ -80,6 +84,7 @@ export async function run(t: TestContext): Promise<void> {
     await shows(page, 'will ask missing.shop.example');
     await page.getByRole('dialog').getByRole('button', { name: 'Unsubscribe' }).click();
     await shows(page, /did not confirm.*to off@shop.example/);
+    doesNotMatch(await page.getByRole('dialog').innerText(), /former@/);
     await checkView(tab, 'origin-unsubscribe');
     await page.getByRole('dialog').getByRole('button', { name: 'Send' }).click();
     match(await relayed('off@shop.example'), /^Subject: stop 17\r$/m);
