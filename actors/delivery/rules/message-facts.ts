@@ -13,7 +13,7 @@ import { addressesOf } from '../../mail/mime/addresses.ts';
 import { fileNameOf as declaredNameOf, leavesOf } from '../../mail/mime/body-lists.ts';
 import { contentDecoder } from '../../mail/mime/content-decoder.ts';
 import { trimmed } from '../../mail/mime/entity-header.ts';
-import { endingOf, offeredNameOf, typeByName } from '../../mail/mime/file-types.ts';
+import { activeTypesOf, endingOf, offeredNameOf, typeByName } from '../../mail/mime/file-types.ts';
 import { searchableHtml } from '../../mail/mime/html-text.ts';
 import { containerLimits, openContainers, type OpenedMessage } from '../../mail/mime/open-containers.ts';
 import { noBytes } from '../../mail/mime/open-message.ts';
@@ -402,7 +402,7 @@ export class MessageFacts {
     const { all, isComplete } = await this.#unpacked;
     const typed = all.map((entity) => {
       const declared = entity.types.filter((type) => type !== 'application/octet-stream');
-      return { ...entity, types: [...declared, typeByName(entity.part)] };
+      return { ...entity, types: [...declared, typeByName(entity.part), ...entity.names.flatMap(activeTypesOf)] };
     });
     return {
       all: [...this.#parts.all, ...typed].filter(isAttachment),

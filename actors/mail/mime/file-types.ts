@@ -72,6 +72,18 @@ const endingsByType: ReadonlyMap<string, string> = new Map([
   }),
 ]);
 
+const activeTypesByEnding: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries({
+    htm: ['text/html'],
+    html: ['text/html'],
+    shtml: ['text/html'],
+    xhtml: ['application/xhtml+xml'],
+    svg: ['image/svg+xml'],
+    xml: ['application/xml', 'text/xml'],
+    js: ['text/javascript', 'application/javascript'],
+  }),
+);
+
 const aliases: ReadonlyMap<string, string> = new Map([
   ['image/jpg', 'image/jpeg'],
   ['image/pjpeg', 'image/jpeg'],
@@ -121,6 +133,9 @@ export function typeByName(part: Part): string {
   const isCredible = part.encoding === 'base64' || /^(?:text|message)\//.test(named);
   return part.subtype === 'plain' && isCredible ? named : declared;
 }
+
+/** The types that a name suggests and that a browser would run. They are for comparing, never for serving. */
+export const activeTypesOf = (name: string): readonly string[] => activeTypesByEnding.get(endingOf(name)) ?? [];
 
 /** @param start the first bytes of the content, one character each */
 export const typeBySignature = (start: string): string | undefined =>

@@ -296,6 +296,12 @@ void test('a container counts beside its files, and other files keep their decla
   assert.equal(await holds(pdf, signed(signed(signed(message)))), null);
 });
 
+void test('a web page in a container has the type of its name', async () => {
+  const html: Condition = { kind: 'attachmentType', values: ['text/html'] };
+  assert.equal(await holds(html, winmail('', { 'Page.HTM': '<p>' })), true);
+  assert.equal(await holds(html, winmail('', { 'page.txt': '<p>' })), false);
+});
+
 void test('only the condition for ZIP files sees the names in them', async () => {
   const inZip: Condition = { kind: 'zippedName', values: ['run.exe'] };
   const zip = zipped('folder/Run.EXE', 'MZ').toString('latin1');
