@@ -171,6 +171,14 @@ export function checkRule({ actions, conditions, directions: ways, mode }: Rule)
     throw invalidRule('A rule that rejects can have no other action than archive.', 'remove one of the actions.');
   if (rejects && conditions.length === 0 && ways.length === directions.length && mode === 'enforce')
     throw invalidRule('The rule would reject all mail.', 'add a condition, or name a direction.');
+
+  const zippedNames = conditions.flatMap((condition) => (condition.kind === 'zippedName' ? condition.values : []));
+  const path = zippedNames.find((name) => name.includes('/'));
+  if (path !== undefined)
+    throw invalidRule(
+      `"${path}" can never match, because names in a ZIP file are compared without their folders.`,
+      'leave out the folder, as in "*.exe".',
+    );
 }
 
 /** Compiles the patterns of a scope on one budget, as each worker will. @throws {OperationError} `invalidRule` */

@@ -301,6 +301,11 @@ void test('a rule that will not do what was meant gets a warning, and a footer c
   ]);
 });
 
+void test('a name in a ZIP file is refused with a folder', async () => {
+  const { err } = await world.admin.cli(wordsOf('rule add folder --zipped-name dir/*.exe --quarantine'));
+  assert.match(err, /can never match.*leave out the folder/s);
+});
+
 void test('a condition on the names in ZIP files waits for the upgrade of every node', async (t) => {
   const line = 'rule add zipped --zipped-name exe,.js --quarantine';
   assert.deepEqual((await json(line)).conditions, [{ kind: 'zippedName', values: ['*.exe', '*.js'] }]);
