@@ -35,6 +35,8 @@ const documentType =
 const documentName =
   /\.(?:pdf|(?:doc|dot|xls|xlt)[xm]?|pp[ts][xm]?|f?o[dt][tspg]|rtf|msg|mht(?:ml)?|html?|xml|json|tsv|txt)$/i;
 const documentStart = /^(?:%PDF-|PK\x03\x04|\xd0\xcf\x11\xe0)/;
+/** No control characters, and not the armour of a key or of encrypted data. */
+const textStart = /^(?!-----BEGIN )[\t-\r -~\x80-\xff]+$/;
 
 const thread = new LimitedThread<ExtractRequest, Extracted>(
   'attachments',
@@ -113,5 +115,6 @@ async function isDocument(part: Part, bytes: Bytes): Promise<boolean> {
     return true;
   if (!isUntyped(part) || names.some((name) => /\.[a-z]\w{1,4}$/i.test(name))) return false;
   const start = contentDecoder(encoding)?.write(await bytes(contentFrom, Math.min(contentTo, contentFrom + 64))) ?? [];
-  return documentStart.test(String.fromCharCode(...start));
+  const sample = String.fromCharCode(...start);
+  return documentStart.test(sample) || (names.some((name) => !name.includes('.')) && textStart.test(sample));
 }

@@ -67,6 +67,11 @@ const files: Readonly<Record<string, string | Buffer>> = {
   ),
 };
 
+void test('a file without an ending is searched if it is text', async () => {
+  assert.ok((await read(named('AUTHORS'), `\n  ${phrase}\n`)).finds(phrase));
+  assert.deepEqual((await read(named('program'), `\x7fELF\x02\0${phrase}`)).gaps, ['unsupportedFile']);
+});
+
 void test('the usual spellings find each other, and a snippet marks the written one', () => {
   for (const pair of [
     ['إبراهيم', 'ابراهیم'],
