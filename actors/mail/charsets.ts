@@ -119,7 +119,11 @@ export function documentText(bytes: Uint8Array, label: string | null, isHtml: bo
   if (start.startsWith('\xef\xbb\xbf')) return unlabelledText(buffer.subarray(3));
 
   const marked = unicodeStarts.find(([pattern]) => pattern.test(start))?.[1];
-  if (marked !== undefined) return decoderFor(marked)!(buffer);
+  if (marked !== undefined) {
+    const rest = buffer.subarray(marked === 'utf-32' ? 4 : 2);
+    if (!isNarrowText(rest)) return decoderFor(marked)!(buffer);
+    return decodeText(rest, wideCharset.test(label ?? '') ? null : label);
+  }
 
   if (label !== null && westernCharset.test(label) && hasForeignWord(buffer)) return documentText(buffer, null, isHtml);
 
@@ -130,6 +134,14 @@ export function documentText(bytes: Uint8Array, label: string | null, isHtml: bo
   const named = metaCharset.exec(buffer.toString('latin1', 0, metaBytesMax))?.[1] ?? '';
   const isStale = wideCharset.test(named) || westernCharset.test(named) || isMostlyUtf8(buffer.toString('latin1'));
   return decodeText(buffer, isStale ? null : named);
+}
+
+/** True for words in ASCII, which a false byte order mark would hide. Real UTF-16 has a NUL in each space and line end. */
+function isNarrowText(bytes: Buffer): boolean {
+  const sample = bytes.toString('latin1', 0, metaBytesMax);
+  const shareOf = (pattern: RegExp): number => (sample.match(pattern)?.length ?? 0) / sample.length;
+  const hasWord = /[a-z]{4}[ \r\n]|[ \n][a-z]{4}/i.test(sample);
+  return sample.length >= 12 && hasWord && shareOf(/\0/g) < 0.01 && shareOf(/[^\t\r\n -~]/g) < 0.1;
 }
 
 /** Latin-1 is the default label of many programs. No Western word has six different accented letters in a row. */

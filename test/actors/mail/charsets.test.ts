@@ -70,6 +70,16 @@ void test('a byte order mark wins over any label', () => {
   fc.assert(property, { seed: 1 });
 });
 
+void test('a false byte order mark hides no words', () => {
+  const text = 'A confidential résumé for you\r\n';
+  for (const mark of ['\xff\xfe', '\xfe\xff', '\xff\xfe\0\0', '\0\0\xfe\xff'])
+    for (const label of [null, 'latin1', 'utf-16'])
+      assert.equal(documentText(Buffer.from(mark + text, 'latin1'), label, false), text);
+
+  for (const real of ['你好你好你好', 'ありがとうございます……', '“明天的会议改在下午”', 'Здравствуйте'])
+    assert.equal(documentText(Buffer.from(`\ufeff${real}`, 'utf16le'), null, false), real);
+});
+
 void test('any bytes give a text that is no longer than they are', () => {
   const property = fc.property(fc.uint8Array({ size: 'medium' }), labels, (bytes, label) => {
     assert.ok(documentText(bytes, label, true).length <= bytes.length);
