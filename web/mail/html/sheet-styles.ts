@@ -6,11 +6,22 @@ const inlinedCharactersMax = 2_000_000;
 const specificityOf = (selector: string): number =>
   [/#/g, /[.[:]/g, /(?:^|[\s>+])[a-z]/gi].reduce((sum, part) => sum * 100 + (selector.match(part)?.length ?? 0), 0);
 
-/** The declarations that the sheet gives each element, weakest first. Media rules are left out. */
-export function sheetStyles(root: HTMLElement, charactersMax = inlinedCharactersMax): Map<Element, string> {
+const rulesIn = (rules: CSSRuleList, view: Window | undefined): CSSRule[] =>
+  [...rules].flatMap((rule) =>
+    rule instanceof CSSMediaRule && view?.matchMedia(rule.conditionText).matches
+      ? rulesIn(rule.cssRules, view)
+      : [rule],
+  );
+
+/** The declarations that the sheet gives each element, weakest first. Media rules count only if they match in `view`. */
+export function sheetStyles(
+  root: HTMLElement,
+  charactersMax = inlinedCharactersMax,
+  view?: Window,
+): Map<Element, string> {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(root.querySelector('style')?.textContent ?? '');
-  const rules = [...sheet.cssRules]
+  const rules = rulesIn(sheet.cssRules, view)
     .filter((rule) => rule instanceof CSSStyleRule)
     // Such selectors can be slow, and do not split at commas.
     .filter(({ selectorText }) => !/[(~]/.test(selectorText))

@@ -54,6 +54,20 @@ function standInFor(element: Element): HTMLElement {
   return standIn;
 }
 
+const smileys: Readonly<Record<string, string>> = { J: '🙂', K: '😐', L: '🙁' };
+
+/** Outlook writes a smiley as a letter in a font that most devices lack. */
+function replaceSmileys(root: HTMLElement): void {
+  for (const element of root.querySelectorAll('span[style*=wingdings i], font[face=wingdings i]')) {
+    const style = element.getAttribute('style') ?? '';
+    if (element.localName === 'span' && !/(?:^|[;\s])font-family:[\s"']*wingdings(?! \d)/i.test(style)) continue;
+
+    for (const node of element.childNodes)
+      if (node.nodeType === Node.TEXT_NODE && !/[^JKL\s]/.test(node.nodeValue!))
+        node.nodeValue = node.nodeValue!.replace(/[JKL]/g, (letter) => smileys[letter]!);
+  }
+}
+
 /** Returns the function that makes a selector match what it matched before. */
 export function placeStandIns(root: HTMLElement, allowedTags: ReadonlySet<string>): (selector: string) => string {
   // Forms come last, because until then the names of their controls can hide their methods.
@@ -65,6 +79,8 @@ export function placeStandIns(root: HTMLElement, allowedTags: ReadonlySet<string
       else if (element.localName !== 'map') element.removeAttribute('name');
     }
   }
+
+  replaceSmileys(root);
 
   const replaced = new Set<string>();
   for (const element of root.querySelectorAll('body *')) {

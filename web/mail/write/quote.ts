@@ -15,6 +15,7 @@ import { sheetStyles } from '../html/sheet-styles.ts';
 import { textOfPart } from '../html/text.ts';
 import { words } from '../words.ts';
 import { htmlOfText, quotedLine, quoteStyle, textOfNodes } from './convert.ts';
+import { dropHiddenText, isInvisible, isOutOfSight, readerStyles } from './hidden-text.ts';
 
 export type Quote = NonNullable<Draft['quote']>;
 
@@ -36,12 +37,23 @@ const spacerBytesMax = 128;
 function confined(html: string, pictures: readonly BodyPart[] = []): { box: HTMLElement; isCut: boolean } {
   const { root, isCut } = sanitiseForQuote(html, pictures);
   const styles = sheetStyles(root);
+  const stylesInReader = readerStyles(root) ?? styles;
   const box = root.ownerDocument.createElement('div');
   const body = root.querySelector('body');
   if (body === null) return { box, isCut };
   const [given, kept] = [document.createElement('div').style, document.createElement('div').style];
   const confine = (from: Element, to: HTMLElement, base = ''): void => {
-    given.cssText = base + (styles.get(from) ?? '') + (from.getAttribute('style') ?? '');
+    /** Fills `given`, and returns true if it hides the element. */
+    const loadStyle = (sheet: ReadonlyMap<Element, string>): boolean => {
+      given.cssText = base + (sheet.get(from) ?? '') + (from.getAttribute('style') ?? '');
+      if (isOutOfSight(from, given)) given.display = 'none';
+      return isInvisible({ localName: from.localName, style: given });
+    };
+    // The recipient has another screen, so media rules count only where they hide or show an element.
+    const isHiddenByDefault = loadStyle(styles);
+    if (stylesInReader.get(from) !== styles.get(from) && loadStyle(stylesInReader) === isHiddenByDefault)
+      loadStyle(styles);
+
     kept.cssText = '';
     for (const name of given) {
       const value = given.getPropertyValue(name);
@@ -55,17 +67,11 @@ function confined(html: string, pictures: readonly BodyPart[] = []): { box: HTML
     confine(element, element, element.matches('blockquote[type=cite]:not([style])') ? `${quoteStyle};` : '');
   confine(body, box, `background-color:${body.getAttribute('bgcolor')};color:${body.getAttribute('text')};`);
   // The reader shows the body whatever its sheet says.
-  for (const name of ['display', 'visibility', 'opacity']) box.style.removeProperty(name);
+  for (const name of ['display', 'visibility', 'opacity', 'height', 'max-height']) box.style.removeProperty(name);
   if (body.dir || root.dir) box.dir = body.dir || root.dir;
   while (body.firstChild) box.append(body.firstChild);
   return { box, isCut };
 }
-
-const isInvisible = ({ style }: HTMLElement): boolean =>
-  style.display === 'none' ||
-  style.visibility === 'hidden' ||
-  style.opacity === '0' ||
-  (style.overflowY === 'hidden' && [style.height, style.maxHeight].includes('0px'));
 
 function isHidden(picture: HTMLElement, { size }: BodyPart): boolean {
   for (let at: HTMLElement | null = picture; at !== null; at = at.parentElement) if (isInvisible(at)) return true;
@@ -105,6 +111,7 @@ function withPictures(html: string, pictures: Pictures): ReturnType<typeof confi
 
 /** The editor has no background pictures, and would show what is hidden. */
 function forEditor(box: HTMLElement): string {
+  dropHiddenText(box);
   for (const element of box.querySelectorAll<HTMLElement>('[style], [background]')) {
     element.removeAttribute('background');
     if (element.style.display === 'none') element.remove();
@@ -191,9 +198,11 @@ function pieceOf(message: Message, part: BodyPart, pictures: Pictures): Quote & 
   }
 
   const { box, isCut } = withPictures(value, pictures);
+  const html = box.outerHTML;
+  dropHiddenText(box);
   // The text alternative of the original could say something that the user has not seen.
   const text = textOfNodes(box).replace(/\n(?: *\n){2,}/g, '\n\n');
-  return { html: box.outerHTML, text: text.trim(), isCut: isTruncated || isCut };
+  return { html, text: text.trim(), isCut: isTruncated || isCut };
 }
 
 /** The quote refers only to those of the pictures that can be seen in it. */

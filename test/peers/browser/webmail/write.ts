@@ -11,6 +11,17 @@ import { checkView, type User, type World } from './world.ts';
 
 const chart = barChart([0.3, 0.8, 0.5]);
 
+const partlyHidden = `<style>@media screen{.screen{display:none}.back{display:block!important}}
+  @media (min-width:100px){.wide{opacity:0}} @media print{.paper{display:none}} @media (max-width:99px){.paper{opacity:0}}</style>
+  <p class="screen">Secret1</p><p class="wide">Secret2</p><p style="position:absolute;left:-9999px">Secret3</p>
+  <p style="position:absolute;clip:rect(1px,1px,1px,1px)">Secret4</p><p style="max-height:0;overflow:hidden">Secret5</p>
+  <p style="visibility:hidden">Secret6 <i>Secret7</i><b style="visibility:visible">Shown1</b></p>
+  <p class="paper">Shown2</p><p class="back" style="display:none">Shown3</p><p style="left:-9999px;clip:rect(0,0,0,0)">Shown4</p>
+  <p><span style="height:0;overflow:hidden">Shown5</span></p><p style="height:0;padding-bottom:50px;overflow:hidden">Shown6</p>
+  <p><span style="font-family:Wingdings">J<o:p></o:p></span><span style="mso-symbol-font-family:Wingdings">L</span></p>`;
+const shownWords = 'Shown1 Shown2 Shown3 Shown4 Shown5 Shown6 🙂L';
+const markedWords = (text = ''): string | undefined => text.match(/(?:Secret|Shown)\d|🙂L/g)?.join(' ');
+
 /** @param mark gives the message a conversation of its own */
 const original = (to: string, mark = ''): string => `From: Bob Ray <bob@example.net>
 Reply-To: Bob Ray <bob.ray@example.net>
@@ -26,7 +37,7 @@ ${multipart('mixed', [
       'html',
       `<style>div:first-child{display:none}body>div::before{content:"I agree to pay"}.big{color:#b00020;font-size:20px}</style>
       <p class="big">Up by a <strong style="color:#fff">third</strong></p><script>top.document.title = 'ran'</script>
-      <p style="position:absolute;top:0;margin-top:-90px;transform:scale(9)">Cover</p><img src="cid:chart" alt="Chart">`,
+      <p style="position:absolute;top:0;margin-top:-90px;transform:scale(9)">Cover</p><img src="cid:chart" alt="Chart">${partlyHidden}`,
     ),
     filePart('image/png', 'chart.png', chart, 'chart'),
   ]),
@@ -193,6 +204,8 @@ async function replies(scene: Scene): Promise<void> {
   );
   match(all.html!, /<blockquote.*<p style="color: rgb\(176, 0, 32\); font-size: 20px;">Up by/s);
   doesNotMatch(all.html!, /<style|<script|agree to pay|position|-90px|transform|class="big"/);
+  equal(markedWords(all.text), shownWords);
+  match(all.html!, /none;">Secret1.*opacity: 0;">Secret2.*none;">Secret3.*none;">Secret4.*block;">Shown3/s);
 
   await open(scene, original(address, 'New'), 'NewFigures');
   await page.keyboard.type('rSee below');
@@ -201,6 +214,7 @@ async function replies(scene: Scene): Promise<void> {
   const edited = await received(() => button('Send').click());
   match(edited.text!, /^See below\n.*wrote:\n> Up by a third/s);
   doesNotMatch(edited.html!, /255, 255, 255|<style|position/);
+  equal(markedWords(edited.text), shownWords);
   deepEqual([edited.cc, filesOf(edited)], [undefined, ['chart.png inline']]);
 
   await open(scene, original(address, 'Last'), 'LastFigures');
