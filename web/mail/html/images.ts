@@ -46,6 +46,7 @@ function isVisible(element: Element): boolean {
 export function loadInlineImages(root: Element, accountId: string, parts: readonly BodyPart[]): InlineImages {
   const urls = new Map<BodyPart, Promise<string | null>>();
   const uses = new Map<Element, BodyPart>();
+  let isReleased = false;
   const loads = Array.from(root.querySelectorAll('[data-cid]'), async (element) => {
     const name = element.getAttribute('data-cid');
     const part = parts.find(({ cid, location, blobId }) => (cid ?? location) === name && blobId !== null);
@@ -56,7 +57,7 @@ export function loadInlineImages(root: Element, accountId: string, parts: readon
     const loading = urls.get(part) ?? imageUrl(accountId, part).catch(() => null);
     urls.set(part, loading);
     const url = await loading;
-    if (url === null) return element.removeAttribute('data-cid');
+    if (url === null || isReleased) return element.removeAttribute('data-cid');
 
     element.setAttribute(element.localName === 'img' ? 'src' : 'background', url);
     if (element.localName === 'img') await (element as HTMLImageElement).decode().catch(() => undefined);
@@ -65,6 +66,7 @@ export function loadInlineImages(root: Element, accountId: string, parts: readon
   const shown = (): BodyPart[] =>
     [...uses].flatMap(([element, part]) => (isVisible(element) && isRasterType(part.type) ? part : []));
   const release = (): void => {
+    isReleased = true;
     for (const load of urls.values()) void load.then((url) => url && URL.revokeObjectURL(url));
   };
   return { shown, loaded: Promise.all(loads), release };

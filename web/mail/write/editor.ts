@@ -47,6 +47,7 @@ export class Editor extends Squire {
   readonly #keeper: DraftKeeper;
   /** Content-ID -> blob: URL */
   readonly #urls = new Map<string, Promise<string | null>>();
+  #isDestroyed = false;
   /** The RTF version of what is being pasted. */
   #rtf = '';
 
@@ -146,6 +147,7 @@ export class Editor extends Squire {
 
   override destroy(): void {
     super.destroy();
+    this.#isDestroyed = true;
     for (const loading of this.#urls.values()) void loading.then((url) => url && URL.revokeObjectURL(url));
   }
 
@@ -160,7 +162,9 @@ export class Editor extends Squire {
           else block.removeAttribute('dir');
       });
     for (const image of this._root.querySelectorAll<HTMLImageElement>('img[data-cid]:not([src])'))
-      void this.#urlOf(image.dataset.cid!).then((url) => url && this.modifyDocument(() => (image.src = url)));
+      void this.#urlOf(image.dataset.cid!).then((url) => {
+if (url !== null && !this.#isDestroyed) this.modifyDocument(() => (image.src = url));
+});
   }
 
   #urlOf(cid: string): Promise<string | null> {
