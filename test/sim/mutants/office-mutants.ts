@@ -38,8 +38,8 @@ export const officeMutants: readonly OfficeMutant[] = [
     edits: [
       {
         file: 'actors/user-data/search/message-text.ts',
-        find: 'partText(await bytes(part.contentFrom, to), part);',
-        put: "Buffer.from(await bytes(part.contentFrom, to)).toString('latin1');",
+        find: 'partText(content, hasText(part) ? part : declared);',
+        put: "Buffer.from(content).toString('latin1');",
       },
     ],
   },

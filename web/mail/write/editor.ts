@@ -163,8 +163,8 @@ export class Editor extends Squire {
       });
     for (const image of this._root.querySelectorAll<HTMLImageElement>('img[data-cid]:not([src])'))
       void this.#urlOf(image.dataset.cid!).then((url) => {
-if (url !== null && !this.#isDestroyed) this.modifyDocument(() => (image.src = url));
-});
+        if (url !== null && !this.#isDestroyed) this.modifyDocument(() => (image.src = url));
+      });
   }
 
   #urlOf(cid: string): Promise<string | null> {
