@@ -50,6 +50,7 @@ export const addressSettings: Readonly<Record<string, Follow>> = {
   'alerts.email': receivers,
   'alerts.emailFrom': receivers,
   'acme.contact': receivers,
+  'jmap.pushContact': (context, value, move) => receivers(context, value.replace(/^mailto:/, ''), move),
   'inbound.allowSenders': senders,
   'pools.senders': pools,
   'oidc.roles': roles,

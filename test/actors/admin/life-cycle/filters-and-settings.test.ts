@@ -129,6 +129,7 @@ void test('settings follow a person, but a domain admin neither leaves a pool no
   const old = await world.account();
   const next = `new.${old}`;
   const settings = {
+    'jmap.pushContact': old,
     'acme.contact': old,
     'inbound.allowSenders': old,
     'pools.senders': `${old}=slow`,
@@ -141,13 +142,13 @@ void test('settings follow a person, but a domain admin neither leaves a pool no
   const { notes } = await call(context, 'account-rename', { address: old, newAddress: next }, domainAdmin);
   assert.doesNotMatch(notes.join(), /setting/);
   const pools = `${old}=slow ${next}=slow`;
-  assert.deepEqual(await values(), [next, `${old} ${next}`, pools, `${old}=admin`]);
+  assert.deepEqual(await values(), [`mailto:${next}`, next, `${old} ${next}`, pools, `${old}=admin`]);
   await call(context, 'account-remove', { address: next }, domainAdmin);
-  assert.deepEqual(await values(), ['', '', pools, `${old}=admin`]);
+  assert.deepEqual(await values(), ['', '', '', pools, `${old}=admin`]);
 
   await run(`account add ${old}`);
   await run(`account remove ${old}`);
-  assert.deepEqual(await values(), ['', '', pools, '']);
+  assert.deepEqual(await values(), ['', '', '', pools, '']);
 });
 
 void test('every setting that takes mail addresses is registered', () => {
