@@ -1,5 +1,5 @@
 /**
- * Joins modules into one script, without comments and indentation. `web/common/module-loader.ts` runs the result.
+ * Joins modules into one script, without comments and most spaces. `web/common/module-loader.ts` runs the result.
  *
  * Each module becomes a function that returns its exports. No name changes and no line is joined to another. This is not a parser:
  * it knows the forms of `import` and `export` that our files and libraries use, and a test compares its output with a real parser's.
@@ -86,7 +86,10 @@ export function moduleOf(id: string, source: string): Module {
     });
   const left = /(?<![\w$.])(?:import|export)(?:\s+[\w$]|\s*[*{]|\.meta).*/.exec(body);
   invariant(left === null, `${id} has only imports and exports that can be joined, unlike "${left?.[0]}"`);
-  const code = body.replaceAll(/@(\d+)@/g, (_, index: string) => literals[Number(index)]!).trim();
+  const code = body
+    .replaceAll(/ ?(=>|&&|\|\||[(){}[\],;:=]) ?/g, '$1')
+    .replaceAll(/@(\d+)@/g, (_, index: string) => literals[Number(index)]!)
+    .trim();
   return { code: `($use,$import)=>{${bindings.join('')}\n${code}\nreturn{${exported.join()}}}`, imports, lazyImports };
 }
 
