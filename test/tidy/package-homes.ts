@@ -51,6 +51,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'smtp-server': 'actors/edge/smtp/',
   'squire-rte': 'web/mail/write/editor.ts',
   tldts: [
+    'actors/inbound/inspect/signals/',
     'actors/delivery/routing/redirect.ts',
     'actors/delivery/reports/domains.ts',
     'actors/inbound/inspect/spam-rules.ts',

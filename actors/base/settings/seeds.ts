@@ -21,7 +21,11 @@ export interface SplitSets {
 }
 
 /** A new cluster starts with these instead of the defaults, which must keep an upgraded cluster as it was. */
-export const newClusterSettings: readonly string[] = ['inbound.enforce=true', 'mailbox.keepDeleted=14d'];
+export const newClusterSettings: readonly string[] = [
+  'inbound.enforce=true',
+  'spam.signals=on',
+  'mailbox.keepDeleted=14d',
+];
 
 /** The later of two values for one key wins. @throws {OperationError} `badSetting` */
 export function splitSets(catalogue: SettingCatalogue, sets: readonly string[]): SplitSets {

@@ -25,6 +25,10 @@ export const inspectorTable = (...afterAuthentication: InspectorRow[]): readonly
   greylistRow,
   { isOn: () => true, load: async (context) => (await import('./spam-rules.ts')).spamRules(context) },
   {
+    isOn: (setting) => setting('spam.signals') !== 'off',
+    load: async (context) => (await import('./signals/inspector.ts')).signalsInspector(context),
+  },
+  {
     isOn: (setting) => setting('spam.bayes') === 'true',
     load: async (context) => new (await import('./bayes/inspector.ts')).BayesInspector(context),
   },

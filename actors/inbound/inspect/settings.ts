@@ -24,6 +24,14 @@ export const inspectionSettings: SettingTable = {
     does: 'Spam score from which a message is refused with 550. With 0, no message is refused for its score.',
     permission,
   },
+  'spam.signals': {
+    is: choice('on', 'report', 'off'),
+    byDefault: 'report',
+    does:
+      'Whether signs of fraud in the content add to the spam score. With report they only appear in traces. A new cluster starts ' +
+      'with on.',
+    permission,
+  },
   ...clientCheckSettings,
   ...greylistSettings,
 };

@@ -33,13 +33,13 @@ export function htmlText(html: string): string {
 }
 
 /** Index after the next match, or the end of the text. */
-function after(html: string, pattern: RegExp, from: number): number {
+export function after(html: string, pattern: RegExp, from: number): number {
   pattern.lastIndex = from;
   return pattern.test(html) ? pattern.lastIndex : html.length;
 }
 
 /** A quoted attribute value may contain `>`. */
-function endOfTag(html: string, from: number): number {
+export function endOfTag(html: string, from: number): number {
   for (let at = from; at < html.length; at++) {
     const char = html.charAt(at);
     if (char === '>') return at + 1;
@@ -50,7 +50,7 @@ function endOfTag(html: string, from: number): number {
 }
 
 /** Elements that browsers set apart from the text around them. Any other, also an unknown one, may stand within a word. */
-const separating: ReadonlySet<string> = new Set(
+export const separating: ReadonlySet<string> = new Set(
   `address article aside blockquote body br button caption center dd details dialog dir div dl dt fieldset figcaption figure
   footer form h1 h2 h3 h4 h5 h6 header hgroup hr html iframe img input legend li listing main marquee menu nav ol optgroup option
   p plaintext pre section select summary table tbody td textarea tfoot th thead tr ul xmp`.split(/\s+/),
@@ -137,7 +137,7 @@ let entities: typeof Entities | undefined;
 
 const characterData = (source: string): string => withoutReferences(source.replace(/[\r\n]+/g, ' '));
 
-function withoutReferences(text: string, decode: 'decodeHTML' | 'decodeHTMLAttribute' = 'decodeHTML'): string {
+export function withoutReferences(text: string, decode: 'decodeHTML' | 'decodeHTMLAttribute' = 'decodeHTML'): string {
   if (!text.includes('&')) return text;
   // Loaded on first use: it holds the table of all named character references.
   entities ??= createRequire(import.meta.url)('entities/decode') as typeof Entities;

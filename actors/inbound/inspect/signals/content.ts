@@ -1,0 +1,148 @@
+/**
+ * Reads what a message shows to its reader: names, text, links and file names. Attached messages are not read.
+ *
+ * It never throws. The time is linear in the size of the message, up to the limits below. Inspectors share one result.
+ */
+import { headerBytesMax, headerFields } from '../../../mail/header-fields.ts';
+import { structureOf } from '../../../mail/mime/read-structure.ts';
+import type { AddressEntry, Part } from '../../../mail/mime/structure.ts';
+import { fieldCharsetOf, fieldText, parameterTexts, partText } from '../../../mail/mime/text.ts';
+import { viewHtml } from './html-view.ts';
+
+export interface Link {
+  /** An HTTP or HTTPS URL. */
+  readonly href: string;
+  /** In lower case, as A-labels and without a final dot, or an IP address. */
+  readonly host: string;
+  /** Empty for an image, and for a URL in the text. */
+  readonly text: string;
+}
+
+export interface NamedAddress {
+  /** The decoded display name, or empty. */
+  readonly name: string;
+  /** In lower case, like `domain`. */
+  readonly address: string;
+  readonly domain: string;
+}
+
+export interface Content {
+  readonly subject: string;
+  readonly from: NamedAddress | null;
+  /** The author, if the message has no Reply-To. */
+  readonly replyTo: readonly NamedAddress[];
+  /** From To and Cc. */
+  readonly recipients: readonly NamedAddress[];
+  /** The names of the header fields, in lower case. */
+  readonly fieldNames: ReadonlySet<string>;
+  /** True for a bounce, a read receipt or an abuse report (RFC 6522). */
+  readonly isReport: boolean;
+  /** The visible text, from one of each set of alternatives. Quoted lines begin with `>`. */
+  readonly text: string;
+  readonly hiddenText: string;
+  /** From all alternatives. */
+  readonly links: readonly Link[];
+  readonly fileNames: readonly string[];
+}
+
+interface Body {
+  bytesLeft: number;
+  hiddenText: string;
+  readonly links: Link[];
+  readonly fileNames: string[];
+}
+
+const messageBytesMax = 512 * 1024;
+/** For all text parts together, before decoding. */
+const textBytesMax = 128 * 1024;
+const fieldCharactersMax = 1_000;
+const addressesMax = 50;
+const linksMax = 500;
+
+const urlInText = /\b(?:https?:\/\/|www\.)[^\s<>"'()[\]]{0,2000}[^\s<>"'()[\].,;:!?*]/gi;
+const usualUrl = /^https?:\/\/([a-z\d.-]{1,240}\.[a-z]{2,12})(?:[/?#]|$)/;
+
+const contents = new WeakMap<Uint8Array, Content>();
+
+export function readContent(message: Uint8Array): Content {
+  const known = contents.get(message);
+  if (known !== undefined) return known;
+
+  const bytes = message.subarray(0, messageBytesMax);
+  const { envelope, root } = structureOf(bytes);
+  const body: Body = { bytesLeft: textBytesMax, hiddenText: '', links: [], fileNames: [] };
+  const text = readPart(bytes, root, body);
+
+  const charset = fieldCharsetOf(root);
+  const content: Content = {
+    subject: decoded(envelope.subject, charset),
+    from: namedAddresses(envelope.from, charset)[0] ?? null,
+    replyTo: namedAddresses(envelope.replyTo, charset),
+    recipients: namedAddresses([...envelope.to, ...envelope.cc], charset),
+    fieldNames: new Set(headerFields(bytes.subarray(0, headerBytesMax)).fields.map(({ name }) => name)),
+    isReport: root.type === 'multipart' && root.subtype === 'report',
+    text,
+    hiddenText: body.hiddenText,
+    links: body.links,
+    fileNames: body.fileNames,
+  };
+  contents.set(message, content);
+  return content;
+}
+
+const decoded = (field: string | null, charset: string | null): string =>
+  field === null ? '' : fieldText(field.slice(0, fieldCharactersMax), charset);
+
+function namedAddresses(entries: readonly AddressEntry[], charset: string | null): NamedAddress[] {
+  const addresses: NamedAddress[] = [];
+  for (const { name, mailbox, host } of entries.slice(0, addressesMax)) {
+    if (mailbox === null || host === null) continue;
+    const domain = decoded(host, null).toLowerCase();
+    addresses.push({
+      name: decoded(name, charset),
+      address: `${decoded(mailbox, null).toLowerCase()}@${domain}`,
+      domain,
+    });
+  }
+  return addresses;
+}
+
+/** Returns the visible text, and adds everything else to `body`. */
+function readPart(bytes: Uint8Array, part: Part, body: Body): string {
+  if (part.subtype === 'alternative') {
+    // Mail clients show the last alternative (RFC 2046 §5.1.4), so the others must not use up the limit before it.
+    const texts = part.parts.toReversed().map((inner) => readPart(bytes, inner, body));
+    return texts.find((text) => /\S/.test(text)) ?? '';
+  }
+  if (part.parts.length > 0) return part.parts.map((inner) => readPart(bytes, inner, body)).join('\n');
+
+  const fileName = parameterTexts(part).at(-1);
+  if (fileName !== undefined) body.fileNames.push(fileName.slice(-fieldCharactersMax));
+  const isText = part.type === 'text' && (part.subtype === 'plain' || part.subtype === 'html');
+  if (!isText || part.disposition?.type === 'attachment' || body.bytesLeft === 0) return '';
+
+  const encoded = bytes.subarray(part.contentFrom, Math.min(part.contentTo, part.contentFrom + body.bytesLeft));
+  body.bytesLeft -= encoded.length;
+  let text = partText(encoded, part);
+  if (part.subtype === 'html') {
+    const view = viewHtml(text);
+    text = view.text;
+    body.hiddenText += view.hiddenText;
+    for (const anchor of view.anchors) addLink(body.links, anchor.href, anchor.text.trim());
+  }
+  for (const url of text.match(urlInText) ?? []) addLink(body.links, /^w/i.test(url) ? `http://${url}` : url, '');
+  return text;
+}
+
+function addLink(links: Link[], href: string, text: string): void {
+  if (links.length >= linksMax) return;
+  const host = usualUrl.exec(href)?.[1] ?? hostOf(href);
+  if (host !== '') links.push({ href, host, text });
+}
+
+/** Returns the host that a browser would contact, or '' if this is not a web address. */
+function hostOf(href: string): string {
+  // Punycode takes quadratic time in the length of a name.
+  const url = URL.parse(href.slice(0, fieldCharactersMax));
+  return url?.protocol === 'http:' || url?.protocol === 'https:' ? url.hostname.replace(/\.$/, '') : '';
+}
