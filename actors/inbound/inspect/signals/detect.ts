@@ -1,7 +1,188 @@
-/** Finds the signals that depend only on the message. */
-import type { Content } from './content.ts';
-import type { Hit } from './table.ts';
+/**
+ * Finds the signals that depend only on the message. Each exception names the honest mail that it spares.
+ *
+ * Quoted and forwarded text is not the sender's own, and reports are not judged at all.
+ */
+import type { Content, Link } from './content.ts';
+import { isAnonymousHost, isFreeMail, isShortener, ownerOf, siteOf } from './domains.ts';
+import { hasFakeLetters, plainLetters } from './fake-letters.ts';
+import { countTopics, type TopicCounts } from './phrases.ts';
+import type { Hit, SignalId } from './table.ts';
+
+interface Facts {
+  readonly content: Content;
+  /** The subject and the start of the text, without quoted lines. */
+  readonly ownText: string;
+  readonly topics: TopicCounts;
+  readonly senderName: string;
+  readonly senderDomain: string;
+  /** The links that leave the sender's domain. */
+  readonly foreignLinks: readonly Link[];
+  readonly isListPost: boolean;
+}
+
+/** Returns true or the evidence if the signal applies. */
+type Detector = (facts: Facts) => boolean | string | undefined;
+type Detectors = readonly (readonly [SignalId, Detector])[];
+
+/** Fraud comes to its point early, and a long text has some phrases of every topic. */
+const textCharactersMax = 4_000;
+/** A preheader, which mail clients show beside the subject, is shorter. */
+const hiddenWordsMin = 60;
+
+const largeSum =
+  /(?:[$€£]|usd|eur|gbp) ?(?:\d{1,3}(?:[,.]\d{3}){2}|\d{3}[,.]000|[\d.,]{1,6} ?m(?:illion)?\b)|\d[,.]\d00[,.]000/i;
+const phoneNumber = /\d{3}\W{1,4}\d{3}\W{1,3}\d{4}/;
+const shownHost = /^(?:https?:\/\/|(?=www\.))([a-z\d.-]{1,100}\.[a-z]{2,20})(?:[/?]|$)/i;
+const riskyFileName = /\.(?:[sx]?html?|exe|scr|pif|lnk|vbs|hta|iso|img)$/i;
+
+/** Companies whose names fraud borrows most. Their own domains contain the name. */
+const brands = new RegExp(
+  `^(?:team |banco |my )?(${`paypal amazon apple icloud microsoft netflix docusign wetransfer dhl fedex ups usps dpd correios correos postnl
+  mcafee norton coinbase binance metamask ledger trust.?wallet wells.?fargo american.?express santander bradesco sparkasse commerzbank
+  postbank walmart costco lidl cpanel`.replace(/\s+/g, '|')})\\b`,
+  'i',
+);
+
+const hasLargeSum = ({ topics, ownText }: Facts): boolean => topics.fortune > 0 || largeSum.test(ownText);
+const leadsAway = ({ foreignLinks, content }: Facts): boolean => foreignLinks.length * 2 > content.links.length;
+const hasFreeMail = ({ senderDomain, content }: Facts): boolean =>
+  isFreeMail(senderDomain) || content.replyTo.some(({ domain }) => isFreeMail(domain));
+
+/** Only the first that matches counts, because a warning about fraud describes several. */
+const shapes: Detectors = [
+  ['extortion', ({ topics }) => topics.spying >= 2 && topics.ransom > 0],
+  ['advanceFee', isAdvanceFee],
+  ['prize', (facts) => facts.topics.prize >= 2 || (facts.topics.prize > 0 && hasLargeSum(facts))],
+  ['phishing', (facts) => facts.topics.accountThreat > 0 && facts.topics.accountDemand > 0 && leadsAway(facts)],
+  ['parcelFee', (facts) => facts.topics.parcel > 0 && facts.topics.parcelDemand > 0 && leadsAway(facts)],
+  ['callbackInvoice', isCallbackInvoice],
+  ['giftCards', ({ topics }) => topics.giftCard > 0 && topics.errand > 0],
+  ['newBankDetails', ({ topics }) => topics.newBankDetails > 0],
+  ['vagueProposal', ({ topics, ownText }) => topics.approach >= (ownText.length < 500 ? 1 : 3)],
+  ['coldOffer', ({ topics }) => (topics.offer > 0 && topics.pitch > 0) || topics.miracle >= 3],
+];
+
+const circumstances: Detectors = [
+  ['replyElsewhere', otherReplyDomain],
+  ['borrowedName', borrowedName],
+  ['lyingLink', lyingLink],
+  [
+    'anonymousLink',
+    ({ foreignLinks }) => foreignLinks.find(({ host }) => isShortener(host) || isAnonymousHost(host))?.host,
+  ],
+  ['hiddenText', hasHiddenText],
+  [
+    'fakeLetters',
+    ({ senderName, content, ownText }) =>
+      hasFakeLetters(`${senderName} ${content.subject}`, 1) || hasFakeLetters(ownText, 4),
+  ],
+  [
+    'riskyAttachment',
+    ({ content }) => content.fileNames.some((name) => riskyFileName.test(name) && !/^ATT\d+\.htm$/.test(name)),
+  ],
+  [
+    'undisclosedRecipients',
+    ({ content: { recipients, from }, isListPost }) =>
+      !isListPost && recipients.every(({ address }) => address === from?.address),
+  ],
+  ['personalData', ({ topics }) => topics.personalData >= 3],
+  ['impersonal', isImpersonal],
+];
 
 export function contentHits(content: Content): Hit[] {
-  return content.recipients.length === 0 && content.fieldNames.has('to') ? [{ id: 'undisclosedRecipients' }] : [];
+  if (content.isReport) return [];
+  const facts = factsOf(content);
+  if (facts.topics.forwarding > 0 && content.recipients.length > 0) return [];
+  return [...hitsOf(shapes, facts).slice(0, 1), ...hitsOf(circumstances, facts)];
+}
+
+function hitsOf(detectors: Detectors, facts: Facts): Hit[] {
+  const hits: Hit[] = [];
+  for (const [id, detect] of detectors) {
+    const found = detect(facts);
+    if (found) hits.push(found === true ? { id } : { id, evidence: found });
+  }
+  return hits;
+}
+
+function factsOf(content: Content): Facts {
+  const { subject, text, from, links, fieldNames } = content;
+  const ownText = `${subject}\n${text.slice(0, textCharactersMax)}`.replace(/\n>.*/g, '');
+  const senderDomain = from?.domain ?? '';
+  const senderOwner = ownerOf(senderDomain);
+  const foreignHosts = new Set(
+    [...new Set(links.map(({ host }) => host))].filter((host) => ownerOf(host) !== senderOwner),
+  );
+  return {
+    content,
+    ownText,
+    topics: countTopics(plainLetters(ownText)),
+    senderName: from?.name ?? '',
+    senderDomain,
+    foreignLinks: links.filter(({ host }) => foreignHosts.has(host)),
+    isListPost: fieldNames.has('list-post') || fieldNames.has('mailing-list'),
+  };
+}
+
+function isAdvanceFee(facts: Facts): boolean {
+  const { windfall, approach } = facts.topics;
+  return windfall > 0 && windfall + approach + (hasLargeSum(facts) ? 2 : 0) >= 4;
+}
+
+/** A real invoice links to its sender. */
+function isCallbackInvoice({ topics, ownText, content, foreignLinks }: Facts): boolean {
+  const hasOwnLink = content.links.length > foreignLinks.length;
+  return topics.charge > 0 && topics.dispute > 0 && topics.call > 0 && !hasOwnLink && phoneNumber.test(ownText);
+}
+
+/** Ticket systems and newsletters direct replies to a company, not to a free mailbox. */
+function otherReplyDomain({
+  content: { from, replyTo, recipients },
+  senderDomain,
+  isListPost,
+}: Facts): string | undefined {
+  const other = replyTo.find(({ address, domain }) => address !== from?.address && isFreeMail(domain));
+  if (other === undefined || isListPost) return undefined;
+
+  // A contact form writes to its own domain, and names the visitor in Reply-To.
+  const isForm = !isFreeMail(senderDomain) && recipients.some(({ domain }) => siteOf(domain) === siteOf(senderDomain));
+  return isForm ? undefined : other.domain;
+}
+
+function borrowedName({ senderName, senderDomain, isListPost }: Facts): string | false {
+  if (isListPost) return false;
+  const name = plainLetters(senderName);
+  if (isFreeMail(senderDomain) && countTopics(name).office > 0) return senderDomain;
+  const brand = brands.exec(name)?.[1]?.toLowerCase().replace(/\W/, '');
+  return brand !== undefined && !siteOf(senderDomain).includes(brand) && senderDomain;
+}
+
+/** Click trackers and safe-link wrappers carry their target in the URL, as it is or as a long token. */
+function lyingLink({ foreignLinks }: Facts): string | undefined {
+  for (const { href, host, text } of foreignLinks) {
+    const shown = shownHost.exec(text)?.[1]?.toLowerCase();
+    if (shown === undefined || ownerOf(shown) === ownerOf(host) || isShortener(host)) continue;
+
+    const path = href.replace(/^[^/]*\/\/[^/?]*/, '').split('#', 1)[0]!;
+    const isRedirect = path.length >= 32 || path.includes(siteOf(shown));
+    if (!isRedirect || isAnonymousHost(host)) return `${shown} leads to ${host}`;
+  }
+  return undefined;
+}
+
+/** A layout for phones hides a second copy of the visible words. */
+function hasHiddenText({ content: { text, hiddenText } }: Facts): boolean {
+  const wordsOf = (source: string): Set<string> => new Set(source.slice(0, 4 * textCharactersMax).match(/\w{3,20}/g));
+  const hidden = wordsOf(hiddenText);
+  if (hidden.size < hiddenWordsMin) return false;
+  const visible = wordsOf(text);
+  return [...hidden].filter((word) => !visible.has(word)).length >= Math.max(hiddenWordsMin, visible.size / 2);
+}
+
+function isImpersonal({ topics, ownText }: Facts): boolean {
+  return (
+    topics.anonymousGreeting > 0 ||
+    /\b(?:dear|hello|hi|hallo|ol[aá]|hola|bonjour),? [\w.-]{1,40}@/i.test(ownText.slice(0, 500))
+  );
 }

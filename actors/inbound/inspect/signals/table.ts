@@ -9,7 +9,26 @@ interface Signal {
 
 /** The keys appear in `X-Spam-Status` and as metric labels. */
 const signals = {
-  undisclosedRecipients: { points: 1.5, reason: 'it names no recipient' },
+  advanceFee: { points: 3.5, reason: 'it promises a fortune, such as an inheritance or a donation' },
+  extortion: { points: 3.5, reason: 'it claims a break-in and demands cryptocurrency' },
+  prize: { points: 3, reason: 'it announces a prize' },
+  phishing: { points: 3, reason: 'it threatens an account and links to another domain' },
+  parcelFee: { points: 3, reason: 'it asks for a fee or an address for a parcel and links to another domain' },
+  callbackInvoice: { points: 3, reason: 'it announces a charge and gives a phone number to dispute it' },
+  giftCards: { points: 3, reason: 'it asks the reader to buy gift cards' },
+  newBankDetails: { points: 2.5, reason: 'it announces new bank details' },
+  vagueProposal: { points: 3, reason: 'it hints at a deal and asks for a reply' },
+  coldOffer: { points: 3, reason: 'it offers goods or services that are typical of spam' },
+  replyElsewhere: { points: 2.5, reason: 'replies go to a free mailbox that is not the sender' },
+  borrowedName: { points: 2.5, reason: 'the name of a company or an authority is on an unrelated address' },
+  lyingLink: { points: 2.5, reason: 'a link shows one address and leads to another' },
+  anonymousLink: { points: 2, reason: 'its links lead to a shortener, free hosting or an IP address' },
+  hiddenText: { points: 2, reason: 'much of its text is hidden' },
+  fakeLetters: { points: 3, reason: 'words are disguised with look-alike or invisible characters' },
+  riskyAttachment: { points: 2, reason: 'a web page or a program is attached' },
+  undisclosedRecipients: { points: 2, reason: 'it names no recipient' },
+  personalData: { points: 1, reason: 'it asks for personal details' },
+  impersonal: { points: 1, reason: 'its greeting fits any reader' },
 } as const satisfies Readonly<Record<string, Signal>>;
 
 export type SignalId = keyof typeof signals;

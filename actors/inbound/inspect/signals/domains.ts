@@ -1,0 +1,37 @@
+/** What the signals know about domains: who owns one, and where anyone gets a mailbox or a page for free. */
+import { getDomain } from 'tldts';
+
+const setOf = (words: string): ReadonlySet<string> => new Set(words.split(/\s+/));
+
+/** These have the same name in many countries. */
+const mailProviders =
+  setOf(`gmail googlemail yahoo ymail rocketmail hotmail outlook live msn aol aim icloud gmx yandex proton protonmail
+  zohomail tutanota mail email qq 163 126 yeah sina naver daum rediffmail libero seznam laposte lycos excite netscape`);
+const mailDomains = setOf(
+  'web.de usa.com post.com consultant.com accountant.com financier.com europe.com dr.com bk.ru list.ru inbox.ru',
+);
+
+const shorteners = setOf(
+  'bit.ly tinyurl.com t.co is.gd cutt.ly rb.gy t.ly rebrand.ly shorturl.at ow.ly s.id tiny.cc qrco.de goo.su clck.ru',
+);
+const freeHosts =
+  setOf(`web.app firebaseapp.com page.link pages.dev workers.dev r2.dev trycloudflare.com vercel.app netlify.app glitch.me
+  run.app cloudfunctions.net appspot.com googleapis.com azurewebsites.net windows.net on.aws weebly.com weeblysite.com wixsite.com webflow.io
+  000webhostapp.com ipfs.io dweb.link cloudflare-ipfs.com duckdns.org ddns.net ngrok-free.app telegra.ph`);
+
+/** The registered domain, or the host itself if it has none. */
+export const siteOf = (host: string): string => getDomain(host, { extractHostname: false }) ?? host;
+
+/** `example` for both `www.example.com` and `example.co.uk`. */
+export const ownerOf = (host: string): string => siteOf(host).split('.', 1)[0]!;
+
+export const isFreeMail = (domain: string): boolean =>
+  mailDomains.has(domain) || (mailProviders.has(domain.split('.', 1)[0]!) && siteOf(domain) === domain);
+
+export const isShortener = (host: string): boolean => shorteners.has(host);
+
+/** True for free hosting and a public IPv4 address. */
+export function isAnonymousHost(host: string): boolean {
+  if (/^[\d.]+$/.test(host)) return !/^(?:0|10|127|192\.168|172\.(?:1[6-9]|2\d|3[01]))\./.test(host);
+  return freeHosts.has(siteOf(host));
+}

@@ -1,0 +1,86 @@
+/**
+ * Counts the phrases of each topic in a text, in one pass. The time does not grow with the number of phrases.
+ *
+ * Case, accents, punctuation and filler words are ignored. Words are compared by a 30-bit hash, so that none is copied.
+ */
+import { fillerWords, type Topic, vocabulary } from './vocabulary.ts';
+
+/** The number of distinct phrases. The variants of one phrase count once. */
+export type TopicCounts = Readonly<Record<Topic, number>>;
+
+interface Phrase {
+  readonly topic: Topic;
+}
+
+interface TrieNode {
+  next: Map<number, TrieNode> | null;
+  phrases: readonly Phrase[];
+}
+
+/** Maps each Latin letter to its lower case without accents, each digit to `0`, and all else to zero. */
+const folded = Uint16Array.from({ length: 0x250 }, (_, code) => {
+  const character = String.fromCharCode(code);
+  if (/\d/.test(character)) return 0x30;
+  return /\p{L}/u.test(character) ? character.toLowerCase().normalize('NFD').charCodeAt(0) : 0;
+});
+
+function wordHashes(text: string): number[] {
+  const hashes: number[] = [];
+  let hash = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    const letter = code < 0x250 ? folded[code]! : 0;
+    if (letter !== 0) hash = Math.imul(hash ^ letter, 0x01000193);
+    else if (hash !== 0) {
+      hashes.push(hash >> 2);
+      hash = 0;
+    }
+  }
+  if (hash !== 0) hashes.push(hash >> 2);
+  return hashes;
+}
+
+const topics = Object.keys(vocabulary) as Topic[];
+const noCounts = Object.fromEntries(topics.map((topic) => [topic, 0])) as TopicCounts;
+const fillers: ReadonlySet<number> = new Set(wordHashes(fillerWords));
+const root = buildTrie();
+
+function buildTrie(): TrieNode {
+  const start: TrieNode = { next: null, phrases: [] };
+  const child = (node: TrieNode, hash: number): TrieNode => {
+    if (fillers.has(hash)) return node;
+    node.next ??= new Map();
+    if (!node.next.has(hash)) node.next.set(hash, { next: null, phrases: start.phrases });
+    return node.next.get(hash)!;
+  };
+
+  for (const topic of topics) {
+    for (const text of vocabulary[topic].split(',')) {
+      let ends = [start];
+      for (const word of text.trim().split(/\s+/)) {
+        const variants = word.split('/').map(wordHashes);
+        ends = ends.flatMap((node) => variants.map((hashes) => hashes.reduce(child, node)));
+      }
+      const phrases = [{ topic }];
+      for (const end of ends) end.phrases = end.phrases.length === 0 ? phrases : [...end.phrases, ...phrases];
+    }
+  }
+  return start;
+}
+
+export function countTopics(text: string): TopicCounts {
+  const words = wordHashes(text).filter((hash) => !fillers.has(hash));
+  const found = new Set<Phrase>();
+  for (let first = 0; first < words.length; first++) {
+    // The longest phrase bounds this loop.
+    let node = root.next!.get(words[first]!);
+    for (let at = first + 1; node !== undefined; at++) {
+      for (const phrase of node.phrases) found.add(phrase);
+      node = at < words.length ? node.next?.get(words[at]!) : undefined;
+    }
+  }
+
+  const counts = { ...noCounts };
+  for (const { topic } of found) counts[topic]++;
+  return counts;
+}
