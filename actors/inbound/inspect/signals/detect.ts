@@ -4,7 +4,7 @@
  * Quoted and forwarded text is not the sender's own, and reports are not judged at all.
  */
 import type { Content, Link } from './content.ts';
-import { isAnonymousHost, isFreeMail, isShortener, ownerOf, siteOf } from './domains.ts';
+import { hasCheapEnding, isAnonymousHost, isFreeMail, isShortener, ownerOf, siteOf } from './domains.ts';
 import { hasFakeLetters, plainLetters } from './fake-letters.ts';
 import { countTopics, type TopicCounts } from './phrases.ts';
 import type { Hit, SignalId } from './table.ts';
@@ -28,21 +28,26 @@ type Detectors = readonly (readonly [SignalId, Detector])[];
 /** Fraud comes to its point early, and a long text has some phrases of every topic. */
 const textCharactersMax = 4_000;
 /** A preheader, which mail clients show beside the subject, is shorter. */
-const hiddenWordsMin = 60;
+const hiddenWordsMin = 40;
 
 const largeSum =
-  /(?:[$€£]|usd|eur|gbp) ?(?:\d{1,3}(?:[,.]\d{3}){2}|\d{3}[,.]000|[\d.,]{1,6} ?m(?:illion)?\b)|\d[,.]\d00[,.]000/i;
+  /(?:[$€£]|usd|eur|gbp) ?(?:\d{1,3}(?:[,.]\d{3}){2}|\d{3}[,.]000|[\d.,]{1,6} ?m(?:ill?i?on)?\b)|\d[,.]\d00[,.]000/i;
 const phoneNumber = /\d{3}\W{1,4}\d{3}\W{1,3}\d{4}/;
 const shownHost = /^(?:https?:\/\/|(?=www\.))([a-z\d.-]{1,100}\.[a-z]{2,20})(?:[/?]|$)/i;
+const bareSubject =
+  /^(?:hello|hi|greetings?|urgent|attention(?: please)?|good (?:news|morning)|hallo|hola|bonjour)?[ ,.!]*$/i;
+const greetedAddress = /\b(?:dear|hello|hi|hallo|ol[aá]|hola|bonjour),? [\w.-]{1,40}@/i;
 const riskyFileName = /\.(?:[sx]?html?|exe|scr|pif|lnk|vbs|hta|iso|img)$/i;
 
+const anyOf = (words: string): string => words.replace(/\s+/g, '|');
 /** Companies whose names fraud borrows most. Their own domains contain the name. */
-const brands = new RegExp(
-  `^(?:team |banco |my )?(${`paypal amazon apple icloud microsoft netflix docusign wetransfer dhl fedex ups usps dpd correios correos postnl
-  mcafee norton coinbase binance metamask ledger trust.?wallet wells.?fargo american.?express santander bradesco sparkasse commerzbank
-  postbank walmart costco lidl cpanel`.replace(/\s+/g, '|')})\\b`,
-  'i',
-);
+const brands =
+  anyOf(`paypal icloud netflix docusign wetransfer dhl fedex usps dpd correios postnl coinbase binance metamask trust.?wallet
+  wells.?fargo american.?express bradesco commerzbank postbank walmart costco lidl cpanel lowe.?s home.?depot walgreens state.?farm geek.?squad`);
+/** People, places and resellers have these in their names too, so they count only alone or before a word such as "Support". */
+const sharedNames = anyOf('amazon apple microsoft ups mcafee norton ledger santander chase fidelity cvs aaa marriott');
+const departments = anyOf('support security billing team account service customer prime member rewards id');
+const brandName = new RegExp(`(?<!via )\\b(${brands})\\b|^(${sharedNames})(?:$| (?:${departments}))`, 'i');
 
 const hasLargeSum = ({ topics, ownText }: Facts): boolean => topics.fortune > 0 || largeSum.test(ownText);
 const leadsAway = ({ foreignLinks, content }: Facts): boolean => foreignLinks.length * 2 > content.links.length;
@@ -59,42 +64,45 @@ const shapes: Detectors = [
   ['callbackInvoice', isCallbackInvoice],
   ['giftCards', ({ topics }) => topics.giftCard > 0 && topics.errand > 0],
   ['newBankDetails', ({ topics }) => topics.newBankDetails > 0],
-  ['vagueProposal', ({ topics, ownText }) => topics.approach >= (ownText.length < 500 ? 1 : 3)],
-  ['coldOffer', ({ topics }) => (topics.offer > 0 && topics.pitch > 0) || topics.miracle >= 3],
+  ['miracleCure', ({ topics }) => topics.ailment > 0 && topics.hype > 0 && topics.ailment + topics.hype >= 3],
+  [
+    'coldOffer',
+    ({ topics }) => (topics.offer > 0 && topics.pitch > 0 && topics.offer + topics.pitch >= 3) || topics.miracle >= 3,
+  ],
 ];
 
-const circumstances: Detectors = [
+const disguises: Detectors = [
   ['replyElsewhere', otherReplyDomain],
   ['borrowedName', borrowedName],
   ['lyingLink', lyingLink],
-  [
-    'anonymousLink',
-    ({ foreignLinks }) => foreignLinks.find(({ host }) => isShortener(host) || isAnonymousHost(host))?.host,
-  ],
   ['hiddenText', hasHiddenText],
   [
     'fakeLetters',
     ({ senderName, content, ownText }) =>
       hasFakeLetters(`${senderName} ${content.subject}`, 1) || hasFakeLetters(ownText, 4),
   ],
-  [
-    'riskyAttachment',
-    ({ content }) => content.fileNames.some((name) => riskyFileName.test(name) && !/^ATT\d+\.htm$/.test(name)),
-  ],
-  [
-    'undisclosedRecipients',
-    ({ content: { recipients, from }, isListPost }) =>
-      !isListPost && recipients.every(({ address }) => address === from?.address),
-  ],
-  ['personalData', ({ topics }) => topics.personalData >= 3],
+];
+
+/** Common in honest mail. All count beside a shape, the first one beside a disguise, and none alone. */
+const circumstances: Detectors = [
+  ['anonymousLink', anonymousHost],
+  ['riskyAttachment', ({ content }) => content.fileNames.some(isRiskyFile)],
+  ['cheapDomain', ({ senderDomain, content }) => [senderDomain, content.links[0]?.host ?? ''].find(hasCheapEnding)],
+  ['undisclosedRecipients', hasNoRecipient],
   ['impersonal', isImpersonal],
+  ['personalData', ({ topics }) => topics.personalData >= 3],
 ];
 
 export function contentHits(content: Content): Hit[] {
   if (content.isReport) return [];
   const facts = factsOf(content);
-  if (facts.topics.forwarding > 0 && content.recipients.length > 0) return [];
-  return [...hitsOf(shapes, facts).slice(0, 1), ...hitsOf(circumstances, facts)];
+  if (facts.topics.forwarding > 0 && !hasNoRecipient(facts)) return [];
+
+  const hits = hitsOf(shapes, facts).slice(0, 1);
+  if (isVagueProposal(facts, hits[0]?.id)) hits.push({ id: 'vagueProposal' });
+  const circumstancesMax = hits.length > 0 ? circumstances.length : 1;
+  hits.push(...hitsOf(disguises, facts));
+  return hits.length === 0 ? [] : [...hits, ...hitsOf(circumstances, facts).slice(0, circumstancesMax)];
 }
 
 function hitsOf(detectors: Detectors, facts: Facts): Hit[] {
@@ -125,9 +133,30 @@ function factsOf(content: Content): Facts {
   };
 }
 
+/** The words of an estate and a large sum are not enough. */
 function isAdvanceFee(facts: Facts): boolean {
-  const { windfall, approach } = facts.topics;
-  return windfall > 0 && windfall + approach + (hasLargeSum(facts) ? 2 : 0) >= 4;
+  const { windfall, deal, estate } = facts.topics;
+  return windfall + deal > 0 && windfall + estate > 0 && windfall + deal + estate + (hasLargeSum(facts) ? 2 : 0) >= 4;
+}
+
+function isVagueProposal({ topics: { deal, approach }, ownText }: Facts, shape: SignalId | undefined): boolean {
+  if (shape === 'advanceFee') return deal + approach >= 2;
+  return deal > 0 && deal + approach >= (ownText.length < 500 ? 2 : 3);
+}
+
+/** An honest sender may have one such link among others. */
+function anonymousHost({ foreignLinks, content }: Facts): string | undefined {
+  const found = foreignLinks.filter(({ host }) => isShortener(host) || isAnonymousHost(host));
+  return found.length * 2 >= content.links.length ? found[0]?.host : undefined;
+}
+
+/** Exchange turns the text after an attachment into a file such as `ATT00001.htm`. */
+function isRiskyFile(name: string): boolean {
+  return riskyFileName.test(name) && !/^ATT\d+\.htm$/.test(name);
+}
+
+function hasNoRecipient({ content: { recipients, from }, isListPost }: Facts): boolean {
+  return !isListPost && recipients.every(({ address }) => address === from?.address);
 }
 
 /** A real invoice links to its sender. */
@@ -154,7 +183,9 @@ function borrowedName({ senderName, senderDomain, isListPost }: Facts): string |
   if (isListPost) return false;
   const name = plainLetters(senderName);
   if (isFreeMail(senderDomain) && countTopics(name).office > 0) return senderDomain;
-  const brand = brands.exec(name)?.[1]?.toLowerCase().replace(/\W/, '');
+  // A capital I passes for a small L.
+  const match = brandName.exec(name.trim().replace(/(?<=[a-z])I/g, 'l'));
+  const brand = (match?.[1] ?? match?.[2])?.toLowerCase().replace(/\W/, '');
   return brand !== undefined && !siteOf(senderDomain).includes(brand) && senderDomain;
 }
 
@@ -180,9 +211,8 @@ function hasHiddenText({ content: { text, hiddenText } }: Facts): boolean {
   return [...hidden].filter((word) => !visible.has(word)).length >= Math.max(hiddenWordsMin, visible.size / 2);
 }
 
-function isImpersonal({ topics, ownText }: Facts): boolean {
-  return (
-    topics.anonymousGreeting > 0 ||
-    /\b(?:dear|hello|hi|hallo|ol[aá]|hola|bonjour),? [\w.-]{1,40}@/i.test(ownText.slice(0, 500))
-  );
+function isImpersonal({ topics, ownText, content }: Facts): boolean {
+  const subject = content.subject.replace(/^(?:re|fwd?):/i, '').trim();
+  const isShouted = /[A-Z]{4}/.test(subject) && !/[\p{Ll}\p{Lo}]/u.test(subject);
+  return topics.anonymousGreeting > 0 || isShouted || bareSubject.test(subject) || greetedAddress.test(ownText);
 }

@@ -35,3 +35,11 @@ export function isAnonymousHost(host: string): boolean {
   if (/^[\d.]+$/.test(host)) return !/^(?:0|10|127|192\.168|172\.(?:1[6-9]|2\d|3[01]))\./.test(host);
   return freeHosts.has(siteOf(host));
 }
+
+/** Top-level domains whose first year costs next to nothing. */
+const cheapEndings = setOf(
+  'top xyz icu sbs cfd cyou bond buzz click lat rest quest monster shop site space fun lol mom pw tk ml cf gq',
+);
+
+export const hasCheapEnding = (host: string): boolean =>
+  cheapEndings.has(host.slice(host.lastIndexOf('.') + 1)) || /\.(?:sa|za|ru)\.com$/.test(host);

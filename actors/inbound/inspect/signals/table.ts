@@ -18,17 +18,19 @@ const signals = {
   giftCards: { points: 3, reason: 'it asks the reader to buy gift cards' },
   newBankDetails: { points: 2.5, reason: 'it announces new bank details' },
   vagueProposal: { points: 3, reason: 'it hints at a deal and asks for a reply' },
+  miracleCure: { points: 3.5, reason: 'it advertises a miracle remedy' },
   coldOffer: { points: 3, reason: 'it offers goods or services that are typical of spam' },
   replyElsewhere: { points: 2.5, reason: 'replies go to a free mailbox that is not the sender' },
   borrowedName: { points: 2.5, reason: 'the name of a company or an authority is on an unrelated address' },
   lyingLink: { points: 2.5, reason: 'a link shows one address and leads to another' },
   anonymousLink: { points: 2, reason: 'its links lead to a shortener, free hosting or an IP address' },
-  hiddenText: { points: 2, reason: 'much of its text is hidden' },
+  hiddenText: { points: 2.5, reason: 'much of its text is hidden' },
   fakeLetters: { points: 3, reason: 'words are disguised with look-alike or invisible characters' },
   riskyAttachment: { points: 2, reason: 'a web page or a program is attached' },
-  undisclosedRecipients: { points: 2, reason: 'it names no recipient' },
-  personalData: { points: 1, reason: 'it asks for personal details' },
-  impersonal: { points: 1, reason: 'its greeting fits any reader' },
+  cheapDomain: { points: 1.5, reason: 'it uses a domain with an ending that is common in spam' },
+  undisclosedRecipients: { points: 1.5, reason: 'it names no recipient' },
+  personalData: { points: 1.5, reason: 'it asks for personal details' },
+  impersonal: { points: 1.5, reason: 'its greeting or subject is generic, or the subject is in capitals' },
 } as const satisfies Readonly<Record<string, Signal>>;
 
 export type SignalId = keyof typeof signals;
