@@ -27,7 +27,7 @@ const pageAddresses = 1_000;
 
 /** Changes an actor in the operator's name. Throws what it refuses. @param timeoutMs for what may take longer than most */
 export function ask<P extends Protocol, const C extends P['command']>(
-  context: AdminContext,
+  context: Pick<AdminContext, 'core' | 'principal'>,
   ref: ActorRef<P>,
   command: C,
   timeoutMs?: number,
@@ -38,7 +38,7 @@ export function ask<P extends Protocol, const C extends P['command']>(
 
 /** Asks an actor, in the operator's name, what has committed. */
 export function query<P extends Protocol, const Q extends P['query']>(
-  context: AdminContext,
+  context: Pick<AdminContext, 'core' | 'principal'>,
   ref: ActorRef<P>,
   question: Q,
 ): Promise<AnswerTo<P, Q>> {
@@ -66,7 +66,7 @@ export async function requireDomain(context: AdminContext, domain: string): Prom
 }
 
 /** Lists every hosted domain, regardless of the caller. It is for work that must cover them all, such as removing references. */
-export async function allDomains(context: AdminContext): Promise<readonly string[]> {
+export async function allDomains(context: Pick<AdminContext, 'core' | 'principal'>): Promise<readonly string[]> {
   return (await query(context, clusterSettings, { kind: 'domains' })).toSorted();
 }
 

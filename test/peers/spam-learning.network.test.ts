@@ -79,7 +79,7 @@ void test('spam learning', async (t) => {
     writeFileSync(join(directory, 'ham.mbox'), mboxAbout('work', 210));
     assert.match(await run(`spam train spam ${directory}/spam.mbox`), /210 new/);
     assert.match((await one.cli(['spam', 'check', `${directory}/spam.mbox`])).stderr, /classifierUntrained/);
-    await run(`mailbox import ${bob} ${directory}/ham.mbox --folder Archive`);
+    await run(`mailbox import ${bob} ${directory}/ham.mbox --folder Archive --no-train`);
     assert.match(await run(`spam train ham --account ${bob} --folder Archive`), /210 new/);
     await eventually('spam goes to Junk', async () => (await receive(two, bob, 'pills')) === 'Junk');
     assert.equal(await receive(two, bob, 'work'), 'INBOX');

@@ -3,6 +3,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import { importedBefore, partlyImported } from '../codes.ts';
+import { describeTraining, type Training } from '../spam/mailbox-training-cli.ts';
 import type { Skipped } from './mail-files/skipped.ts';
 import type { ImportOutcome } from './mailbox-transfer.ts';
 
@@ -11,6 +12,8 @@ const linesShownMax = 100;
 
 export class ImportReport {
   readonly total = { imported: 0, repeated: 0, gone: 0, refused: 0, expunged: 0, foldersCreated: 0, subscribed: 0 };
+  /** Absent if the spam filter was not asked to learn. */
+  training: Training | undefined;
   /** By path and reason, so that a remark on a whole folder is listed once. */
   readonly #skipped = new Map<string, Skipped>();
   #firstRefusal = '';
@@ -44,7 +47,7 @@ export class ImportReport {
       const more = skipped.length - linesShownMax;
       if (more > 0) cli.note(`Skipped ${formatCount(more)} more. Repeat the command with --json for the full list.`);
     }
-    await cli.print({ ...this.total, skipped }, () => this.#summary());
+    await cli.print({ ...this.total, skipped, training: this.training }, () => this.#summary());
   }
 
   /** @throws {OperationError} `partlyImported` or `importedBefore` when mail of the source is not in the mailbox */
@@ -71,6 +74,7 @@ export class ImportReport {
     if (subscribed > 0) lines.push(`${formatPlural(subscribed, 'folder')} subscribed.`);
     const skipped = this.#skipped.size - refusedCount;
     if (skipped > 0) lines.push(`${formatPlural(skipped, 'item')} skipped.`);
+    if (this.training !== undefined) lines.push(...describeTraining([this.training]));
     return lines.join('\n');
   }
 }

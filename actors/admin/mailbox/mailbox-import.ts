@@ -5,9 +5,10 @@
  * identical messages before it. The command succeeds only when it found mail and skipped none.
  */
 import { hash } from 'node:crypto';
+import { parse } from 'node:path';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { fallback, OperationError, refused } from '../../../runtime/base/errors.ts';
 import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { encodeFrameHead } from './message-frames.ts';
@@ -17,6 +18,8 @@ import { ImportReport } from './mailbox-import-report.ts';
 import { ImportedUids } from './mailbox-import-uids.ts';
 import { type ImportHead, mailboxImport, type ImportOutcome } from './mailbox-transfer.ts';
 import { unknownFormat } from '../codes.ts';
+import { suggestsUnwantedMail } from '../spam/mailbox-sampling.ts';
+import { trainFromMailbox } from '../spam/mailbox-training-cli.ts';
 import { mailboxSummary } from './mailbox-admin.ts';
 import { currentFolderName, type Folder } from '../../user-data/mailbox/protocol.ts';
 
@@ -25,6 +28,8 @@ const batchMessagesMax = 500;
 /** Seconds 1, 2, 4, 8: a node that restarts is back within them. */
 const attemptsMax = 5;
 const firstWaitMs = 1_000;
+/** In an export without flags, a few messages still have the Status field of an earlier client. */
+const strayFlagsShare = 0.05;
 
 export function formatOption(text: string | null): MailFormat | null {
   if (text === null) return null;
@@ -63,6 +68,7 @@ export const mailboxImportCli: readonly CliRow[] = [
       },
       { flags: '--format <name>', summary: `${mailFormats.join(', ')} (default: detected)` },
       { flags: '--again', summary: 'also import messages that were imported recently and then deleted or moved' },
+      { flags: '--no-train', summary: 'do not teach the spam filter from the mailbox afterwards' },
       { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],
     examples: [
@@ -92,8 +98,11 @@ export const mailboxImportCli: readonly CliRow[] = [
         // The next wait for it throws the error.
         uploading.catch(() => undefined);
       };
+      const trains = input.switch('train') !== false;
+      // The upload reports what is wrong with the address or the node.
+      const before = trains ? await cli.node.call(mailboxSummary, { address }).catch(fallback(null)) : null;
       const uids = new ImportedUids(cli, address, report);
-      const { folders, isRecognised } = await sendAll(readMail(path, format), input.option('folder'), {
+      const { folders, isRecognised, lacksFlags } = await sendAll(readMail(path, format), input.option('folder'), {
         clock: cli.clock,
         report,
         uids,
@@ -107,6 +116,13 @@ export const mailboxImportCli: readonly CliRow[] = [
       await uids.end();
       progress.end();
       await importFolders(cli, { address, path }, folders, report);
+
+      if (trains && report.total.imported + report.total.repeated > 0) {
+        const readFromUid = lacksFlags ? before?.folders.find(({ name }) => name === 'INBOX')?.uidNext : null;
+        if (!isUnwantedInInbox(path, folders)) report.training = await trainFromMailbox(cli, address, readFromUid);
+        else cli.note('The spam filter was not trained: the name of the source suggests spam or trash, but its mail went to INBOX.');
+      }
+
       await report.print(cli);
       report.requireComplete();
       if (report.sent > 0) return;
@@ -118,6 +134,14 @@ export const mailboxImportCli: readonly CliRow[] = [
     },
   },
 ];
+
+/** A single file goes to INBOX, even if it is called `Spam.mbox`. */
+const isUnwantedInInbox = (path: string, { names }: SourceFolders): boolean =>
+  names.size === 1 && names.has('INBOX') && suggestsUnwantedMail(parse(path).name.replace(/^\./, ''));
+
+/** In a Maildir and in Takeout, a message without flags is known to be unread. */
+const hasReadState = ({ message, path }: SourceItem & { readonly kind: 'message' }): boolean =>
+  message.flags.includes('\\Seen') || message.labelFolders !== undefined || /(?:^|\/)(?:cur|new)\/[^/]+$/.test(path);
 
 interface Destination {
   readonly clock: Cli['clock'];
@@ -136,11 +160,13 @@ async function sendAll(
   items: AsyncIterable<SourceItem>,
   onlyFolder: string | null,
   { clock, report, uids, send, listFolders }: Destination,
-): Promise<{ readonly folders: SourceFolders; readonly isRecognised: boolean }> {
+): Promise<{ readonly folders: SourceFolders; readonly isRecognised: boolean; readonly lacksFlags: boolean }> {
   const folders: SourceFolders = { names: new Set(), subscriptions: null };
   const occurrences = new Map<string, number>();
   let existing: readonly Folder[] | undefined;
   let isRecognised = false;
+  let messages = 0;
+  let withReadState = 0;
   let batch = newBatch();
   for await (const item of items) {
     // Small files are read with blocking calls, and an upload advances only while the event loop runs.
@@ -156,6 +182,8 @@ async function sendAll(
       report.total.expunged++;
       continue;
     }
+    messages++;
+    if (hasReadState(item)) withReadState++;
     const digest = hash('sha256', bytes, 'base64url').slice(0, 22);
     const labels = onlyFolder === null ? labelFolders : undefined;
     for (const name of labels ?? [onlyFolder ?? item.folder ?? 'INBOX']) {
@@ -173,7 +201,7 @@ async function sendAll(
     }
   }
   await send(batch);
-  return { folders, isRecognised };
+  return { folders, isRecognised, lacksFlags: withReadState < messages * strayFlagsShare };
 }
 
 function addToBatch(

@@ -1,6 +1,6 @@
 /** The admin endpoints of the Bayesian classifier. */
 import { z } from 'zod';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { ModelCopy } from '../../inbound/inspect/bayes/model-copy.ts';
 import { packTokens } from '../../inbound/inspect/bayes/samples.ts';
@@ -16,6 +16,7 @@ import {
   samplesPerCommandMax,
   spamModel,
 } from '../../inbound/spam-model/protocol.ts';
+import { holds } from '../access/roles.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, mailboxOf, query, settingOf } from '../directory.ts';
 import { requireFolder } from '../mailbox/mailbox-admin.ts';
@@ -64,6 +65,22 @@ export const spamTrainFolder = adminRow({
     }
     const counts = { ...(await learn(context, samples)), unreadable: messages.length - samples.length };
     return { counts, total: folder.messages, nextUid: isMore ? messages.at(-1)!.uid : null };
+  },
+});
+
+export const spamTrainMailbox = adminRow({
+  name: 'spam-train-mailbox',
+  permission: 'mail.write',
+  summary: 'Teach the spam filter from the sorted and sent mail of a mailbox',
+  args: z.strictObject({ address: z.string(), readFromUid: z.int().min(1).nullable().default(null) }),
+  async run(context, { address, readFromUid }) {
+    await requireFeature(context, '0.3.0');
+    const { mailboxId } = await mailboxOf(context, address);
+    const refusal = await classifierRefusal(context);
+
+    const { learnFromMailbox } = await import('./mailbox-training.ts');
+    const counts = await learnFromMailbox(context, mailboxId, { trainsClassifier: refusal === null, readFromUid });
+    return { ...counts, error: refusal?.data ?? null };
   },
 });
 
@@ -130,7 +147,21 @@ export const spamReset = adminRow({
   },
 });
 
-export const spamAdmin = [spamTrain, spamTrainFolder, spamStatus, spamCheck, spamReset];
+export const spamAdmin = [spamTrain, spamTrainFolder, spamTrainMailbox, spamStatus, spamCheck, spamReset];
+
+/** A few mailboxes can build the model that judges the mail of all domains, so the right to import mail is not enough. */
+async function classifierRefusal(context: AdminContext): Promise<OperationError | null> {
+  const { caller } = context;
+  if (caller.domains !== null || !holds(caller, 'spam.write') || !holds(caller, 'mail.read')) {
+    return refused('notAllowed', {
+      problem: 'Training the classifier requires the permissions spam.write and mail.read for all domains.',
+      fix: 'ask an operator who has them.',
+    });
+  }
+
+  if ((await settingOf(context, 'spam.bayes')) === 'true') return null;
+  return refused('classifierOff', { problem: 'The classifier is off.', fix: 'run "ringpost set spam.bayes true".' });
+}
 
 function sampleOf({ clock }: AdminContext, label: Label, bytes: Uint8Array): OfferedSample {
   return { ...packTokens(tokensOf(bytes)), label, teacher: operator, isImplied: false, atMs: clock.nowMs() };

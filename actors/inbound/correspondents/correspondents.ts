@@ -1,11 +1,9 @@
 /** Keeps the most recent correspondents of a mailbox. Each expires, so nothing stays of a removed account. */
 import type { ActorKind, Turn } from '../../../runtime/actor/actor.ts';
-import { correspondents, type CorrespondentsProtocol } from './protocol.ts';
+import { correspondents, correspondentsKeptDays, correspondentsMax, type CorrespondentsProtocol } from './protocol.ts';
 import { nextCheckMs } from '../../../runtime/base/time-range.ts';
 
 const dayMs = 24 * 3_600_000;
-const keptDays = 730;
-const correspondentsMax = 5_000;
 const expiredPerTurnMax = 100;
 
 const countKey = ['n'];
@@ -17,19 +15,19 @@ const expiryTimer = 'expire';
 export const correspondentsKind: ActorKind<CorrespondentsProtocol> = {
   kind: correspondents.kind,
   rowVersion: 1,
-  command(turn, { digests }) {
-    const today = Math.floor(turn.nowMs / dayMs);
+  command(turn, { digests, sentMs }) {
     let added = 0;
-    for (const digest of digests) {
+    for (const [i, digest] of digests.entries()) {
+      const sentDay = Math.floor(Math.min(turn.nowMs, sentMs?.[i] ?? turn.nowMs) / dayMs);
       const day = turn.get<number>(addressKey(digest));
-      if (day === today) continue;
+      if (day === sentDay || (sentMs !== undefined && day !== undefined && day > sentDay)) continue;
       if (day === undefined) added++;
       else turn.delete(ageKey(day, digest));
-      turn.put(addressKey(digest), today);
-      turn.put(ageKey(today, digest), true);
+      turn.put(addressKey(digest), sentDay);
+      turn.put(ageKey(sentDay, digest), true);
     }
     if (added > 0) trim(turn, (turn.get<number>(countKey) ?? 0) + added);
-    return {};
+    return { added };
   },
   query: (view, { digest }) => view.get(addressKey(digest)) !== undefined,
   timer: (turn) => trim(turn, turn.get<number>(countKey) ?? 0),
@@ -40,7 +38,7 @@ function trim(turn: Turn, count: number): void {
   let left = count;
   let nextMs = turn.nowMs;
   for (const { key } of turn.range({ prefix: ['o'], limit: expiredPerTurnMax })) {
-    const expiresMs = (Number(key[1]) + keptDays) * dayMs;
+    const expiresMs = (Number(key[1]) + correspondentsKeptDays) * dayMs;
     if (left <= correspondentsMax && expiresMs > turn.earliestMs) {
       nextMs = nextCheckMs(turn, expiresMs, dayMs);
       break;

@@ -39,6 +39,11 @@ export interface OfferedSample extends Sample {
   readonly atMs: number;
   /** It replaces no sample. */
   readonly isImplied: boolean;
+  /**
+   * Names the message, if the sample was inferred from the contents of a mailbox. Such samples are the first of their teacher to be
+   * displaced. Needs the level 0.3.0.
+   */
+  readonly source?: string;
 }
 
 /** How far a copy has followed the model. */
@@ -52,7 +57,9 @@ export type ModelCommand =
   /** Removes the samples of one teacher, or all if it is null. `removed` is the progress of a chain of turns. */
   | { readonly kind: 'forget'; readonly teacher: string | null; readonly removed?: number };
 
-export type ModelQuery = { readonly kind: 'changes'; readonly after: Position | null } | { readonly kind: 'teachers' };
+export type ModelQuery = { readonly kind: 'changes'; readonly after: Position | null } | { readonly kind: 'teachers' }
+  /** Lists the `source` of the samples that have one. Needs the level 0.3.0. */
+  | { readonly kind: 'sources'; readonly teacher: string; readonly label: Label };
 
 export interface ModelChanges {
   /** True if the copy must discard what it has: the changes since its position are no longer known. */
@@ -68,6 +75,7 @@ export interface ModelAnswers {
   learn: { readonly learned: number; readonly corrected: number; readonly known: number };
   forget: { readonly removed: number };
   changes: ModelChanges;
+  sources: readonly string[];
   teachers: readonly ({ readonly teacher: string } & PerLabel)[];
 }
 

@@ -38,6 +38,8 @@ const digestKey = (digest: string) => ['d', digest];
 /** Two indexes by age. Their values are the serial. */
 const byLabel = (label: Label) => ['l', label];
 const byTeacher = (teacher: string, label: Label) => ['t', teacher, label];
+/** The samples that were inferred from a mailbox, by age. The value is their source. */
+const inferredFrom = (teacher: string, label: Label) => ['i', teacher, label];
 const countsKey = (teacher: string) => ['n', teacher];
 /** The mailboxes by their number of samples. */
 const rankKey = (label: Label, samples: number, teacher: string) => ['c', label, samples, teacher];
@@ -92,6 +94,9 @@ const queries: CommandTable<View, ModelQuery, ModelAnswers> = {
     return { isRestart, added, removedSerials: removed.map(({ value }) => value), position, isMore };
   },
 
+  sources: (view, { teacher, label }) =>
+    view.range<string>({ prefix: inferredFrom(teacher, label), limit: samplesPerMailboxMax }).map(({ value }) => value),
+
   teachers: (view) =>
     view
       .range<PerLabel>({ prefix: ['n'], limit: 2 * samplesPerLabelMax })
@@ -121,12 +126,13 @@ function learn(turn: Turn, head: HeadRow, sample: OfferedSample): keyof ModelAns
   if (digest === undefined || kept.some((each) => each.label === label))
     return replaced.length > 0 ? 'corrected' : 'known';
   const displaced = teacherToDisplace(turn, head, sample);
-  if (displaced !== null) removeOldest(turn, head, byTeacher(displaced, label));
+  if (displaced !== null) removeOldest(turn, head, displaced, label);
   const serial = ++head.serial;
   turn.put(sampleKey(serial), { label, teacher, tokens, digest } satisfies SampleRow);
   turn.put(digestKey(digest), [serial, label, atMs] satisfies DigestRow);
   turn.put([...byLabel(label), serial], serial);
   turn.put([...byTeacher(teacher, label), serial], serial);
+  if (sample.source !== undefined) turn.put([...inferredFrom(teacher, label), serial], sample.source);
   count(turn, head, sample, 1);
   return isCorrection ? 'corrected' : 'learned';
 }
@@ -168,8 +174,10 @@ function rank(turn: Turn, label: Label, samples: number, teacher: string): void 
   if (samples > 0 && teacher !== operator) turn.put(rankKey(label, samples, teacher), null);
 }
 
-function removeOldest(turn: Turn, head: HeadRow, prefix: readonly string[]): void {
-  remove(turn, head, turn.range<number>({ prefix, limit: 1 })[0]!.value);
+function removeOldest(turn: Turn, head: HeadRow, teacher: string, label: Label): void {
+  const [inferred] = turn.range({ prefix: inferredFrom(teacher, label), limit: 1 });
+  const { key } = inferred ?? turn.range({ prefix: byTeacher(teacher, label), limit: 1 })[0]!;
+  remove(turn, head, Number(key[3]));
 }
 
 function remove(turn: Turn, head: HeadRow, serial: number): void {
@@ -178,6 +186,7 @@ function remove(turn: Turn, head: HeadRow, serial: number): void {
   turn.delete(digestKey(row.digest));
   turn.delete([...byLabel(row.label), serial]);
   turn.delete([...byTeacher(row.teacher, row.label), serial]);
+  turn.delete([...inferredFrom(row.teacher, row.label), serial]);
   count(turn, head, row, -1);
   turn.put(removalKey(++head.removals), serial);
   if (head.removals > removalsKept) turn.delete(removalKey(head.removals - removalsKept));

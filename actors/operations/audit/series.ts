@@ -23,7 +23,7 @@ const batchActions: ReadonlySet<string> = new Set([
   ...['mailbox-sync-state', 'mailbox-sync-link', 'mailbox-sync-origins', 'mailbox-sync-digests'],
   ...['mailbox-sync-append', 'mailbox-sync-update', 'mailbox-sync-remove'],
   ...['mailbox-adopt-uids', 'mailbox-adopt-uidnext', 'mailbox-purge-deleted'],
-  ...['spam-train', 'spam-train-folder', 'reports-import', 'drain-status', 'replica-rebuild'],
+  ...['spam-train', 'spam-train-folder', 'spam-train-mailbox', 'reports-import', 'drain-status', 'replica-rebuild'],
 ]);
 
 /** The first page of each search has a record of its own. The later ones are folded if their query and scope are the same. */

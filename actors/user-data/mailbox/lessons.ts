@@ -5,6 +5,7 @@
  */
 import type { BodyRef } from '../../../runtime/actor/actor.ts';
 import { type Lesson, spamLessons } from '../../inbound/spam-lessons/protocol.ts';
+import { useByName } from './folder-names.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
 import { rootId } from './rows.ts';
 
@@ -17,12 +18,6 @@ type Meaning = Pick<Lesson, 'label' | 'isImplied'>;
 
 const lessonsPerCommandMax = 200;
 const impliedHam: Meaning = { label: 'ham', isImplied: true };
-
-/** Clients that ignore special uses create such folders. Deleting spam into one of them must not teach that it is wanted. */
-const usesByName: ReadonlyMap<string, string> = new Map([
-  ...['junk', 'spam', 'junk e-mail', 'junk email'].map((name) => [name, '\\Junk'] as const),
-  ...['trash', 'deleted items', 'deleted messages'].map((name) => [name, '\\Trash'] as const),
-]);
 
 export function meaningOfTransfer(box: OpenMailbox, from: OpenFolder, to: OpenFolder): Meaning | null {
   const [source, target] = [useOf(box, from), useOf(box, to)];
@@ -48,6 +43,6 @@ export function teach({ turn }: OpenMailbox, meaning: Meaning | null, bodies: re
 
 /** A subfolder has the use of its parent. */
 function useOf(box: OpenMailbox, { row }: OpenFolder): string | null {
-  const own = row.specialUse ?? usesByName.get(row.name.toLowerCase()) ?? null;
+  const own = row.specialUse ?? useByName(row.name);
   return own !== null || row.parentId === rootId ? own : useOf(box, box.folder(row.parentId));
 }

@@ -23,6 +23,7 @@ const noneImported = {
   foldersCreated: 0,
   subscribed: 0,
   skipped: [],
+  training: { spam: 0, ham: 0, correspondents: 0, unreadable: 0, error: null },
 };
 
 void describe('mailbox list, show, import, export', () => {
@@ -120,7 +121,8 @@ void describe('mailbox list, show, import, export', () => {
     ];
     await writeFile(path, entries.join(''));
     const words = ['mailbox', 'import', 'bob@x.example', path, '--folder', 'Old/2025'];
-    assert.deepEqual(await world.json(words), { ...noneImported, imported: 4, subscribed: 2 });
+    const training = { ...noneImported.training, ham: 3 };
+    assert.deepEqual(await world.json(words), { ...noneImported, imported: 4, subscribed: 2, training });
     assert.deepEqual(await world.json(words), { ...noneImported, repeated: 4 });
     const rows = await world.json(['mailbox', 'list', 'bob@x.example', '--folder', 'Old/2025']);
     assert.deepEqual(

@@ -58,6 +58,7 @@ interface Endpoints {
   'account-enable': typeof account.accountEnable;
   'account-end': typeof lifeCycle.accountEnd;
   'account-invite': typeof accountInvite;
+  'account-list': typeof account.accountList;
   'account-offboard': typeof lifeCycle.accountOffboard;
   'account-passwd': typeof account.accountPasswd;
   'account-remove': typeof account.accountRemove;
@@ -183,6 +184,8 @@ interface Endpoints {
   'shared-show': typeof rights.sharedShow;
   'spam-reset': typeof spam.spamReset;
   'spam-status': typeof spam.spamStatus;
+  'spam-train-folder': typeof spam.spamTrainFolder;
+  'spam-train-mailbox': typeof spam.spamTrainMailbox;
   /** Spelled out, because the module's types conflict with those of the DOM. */
   status: {
     readonly input?: object;

@@ -12,7 +12,7 @@ const syncing = ['state', 'link', 'origins', 'digests', 'append', 'update', 'rem
 const mailbox = [...reading, ...writing, ...syncing, 'adopt-uids', 'adopt-uidnext'].map((verb) => `mailbox-${verb}`);
 
 export const mailRules: Rules = {
-  ...rule(mailbox, byAccount),
+  ...rule([...mailbox, 'spam-train-mailbox'], byAccount),
   // Without an address it covers all mailboxes and names no domain, which closes it to a caller that is limited to domains.
   ...rule<{ address: string | null }>('mailbox-purge-deleted', {
     scope: 'named',

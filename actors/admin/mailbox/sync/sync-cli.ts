@@ -51,6 +51,7 @@ export const mailboxSyncCli: readonly CliRow[] = [
         summary: 'delete copies of messages that the source no longer has; other mail is never deleted',
       },
       { flags: '--again', summary: 'also copy messages that were copied before and then deleted or moved here' },
+      { flags: '--no-train', summary: 'do not teach the spam filter from the mailbox afterwards' },
       { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],
     examples: [

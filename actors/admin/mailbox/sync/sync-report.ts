@@ -2,6 +2,7 @@
 import { type ErrorData, OperationError, refused } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { formatCount, formatPlural, safeText } from '../../../../runtime/cli/units.ts';
+import { describeTraining, type Training } from '../../spam/mailbox-training-cli.ts';
 
 /** Without --json, the notes of an account stop here. */
 const notesShownMax = 50;
@@ -49,6 +50,8 @@ interface AccountFacts extends Readonly<Changes> {
 
 export interface AccountReport extends AccountFacts, Counts {
   readonly isComplete: boolean;
+  /** Absent if the spam filter was not asked to learn. */
+  readonly training?: Training;
 }
 
 export function accountReport(facts: AccountFacts, requiresScripts: boolean): AccountReport {
@@ -75,6 +78,7 @@ export async function printReports(cli: Cli, accounts: readonly AccountReport[])
   else if (onlyError === null || accounts.some(({ folders, copied }) => folders.length + copied > 0)) {
     for (const account of accounts) printNotes(cli, account, onlyError === null);
     await printCounts(cli, accounts);
+    for (const line of describeTraining(accounts.flatMap(({ training }) => training ?? []))) await cli.io.out(`${line}\n`);
     for (const { address, warnings } of accounts) {
       for (const text of warnings) cli.note(safeText(`Warning: ${address}: ${text}`), [warnings]);
     }

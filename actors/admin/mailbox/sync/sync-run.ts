@@ -5,6 +5,7 @@ import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
+import { trainFromMailbox } from '../../spam/mailbox-training-cli.ts';
 import { connect } from './imap-source.ts';
 import { downloadScripts } from './sieve-source.ts';
 import { isLoginFailure, type Server } from './source.ts';
@@ -35,7 +36,11 @@ export async function runSync(cli: Cli, input: Input): Promise<void> {
       cli.note(text, [text]);
     },
   };
-  const reports = await mapBounded(accounts, parallel, (account) => syncAccount(cli, account, options));
+  const reports = await mapBounded(accounts, parallel, async (account) => {
+    const report = await syncAccount(cli, account, options);
+    if (input.switch('train') === false || report.here === 0) return report;
+    return { ...report, training: await trainFromMailbox(cli, account.address) };
+  });
   progress.end();
   await printReports(cli, reports);
 }

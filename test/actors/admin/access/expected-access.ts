@@ -60,7 +60,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      mailbox-sync-remove mailbox-adopt-uids mailbox-adopt-uidnext mailbox-restore mailbox-restore-account mailbox-restore-folders
      mailbox-search mailbox-restore-begin mailbox-restore-holding mailbox-restore-protection
      mailbox-kept mailbox-kept-totals mailbox-identities mailbox-undelete mailbox-purge-deleted mailbox-verify-step mailbox-repair objects-repair
-     spam-train spam-train-folder spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
+     spam-train spam-train-folder spam-train-mailbox spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
      store-key-add store-key-keep store-reencrypt objects-claim
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
      backup-first-rows backup-changes backup-changed-rows backup-locate backup-places

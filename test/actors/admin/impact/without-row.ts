@@ -81,7 +81,7 @@ export const testedElsewhere: readonly TestedElsewhere[] = [
 const indirect: Reasons = {
   endpoint: {
     'Changes spam scores, or ends an exemption from the checks':
-      'spam-train, spam-train-folder, spam-reset, allow-remove',
+      'spam-train, spam-train-folder, spam-train-mailbox, spam-reset, allow-remove',
     'Sends later mail to the relay host, which may not know the address': 'account-switch',
     'Changes the source addresses of mail and their daily volume': 'pool-set, pool-reset, pool-warm-up',
   },

@@ -66,3 +66,16 @@ void test('the addresses that were not written to for longest make room, and all
   actor.advance(731 * dayMs);
   assert.deepEqual([actor.rows(), actor.timers.size], [[], 0]);
 });
+
+void test('an address from earlier mail expires by the date of that mail, which neither shortens nor exceeds its time', () => {
+  const actor = new BenchCore().bench(correspondents.ref('ann'));
+  const digests = ['old', 'current', 'future'];
+  const kept = () => digests.filter((digest) => actor.query({ kind: 'has', digest }));
+  actor.ask({ kind: 'remember', digests: ['current'] });
+  actor.ask({ kind: 'remember', digests, sentMs: [-700, -700, 700].map((days) => actor.nowMs + days * dayMs) });
+  assert.deepEqual(kept(), digests);
+  actor.advance(31 * dayMs);
+  assert.deepEqual(kept(), ['current', 'future']);
+  actor.advance(700 * dayMs);
+  assert.deepEqual(kept(), []);
+});

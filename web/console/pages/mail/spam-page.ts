@@ -9,6 +9,7 @@ import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { askForm, muted, rowButton, twoLines } from '../parts.ts';
 import { editSetting, type Setting } from '../settings/setting-table.ts';
+import { askTraining } from './spam-training.ts';
 
 type Named = readonly [key: string, name: string, summary: string];
 
@@ -103,12 +104,20 @@ const forget = (address: string | null) =>
   });
 
 function Classifier({ settings }: { readonly settings: unknown }): VNode<any> {
-  const mayReset = useMay()('spam-reset');
+  const may = useMay();
+  const mayReset = may('spam-reset');
+  // Without the permissions of `spam-train-folder`, a mailbox teaches only its correspondents.
+  const mayTrain = may('spam-train-mailbox') && may('spam-train-folder') && may('account-list');
   const load = useLoad(() => call('spam-status', {}), [settings]);
   const reset = (address: string | null) => () => forget(address).then(load.reload);
+  const train = () => askTraining().then(load.reload);
+  const actions = mayReset && [
+    mayTrain && load.value?.isOn && h(Button, { isSmall: true, onClick: train }, 'Train from mailboxes'),
+    h(Button, { isSmall: true, onClick: reset(null) }, 'Reset'),
+  ];
   return h(
     Card,
-    { title: 'Classifier', actions: mayReset && h(Button, { isSmall: true, onClick: reset(null) }, 'Reset') },
+    { title: 'Classifier', actions },
     loaded(load, ({ isOn, isTrained, samplesMin, spam, ham, lessons, topAccounts }) => {
       const learning = `Learning. It needs ${formatNumber(samplesMin)} samples of each kind.`;
       const samples = ({ stored, shared }: typeof spam): string =>
