@@ -168,6 +168,7 @@ void describe(
       const reports = await sync('', ...words);
       assert.ok(sum(reports, 'copied') > 0 && sum(reports, 'copied') < total);
       assert.deepEqual([sum(reports, 'onSource'), sum(reports, 'here')], [total, total]);
+      assert.ok(reports.some(({ training }) => training !== undefined && training.ham > 0));
 
       for (const [i, of] of movers.entries()) {
         assert.deepEqual(await mbsync(imapsPort, of), { files: cached[i]!.files, transfers: 0 });

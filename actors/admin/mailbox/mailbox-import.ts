@@ -120,7 +120,10 @@ export const mailboxImportCli: readonly CliRow[] = [
       if (trains && report.total.imported + report.total.repeated > 0) {
         const readFromUid = lacksFlags ? before?.folders.find(({ name }) => name === 'INBOX')?.uidNext : null;
         if (!isUnwantedInInbox(path, folders)) report.training = await trainFromMailbox(cli, address, readFromUid);
-        else cli.note('The spam filter was not trained: the name of the source suggests spam or trash, but its mail went to INBOX.');
+        else
+          cli.note(
+            'The spam filter was not trained: the name of the source suggests spam or trash, but its mail went to INBOX.',
+          );
       }
 
       await report.print(cli);

@@ -19,7 +19,11 @@ const none: MailboxCounts = { spam: 0, ham: 0, correspondents: 0, unreadable: 0 
 const generalErrors = ['notAllowed', 'classifierOff', 'featureOff', 'unknownCommand'];
 
 /** Returns a failure instead of throwing it, because the mail is imported all the same. */
-export async function trainFromMailbox(cli: Cli, address: string, readFromUid: number | null = null): Promise<Training> {
+export async function trainFromMailbox(
+  cli: Cli,
+  address: string,
+  readFromUid: number | null = null,
+): Promise<Training> {
   try {
     return await cli.node.call(spamTrainMailbox, { address, readFromUid });
   } catch (error) {
@@ -79,7 +83,8 @@ export async function trainFromMailboxes(cli: Cli, input: Input): Promise<void> 
 async function activeAccounts(cli: Cli, domain: string | null): Promise<string[]> {
   const addresses: string[] = [];
   for await (const { accounts } of pages(cli, accountList, { domain, limit: 500 })) {
-    for (const { address, state, messages } of accounts) if (state === 'active' && messages > 0) addresses.push(address);
+    for (const { address, state, messages } of accounts)
+      if (state === 'active' && messages > 0) addresses.push(address);
   }
   return addresses;
 }

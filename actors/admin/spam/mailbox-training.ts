@@ -146,7 +146,9 @@ async function readStart({ context, counts }: Run, { body }: Message, length: nu
 async function learnCorrespondents(run: Run, sent: readonly Message[]): Promise<void> {
   const { context, mailboxId, counts } = run;
   const sinceMs = context.clock.nowMs() - (correspondentsKeptDays - 1) * dayMs;
-  const recent = sent.filter((each) => each.internalDateMs > sinceMs).sort((a, b) => b.internalDateMs - a.internalDateMs);
+  const recent = sent
+    .filter((each) => each.internalDateMs > sinceMs)
+    .sort((a, b) => b.internalDateMs - a.internalDateMs);
   if (recent.length === 0) return;
 
   let headerReads = 0;

@@ -46,7 +46,8 @@ export const spamTrainCli: CliRow = {
     const kind = input.argumentOr('kind', null);
     const hasDomain = input.option('domain') !== null;
     if (input.flag('from-mailboxes')) {
-      if (kind !== null || input.option('folder') !== null) throw wrongUsage('--from-mailboxes takes no kind, path or --folder.');
+      if (kind !== null || input.option('folder') !== null)
+        throw wrongUsage('--from-mailboxes takes no kind, path or --folder.');
       if (hasDomain && input.option('account') !== null) throw wrongUsage('Give either --account or --domain.');
       return await trainFromMailboxes(cli, input);
     }

@@ -57,7 +57,9 @@ export type ModelCommand =
   /** Removes the samples of one teacher, or all if it is null. `removed` is the progress of a chain of turns. */
   | { readonly kind: 'forget'; readonly teacher: string | null; readonly removed?: number };
 
-export type ModelQuery = { readonly kind: 'changes'; readonly after: Position | null } | { readonly kind: 'teachers' }
+export type ModelQuery =
+  | { readonly kind: 'changes'; readonly after: Position | null }
+  | { readonly kind: 'teachers' }
   /** Lists the `source` of the samples that have one. Needs the level 0.3.0. */
   | { readonly kind: 'sources'; readonly teacher: string; readonly label: Label };
 

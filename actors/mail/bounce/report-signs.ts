@@ -21,7 +21,8 @@ const absence = phrasePattern(
    away until|from, i am ~ away, abwesen*, automatische antwort, réponse automatique, respuesta automática`,
 );
 /** The prefixes of RFC 3834 §3.1.5 and of common clients. */
-export const automaticSubject = /^(?:auto|auto[- ]?(?:reply|response)|automatic reply|out of (?:the )?office[a-z ]{0,12}) ?:/i;
+export const automaticSubject =
+  /^(?:auto|auto[- ]?(?:reply|response)|automatic reply|out of (?:the )?office[a-z ]{0,12}) ?:/i;
 
 const wordsOfNotice = ({ notice }: ReportParts): string => wordsOf(notice.slice(0, noticeCharactersMax));
 

@@ -97,4 +97,5 @@ const usesByName: ReadonlyMap<string, string> = new Map(
 );
 
 /** Returns the special use that one part of a name suggests. Imports, and clients that ignore RFC 6154, create such folders. */
-export const useByName = (part: string): string | null => usesByName.get(foldName(part).replace(/^inbox\./, '')) ?? null;
+export const useByName = (part: string): string | null =>
+  usesByName.get(foldName(part).replace(/^inbox\./, '')) ?? null;

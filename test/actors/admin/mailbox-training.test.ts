@@ -120,7 +120,9 @@ void test('mail that this server has filed teaches nothing', async () => {
 
 void test('correspondents are the outside recipients of recent mail that a person wrote', async (t) => {
   const sent = [
-    entry(`To: "Lee, Cy" <Cy@example.net>,\n bob@${domain}\nCc: team: dee@example.net;\nBcc: broken@, fay@example.net\n`),
+    entry(
+      `To: "Lee, Cy" <Cy@example.net>,\n bob@${domain}\nCc: team: dee@example.net;\nBcc: broken@, fay@example.net\n`,
+    ),
     entry('To: old@example.net\n', 800),
     entry('To: a@example.net\nAuto-Submitted: auto-replied\n'),
     entry('To: b@example.net\nSubject: Automatic reply: Prize\n'),
@@ -161,7 +163,9 @@ void test('--no-train, a limited operator and spam.bayes=false leave the classif
 });
 
 void test('a failure of the training does not fail the import', async (t) => {
-  const failure = t.mock.method(MailboxSampler.prototype, 'spam', () => Promise.reject(refused('testDied', 'It died.')));
+  const failure = t.mock.method(MailboxSampler.prototype, 'spam', () =>
+    Promise.reject(refused('testDied', 'It died.')),
+  );
   const said = await world.cli(['mailbox', 'import', address, await fileTree(t, { 'Junk.mbox': entry() })]);
   assert.equal(said.status, 0);
   assert.match(said.text, /^1 imported.*testDied.*spam train --from-mailboxes/s);

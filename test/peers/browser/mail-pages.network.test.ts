@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';
 import { dmarcRecord, dmarcSample } from '../../support/report-samples.ts';
+import { mboxAbout } from '../../support/spam-samples.ts';
 import { enterOwnNetwork } from '../own-network.ts';
 import { button, counts, navigationLink, open, rowsOf, shows, startWorld, submit, type World } from './pages/world.ts';
 import { checkPage, openTab, type Tab } from './support/browser.ts';
@@ -79,7 +80,7 @@ async function useShared({ page, tab }: World): Promise<void> {
   await check(tab, 'shared');
 }
 
-async function useSpam({ page, tab, node, accepting }: World): Promise<void> {
+async function useSpam({ page, tab, node, accepting, directory }: World): Promise<void> {
   // The mail server of this test speaks no ClamAV.
   await node.admin('settings-set', { key: 'clamav.address', value: `127.0.0.1:${accepting.port}` });
   await open(page, 'Spam');
@@ -89,6 +90,14 @@ async function useSpam({ page, tab, node, accepting }: World): Promise<void> {
   await shows(rowsOf(page, 'Defences'), 'Unreachable');
   await check(tab, 'spam');
   await node.admin('settings-set', { key: 'clamav.address', value: null });
+
+  const mbox = join(directory, 'pills.mbox');
+  writeFileSync(mbox, mboxAbout('pills', 3));
+  equal((await node.cli(['mailbox', 'import', bob, mbox, '--folder', 'Junk', '--no-train'])).status, 0);
+  await button(page, 'Train from mailboxes').click();
+  await submit(page, 'Train');
+  await shows(page, /^Learned 3 spam/);
+  await shows(rowsOf(page, 'Accounts that teach most'), bob);
 }
 
 async function useDmarc({ page, tab, node, directory }: World): Promise<void> {
@@ -159,7 +168,7 @@ async function checkRoles({ browser, node }: World): Promise<void> {
       if (!isOpen) continue;
       await open(page, title);
       await counts(page.locator('.loading'), 0);
-      if (domains === null) equal(await button(page, /^(Add|Edit|End|Renew|Reset)/).count(), 0, title);
+      if (domains === null) equal(await button(page, /^(Add|Edit|End|Renew|Reset|Train)/).count(), 0, title);
       else doesNotMatch(await page.getByRole('main').innerText(), /other\.example/, title);
     }
     deepEqual(errors, [], role);

@@ -78,7 +78,8 @@ export async function printReports(cli: Cli, accounts: readonly AccountReport[])
   else if (onlyError === null || accounts.some(({ folders, copied }) => folders.length + copied > 0)) {
     for (const account of accounts) printNotes(cli, account, onlyError === null);
     await printCounts(cli, accounts);
-    for (const line of describeTraining(accounts.flatMap(({ training }) => training ?? []))) await cli.io.out(`${line}\n`);
+    for (const line of describeTraining(accounts.flatMap(({ training }) => training ?? [])))
+      await cli.io.out(`${line}\n`);
     for (const { address, warnings } of accounts) {
       for (const text of warnings) cli.note(safeText(`Warning: ${address}: ${text}`), [warnings]);
     }

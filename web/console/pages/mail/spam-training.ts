@@ -30,7 +30,11 @@ function Training({ onClose }: { readonly onClose: () => void }): VNode<any> {
   return h(
     FormDialog,
     { title: 'Train from mailboxes?', submitLabel: 'Train', onSubmit, onClose },
-    h('p', null, 'Learns spam from Junk, wanted mail from what was read, answered or filed, and correspondents from Sent.'),
+    h(
+      'p',
+      null,
+      'Learns spam from Junk, wanted mail from what was read, answered or filed, and correspondents from Sent.',
+    ),
     h('p', null, 'No message is changed, and none is learned twice. Keep this page open until the training ends.'),
     progress !== null && h('progress', { 'aria-label': 'Mailboxes read', ...progress }),
   );
@@ -41,7 +45,8 @@ async function activeAccounts(): Promise<string[]> {
   let after: Args<'account-list'>['after'] = null;
   do {
     const page: Answer<'account-list'> = await call('account-list', { domain: null, after, limit: 500 });
-    for (const { address, state, messages } of page.accounts) if (state === 'active' && messages > 0) addresses.push(address);
+    for (const { address, state, messages } of page.accounts)
+      if (state === 'active' && messages > 0) addresses.push(address);
     after = page.next;
   } while (after !== null);
   return addresses;
