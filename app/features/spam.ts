@@ -24,9 +24,12 @@ export default {
     'spam.read': { summary: 'See the state of the spam classifier', roles: ['observer'] },
     'spam.write': { summary: 'Train, test and reset the spam classifier' },
   },
-  words: { spam: { task: 'mailboxes', summary: 'Manage the spam classifier' } },
+  words: { spam: { task: 'mailboxes', summary: 'Manage the spam classifier and the DNS block lists' } },
   commands: async () => (await import('../../actors/admin/spam/spam-cli.ts')).spamCli,
-  endpoints: async () => (await import('../../actors/admin/spam/spam-admin.ts')).spamAdmin,
+  endpoints: async () => [
+    ...(await import('../../actors/admin/spam/spam-admin.ts')).spamAdmin,
+    ...(await import('../../actors/admin/spam/lists-admin.ts')).listsAdmin,
+  ],
   async topics() {
     const { announcedKeys } = await import('../topics.ts');
     const lessons = await import('../../actors/inbound/spam-lessons/protocol.ts');

@@ -85,7 +85,12 @@ export interface Confirmation {
 /** Asks a person to type a word, and returns true if the command may go on. Without a terminal, it reads no input. */
 export async function confirm(io: CliIo, { question, word, withoutTerminal }: Confirmation): Promise<boolean> {
   if (!io.isInTerminal) return withoutTerminal === 'proceed';
+  return (await askLine(io, question)) === word;
+}
+
+/** Returns the line that a person types in the terminal, or null if the input ends. It closes standard input. */
+export async function askLine(io: CliIo, question: string): Promise<string | null> {
   io.err(`${question} `);
-  for await (const chunk of io.stdin) return Buffer.from(chunk).toString('utf8').trim() === word;
-  return false;
+  for await (const chunk of io.stdin) return Buffer.from(chunk).toString('utf8').trim();
+  return null;
 }

@@ -64,10 +64,13 @@ void test('setup can be repeated before and after the start, doctor accepts its 
     /https:\/\/mx1\.example\.org\/console .* --origin https:\/\/mx1\.example\.org /,
   );
   dns.zone.set('MX example.org', ['10 old.example.org']);
-  const repeat = ['setup', ann, '--data', dataDir, '--no-acme', imaps, await loopback('mesh'), ...off];
+  dns.zone.set('A test.multi.surbl.org', ['127.0.0.254']);
+  const lists = ['--block-lists=surbl,spamcop', '--accept-terms'];
+  const repeat = ['setup', ann, '--data', dataDir, '--no-acme', imaps, await loopback('mesh'), ...off, ...lists];
   const onLiveDomain = expectDone(await runCommand(nodeProgram(), [programPath, ...repeat]), 'setup').toString();
   assert.match(onLiveDomain, /_domainkey[^]*receives mail at old\.example\.org.*migrating\.md.*stays local/);
   assert.doesNotMatch(onLiveDomain, /IN MX|v=spf1/);
+  assert.match(onLiveDomain, /Changed .*block list surbl\n[^]*note: SpamCop failed its test/);
   dns.zone.delete('MX example.org');
   const edited = readFileSync(file, 'utf8');
   assert.match(edited, /# my note/);

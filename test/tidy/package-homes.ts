@@ -55,6 +55,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
     'actors/delivery/routing/redirect.ts',
     'actors/delivery/reports/domains.ts',
     'actors/inbound/inspect/spam-rules.ts',
+    'actors/inbound/inspect/uribl/domains.ts',
   ],
   unpdf: 'actors/user-data/search/attachments/pdf.ts',
   uplot: 'web/console/chart.ts',

@@ -46,8 +46,10 @@ async function spamAdvice(node: RunningNode): Promise<Finding[]> {
   });
   const findings: Finding[] = [];
   if ((await node.cluster())?.dnsbl === '') {
-    const fix = 'choose a list, read its terms, and run "ringpost set spam.dnsbl ZONE"; see docs/mail/spam.md';
-    findings.push(advice('noDnsbl', 'no DNS block list is set, so known sources of spam are not recognized', fix));
+    const fix = 'choose from "ringpost spam lists", and run "ringpost spam enable-list NAME"';
+    findings.push(
+      advice('noDnsbl', 'no DNS block list of servers is set, so known sources of spam are not recognized', fix),
+    );
   }
   if (classifier?.isOn === true && !classifier.isTrained) {
     const what = `the spam classifier needs ${classifier.samplesMin} spam and as many wanted messages before it judges content`;

@@ -45,6 +45,7 @@ export const doctorCluster = adminRow({
       relay: settings['relay']?.value ?? '',
       usesAcme: settings['acme.enabled']?.value === 'true',
       dnsbl: visibleSetting(context, 'spam.dnsbl', settings['spam.dnsbl']?.value ?? ''),
+      uribl: visibleSetting(context, 'spam.uribl', settings['spam.uribl']?.value ?? ''),
     };
   },
 });

@@ -4,7 +4,7 @@
  */
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
 import type { SettingReader } from '../../base/live-settings.ts';
-import { dnsListsOf } from '../../inbound/inspect/client/dns-list.ts';
+import { dnsListsOf, listSettings } from '../../inbound/inspect/client/dns-list.ts';
 import type { Impact, NoImpact } from '../../operations/impacts/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { planChange, setBack, valueInWords } from './planned-change.ts';
@@ -99,12 +99,14 @@ const fixedRisks: readonly Risk[] = [
   equal('smtp.bareLineEnds', 'refuse', 'mail from programs that end lines wrongly bounces'),
   enforced(sweeping(below('spam.rejectScore', 5, 'much wanted mail is refused as spam'))),
   enforced(below('spam.junkScore', 2, 'much wanted mail goes to Junk or the quarantine, where it may expire')),
-  enforced({
-    keys: ['spam.dnsbl', 'spam.rejectScore'],
-    applies: (after) =>
-      dnsListsOf(after('spam.dnsbl')).some(({ weight }) => weight >= (Number(after('spam.rejectScore')) || Infinity)),
-    result: 'one listing alone reaches spam.rejectScore, so a list that answers wrongly refuses all mail',
-  }),
+  ...listSettings.map((key) =>
+    enforced({
+      keys: [key, 'spam.rejectScore'],
+      applies: (after) =>
+        dnsListsOf(after(key)).some(({ weight }) => weight >= (Number(after('spam.rejectScore')) || Infinity)),
+      result: 'one listing alone reaches spam.rejectScore, so a list that answers wrongly refuses all mail',
+    }),
+  ),
   ...['connections', 'messages', 'unknownRecipients'].map((name) =>
     enforced(below(`inbound.${name}PerMinuteMax`, 10, 'mail from busy servers is deferred')),
   ),

@@ -11,7 +11,9 @@ export function setupCli(parts: () => Promise<SetupParts>): CliRow {
     details:
       'Saves the host name and the listeners (ports 25, 465, 587, 993, 443, 80 for ACME and 2580 for other nodes) in the ' +
       'configuration file, turns on encryption at rest and automatic certificates, and creates the domain, its DKIM keys and the account. It does not ' +
-      'start the node. It uses the network only to look up the MX record, and warns if the domain already has a mail server.\n\n' +
+      'start the node. It looks up the MX record, and warns if the domain already has a mail server.\n\n' +
+      'In a terminal, the first run offers DNS block lists with their terms, and goes on without them after two minutes. It tests ' +
+      'those that you choose, and turns on those that pass.\n\n' +
       'The key for encryption is created in /etc/ringpost/keys/store.key for the installed node, and otherwise beside the data ' +
       'directory. Keep a copy of it.\n\n' +
       "Automatic certificates come from Let's Encrypt unless you set acme.directory. By using them you accept its Subscriber " +
@@ -26,6 +28,12 @@ export function setupCli(parts: () => Promise<SetupParts>): CliRow {
       { flags: '--key-file <file>', summary: 'key for encryption at rest; it is created if it does not exist' },
       { flags: '--no-encryption', summary: 'create no key, and store mail unencrypted' },
       { flags: '--password-stdin', summary: 'read the password from standard input instead of generating one' },
+      {
+        flags: '--block-lists <names>',
+        summary: 'DNS block lists to turn on, e.g. spamhaus-zen,spamhaus-dbl,surbl, or none',
+      },
+      { flags: '--accept-terms', summary: 'accept the terms of the providers of --block-lists' },
+      { flags: '--dqs-key-file <file>', summary: 'file with your key for the Data Query Service of Spamhaus' },
       dataOption,
       ...configOptions,
       { flags: '--json', summary: 'print JSON for scripts' },

@@ -13,6 +13,7 @@ import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
 import { clientListeners, type MailConfig } from '../../base/config/config.ts';
 import { formatZone } from '../dns/dns.ts';
 import type { setupAccount, setupSettings } from './setup-admin.ts';
+import type { ListOutcome } from './setup-lists.ts';
 import type { SettingCatalogue } from '../../base/settings/protocol.ts';
 
 export interface SetupFacts {
@@ -22,6 +23,7 @@ export interface SetupFacts {
   /** The published MX records of the domain. Null if DNS did not answer. */
   readonly mx: readonly string[] | null;
   readonly changedKeys: readonly string[];
+  readonly blockLists: readonly ListOutcome[];
   readonly settings: Awaited<ReturnType<typeof setupSettings.handle>>;
   readonly account: Awaited<ReturnType<typeof setupAccount.handle>>;
 }
@@ -57,6 +59,7 @@ export function setupReport(input: Input, program: Program, facts: SetupFacts) {
     meshAddress,
     certificates: certificatesOf(facts),
     encryption: encryptionOf(config),
+    blockLists: facts.blockLists,
     changed: { keys: changedKeys, settings: settings.changed, domain: isDomainNew, account: isAccountNew },
     isRunning: facts.isRunning,
     needsRestart: facts.isRunning && changedKeys.length > 0,
@@ -105,7 +108,7 @@ export function encryptionOf({ data, store }: MailConfig) {
 type Command = (words: string) => string;
 
 function notesOf(
-  { config, settings, account }: SetupFacts,
+  { config, settings, account, blockLists }: SetupFacts,
   meshAddress: string | null,
   command: Command,
   catalogue: SettingCatalogue,
@@ -125,6 +128,9 @@ function notesOf(
       'nodes on other machines cannot reach this one. Before you add one, repeat this command with ' +
         '--set mesh.listen=:2580 --set mesh.advertise=HOST:2580',
     );
+  }
+  for (const { name, failure } of blockLists) {
+    if (failure !== null) notes.push(`${failure} To try again: ${command(`spam enable-list ${name}`)}`);
   }
   if (!account.isAccountNew) {
     notes.push(`the password is unchanged. To reset it: ${command(`account passwd ${shellQuoted(account.address)}`)}`);
@@ -167,7 +173,9 @@ function nextSteps(facts: SetupFacts, command: Command): string[] {
     `Encrypt backups with a key from "backup keygen": ${command('set backup.keyFile FILE')}`,
     `Schedule backups (docs/operate/backup-and-restore.md): ${command('set backup.target TARGET')}`,
     `Send alerts to an address outside this server: ${command('set alerts.email ADDRESS')}`,
-    `To catch more than obvious spam, choose a DNS block list: ${command('set spam.dnsbl ZONE')}`,
+    ...(facts.blockLists.some(({ failure }) => failure === null)
+      ? []
+      : [`To catch more spam, choose DNS block lists: ${command('spam lists')}`]),
     `Train the spam classifier with sorted mail, and repeat with ham: ${command('spam train spam FILE')}`,
     `To add a second and a third node, open the mesh port to them and run: ${command('token create')}`,
     url === null
@@ -182,6 +190,7 @@ export function formatSetup(report: SetupReport): string {
   const changes = [
     ...changed.keys,
     ...changed.settings,
+    ...report.blockLists.filter((list) => list.changed).map(({ name }) => `block list ${name}`),
     ...(changed.domain ? [`domain ${report.dns.domain}`] : []),
     ...(changed.account ? [`account ${report.address}`] : []),
   ];

@@ -1,7 +1,8 @@
 /**
  * The steps of `ringpost setup`.
  *
- *     check the input -> look up the MX -> store key -> save the keys -> settings -> acme.listen, if ACME is on -> domain -> account -> print
+ *     check the input -> look up the MX -> store key -> save the keys -> settings -> acme.listen, if ACME is on -> block lists
+ *       -> domain -> account -> print
  *
  * Each step does only what is missing, so repeating the command finishes an interrupted one. A running node makes the changes to the
  * cluster. Otherwise this process opens the data directory, without any listener or connection.
@@ -29,6 +30,7 @@ import { plannedNodeOf, publishedMx } from '../dns/dns.ts';
 import { doctorProcess } from '../doctor/doctor-admin.ts';
 import { localContext } from '../startup/first-account.ts';
 import { setupAccount, setupSettings } from './setup-admin.ts';
+import { type ChosenList, chooseLists, enableLists } from './setup-lists.ts';
 import { planSetup, type SetupPlan } from './setup-plan.ts';
 import { formatSetup, type SetupFacts, setupReport } from './setup-report.ts';
 import type { Catalogues } from '../admin-context.ts';
@@ -62,10 +64,12 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
   const { config } = plan.loaded;
   requireNoUnfinishedRestore(config.data);
   // A node that `init` has created has its saved settings until it is set up or started.
-  if (!holdsNode(config.data) || readFirstSettings(config.data).length > 0) {
+  const isFirst = !holdsNode(config.data) || readFirstSettings(config.data).length > 0;
+  if (isFirst) {
     const { requireNoBackups } = await import('../startup/lost-cluster.ts');
     await requireNoBackups({ config, settings: plan.settings, io: cli.io, tell: (text) => cli.note(text) });
   }
+  const lists = await chooseLists(cli, input, isFirst);
   const client = new AdminClient(config.data);
   try {
     const isRunning = await answers(client);
@@ -78,7 +82,7 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
     const storeKey = needsKey ? await unlockDirectory(config, surroundings) : undefined;
     const saved = saveKeys(plan.sources, config.data, plan.keys);
     const finish = async (call: Call): Promise<void> => {
-      const done = await changeCluster(call, plan, password, parts);
+      const done = await changeCluster(call, plan, { password, lists }, parts);
       const report = setupReport(input, parts, {
         ...done,
         isRunning,
@@ -100,7 +104,7 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
 async function changeCluster(
   call: Call,
   plan: SetupPlan<MailConfig>,
-  password: string | null,
+  { password, lists }: { readonly password: string | null; readonly lists: readonly ChosenList[] },
   { configSchema }: SetupParts,
 ): Promise<Omit<SetupFacts, 'isRunning' | 'file' | 'mx'>> {
   const { data } = plan.loaded.config;
@@ -109,9 +113,10 @@ async function changeCluster(
   const challenge = unsetOf(settings.acme.isEnabled ? challengeListener : new Map(), plan.loaded);
   const { changed: changedKeys } = saveKeys(plan.sources, data, challenge);
   const { config } = configSchema.load({ ...plan.sources, sets: [...(plan.sources.sets ?? []), ...setsOf(challenge)] });
+  const blockLists = await enableLists(call, lists);
   const node = plannedNodeOf(config);
   const account = await call(setupAccount, { address: plan.address.normalised, password, node });
-  return { config, settings, account, changedKeys };
+  return { config, settings, account, changedKeys, blockLists };
 }
 
 /** Fails for a running node that is too old for this command, before anything is changed. */

@@ -6,6 +6,7 @@ import { formatCount } from '../../../runtime/cli/units.ts';
 import { samplesMin } from '../../inbound/inspect/bayes/sharing.ts';
 import { labels } from '../../inbound/spam-lessons/protocol.ts';
 import { fileBatches } from './file-batches.ts';
+import { listsCli } from './lists-cli.ts';
 import { spamCheck, spamReset, spamStatus } from './spam-admin.ts';
 import { spamTrainCli } from './spam-train.ts';
 
@@ -61,6 +62,7 @@ export const spamCli: readonly CliRow[] = [
       await cli.print(answer, ({ removed }) => `Messages forgotten: ${formatCount(removed)}.`);
     },
   },
+  ...listsCli,
 ];
 
 async function* checked(cli: Cli, path: string, address: string | null) {

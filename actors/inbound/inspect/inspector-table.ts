@@ -29,6 +29,10 @@ export const inspectorTable = (...afterAuthentication: InspectorRow[]): readonly
     load: async (context) => (await import('./signals/inspector.ts')).signalsInspector(context),
   },
   {
+    isOn: (setting) => setting('spam.uribl') !== '',
+    load: async (context) => new (await import('./uribl/inspector.ts')).UriblInspector(context),
+  },
+  {
     isOn: (setting) => setting('spam.bayes') === 'true',
     load: async (context) => new (await import('./bayes/inspector.ts')).BayesInspector(context),
   },

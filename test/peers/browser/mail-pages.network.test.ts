@@ -88,7 +88,17 @@ async function useSpam({ page, tab, node, accepting, directory }: World): Promis
   await submit(page, 'Save', { Value: 'news@example.net partner.example.com' });
   await shows(rowsOf(page, 'Allow lists'), /^partner\.example\.com$/);
   await shows(rowsOf(page, 'Defences'), 'Unreachable');
+  await node.admin('settings-set', { key: 'spam.uribl', value: 'k3y0123456789.dbl.dq.spamhaus.net' });
+  await button(page, 'Edit Content signals').click();
+  await page.getByRole('dialog').getByLabel('State').selectOption('report');
+  await submit(page, 'Save', {});
+  await shows(rowsOf(page, 'Defences'), 'Report only');
+  await shows(rowsOf(page, 'DNS block lists'), '[redacted].dbl');
+  doesNotMatch(await page.getByRole('main').innerText(), /k3y/);
   await check(tab, 'spam');
+  await button(page, 'Turn off Spamhaus DBL').click();
+  await submit(page, 'Turn off', {});
+  await button(page, 'Turn on Spamhaus DBL').waitFor();
   await node.admin('settings-set', { key: 'clamav.address', value: null });
 
   const mbox = join(directory, 'pills.mbox');
@@ -168,7 +178,7 @@ async function checkRoles({ browser, node }: World): Promise<void> {
       if (!isOpen) continue;
       await open(page, title);
       await counts(page.locator('.loading'), 0);
-      if (domains === null) equal(await button(page, /^(Add|Edit|End|Renew|Reset|Train)/).count(), 0, title);
+      if (domains === null) equal(await button(page, /^(Add|Edit|End|Renew|Reset|Train|Turn)/).count(), 0, title);
       else doesNotMatch(await page.getByRole('main').innerText(), /other\.example/, title);
     }
     deepEqual(errors, [], role);

@@ -46,6 +46,7 @@ import type * as shared from '../../../actors/admin/shared/shared-admin.ts';
 import type { forwardList } from '../../../actors/admin/sieve/forward-list.ts';
 import type { accountInvite } from '../../../actors/admin/sign-in/invitation.ts';
 import type * as signIn from '../../../actors/admin/sign-in/sign-in-admin.ts';
+import type { spamListSet, spamLists } from '../../../actors/admin/spam/lists-admin.ts';
 import type * as spam from '../../../actors/admin/spam/spam-admin.ts';
 import type { traceAdmin } from '../../../actors/admin/status/trace.ts';
 import type * as suppression from '../../../actors/admin/suppression/suppression-admin.ts';
@@ -182,6 +183,8 @@ interface Endpoints {
   'shared-list': typeof shared.sharedList;
   'shared-revoke': typeof rights.sharedRevoke;
   'shared-show': typeof rights.sharedShow;
+  'spam-list-set': typeof spamListSet;
+  'spam-lists': typeof spamLists;
   'spam-reset': typeof spam.spamReset;
   'spam-status': typeof spam.spamStatus;
   'spam-train-folder': typeof spam.spamTrainFolder;

@@ -11,6 +11,10 @@ export interface DnsList {
   readonly weight: number;
 }
 
+/** The setting for lists of client addresses, and that for lists of domains. */
+export const listSettings = ['spam.dnsbl', 'spam.uribl'] as const;
+export type ListSetting = (typeof listSettings)[number];
+
 export type ListAnswer = 'listed' | 'notListed' | 'refused' | 'invalid';
 
 export const hiddenKey = '[redacted]';
@@ -19,7 +23,7 @@ const defaultWeight = 5;
 /** The name of an IPv6 query has 64 characters before the zone, and 253 in all. */
 const zoneCharactersMax = 189;
 const entryPattern = /^((?:[\w-]{1,63}\.)+[a-z][\w-]{0,62})\.?(?:=([^*]+))?(?:\*([+-]?\d{1,3}(?:\.\d)?))?$/;
-const octetPattern = String.raw`(\d+|\[[\d.;]+\])`;
+const octetPattern = String.raw`(&?\d+|\[[\d.;]+\])`;
 const filterPattern = new RegExp(`^(127)${String.raw`\.${octetPattern}`.repeat(3)}$`);
 
 /** Parses `ZONE[=REPLY][*WEIGHT]`. Returns null for anything else. */
@@ -32,23 +36,31 @@ export function parseDnsList(entry: string): DnsList | null {
   return { zone, filter, weight: Number(weight ?? defaultWeight) };
 }
 
-/** @param setting the value of `spam.dnsbl` */
+/** @param setting the value of `spam.dnsbl` or `spam.uribl` */
 export const dnsListsOf = (setting: string): DnsList[] =>
   setting.split(' ').flatMap((entry) => parseDnsList(entry) ?? []);
 
 /**
- * Hides the access keys in a zone, or in a value of `spam.dnsbl`. Providers put the key in a label before their own domain, in
+ * Hides the access keys in a zone, or in the value of a setting. Providers put the key in a label before their own domain, in
  * no common format, so every long label there counts as one.
  */
 export const withoutAccessKeys = (zones: string): string =>
   zones.replaceAll(/(?<![\w-])[\w-]{10,}(?=(?:\.[\w-]+){2})/g, hiddenKey);
 
 function rangesOf(octet: string): Range[] {
+  if (octet.startsWith('&')) return rangesOfMask(Number(octet.slice(1)));
+
   const ranges = octet.replace(/[[\]]/g, '').split(';');
   return ranges.map((range) => {
     const [, min, max = min] = /^(\d+)(?:\.\.(\d+))?$/.exec(range) ?? [];
     return [Number(min), Number(max)];
   });
+}
+
+/** Selects the values that have any bit of the mask. A combined list gives each of its parts one bit (§2.3). */
+function rangesOfMask(mask: number): Range[] {
+  if (mask < 1 || mask > 255) return [[Number.NaN, Number.NaN]];
+  return Array.from({ length: 256 }, (_, value): Range => [value, value]).filter(([value]) => (value & mask) !== 0);
 }
 
 /** Returns the name to look up: the reversed octets (§2.1) or nibbles (§2.4) of the address, then the zone. */
@@ -60,8 +72,11 @@ export function judgeAnswer({ filter }: Pick<DnsList, 'filter'>, records: readon
   // An expired list, or a resolver that rewrites NXDOMAIN, answers every query with the address of a web server.
   if (records.some((record) => !record.startsWith('127.'))) return 'invalid';
   // Lists answer so to public resolvers and beyond their free quota. A few use 127.0.0.1 for listings, which a filter can select.
+  // A list of domains answers 127.0.1.255 to every query for an address.
   const isRefusal = (record: string): boolean =>
-    record.startsWith('127.255.255.') || record === '127.0.0.255' || (record === '127.0.0.1' && !matches(record));
+    record.startsWith('127.255.255.') ||
+    record === '127.0.0.255' ||
+    (['127.0.0.1', '127.0.1.255'].includes(record) && !matches(record));
   const matches = (record: string): boolean =>
     record.split('.').every((octet, i) => filter?.[i]?.some(([min, max]) => min <= +octet && +octet <= max));
   if (records.some(isRefusal)) return 'refused';

@@ -9,7 +9,7 @@ import type { Answer } from '../../../base/dns/resolver.ts';
 import type { InspectorContext } from '../inspector-row.ts';
 import type { Inspector, Reason } from '../inspector.ts';
 import { WindowCounter } from '../window-counter.ts';
-import { type DnsList, dnsListsOf, judgeAnswer, queryName, withoutAccessKeys } from './dns-list.ts';
+import { type DnsList, dnsListsOf, judgeAnswer, type ListAnswer, queryName, withoutAccessKeys } from './dns-list.ts';
 
 export const waitMsMax = 2_000;
 const warnEveryMs = 600_000;
@@ -26,28 +26,49 @@ export const isPrivate = networkMatcher([
   'fe80::/10',
 ]);
 
-interface Lookup {
+export interface Lookup {
   readonly list: DnsList;
   /** Null while it is pending. */
   answer: Answer<string> | null;
 }
 
-export function dnsblInspector({ resolver, clock, log, setting }: InspectorContext): Inspector {
+const recordsOf = ({ answer }: Lookup): readonly string[] => (answer?.status === 'found' ? answer.records : []);
+
+export function resultOf(lookup: Lookup): ListAnswer | 'timeout' | 'error' {
+  if (lookup.answer === null) return 'timeout';
+  return lookup.answer.status === 'failed' ? 'error' : judgeAnswer(lookup.list, recordsOf(lookup));
+}
+
+/** Reasons reach traces, logs and the header of the message, so they have no access key. */
+export const detailOf = (lookup: Lookup): string =>
+  [withoutAccessKeys(lookup.list.zone), ...recordsOf(lookup)].join(' ');
+
+/** Returns a function that turns an unusable answer into a reason, and logs it once in 10 minutes per list. */
+export function failureReporter(
+  { clock, log }: InspectorContext,
+  check: string,
+): (lookup: Lookup, result: string) => Reason {
   const warnings = new WindowCounter(clock, warnEveryMs);
 
-  function reasonsOf({ list, answer }: Lookup): Reason[] {
-    const { weight } = list;
-    // Reasons reach traces, logs and the header of the message.
-    const zone = withoutAccessKeys(list.zone);
-    const records = answer?.status === 'found' ? answer.records : [];
-    const result = answer === null ? 'timeout' : answer.status === 'failed' ? 'error' : judgeAnswer(list, records);
-    if (result === 'notListed') return [];
-    const detail = [zone, ...records].join(' ');
-    if (result === 'listed') return [{ check: weight < 0 ? 'dnswl' : 'dnsbl', result, score: weight, detail }];
-    if (warnings.add(list.zone) === 1) {
-      log.warn({ zone, result, records }, 'a DNS list gave no usable answer; run "ringpost doctor --only dnsbl"');
+  return (lookup, result) => {
+    if (warnings.add(lookup.list.zone) === 1) {
+      const fields = { zone: withoutAccessKeys(lookup.list.zone), result, records: recordsOf(lookup) };
+      log.warn(fields, 'a DNS list gave no usable answer; run "ringpost doctor --only dnsbl"');
     }
-    return [{ check: 'dnsbl', result, detail }];
+    return { check, result, detail: detailOf(lookup) };
+  };
+}
+
+export function dnsblInspector(context: InspectorContext): Inspector {
+  const { resolver, clock, setting } = context;
+  const reportFailure = failureReporter(context, 'dnsbl');
+
+  function reasonsOf(lookup: Lookup): Reason[] {
+    const { weight } = lookup.list;
+    const result = resultOf(lookup);
+    if (result === 'notListed') return [];
+    if (result !== 'listed') return [reportFailure(lookup, result)];
+    return [{ check: weight < 0 ? 'dnswl' : 'dnsbl', result, score: weight, detail: detailOf(lookup) }];
   }
 
   return {

@@ -83,4 +83,20 @@ export const clientCheckSettings: SettingTable = {
       'Check the lists with "ringpost doctor --only dnsbl".',
     permission,
   },
+  'spam.uribl': {
+    is: {
+      ...listOf(
+        'lists as ZONE[=REPLY][*WEIGHT] with a weight of 0 or more, such as dbl.example.net or multi.example.net=127.0.0.&24*3',
+        20,
+        // With a negative weight, spam could lower its score by linking to a reputable site.
+        (entry) => ((parseDnsList(entry)?.weight ?? -1) < 0 ? null : entry.toLowerCase()),
+      ),
+      redact: withoutAccessKeys,
+    },
+    byDefault: '',
+    does:
+      'DNS lists in which the domains of senders and links are looked up. Each list adds its weight (default 5) to the spam ' +
+      'score at most once. "ringpost spam lists" shows well-known lists.',
+    permission,
+  },
 };

@@ -45,7 +45,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin observer',
     `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-clients doctor-filters doctor-lmtp doctor-relay
-     certificate-list spam-status dead-letters-list store-compact-state store-status
+     certificate-list spam-status spam-lists dead-letters-list store-compact-state store-status
      backup-status cluster-report cluster-status cluster-listeners drain-status
      objects-status objects-shards
      store-verify-progress operator-list operator-token-list role-list permission-list operator-session-list operator-second-factor-show`,

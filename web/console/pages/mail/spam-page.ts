@@ -3,13 +3,15 @@ import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { formatNumber } from '../../../common/format.ts';
 import { Badge, Card, Facts, Page } from '../../../common/layout.ts';
+import { Link } from '../../../common/router.ts';
 import { loaded, Notice } from '../../../common/states.ts';
 import { table } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
-import { askForm, muted, rowButton, twoLines } from '../parts.ts';
+import { askForm, muted, pathOf, rowButton, twoLines } from '../parts.ts';
 import { editSetting, type Setting } from '../settings/setting-table.ts';
 import { askTraining } from './spam-training.ts';
+import { BlockListCard } from './block-list-card.ts';
 
 type Named = readonly [key: string, name: string, summary: string];
 
@@ -22,7 +24,15 @@ const defences: readonly Named[] = [
   ['inbound.authentication', 'Sender authentication', 'Checks SPF, DKIM and DMARC.'],
   ['spam.junkScore', 'Score for Junk', 'From this score a message goes to Junk.'],
   ['spam.rejectScore', 'Score for refusal', 'From this score a message is refused.'],
-  ['spam.dnsbl', 'DNS block lists', 'Adds points for listed clients.'],
+  ['quarantine.spam', 'Quarantine for spam', 'Holds spam instead of filing it in Junk. Users get a digest.'],
+  [
+    'quarantine.viruses',
+    'Quarantine for viruses',
+    'Holds infected mail instead of refusing it. Needs a virus scanner.',
+  ],
+  ['spam.signals', 'Content signals', 'Adds points for signs of fraud, such as misleading links.'],
+  ['spam.dnsbl', 'Lists of servers', 'Adds points for clients on a DNS block list.'],
+  ['spam.uribl', 'Lists of domains', 'Adds points for senders and links on a DNS block list.'],
   ['greylist.enabled', 'Greylisting', 'Defers the first message of an unknown sender.'],
   ['spam.bayes', 'Classifier', 'Learns from the messages that users move to and from Junk.'],
   ['rspamd.url', 'rspamd', 'An external spam filter.'],
@@ -34,15 +44,56 @@ const allowLists: readonly Named[] = [
   ['inbound.allowClients', 'Servers', 'Networks that skip the spam score, greylisting, rate limits and DMARC.'],
 ];
 
+const onOrOff = [
+  { value: 'true', label: 'On' },
+  { value: 'false', label: 'Off' },
+];
+const signalStates = [
+  { value: 'on', label: 'On' },
+  { value: 'report', label: 'Report only' },
+  { value: 'off', label: 'Off' },
+];
+
+/** Offers a choice for a setting that is a switch, and a text field for any other. */
+function edit(setting: Setting & { readonly name: string }): Promise<unknown> {
+  const { key, name, text, does } = setting;
+  const options = key === 'spam.signals' ? signalStates : onOrOff;
+  if (!options.some(({ value }) => value === text)) return editSetting(setting);
+
+  return askForm({
+    title: name,
+    text: does,
+    submitLabel: 'Save',
+    fields: { value: { label: 'State', value: text, options } },
+    submit: ({ value }) => call('settings-set', { key, value }),
+  });
+}
+
 function stateCell({ key, text }: Setting, probes: Answer<'doctor-filters'>): ComponentChildren {
   if (/^(?:|0|false|off|none)$/.test(text)) return h(Badge, null, 'Off');
+  if (text === 'report') return h(Badge, { tone: 'warning' }, 'Report only');
+  // The entries may have access keys, which only the dialog shows.
+  if (key === 'spam.dnsbl' || key === 'spam.uribl') {
+    const count = new Set(text.split(' ').map((entry) => entry.split(/[=*]/)[0])).size;
+    return [h(Badge, { tone: 'good' }, 'On'), count === 1 ? ' 1 list' : ` ${count} lists`];
+  }
+
   const failure = probes.find((probe) => probe.setting === key && probe.failure !== null)?.failure;
   const badge = h(Badge, { tone: failure ? 'bad' : 'good' }, failure ? 'Unreachable' : 'On');
-  return twoLines([badge, ' ', text !== 'true' && h('code', null, text)], failure);
+  return twoLines([badge, ' ', text !== 'true' && text !== 'on' && h('code', null, text)], failure);
 }
 
 const entriesCell = ({ text }: Setting): ComponentChildren =>
-  /^(?:none)?$/.test(text) ? muted('None') : text.split(' ').map((entry) => h('div', null, entry));
+  /^(?:none)?$/.test(text) ? muted('Not set') : text.split(' ').map((entry) => h('div', null, entry));
+
+const otherAllowEntries = (): VNode<any> =>
+  h(
+    'p',
+    null,
+    'The allow entries of the server, domains and users are under ',
+    h(Link, { href: pathOf('lists') }, 'Block and allow'),
+    '. These two settings apply in addition.',
+  );
 
 export function SpamPage(): VNode<any> {
   const may = useMay();
@@ -55,6 +106,7 @@ export function SpamPage(): VNode<any> {
     h(
       Card,
       { title },
+      names === allowLists && otherAllowEntries(),
       loaded(load, (settings) =>
         h(
           'div',
@@ -67,8 +119,7 @@ export function SpamPage(): VNode<any> {
               {
                 title: 'Actions',
                 kind: 'actions',
-                cell: (row) =>
-                  may('settings-set') && rowButton('Edit', row.name, () => editSetting(row).then(load.reload)),
+                cell: (row) => may('settings-set') && rowButton('Edit', row.name, () => edit(row).then(load.reload)),
               },
             ],
             rows: names.flatMap(([key, name, summary]) =>
@@ -87,6 +138,7 @@ export function SpamPage(): VNode<any> {
     isLenient && h(Notice, { tone: 'warning' }, 'Enforcement is off, so spam and forged mail reach the inbox.'),
     may('settings-describe') && [
       card('Defences', defences, 'State', (row) => stateCell(row, probes.value ?? [])),
+      may('spam-lists') && h(BlockListCard, { settings: load.value, onChange: load.reload }),
       card('Allow lists', allowLists, 'Entries', entriesCell),
     ],
     h(Classifier, { settings: load.value }),

@@ -4,6 +4,8 @@ import { type Caller, localCaller } from '../../../../../actors/admin/access/cal
 import { settingOf } from '../../../../../actors/admin/directory.ts';
 import { heldPartitions } from '../../../../../actors/delivery/held-mail/protocol.ts';
 import { tendHeldMail } from '../../../../../actors/delivery/held-mail/tend.ts';
+import { spamListSet } from '../../../../../actors/admin/spam/lists-admin.ts';
+import { startFakeDns } from '../../../../../drill/harness/fake-dns.ts';
 import { spreadStartedSettings } from '../../../../../actors/operations/retention/started-settings.ts';
 import { sweep } from '../../../../../actors/operations/retention/sweep.ts';
 import type { Permission } from '../../../../../runtime/admin/admin-row.ts';
@@ -53,6 +55,7 @@ const refusing: Readonly<Record<string, readonly [string, string]>> = {
   'spam.rejectScore': ['15', '1'],
   'spam.junkScore': ['4', '1'],
   'spam.dnsbl': ['list.example.net*3', 'list.example.net*30'],
+  'spam.uribl': ['list.example.net*3', 'list.example.net*30'],
   'inbound.connectionsPerMinuteMax': ['600', '6'],
   'inbound.messagesPerMinuteMax': ['0', '1'],
   'inbound.unknownRecipientsPerMinuteMax': ['100', '1'],
@@ -219,6 +222,23 @@ export default [
     },
     undo: (office) => office.run('set spam.rejectScore 15'),
     check: async (office) => assert.equal(await listed(office), 0),
+  },
+  {
+    title: 'a block list whose weight alone refuses mail',
+    covers: ['endpoint spam-list-set'],
+    async arrange(office) {
+      for (const line of ['inbound.enforce true', 'spam.rejectScore 5']) await office.run(`set ${line}`);
+    },
+    preview: (office) => office.preview('spam-list-set', { name: 'uribl', isOn: true }),
+    shows: /one listing alone reaches spam\.rejectScore/,
+    async slip(office) {
+      const dns = await startFakeDns(new Map([['A test.multi.uribl.com', ['127.0.0.14']]]));
+      const context = { ...office.context, dnsServers: [dns.address] };
+      const args = { name: 'uribl', isOn: true, acceptsTerms: true };
+      await spamListSet.handle(context, args, new Uint8Array()).finally(() => dns.stop());
+    },
+    undo: (office) => office.run('spam disable-list uribl'),
+    check: async (office) => assert.equal(await settingOf(office.context, 'spam.uribl'), ''),
   },
   {
     title: 'days for years, noticed only when the mail has gone',

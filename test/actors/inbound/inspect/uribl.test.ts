@@ -1,0 +1,152 @@
+/** The DNS lists of domains: which names are queried, and how the answers count. The resolver is a table. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import fc from 'fast-check';
+import type { Answer } from '../../../../actors/base/dns/resolver.ts';
+import { judgeAnswer, parseDnsList } from '../../../../actors/inbound/inspect/client/dns-list.ts';
+import { waitMsMax } from '../../../../actors/inbound/inspect/client/dnsbl.ts';
+import { allowedClientsRow } from '../../../../actors/inbound/inspect/client/rows.ts';
+import type { InspectorRow } from '../../../../actors/inbound/inspect/inspector-row.ts';
+import { chooseDomains, domainsMax } from '../../../../actors/inbound/inspect/uribl/domains.ts';
+import { UriblInspector } from '../../../../actors/inbound/inspect/uribl/inspector.ts';
+import { until } from '../../../../drill/harness/wait.ts';
+import { systemRandom } from '../../../../runtime/base/random.ts';
+import { parseSetting } from '../../../support/tables.ts';
+import { inboundWorld } from './inbound-world.ts';
+
+const chosenIn = (html: string) =>
+  chooseDomains(Buffer.from(`Content-Type: text/html; charset=utf-8\r\n\r\n${html}`), '', new Set(), systemRandom);
+const link = (host: string, text = 'here'): string => `<a href="https://${host}/">${text}</a>\r\n`;
+const padding = (count: number, text = 'here'): string =>
+  Array.from({ length: count }, (_, at) => link(`pad${count}-${at}.com`, text)).join('');
+
+async function worldWith(t: TestContext, lists: string, zone: Readonly<Record<string, string>>) {
+  const asked: string[] = [];
+  const addresses = async (name: string): Promise<Answer<string>> => {
+    asked.push(name);
+    if (name.endsWith('slow.example')) return new Promise(() => undefined);
+    const record = zone[name];
+    if (record === undefined) return { status: 'noDomain', authenticated: false };
+    return { status: 'found', records: [record], ttl: 60, authenticated: false };
+  };
+  const row: InspectorRow = {
+    isOn: () => true,
+    load: async (context) => new UriblInspector({ ...context, resolver: { ...context.resolver, addresses } }),
+  };
+  const settings = { 'spam.uribl': lists, 'inbound.allowClients': '192.0.2.9' };
+  const { world, send, last } = await inboundWorld(t, { inspectors: [allowedClientsRow, row] }, settings);
+
+  async function reasonsFor(body: string): Promise<string> {
+    assert.match(await send('192.0.2.1', { header: `To: ann@example.org\r\n\r\n${body}\r\n` }), /^250/);
+    return last().message.inspection?.reasons ?? '';
+  }
+  return { world, send, last, asked, reasonsFor };
+}
+
+void test('a mask selects the answers with any of its bits, and bad entries are refused', () => {
+  const property = fc.property(fc.integer({ min: 1, max: 255 }), fc.integer({ min: 2, max: 254 }), (mask, value) => {
+    const result = judgeAnswer(parseDnsList(`bl.example=127.0.0.&${mask}`)!, [`127.0.0.${value}`]);
+    assert.equal(result, (mask & value) === 0 ? 'notListed' : 'listed');
+  });
+  fc.assert(property, { seed: 1 });
+
+  for (const entry of ['bl.example=127.0.0.&0', 'bl.example=127.0.0.&256', 'wl.example*-2']) {
+    assert.throws(() => parseSetting('spam.uribl', entry), { code: 'badSetting' }, entry);
+  }
+});
+
+void test('hosts become registered domains, and addresses and internal names are left out', () => {
+  for (const [html, ...expected] of [
+    [link('A.b.Shop.co.uk.:8443'), 'shop.co.uk'],
+    [link('www.bücher.de'), 'xn--bcher-kva.de'],
+    [link('a.shop.pages.dev'), 'shop.pages.dev'],
+    [link('b&#97;d.com'), 'bad.com'],
+    [link('hop.com/?u=https%3A%2F%2Fbad.com'), 'hop.com', 'bad.com'],
+    ['Write to joe@bad.com. <img src="http://pictures.net/a.png">', 'bad.com', 'pictures.net'],
+    ...['192.0.2.1', '3221225985', '[2001:db8::1]', 'wiki', 'wiki.corp', 'a.local', 'nas.home.arpa'].map((host) => [
+      link(host),
+    ]),
+  ]) {
+    assert.deepEqual(chosenIn(html!).domains, expected, html);
+  }
+});
+
+void test('any text gives a bounded number of well-formed names', () => {
+  const piece = fc.oneof(
+    fc.constantFrom('http://', '@', '.', '.com', 'ü', '1.2', '<a href="', '">', padding(40)),
+    fc.string(),
+  );
+  const property = fc.property(fc.array(piece, { size: 'medium' }), (pieces) => {
+    const { domains } = chosenIn(pieces.join(''));
+    assert.ok(domains.length <= domainsMax);
+    for (const domain of domains) assert.match(domain, /^(?:[a-z\d_-]{1,63}\.)+[a-z][a-z\d-]+$/);
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+void test('padding does not reliably hide a link', () => {
+  const bad = link('bad.com');
+  for (const html of [
+    bad + padding(900),
+    padding(900) + bad,
+    padding(200, '') + bad + padding(201, ''),
+    link('pad.com').repeat(900) + bad,
+    'words\r\n'.repeat(100_000) + bad,
+  ]) {
+    assert.ok(chosenIn(html).domains.includes('bad.com'), html.slice(0, 80));
+  }
+  assert.notDeepEqual(chosenIn(padding(200)).domains, chosenIn(padding(200)).domains);
+});
+
+void test('senders are looked up, but no hosted domain, and nothing for an allowed client', async (t) => {
+  const { send, asked, last } = await worldWith(t, 'bl.example', { 'reply.com.bl.example': '127.0.1.2' });
+  const header = 'From: a@mail.from.com\r\nReply-To: b@reply.com\r\n\r\nhttps://wiki.example.org/\r\n';
+  await send('192.0.2.9', { from: 'c@envelope.com', header });
+  assert.equal(asked.length, 0);
+
+  await send('192.0.2.1', { from: 'c@envelope.com', header });
+  assert.deepEqual(
+    asked,
+    ['invalid', 'envelope.com', 'from.com', 'reply.com'].map((name) => `${name}.bl.example`),
+  );
+  assert.equal(last().recipient.folder, 'Junk');
+});
+
+void test('a list counts once with its highest weight, refusals count nothing, and the key stays hidden', async (t) => {
+  const zone = 'k3y0123456789.bl.example';
+  const records = {
+    a: '127.0.0.4',
+    b: '127.0.0.6',
+    c: '127.0.0.1',
+    d: '127.255.255.254',
+    e: '127.0.1.255',
+    f: '192.0.2.2',
+  };
+  const table = Object.fromEntries(Object.entries(records).map(([name, record]) => [`${name}.com.${zone}`, record]));
+  const { world, reasonsFor } = await worldWith(t, `${zone}*1 ${zone}=127.0.0.&2*3`, table);
+
+  assert.equal(await reasonsFor('www.a.com www.b.com'), 'uribl listed +3 (b.com in [redacted].bl.example 127.0.0.6)');
+  for (const name of 'cde') assert.match(await reasonsFor(`www.${name}.com`), /^uribl refused \(\[redacted\]/);
+  assert.match(await reasonsFor('www.f.com'), /^uribl invalid \(/);
+  assert.equal(await reasonsFor('www.g.com'), 'uribl none');
+  assert.equal(await reasonsFor(padding(50)), 'uribl tooManyDomains +1 (30 looked up)');
+  assert.equal(world.complaints.length, 1);
+  assert.doesNotMatch(JSON.stringify(world.complaints), /k3y/);
+});
+
+void test('a silent list and one that lists everything are left out', async (t) => {
+  const table = {
+    'a.com.bl.example': '127.0.0.2',
+    'a.com.all.example': '127.0.0.2',
+    'invalid.all.example': '127.0.0.2',
+  };
+  const { world, asked, reasonsFor } = await worldWith(t, 'slow.example all.example bl.example', table);
+
+  const reasons = reasonsFor('www.a.com');
+  await until('the lists are asked', () => asked.length > 0, 30_000);
+  world.clock.advance(waitMsMax);
+  assert.equal(
+    await reasons,
+    'uribl timeout (slow.example); uribl listsAll (all.example 127.0.0.2); uribl listed +5 (a.com in bl.example 127.0.0.2)',
+  );
+});
