@@ -37,6 +37,9 @@ const shownHost = /^(?:https?:\/\/|(?=www\.))([a-z\d.-]{1,100}\.[a-z]{2,20})(?:[
 const bareSubject =
   /^(?:hello|hi|greetings?|urgent|attention(?: please)?|good (?:news|morning)|hallo|hola|bonjour)?[ ,.!]*$/i;
 const greetedAddress = /\b(?:dear|hello|hi|hallo|ol[aá]|hola|bonjour),? [\w.-]{1,40}@/i;
+const addressInText = /\b[\w.+-]{1,64}@[a-z\d.-]{1,40}\.[a-z]{2,3}\b/g;
+/** As in `www.example.com.example.net`. Microsoft's link proxy and some CDNs build such names too. */
+const hostInHost = /^www[.-].{1,63}[.-](?:com|co[.-][a-z]{2})\.(?!mcas|cdn\.|s3[.-]|translate\.)[^.]{4,63}\./;
 const riskyFileName = /\.(?:[sx]?html?|exe|scr|pif|lnk|vbs|hta|iso|img)$/i;
 
 const anyOf = (words: string): string => words.replace(/\s+/g, '|');
@@ -64,11 +67,7 @@ const shapes: Detectors = [
   ['callbackInvoice', isCallbackInvoice],
   ['giftCards', ({ topics }) => topics.giftCard > 0 && topics.errand > 0],
   ['newBankDetails', ({ topics }) => topics.newBankDetails > 0],
-  ['miracleCure', ({ topics }) => topics.ailment > 0 && topics.hype > 0 && topics.ailment + topics.hype >= 3],
-  [
-    'coldOffer',
-    ({ topics }) => (topics.offer > 0 && topics.pitch > 0 && topics.offer + topics.pitch >= 3) || topics.miracle >= 3,
-  ],
+  ['coldOffer', isColdOffer],
 ];
 
 const disguises: Detectors = [
@@ -83,7 +82,7 @@ const disguises: Detectors = [
   ],
 ];
 
-/** Common in honest mail. All count beside a shape, the first one beside a disguise, and none alone. */
+/** Common in honest mail. None counts without a shape or a disguise. */
 const circumstances: Detectors = [
   ['anonymousLink', anonymousHost],
   ['riskyAttachment', ({ content }) => content.fileNames.some(isRiskyFile)],
@@ -91,6 +90,7 @@ const circumstances: Detectors = [
   ['undisclosedRecipients', hasNoRecipient],
   ['impersonal', isImpersonal],
   ['personalData', ({ topics }) => topics.personalData >= 3],
+  ['largeSum', hasLargeSum],
 ];
 
 export function contentHits(content: Content): Hit[] {
@@ -100,9 +100,13 @@ export function contentHits(content: Content): Hit[] {
 
   const hits = hitsOf(shapes, facts).slice(0, 1);
   if (isVagueProposal(facts, hits[0]?.id)) hits.push({ id: 'vagueProposal' });
-  const circumstancesMax = hits.length > 0 ? circumstances.length : 1;
+  const hasShape = hits.length > 0;
   hits.push(...hitsOf(disguises, facts));
-  return hits.length === 0 ? [] : [...hits, ...hitsOf(circumstances, facts).slice(0, circumstancesMax)];
+  if (hits.length === 0) return [];
+
+  // A club's circular may have a reply address, blind copies and a short link.
+  const found = hitsOf(circumstances, facts);
+  return [...hits, ...(hasShape || hasBait(facts) ? found : found.slice(0, 1))];
 }
 
 function hitsOf(detectors: Detectors, facts: Facts): Hit[] {
@@ -144,6 +148,17 @@ function isVagueProposal({ topics: { deal, approach }, ownText }: Facts, shape: 
   return deal > 0 && deal + approach >= (ownText.length < 500 ? 2 : 3);
 }
 
+function isColdOffer({ topics: { offer, pitch, miracle, ailment, hype } }: Facts): boolean {
+  const areCombined = (one: number, other: number): boolean => one > 0 && other > 0 && one + other >= 3;
+  return areCombined(offer, pitch) || areCombined(ailment, hype) || miracle >= 3;
+}
+
+/** True if the text has at least one of the baits of fraud. */
+function hasBait(facts: Facts): boolean {
+  const { deal, windfall, anonymousGreeting, prize, estate } = facts.topics;
+  return deal + windfall + anonymousGreeting > 0 || prize + estate > 1 || hasLargeSum(facts);
+}
+
 /** An honest sender may have one such link among others. */
 function anonymousHost({ foreignLinks, content }: Facts): string | undefined {
   const found = foreignLinks.filter(({ host }) => isShortener(host) || isAnonymousHost(host));
@@ -166,23 +181,32 @@ function isCallbackInvoice({ topics, ownText, content, foreignLinks }: Facts): b
 }
 
 /** Ticket systems and newsletters direct replies to a company, not to a free mailbox. */
-function otherReplyDomain({
-  content: { from, replyTo, recipients },
-  senderDomain,
-  isListPost,
-}: Facts): string | undefined {
-  const other = replyTo.find(({ address, domain }) => address !== from?.address && isFreeMail(domain));
-  if (other === undefined || isListPost) return undefined;
+function otherReplyDomain(facts: Facts): string | undefined {
+  const { content, senderDomain, topics } = facts;
+  if (facts.isListPost) return undefined;
+
+  // Addresses in the text matter only if it proposes a deal.
+  const inText = topics.deal + topics.windfall > 0 ? (facts.ownText.toLowerCase().match(addressInText) ?? []) : [];
+  const domain = [...content.replyTo.map(({ address }) => address), ...inText]
+    .filter((other) => other !== content.from?.address && content.recipients.every(({ address }) => address !== other))
+    .map((address) => address.slice(address.lastIndexOf('@') + 1))
+    .find(isFreeMail);
+  if (domain === undefined || isFreeMail(senderDomain) || (hasNoRecipient(facts) && hasBait(facts))) return domain;
 
   // A contact form writes to its own domain, and names the visitor in Reply-To.
-  const isForm = !isFreeMail(senderDomain) && recipients.some(({ domain }) => siteOf(domain) === siteOf(senderDomain));
-  return isForm ? undefined : other.domain;
+  return content.recipients.some((recipient) => siteOf(recipient.domain) === siteOf(senderDomain)) ? undefined : domain;
 }
 
-function borrowedName({ senderName, senderDomain, isListPost }: Facts): string | false {
+function borrowedName({ senderName, senderDomain, isListPost, content, topics }: Facts): string | false {
   if (isListPost) return false;
   const name = plainLetters(senderName);
   if (isFreeMail(senderDomain) && countTopics(name).office > 0) return senderDomain;
+
+  // The warning seems to come from the reader's own mail server.
+  const ownDomain = content.recipients[0]?.domain ?? '';
+  const namesOwnDomain = ownDomain !== '' && name.toLowerCase().includes(ownDomain);
+  if (namesOwnDomain && topics.accountThreat > 0 && siteOf(ownDomain) !== siteOf(senderDomain)) return senderDomain;
+
   // A capital I passes for a small L.
   const match = brandName.exec(name.trim().replace(/(?<=[a-z])I/g, 'l'));
   const brand = (match?.[1] ?? match?.[2])?.toLowerCase().replace(/\W/, '');
@@ -192,6 +216,7 @@ function borrowedName({ senderName, senderDomain, isListPost }: Facts): string |
 /** Click trackers and safe-link wrappers carry their target in the URL, as it is or as a long token. */
 function lyingLink({ foreignLinks }: Facts): string | undefined {
   for (const { href, host, text } of foreignLinks) {
+    if (hostInHost.test(host)) return host;
     const shown = shownHost.exec(text)?.[1]?.toLowerCase();
     if (shown === undefined || ownerOf(shown) === ownerOf(host) || isShortener(host)) continue;
 
@@ -214,5 +239,8 @@ function hasHiddenText({ content: { text, hiddenText } }: Facts): boolean {
 function isImpersonal({ topics, ownText, content }: Facts): boolean {
   const subject = content.subject.replace(/^(?:re|fwd?):/i, '').trim();
   const isShouted = /[A-Z]{4}/.test(subject) && !/[\p{Ll}\p{Lo}]/u.test(subject);
-  return topics.anonymousGreeting > 0 || isShouted || bareSubject.test(subject) || greetedAddress.test(ownText);
+  const isFalseReply =
+    /^re:/i.test(content.subject) && !content.fieldNames.has('in-reply-to') && !content.fieldNames.has('references');
+  if (isShouted || isFalseReply || bareSubject.test(subject) || subject === content.from?.name) return true;
+  return topics.anonymousGreeting > 0 || greetedAddress.test(ownText);
 }

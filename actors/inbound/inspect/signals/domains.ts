@@ -6,7 +6,7 @@ const setOf = (words: string): ReadonlySet<string> => new Set(words.split(/\s+/)
 /** These have the same name in many countries. */
 const mailProviders =
   setOf(`gmail googlemail yahoo ymail rocketmail hotmail outlook live msn aol aim icloud gmx yandex proton protonmail
-  zohomail tutanota mail email qq 163 126 yeah sina naver daum rediffmail libero seznam laposte lycos excite netscape`);
+  zohomail tutanota mail email qq 163 126 yeah sina aliyun naver daum rediffmail libero seznam laposte lycos excite netscape`);
 const mailDomains = setOf(
   'web.de usa.com post.com consultant.com accountant.com financier.com europe.com dr.com bk.ru list.ru inbox.ru',
 );
@@ -17,7 +17,7 @@ const shorteners = setOf(
 const freeHosts =
   setOf(`web.app firebaseapp.com page.link pages.dev workers.dev r2.dev trycloudflare.com vercel.app netlify.app glitch.me
   run.app cloudfunctions.net appspot.com googleapis.com azurewebsites.net windows.net on.aws weebly.com weeblysite.com wixsite.com webflow.io
-  000webhostapp.com ipfs.io dweb.link cloudflare-ipfs.com duckdns.org ddns.net ngrok-free.app telegra.ph`);
+  appdomain.cloud 000webhostapp.com ipfs.io dweb.link cloudflare-ipfs.com duckdns.org ddns.net ngrok-free.app telegra.ph`);
 
 /** The registered domain, or the host itself if it has none. */
 export const siteOf = (host: string): string => getDomain(host, { extractHostname: false }) ?? host;

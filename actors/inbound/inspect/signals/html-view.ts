@@ -35,7 +35,9 @@ const rawTextEnds: ReadonlyMap<string, RegExp> = new Map(
   ['script', 'style', 'title'].map((name) => [name, new RegExp(`</${name}[^<>]*>?`, 'gi')]),
 );
 const tagStart = /<(?:[!?]|\/?[a-z][a-z\d:-]*)/iy;
-const hidingStyle = /display: ?none|visibility: ?hidden|opacity: ?0(?![.\d])/i;
+const hidingStyle = /display: ?none|visibility: ?hidden|opacity: ?0(?![.\d])|(?:left|top|indent): ?-\d{4}/i;
+const noRoom = /(?<!line-|min-|border-)(?:height|width): ?(?:0(?![.\d])|1px)/i;
+const clipped = /overflow: ?hidden/i;
 const fontSize = /font(?:-size)?:/i;
 const tinyFont = /font-size: ?(?:0(?![.\d])|[01](?:\.\d{1,9})?p[xt])/i;
 const hrefAttribute = /[\s"'/]href\s*=\s*(?:"([^"]*)|'([^']*)|([^\s>]*))/i;
@@ -98,7 +100,9 @@ function opened(parent: OpenElement, name: string, attributes: string): OpenElem
   const mayHaveStyle = attributes.includes(':');
   return {
     name,
-    isHidden: parent.isHidden || (mayHaveStyle && hidingStyle.test(attributes)),
+    isHidden:
+      parent.isHidden ||
+      (mayHaveStyle && (hidingStyle.test(attributes) || (clipped.test(attributes) && noRoom.test(attributes)))),
     isTiny: mayHaveStyle && fontSize.test(attributes) ? tinyFont.test(attributes) : parent.isTiny,
     isQuoted: parent.isQuoted || name === 'blockquote',
   };

@@ -30,11 +30,15 @@ function wordHashes(text: string): number[] {
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     const letter = code < 0x250 ? folded[code]! : 0;
-    if (letter !== 0) hash = Math.imul(hash ^ letter, 0x01000193);
-    else if (hash !== 0) {
-      hashes.push(hash >> 2);
-      hash = 0;
+    if (letter !== 0) {
+      hash = Math.imul(hash ^ letter, 0x01000193);
+      continue;
     }
+
+    if (hash !== 0) hashes.push(hash >> 2);
+    hash = 0;
+    // Chinese and Japanese have no spaces, so each character is a word.
+    if (code > 0x3040 && code < 0xa000) hashes.push(code);
   }
   if (hash !== 0) hashes.push(hash >> 2);
   return hashes;

@@ -18,8 +18,7 @@ const signals = {
   giftCards: { points: 3, reason: 'it asks the reader to buy gift cards' },
   newBankDetails: { points: 2.5, reason: 'it announces new bank details' },
   vagueProposal: { points: 3, reason: 'it hints at a deal and asks for a reply' },
-  miracleCure: { points: 3.5, reason: 'it advertises a miracle remedy' },
-  coldOffer: { points: 3, reason: 'it offers goods or services that are typical of spam' },
+  coldOffer: { points: 3.5, reason: 'it offers a miracle remedy, easy money or services that are typical of spam' },
   replyElsewhere: { points: 2.5, reason: 'replies go to a free mailbox that is not the sender' },
   borrowedName: { points: 2.5, reason: 'the name of a company or an authority is on an unrelated address' },
   lyingLink: { points: 2.5, reason: 'a link shows one address and leads to another' },
@@ -30,7 +29,8 @@ const signals = {
   cheapDomain: { points: 1.5, reason: 'it uses a domain with an ending that is common in spam' },
   undisclosedRecipients: { points: 1.5, reason: 'it names no recipient' },
   personalData: { points: 1.5, reason: 'it asks for personal details' },
-  impersonal: { points: 1.5, reason: 'its greeting or subject is generic, or the subject is in capitals' },
+  impersonal: { points: 1.5, reason: 'its greeting or subject is typical of mass mail' },
+  largeSum: { points: 1, reason: 'it mentions a large sum of money' },
 } as const satisfies Readonly<Record<string, Signal>>;
 
 export type SignalId = keyof typeof signals;
@@ -43,11 +43,12 @@ export interface Hit {
 
 export function reasonsOf(hits: readonly Hit[], junkScore: number): Reason[] {
   // A single signal stays below the threshold, also with the point of a classifier that is unsure.
-  const pointsMax = hits.length === 1 ? (junkScore - 1) / 2 : Infinity;
+  // By default that is 1.5 points, which also leaves room for the SPF failure of forwarded mail.
+  const pointsMax = hits.length === 1 ? ((junkScore - 1) * 3) / 8 : Infinity;
   return hits.map(({ id, evidence }) => ({
     check: 'signal',
     result: id,
-    score: Math.min(signals[id].points, pointsMax),
+    score: Math.floor(10 * Math.min(signals[id].points, pointsMax)) / 10,
     detail: evidence === undefined ? signals[id].reason : `${signals[id].reason}: ${evidence}`,
   }));
 }
