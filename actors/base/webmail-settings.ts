@@ -13,8 +13,8 @@ export const webmailSettings: SettingTable = {
     is: choice('true', 'false'),
     byDefault: 'true',
     does:
-      "Whether the webmail suggests the names and addresses of the other accounts in the user's domain. Turn it off if " +
-      'unrelated customers share a domain.',
+      "Whether the webmail suggests the names and addresses of the other accounts in the user's domain, and outside " +
+      'senders are checked for those names. Turn it off if unrelated customers share a domain.',
     permission,
   },
 };

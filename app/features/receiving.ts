@@ -40,12 +40,12 @@ export default {
   async topics() {
     const { changedKeys, seesAllChanges } = await import('../topics.ts');
     const { addresses } = await import('../../actors/directory/address/protocol.ts');
-    const { accountChangedTopic } = await import('../../actors/edge/smtp/known-accounts.ts');
+    const { accountChangedTopic, accounts } = await import('../../actors/directory/account/protocol.ts');
     const { addressChangedTopic, domainChangedTopic, singleNodeTopic } = await import(
       '../../actors/edge/smtp/known-addresses.ts'
     );
     return {
-      [accountChangedTopic]: changedKeys((await import('../../actors/directory/account/protocol.ts')).accounts),
+      [accountChangedTopic]: changedKeys(accounts),
       [addressChangedTopic]: changedKeys(addresses),
       [singleNodeTopic]: seesAllChanges(addresses),
       [domainChangedTopic]: changedKeys((await import('../../actors/directory/local-domain/protocol.ts')).localDomains),

@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { hashPassword } from '../../actors/directory/account/password.ts';
-import { accounts } from '../../actors/directory/account/protocol.ts';
+import { accountChangedTopic, accounts } from '../../actors/directory/account/protocol.ts';
 import { addresses } from '../../actors/directory/address/protocol.ts';
-import { accountChangedTopic } from '../../actors/edge/smtp/known-accounts.ts';
 import { Mirrors } from '../../actors/edge/imap/mirror/mirrors.ts';
 import { type ImapEdgeOptions, type RunningImapEdge, startImapEdge } from '../../actors/edge/imap/server.ts';
 import { headerFacts } from '../../actors/mail/header-facts.ts';

@@ -2,7 +2,7 @@
 import type { ActorRef, AskOptions } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
-import { accountChangedTopic } from '../../actors/edge/smtp/known-accounts.ts';
+import { accountChangedTopic } from '../../actors/directory/account/protocol.ts';
 import type { AccountFacts, Credential, Scope } from '../../actors/directory/account/protocol.ts';
 import type { AddressTarget } from '../../actors/directory/address/protocol.ts';
 import type { DomainPolicy } from '../../actors/directory/local-domain/protocol.ts';

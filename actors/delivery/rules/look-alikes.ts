@@ -1,39 +1,9 @@
 /** Reduces display names to keys, so that names which a reader takes for the same person have a key in common. */
+import { toLatin } from '../../mail/homoglyphs.ts';
 import { folded } from '../../user-data/search/fold.ts';
 
-/** Cyrillic and Greek letters, and digits, that look like a Latin letter (Unicode TS #39). `I`, `l` and `1` count as one. */
-const imitations: Readonly<Record<string, string>> = {
-  a: 'аАαΑɑ',
-  b: 'ВΒЬ',
-  c: 'сСϲϹ',
-  d: 'ԁ',
-  e: 'еЕΕ',
-  g: 'ɡ',
-  h: 'һНΗ',
-  i: 'іІιΙӏ1',
-  j: 'јЈ',
-  k: 'кКκΚ',
-  m: 'МΜ',
-  n: 'Ν',
-  o: 'оОοΟ0',
-  p: 'рРρΡ',
-  s: 'ѕЅ',
-  t: 'ТΤ',
-  u: 'υ',
-  v: 'ν',
-  w: 'ԝԜ',
-  x: 'хХΧ',
-  y: 'уУΥ',
-  z: 'Ζ',
-};
-const latinOf: ReadonlyMap<string, string> = new Map(
-  Object.entries(imitations).flatMap(([latin, others]) => Array.from(others, (other) => [other, latin] as const)),
-);
-const imitation = new RegExp(`[${Object.values(imitations).join('')}]`, 'g');
 const nameCharactersMax = 500;
 const titles = /\b(?:dr|prof|mrs?|ms|jr|sr|phd|ceo|cfo)\b/gi;
-
-const toLatin = (text: string): string => text.replace(imitation, (letter) => latinOf.get(letter)!);
 
 /** Returns two readings: by the shape of each letter as written, and regardless of case, which a name in Cyrillic needs. */
 function wordListsOf(name: string): string[][] {
@@ -58,9 +28,14 @@ const withoutRemarks = (name: string): string =>
 /** Names in these scripts have no spaces. */
 const isUnspaced = /^[\p{sc=Han}\p{sc=Hangul}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]{2}/u;
 
-/** Returns the keys of an account. A name of one word, such as "Support", has none, because many senders have it too. */
-export function keysOfAccount(displayName: string, address: string): string[] {
-  const keys = wordListsOf(address).map(keyOf);
+export const keysOfAccount = (displayName: string, address: string): string[] => [
+  ...wordListsOf(address).map(keyOf),
+  ...keysOfName(displayName),
+];
+
+/** Returns the keys of an account's name. A name of one word, such as "Support", has none, because many senders have it too. */
+export function keysOfName(displayName: string): string[] {
+  const keys: string[] = [];
   for (const words of wordListsOf(withoutRemarks(visible(displayName)))) {
     const [first = '', last = ''] = [words[0], words.at(-1)];
     if (words.length < 2 && !isUnspaced.test(first)) continue;

@@ -282,3 +282,6 @@ export interface RestoredAccount {
   /** The newer backup lacks it, so it is disabled. */
   readonly isRemoved: boolean;
 }
+
+/** Topic that the core publishes: the key of an account actor whose rows have changed. */
+export const accountChangedTopic = 'accountChanged';

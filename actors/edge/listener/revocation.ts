@@ -8,7 +8,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../directory/account/authenticate.ts';
-import { accountChangedTopic } from '../smtp/known-accounts.ts';
+import { accountChangedTopic } from '../../directory/account/protocol.ts';
 import { currentCredential } from './current-credential.ts';
 
 interface WatchedSession {

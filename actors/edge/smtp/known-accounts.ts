@@ -8,9 +8,6 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { Account } from './dialogue.ts';
 
-/** Topic that the core publishes: the key of an account actor whose rows have changed. */
-export const accountChangedTopic = 'accountChanged';
-
 const keptMs = 1_000;
 const keptMax = 10_000;
 

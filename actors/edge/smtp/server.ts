@@ -30,7 +30,8 @@ import { ListenerCertificate, noCertificate, tlsOptionsOf } from '../listener/ce
 import { followOidcSettings } from '../listener/sasl-bearer.ts';
 import { anonymousClient } from './commit.ts';
 import type { Edge, EdgeLog } from './dialogue.ts';
-import { accountChangedTopic, KnownAccounts } from './known-accounts.ts';
+import { accountChangedTopic } from '../../directory/account/protocol.ts';
+import { KnownAccounts } from './known-accounts.ts';
 import { addressChangedTopic, domainChangedTopic, KnownAddresses, singleNodeTopic } from './known-addresses.ts';
 import { checkLimits, defaultLimits, defaultSettings, type SmtpLimits, type SmtpSettings } from './limits.ts';
 import { type SmtpListener, SmtpListenerServer } from './listener.ts';
@@ -44,6 +45,12 @@ import { type EdgeStats, newStats } from './stats.ts';
 const reportsRow: InspectorRow = {
   isOn: (setting) => setting('reports.receive') === 'true' || setting('reports.sendDmarc') === 'true',
   load: async (context) => (await import('../../delivery/reports/inspector.ts')).reportInspector(context),
+};
+
+const impersonationRow: InspectorRow = {
+  isOn: (setting) => setting('spam.signals') !== 'off',
+  load: async (context) =>
+    (await import('../../delivery/rules/impersonation/inspector.ts')).impersonationInspector(context),
 };
 
 export interface SmtpEdgeOptions extends DrainOptions {
@@ -178,7 +185,7 @@ function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
     hostname,
     limits,
     inspection: new InspectionService({
-      rows: inspectors ?? inspectorTable(reportsRow),
+      rows: inspectors ?? inspectorTable(reportsRow, impersonationRow),
       core,
       clock,
       random,

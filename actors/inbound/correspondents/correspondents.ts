@@ -29,7 +29,10 @@ export const correspondentsKind: ActorKind<CorrespondentsProtocol> = {
     if (added > 0) trim(turn, (turn.get<number>(countKey) ?? 0) + added);
     return { added };
   },
-  query: (view, { digest }) => view.get(addressKey(digest)) !== undefined,
+  query(view, query) {
+    const has = (digest: string): boolean => view.get(addressKey(digest)) !== undefined;
+    return query.kind === 'has' ? has(query.digest) : query.digests.findIndex(has);
+  },
   timer: (turn) => trim(turn, turn.get<number>(countKey) ?? 0),
 };
 

@@ -17,10 +17,13 @@ export interface CorrespondentsProtocol {
     /** For mail that was sent earlier: its date, for each digest. Needs the level 0.3.0. */
     readonly sentMs?: readonly number[];
   };
-  query: { readonly kind: 'has'; readonly digest: string };
+  query:
+    | { readonly kind: 'has'; readonly digest: string }
+    /** Returns the index of the first digest that is stored, or -1. Needs the level 0.3.0. */
+    | { readonly kind: 'find'; readonly digests: readonly string[] };
   notice: never;
   /** An older leader omits `added`. */
-  answers: { remember: { readonly added?: number }; has: boolean };
+  answers: { remember: { readonly added?: number }; has: boolean; find: number };
 }
 
 export const correspondents = defineActor<CorrespondentsProtocol>('correspondents');

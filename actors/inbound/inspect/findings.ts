@@ -21,6 +21,8 @@ export interface Findings {
   readonly authenticatedAuthor?: string | null;
   /** Set if the author is not authenticated, and a DNS failure may be the cause. */
   readonly isAuthorUncertain?: true;
+  /** The signals for an author who poses as someone in the domain of the recipients. */
+  readonly imitates?: readonly ('colleagueName' | 'lookAlikeDomain')[];
   /** The header fields whose addition would break a signature that verified, in lower case. */
   readonly sealedFields?: readonly string[];
   /** One entry for each From domain that has a DMARC policy and was evaluated without a DNS failure. */

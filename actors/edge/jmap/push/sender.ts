@@ -19,7 +19,7 @@ import {
   type Subscription,
   subscriptionsTopic,
 } from '../../../user-data/push-subscriptions/protocol.ts';
-import { accountChangedTopic } from '../../smtp/known-accounts.ts';
+import { accountChangedTopic } from '../../../directory/account/protocol.ts';
 import { StateFollower } from './follower.ts';
 import { type PosterOptions, PushPoster } from './poster.ts';
 import { Receiver, type Sending, senderOptions } from './receiver.ts';

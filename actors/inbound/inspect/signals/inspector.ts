@@ -3,6 +3,7 @@ import type { InspectorContext } from '../inspector-row.ts';
 import type { Inspector, Verdict } from '../inspector.ts';
 import { readContent } from './content.ts';
 import { contentHits } from './detect.ts';
+import { withImpersonation } from './impersonation.ts';
 import { type Hit, reasonsOf } from './table.ts';
 
 export function signalsInspector({ setting }: Pick<InspectorContext, 'setting'>): Inspector {
@@ -23,7 +24,7 @@ export function signalsInspector({ setting }: Pick<InspectorContext, 'setting'>)
     open: () => ({
       data({ bytes }, { findings }) {
         if (findings.isAllowed === true) return null;
-        return verdictOf(contentHits(readContent(bytes)));
+        return verdictOf(withImpersonation(contentHits(readContent(bytes)), bytes, findings));
       },
     }),
   };

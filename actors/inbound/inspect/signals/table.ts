@@ -31,6 +31,10 @@ const signals = {
   personalData: { points: 1.5, reason: 'it asks for personal details' },
   impersonal: { points: 1.5, reason: 'its greeting or subject is typical of mass mail' },
   largeSum: { points: 1, reason: 'it mentions a large sum of money' },
+  colleagueName: { points: 2.5, reason: 'the name of a colleague is on an outside address' },
+  lookAlikeDomain: { points: 3, reason: "the sender's domain resembles that of the recipient" },
+  brandName: { points: 2.5, reason: 'the name of a well-known company is on a foreign address' },
+  brandDomain: { points: 3, reason: "the sender's domain resembles that of a well-known company" },
 } as const satisfies Readonly<Record<string, Signal>>;
 
 export type SignalId = keyof typeof signals;

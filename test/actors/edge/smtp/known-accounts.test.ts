@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import type { Account } from '../../../../actors/edge/smtp/dialogue.ts';
-import { accountChangedTopic, KnownAccounts } from '../../../../actors/edge/smtp/known-accounts.ts';
+import { accountChangedTopic } from '../../../../actors/directory/account/protocol.ts';
+import { KnownAccounts } from '../../../../actors/edge/smtp/known-accounts.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { expectReply, formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
 import type { SmtpClient } from '../../../../drill/harness/smtp-client.ts';

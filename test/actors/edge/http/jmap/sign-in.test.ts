@@ -5,8 +5,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
-import { accounts } from '../../../../../actors/directory/account/protocol.ts';
-import { accountChangedTopic } from '../../../../../actors/edge/smtp/known-accounts.ts';
+import { accountChangedTopic, accounts } from '../../../../../actors/directory/account/protocol.ts';
 import { AuthClient } from '../../../../support/auth-client.ts';
 import { basic, password } from '../v1/api-world.ts';
 import { echo, type HttpWorld, httpWorld } from './http-world.ts';
