@@ -151,9 +151,10 @@ async function carryOut(accountId: string, target: Target, action: Action, place
     if (isQuiet(action)) return;
     const isInTrash = action.kind === 'delete' && !isPermanent(action, place);
     if (changes.length === 0) return report(isInTrash ? words.app.alreadyInTrash : words.app.unchanged, null);
+    const onUndo = () => (action.kind === 'junk' ? action.onUndo?.() : undefined);
     report(
       text(),
-      isPermanent(action, place) ? null : () => write(accountId, changes.map(inverse).reverse()).then(() => undefined),
+      isPermanent(action, place) ? null : () => write(accountId, changes.map(inverse).reverse()).then(onUndo),
     );
   };
   if (!('all' in target)) {

@@ -3,7 +3,8 @@ import type { Patch } from './store.ts';
 import type { Email, Folder, Role } from './objects.ts';
 
 export type Action =
-  | { readonly kind: 'archive' | 'delete' | 'junk' | 'notJunk' }
+  | { readonly kind: 'archive' | 'delete' | 'notJunk' }
+  | { readonly kind: 'junk'; readonly isPhishing?: true; readonly onUndo?: () => Promise<void> }
   | { readonly kind: 'move'; readonly folder: Folder }
   | { readonly kind: 'label'; readonly folder: Folder; readonly on: boolean }
   | { readonly kind: 'flag' | 'read'; readonly on: boolean; readonly isQuiet?: boolean };
@@ -67,6 +68,8 @@ export function changeOf(action: Action, place: Place, email: Filed): Change | n
   const isJunk = after.includes(place.roles.junk!);
   if (isJunk !== before.includes(place.roles.junk!) && isJunk !== '$junk' in keywords)
     entries.push(['keywords/$junk', isJunk || null]);
+  if ('isPhishing' in action && !keywords.$phishing) entries.push(['keywords/$phishing', true]);
+  if (keywords.$phishing && before.includes(place.roles.junk!) && !isJunk) entries.push(['keywords/$phishing', null]);
   return entries.length === 0 ? null : { id, patch: Object.fromEntries(entries) };
 }
 

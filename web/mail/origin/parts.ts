@@ -1,12 +1,14 @@
 /** Shows what the server knows about a received message: its sender, its connection, and why it is in Junk. */
 import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import type { Check } from '../../../actors/edge/jmap/webmail/origin.ts';
+import { Button } from '../../common/button.ts';
 import type { Message } from '../data/objects.ts';
 import { formatNumber } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { words } from '../words.ts';
 import { DeliveryStates } from './delivery.ts';
 import { isAuthenticated, isIn, type MessageProps, originOf } from './facts.ts';
+import { allowSender, mayReport, reportPhishing, warningOf } from './phishing.ts';
 
 export { isAuthenticated };
 export { UnsubscribeButton } from './unsubscribe.ts';
@@ -24,7 +26,8 @@ const senderText = (message: Message): string =>
 export function OriginMark({ message }: MessageProps): VNode<any> | null {
   const sender = originOf(message)?.sender;
   const isDoubtful = sender === 'unproven' || sender === 'resent';
-  if (!isAuthenticated(message) && !isDoubtful && sender !== 'forged') return null;
+  // A shield would seem to vouch for the name of an impostor.
+  if ((!isAuthenticated(message) || warningOf(message)) && !isDoubtful && sender !== 'forged') return null;
   const [tone, name] =
     sender === 'forged' ? ['bad', 'alert'] : isDoubtful ? ['warning', 'info'] : ['neutral', 'shield'];
   const title = senderText(message);
@@ -72,9 +75,27 @@ function junkCause({ message, email }: MessageProps): string {
   return words.origin.junkCauses[junk ?? (email?.keywords.$junk ? 'marked' : hasPassed ? 'moved' : 'unknown')];
 }
 
-function notice(tone: string, icon: MailIconName, title: string, text: string): VNode<any> {
+function notice(tone: string, icon: MailIconName, title: string, ...text: ComponentChildren[]): VNode<any> {
   const content = h('p', null, h('strong', null, title), ' ', text);
   return h('div', { class: `origin-notice ${tone}` }, h(MailIcon, { name: icon }), content);
+}
+
+function SenderWarning({ message, email }: MessageProps): VNode<any> | null {
+  const warning = warningOf(message);
+  if (!warning) return null;
+
+  const text = words.origin.phishing;
+  const { kind, address, original, mayAllow } = warning;
+  const facts = [`${text.from} `, h('bdi', null, address), `, ${text.kinds[kind]} `, h('bdi', null, original), '. '];
+  const buttons = h(
+    'span',
+    { class: 'origin-actions' },
+    email && mayReport(email) && h(Button, { isSmall: true, onClick: () => reportPhishing(email) }, text.report),
+    mayAllow && h(Button, { isSmall: true, onClick: () => allowSender(address) }, text.allow),
+  );
+  return kind === 'relayed'
+    ? notice('neutral', 'info', text.relayedTitle, facts, buttons)
+    : notice('bad', 'alert', text.title, facts, text.advice, buttons);
 }
 
 export function OriginNotices({ message, email }: MessageProps): VNode<any> {
@@ -84,6 +105,7 @@ export function OriginNotices({ message, email }: MessageProps): VNode<any> {
     Fragment,
     null,
     origin?.sender === 'forged' && notice('bad', 'alert', text.forgedTitle, text.forgedText(domainOf(message))),
+    h(SenderWarning, { message, email }),
     isIn(email, 'junk') &&
       notice(
         origin?.junk === 'virusScanner' ? 'bad' : 'neutral',

@@ -14,6 +14,7 @@ import type { Address, BodyPart, Email, Message } from '../data/objects.ts';
 import { addressText, dateAndTime, fullDate, nameOf, shortDate } from '../format.ts';
 import { MailIcon, type MailIconName } from '../icons.ts';
 import { OriginDetails, OriginMark, OriginNotices, UnsubscribeButton } from '../origin/parts.ts';
+import { mayReport, reportPhishing } from '../origin/phishing.ts';
 import { go } from '../routes.ts';
 import { words } from '../words.ts';
 import { compose } from '../write/open.ts';
@@ -78,6 +79,7 @@ function menuItems(
       (isIn(email, 'junk')
         ? item('inbox', menu.notJunk, run({ kind: 'notJunk' }))
         : item('junk', menu.junk, run({ kind: 'junk' }))),
+    mayReport(email) && item('alert', words.origin.phishing.report, () => reportPhishing(email)),
     hasRules && item('block', menu.block, () => blockSender(author.email)),
     hasRules && item('filter', menu.filter, () => location.assign(filterHref(message))),
     isAlwaysAllowed(message, email) && item('image', menu.stopRemote, () => allowRemote(author!.email, false)),

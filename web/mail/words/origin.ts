@@ -82,6 +82,29 @@ export const origin = {
   forgedTitle: 'This sender may be forged.',
   forgedText: (domain: string) =>
     `The message claims to be from ${domain}, but failed that domain’s checks. Do not trust its links, attachments or requests.`,
+  phishing: {
+    title: 'This sender may be an impostor.',
+    relayedTitle: 'Sent from outside.',
+    from: 'The message comes from',
+    kinds: {
+      colleague: 'but uses the name of your colleague',
+      relayed: 'in the name of your colleague',
+      domain: 'whose domain only looks like',
+      correspondent: 'which only looks like your contact',
+      brand: 'but uses the name of',
+    },
+    advice: 'Check in another way before you reply, pay or open its links.',
+    report: 'Report phishing',
+    allow: 'I know this sender',
+    question: (address: string) => ({
+      title: `Allow ${address}?`,
+      text: 'Mail from this address will have no warning, and stay out of Junk.',
+      submitLabel: 'Allow',
+    }),
+    told: 'Reported to your administrator.',
+    withdrawn: 'The report was withdrawn.',
+    notTold: 'Your administrator could not be notified. Tell them yourself.',
+  },
   junkTitle: 'Why is this in Junk?',
   junkCauses,
   delivery: {

@@ -18,7 +18,7 @@ import { hasFiles, type MessageView, readView } from '../../../mail/mime/view.ts
 import { partBlobId } from '../blobs.ts';
 import { type Call, invalidArguments } from '../call.ts';
 import { bodyValuesBytesMax, jsonBytes } from '../memory.ts';
-import { readOrigin } from '../webmail/origin.ts';
+import { type Origin, readOrigin } from '../webmail/origin.ts';
 import { type HeaderProperty, headerPropertyOf } from './header-properties.ts';
 
 const propertyNames = z.array(z.string()).max(200).nullish();
@@ -159,6 +159,12 @@ export class EmailContent {
     };
   }
 
+  async #origin(): Promise<Origin> {
+    const origin = await readOrigin(this.#message);
+    const { senderWarningOf } = await import('../webmail/sender-warning.ts');
+    return { ...origin, warning: await senderWarningOf(this.#call, this.#message, origin) };
+  }
+
   async #property(name: string): Promise<unknown> {
     const { root, envelope } = this.#message;
     switch (name) {
@@ -167,7 +173,7 @@ export class EmailContent {
       case 'preview':
         return this.#spent((await readPreview(this.#message, () => this.#readView())).toWellFormed());
       case 'ringpost:origin':
-        return this.#isUnreadable ? null : this.#spent(await readOrigin(this.#message));
+        return this.#isUnreadable ? null : this.#spent(await this.#origin());
       case 'ringpost:view':
         return await this.#viewProperty();
       case 'bodyValues':

@@ -6,6 +6,7 @@ import { notFound } from '../sending/own-data.ts';
 import { ownAccount } from '../standard-methods.ts';
 
 const emailArguments = z.strictObject({ accountId: idText, emailId: idText });
+const reportArguments = emailArguments.extend({ isWithdrawn: z.boolean().default(false) });
 
 async function messageOf(call: Call, account: Account, emailId: string) {
   const [email] = (await readEmails(call, account, [emailId].filter(isId))).emails;
@@ -28,6 +29,16 @@ export const originMethods: MethodTable = {
   'Invitation/parse': {
     capability: capability.webmail,
     run: async (call, given) => await (await import('./invitation.ts')).parseInvitation(call, given),
+  },
+  'PhishingReport/set': {
+    capability: capability.webmail,
+    async run(call, given) {
+      const args = parseArguments(reportArguments, given);
+      const account = await call.account(args.accountId);
+      const message = await messageOf(call, account, args.emailId);
+      const { reportPhishing } = await import('./phishing-report.ts');
+      return { ...args, isNotified: await reportPhishing(call, account, message, args.isWithdrawn) };
+    },
   },
   'Unsubscribe/set': {
     capability: capability.webmail,

@@ -19,6 +19,17 @@ export interface Check {
   readonly comment: string | null;
 }
 
+export interface SenderWarning {
+  /** `relayed` is a colleague's name with "via", as a list writes it. */
+  readonly kind: 'colleague' | 'relayed' | 'domain' | 'correspondent' | 'brand';
+  /** The address, domain or brand that the sender resembles. */
+  readonly original: string;
+  /** The sender's address, in which a look-alike letter of the domain shows as `xn--`. */
+  readonly address: string;
+  /** False if the address is not authenticated, so that allowing it would not end the warning. */
+  readonly mayAllow: boolean;
+}
+
 export interface Origin {
   /**
    * - `account`: a user of this server signed in, and may use the From address.
@@ -51,6 +62,8 @@ export interface Origin {
     readonly tests: readonly string[];
   } | null;
   readonly junk: JunkCause | null;
+  /** It depends on the reader, so `sender-warning.ts` adds it. */
+  readonly warning?: SenderWarning | null;
   /** RFC 2369. `isOneClick` means that `Unsubscribe/set` can post to `url`. */
   readonly unsubscribe: {
     readonly url: string | null;

@@ -176,6 +176,7 @@ function callsWith(ids: Ids, accountId: string, other: string): Record<string, o
   add('DeletedEmail/set', { recover: [ids.deleted] });
   add('Delivery/get', { emailId: ids.email }, { emailId: shared.email });
   add('Invitation/parse', ...blobIds.map((blobId) => ({ blobId })));
+  add('PhishingReport/set', { emailId: ids.email });
   add('Unsubscribe/set', { emailId: ids.email });
   add('Core/echo', {});
   return calls;

@@ -43,7 +43,8 @@ void test('a brand counts only on a foreign address, and only if the name says n
 void test('any From is read, and gives a bounded number of other domains', () => {
   const piece = fc.oneof(
     fc.constantFrom('@', '.', 'xn--', '<', '>', '"', 'no', 'nn', '\u202e', '.com'),
-    fc.string(), fc.nat(0xffff).map((code) => String.fromCharCode(code)),
+    fc.string(),
+    fc.nat(0xffff).map((code) => String.fromCharCode(code)),
   );
   const property = fc.property(fc.array(piece, { maxLength: 30 }), (pieces) => {
     const domain = domainOf(pieces.join(''));

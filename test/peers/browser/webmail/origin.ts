@@ -106,6 +106,35 @@ export async function run(t: TestContext): Promise<void> {
     equal(await page.locator('.origin-mark').count(), 0);
   });
 
+  await t.test('an impostor is marked, and can be reported or allowed', async () => {
+    await world.newAccount({ address: 'maria@example.org', name: 'María Berg' });
+    await deliver(signed('shop.example', message('Maria Berg <office@shop.example>', address, 'A quick favour')));
+    await page.goto(`${world.origin}/mail`);
+    await open(page, 'A quick favour');
+    await shows(page, 'comes from office@shop.example, but uses the name of your colleague maria@example.org.');
+    equal(await page.locator('.origin-mark').count(), 0);
+    await checkView(tab, 'origin-impostor');
+    await page.locator('.read-to [aria-expanded]').click();
+    await shows(page, 'SIGNAL_COLLEAGUENAME');
+
+    const reported = async () => (await jmap.call('Email/query', { filter: { hasKeyword: '$phishing' } })).ids.length;
+    await page.getByRole('button', { name: 'Report phishing' }).click();
+    await shows(page, 'Reported to your administrator.');
+    await until(async () => (await reported()) === 1);
+    await page.getByRole('button', { name: 'Undo' }).click();
+    await shows(page, 'The report was withdrawn.');
+    equal(await reported(), 0);
+    await page.getByText('Phishing reported:').click();
+    await checkView(tab, 'origin-report');
+
+    await open(page, 'A quick favour');
+    await page.getByRole('button', { name: 'I know this sender' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Allow' }).click();
+    await page.locator('.origin-notice').waitFor({ state: 'detached' });
+    await page.reload();
+    await page.getByRole('img', { name: 'Verified: sent by shop.example' }).waitFor();
+  });
+
   await t.test('a sent message follows its recipients', async () => {
     world.remoteScript.RCPT = (_socket, line) =>
       line.includes('gone') ? '550 5.1.1 No such user' : line.includes('full') ? '452 4.2.2 Over quota' : '250 Ok';

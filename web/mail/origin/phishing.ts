@@ -1,0 +1,47 @@
+/** The reader's two answers to a doubtful sender: reporting the message, and allowing the address. */
+import { own } from '../../account/api.ts';
+import { confirmed } from '../../common/dialog.ts';
+import { toast } from '../../common/toast.ts';
+import { act } from '../data/actions.ts';
+import { jmap } from '../data/jmap.ts';
+import type { Email, Message } from '../data/objects.ts';
+import { store } from '../data/store.ts';
+import { words } from '../words.ts';
+import { originOf } from './facts.ts';
+
+const text = words.origin.phishing;
+
+/** Messages that are already loaded keep the warning that the server gave. */
+const allowed = new Set<string>();
+
+export function warningOf(message: Message) {
+  const warning = originOf(message)?.warning;
+  return warning?.mayAllow && allowed.has(warning.address) ? null : warning;
+}
+
+export async function allowSender(sender: string): Promise<void> {
+  if (!(await confirmed(text.question(sender)))) return;
+  await own('allow-set', { sender, isAllowed: true });
+  allowed.add(sender);
+  store.changed();
+}
+
+export const mayReport = ({ keywords, mailboxIds }: Email): boolean =>
+  !keywords.$phishing &&
+  !keywords.$draft &&
+  Object.keys(mailboxIds).every((id) => store.folder(id)?.myRights.mayRemoveItems);
+
+export async function reportPhishing(email: Email): Promise<void> {
+  const tell = (isWithdrawn: boolean): Promise<boolean> =>
+    jmap([['PhishingReport/set', { accountId: email.accountId, emailId: email.id, isWithdrawn }]], { retries: 2 }).then(
+      ([{ isNotified }]) => isNotified,
+      () => false,
+    );
+  const telling = tell(false);
+  const onUndo = async (): Promise<void> => {
+    if (await telling) toast((await tell(true)) ? text.withdrawn : text.notTold, { key: 'phishing' });
+  };
+
+  await act({ emails: [email], folderId: null }, { kind: 'junk', isPhishing: true, onUndo });
+  toast((await telling) ? text.told : text.notTold, { key: 'phishing' });
+}
