@@ -4,9 +4,7 @@
  * CORPUS has one message per file, in subdirectories with "spam" or "ham" in their names. Signals that need the accounts and
  * domains of a server are left out.
  */
-import { readContent } from '../../actors/inbound/inspect/signals/content.ts';
-import { contentHits } from '../../actors/inbound/inspect/signals/detect.ts';
-import { reasonsOf } from '../../actors/inbound/inspect/signals/table.ts';
+import { signalReasons } from '../../actors/inbound/inspect/signals/detect.ts';
 import { type CorpusFile, readCorpusFiles } from '../load/corpus-files.ts';
 
 const junkScore = 5;
@@ -18,7 +16,7 @@ const awkwardShapes: Readonly<Record<string, readonly [string, string]>> = {
   phrases: ['\r\n', 'verify your next of million '],
   'one word': ['\r\n', 'a'],
   'unfinished URLs': ['\r\n', 'www......'],
-  'fake letters': [html, 'pаy\u200bp\u200bаl '],
+  'fake letters': [html, 'pаy\u200bp\u200bаl\r\n'],
   'open brackets': [html, '<'],
   'open quotes': [html, '<a href="'],
   'spaces in a tag': [`${html}<a href`, ' '],
@@ -32,7 +30,7 @@ const awkwardShapes: Readonly<Record<string, readonly [string, string]>> = {
 };
 
 /** A new view of the bytes, because `readContent` remembers its result. */
-const judge = (bytes: Uint8Array) => reasonsOf(contentHits(readContent(bytes.subarray())), junkScore);
+const judge = (bytes: Uint8Array) => signalReasons(bytes.subarray(), junkScore);
 
 /** Returns the mean CPU time per message, in the best of three rounds. */
 function cpuMicroseconds(messages: readonly Uint8Array[]): number {

@@ -112,4 +112,22 @@ void test('spam learning', async (t) => {
     assert.match(await run('spam reset --all'), /430/);
     await eventually('spam goes to INBOX', async () => (await receive(two, bob, 'pills')) === 'INBOX');
   });
+
+  await t.test('signals junk fraud without training, give their reasons, and spare a correspondent', async () => {
+    const from = 'cy@example.net';
+    const text = 'Dear friend, my late client left $9,500,000 and had the same surname.';
+    const raw = `From: ${from}\r\nSubject: Fortune\r\n\r\n${text}\r\n`;
+    const smtp = createTransport({ host: '127.0.0.1', port: two.smtpPort, localAddress: outside, ignoreTLS: true });
+    const { response } = await smtp.sendMail({ envelope: { from, to: [ann, bob] }, raw });
+    const folderOf = async (to: string) =>
+      (await listMailbox(two.life, to)).find(({ subject }) => subject === 'Fortune')?.folder;
+    await eventually(
+      'it is in Junk for Bob only',
+      async () => (await folderOf(bob)) === 'Junk' && (await folderOf(ann)) === 'INBOX',
+    );
+    assert.match(await run(`trace ${/\w{26}/.exec(response)![0]}`), /advanceFee \+3.5 \(it promises a fortune/);
+
+    writeFileSync(join(directory, 'fraud.eml'), raw);
+    assert.match(await run(`spam check ${directory}/fraud.eml`), /untrained .* \+3.5 it promises a fortune/);
+  });
 });

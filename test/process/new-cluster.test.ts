@@ -24,6 +24,10 @@ void test('a new cluster enforces even if its first start failed, and status sug
   assert.match(await run('get mailbox.keepDeleted'), /^1209600000/);
   assert.doesNotMatch(await run('status'), /suggestion/);
 
+  await run('set spam.signals --default');
+  assert.match(await run('status'), /suggestion: .*\n.* set spam\.signals on/);
+  assert.match(await run('doctor --only filters'), /set spam\.signals on/);
+
   await run('set inbound.enforce --default');
   await node.stop();
   node = ownedBy(t, await RingpostNode.start({ dataDir }));

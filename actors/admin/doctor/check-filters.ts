@@ -1,6 +1,7 @@
 /** The check `filters`: ClamAV, rspamd and the milters answer. The node asks them, since its user and sandbox decide what it can reach. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { spamStatus } from '../spam/spam-admin.ts';
+import { signalsOff } from '../status/suggestions.ts';
 import {
   advice,
   type CheckContext,
@@ -45,6 +46,8 @@ async function spamAdvice(node: RunningNode): Promise<Finding[]> {
     throw error;
   });
   const findings: Finding[] = [];
+  if ((await node.cluster())?.signals === 'report')
+    findings.push(advice(signalsOff.code, signalsOff.what, signalsOff.cure));
   if ((await node.cluster())?.dnsbl === '') {
     const fix = 'choose from "ringpost spam lists", and run "ringpost spam enable-list NAME"';
     findings.push(

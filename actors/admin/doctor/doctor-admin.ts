@@ -44,6 +44,7 @@ export const doctorCluster = adminRow({
       ],
       relay: settings['relay']?.value ?? '',
       usesAcme: settings['acme.enabled']?.value === 'true',
+      ...('spam.signals' in settings && { signals: settings['spam.signals']?.value }),
       dnsbl: visibleSetting(context, 'spam.dnsbl', settings['spam.dnsbl']?.value ?? ''),
       uribl: visibleSetting(context, 'spam.uribl', settings['spam.uribl']?.value ?? ''),
     };

@@ -7,6 +7,7 @@ import { packTokens } from '../../inbound/inspect/bayes/samples.ts';
 import type { Classification } from '../../inbound/inspect/bayes/scoring.ts';
 import { samplesMin, sharedCounts } from '../../inbound/inspect/bayes/sharing.ts';
 import { messageBytesMax, tokensOf } from '../../inbound/inspect/bayes/tokens.ts';
+import type { Reason } from '../../inbound/inspect/inspector.ts';
 import { mailboxes, messagesBehind } from '../../user-data/mailbox/protocol.ts';
 import { type Label, labels, spamLessons } from '../../inbound/spam-lessons/protocol.ts';
 import {
@@ -24,6 +25,11 @@ import { decodeFrames } from '../mailbox/message-frames.ts';
 import { requireFeature } from '../require-feature.ts';
 
 export type TrainingCounts = Record<keyof ModelAnswers['learn'] | 'unreadable', number>;
+
+export const unclassified = { result: 'untrained', score: 0, evidence: 0 } as const;
+
+/** A node of an earlier release returns no signals. */
+type CheckedMessage = (Classification | typeof unclassified) & { readonly signals?: readonly Reason[] };
 
 const feature = 'spamLearning';
 const accountsListedMax = 10;
@@ -129,8 +135,16 @@ export const spamCheck = adminRow({
     // This thread needs the model too rarely to keep it.
     const copy = new ModelCopy(context.core);
     await copy.update();
-    const results: (Classification | null)[] = [];
-    for await (const { bytes } of decodeFrames([upload])) results.push(copy.model.classify(bytes, mailboxId));
+    const { signalReasons } = await import('../../inbound/inspect/signals/detect.ts');
+    const hasSignals = (await settingOf(context, 'spam.signals')) !== 'off';
+    const junkScore = Number(await settingOf(context, 'spam.junkScore'));
+
+    const results: (CheckedMessage | null)[] = [];
+    for await (const { bytes } of decodeFrames([upload])) {
+      const found = copy.model.classify(bytes, mailboxId);
+      const signals = hasSignals ? signalReasons(bytes, junkScore) : [];
+      results.push(found === null && signals.length === 0 ? null : { ...(found ?? unclassified), signals });
+    }
     return results;
   },
 });

@@ -7,7 +7,7 @@ import { samplesMin } from '../../inbound/inspect/bayes/sharing.ts';
 import { labels } from '../../inbound/spam-lessons/protocol.ts';
 import { fileBatches } from './file-batches.ts';
 import { listsCli } from './lists-cli.ts';
-import { spamCheck, spamReset, spamStatus } from './spam-admin.ts';
+import { spamCheck, spamReset, spamStatus, unclassified } from './spam-admin.ts';
 import { spamTrainCli } from './spam-train.ts';
 
 type Status = Awaited<ReturnType<typeof spamStatus.handle>>;
@@ -26,8 +26,10 @@ export const spamCli: readonly CliRow[] = [
   {
     name: 'spam check',
     permission: spamCheck.permission,
-    summary: 'Show how the spam classifier judges the messages in a file',
-    details: 'Nothing is learned or delivered. The score is what the classifier alone would add to the spam score.',
+    summary: 'Show how the spam classifier and the content signals judge the messages in a file',
+    details:
+      'Nothing is learned or delivered. The score is what the classifier alone would add to the spam score. ' +
+      'The signals add their own points if spam.signals is on. Those that need the SMTP session, such as impersonation, are left out.',
     args: [{ name: '<path>', summary: 'an mbox or .eml file, a Maildir, or a directory tree of them' }],
     options: [
       { flags: '--account <address>', summary: 'judge it as mail to this account, with all that it has taught' },
@@ -41,6 +43,10 @@ export const spamCli: readonly CliRow[] = [
           { title: 'RESULT', cell: ({ result }) => result },
           { title: 'SCORE', cell: ({ score }) => score.toFixed(1) },
           { title: 'MESSAGE', cell: ({ path, number }) => (number === null ? path : `${path} #${number}`) },
+          {
+            title: 'SIGNALS',
+            cell: ({ signals }) => signals.map(({ score, detail }) => `+${score} ${detail}`).join('; '),
+          },
         ],
         empty: 'No messages.',
       }),
@@ -65,13 +71,18 @@ export const spamCli: readonly CliRow[] = [
   ...listsCli,
 ];
 
+/** Fails, and prints no row, if neither the classifier nor a signal has anything to say about any message. */
 async function* checked(cli: Cli, path: string, address: string | null) {
+  const waiting = [];
+  let hasResult = false;
   for await (const { upload, sources } of fileBatches(cli, path)) {
     for (const [i, found] of (await cli.node.upload(spamCheck, { address }, upload)).entries()) {
-      if (found === null) throw classifierUntrained();
-      yield { ...sources[i]!, ...found };
+      waiting.push({ ...sources[i]!, ...(found ?? unclassified), signals: found?.signals ?? [] });
+      hasResult ||= found !== null;
+      if (hasResult) yield* waiting.splice(0);
     }
   }
+  if (waiting.length > 0) throw classifierUntrained();
 }
 
 function describeStatus(status: Status): string {

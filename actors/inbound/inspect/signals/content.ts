@@ -1,12 +1,12 @@
 /**
- * Reads what a message shows to its reader: names, text, links and file names. Attached messages are not read.
+ * Reads what a message shows to its reader: names, text and links. Attached messages are not read.
  *
  * It never throws. The time is linear in the size of the message, up to the limits below. Inspectors share one result.
  */
 import { headerBytesMax, headerFields } from '../../../mail/header-fields.ts';
 import { structureOf } from '../../../mail/mime/read-structure.ts';
 import type { AddressEntry, Part } from '../../../mail/mime/structure.ts';
-import { fieldCharsetOf, fieldText, parameterTexts, partText } from '../../../mail/mime/text.ts';
+import { fieldCharsetOf, fieldText, partText } from '../../../mail/mime/text.ts';
 import { viewHtml } from './html-view.ts';
 
 export interface Link {
@@ -42,14 +42,12 @@ export interface Content {
   readonly hiddenText: string;
   /** From all alternatives. */
   readonly links: readonly Link[];
-  readonly fileNames: readonly string[];
 }
 
 interface Body {
   bytesLeft: number;
   hiddenText: string;
   readonly links: Link[];
-  readonly fileNames: string[];
 }
 
 const messageBytesMax = 512 * 1024;
@@ -70,7 +68,7 @@ export function readContent(message: Uint8Array): Content {
 
   const bytes = message.subarray(0, messageBytesMax);
   const { envelope, root } = structureOf(bytes);
-  const body: Body = { bytesLeft: textBytesMax, hiddenText: '', links: [], fileNames: [] };
+  const body: Body = { bytesLeft: textBytesMax, hiddenText: '', links: [] };
   const text = readPart(bytes, root, body);
 
   const charset = fieldCharsetOf(root);
@@ -84,7 +82,6 @@ export function readContent(message: Uint8Array): Content {
     text,
     hiddenText: body.hiddenText,
     links: body.links,
-    fileNames: body.fileNames,
   };
   contents.set(message, content);
   return content;
@@ -116,13 +113,11 @@ function readPart(bytes: Uint8Array, part: Part, body: Body): string {
   }
   if (part.parts.length > 0) return part.parts.map((inner) => readPart(bytes, inner, body)).join('\n');
 
-  const fileName = parameterTexts(part).at(-1);
-  if (fileName !== undefined) body.fileNames.push(fileName.slice(-fieldCharactersMax));
   const isText = part.type === 'text' && (part.subtype === 'plain' || part.subtype === 'html');
   if (!isText || part.disposition?.type === 'attachment' || body.bytesLeft === 0) return '';
 
-  const encoded = bytes.subarray(part.contentFrom, Math.min(part.contentTo, part.contentFrom + body.bytesLeft));
-  body.bytesLeft -= encoded.length;
+  const encoded = firstLines(bytes.subarray(part.contentFrom, part.contentTo), body.bytesLeft);
+  body.bytesLeft = Math.max(0, body.bytesLeft - (part.contentTo - part.contentFrom));
   let text = partText(encoded, part);
   if (part.subtype === 'html') {
     const view = viewHtml(text);
@@ -132,6 +127,11 @@ function readPart(bytes: Uint8Array, part: Part, body: Body): string {
   }
   for (const url of text.match(urlInText) ?? []) addLink(body.links, /^w/i.test(url) ? `http://${url}` : url, '');
   return text;
+}
+
+/** A cut within a character would make the charset look wrong. */
+function firstLines(bytes: Uint8Array, bytesMax: number): Uint8Array {
+  return bytes.length <= bytesMax ? bytes : bytes.subarray(0, bytes.lastIndexOf(0x0a, bytesMax) + 1 || bytesMax);
 }
 
 function addLink(links: Link[], href: string, text: string): void {

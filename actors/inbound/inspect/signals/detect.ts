@@ -3,11 +3,12 @@
  *
  * Quoted and forwarded text is not the sender's own, and reports are not judged at all.
  */
-import type { Content, Link } from './content.ts';
+import type { Reason } from '../inspector.ts';
+import { type Content, type Link, readContent } from './content.ts';
 import { hasCheapEnding, isAnonymousHost, isFreeMail, isShortener, ownerOf, siteOf } from './domains.ts';
 import { hasFakeLetters, plainLetters } from './fake-letters.ts';
 import { countTopics, type TopicCounts } from './phrases.ts';
-import type { Hit, SignalId } from './table.ts';
+import { type Hit, reasonsOf, type SignalId } from './table.ts';
 
 interface Facts {
   readonly content: Content;
@@ -32,6 +33,7 @@ const hiddenWordsMin = 40;
 
 const largeSum =
   /(?:[$€£]|usd|eur|gbp) ?(?:\d{1,3}(?:[,.]\d{3}){2}|\d{3}[,.]000|[\d.,]{1,6} ?m(?:ill?i?on)?\b)|\d[,.]\d00[,.]000/i;
+const forwardedHeader = /^\*?(?:from|von|de|da|van|return-path) ?:[^@\r\n]{0,100}@.*\r?\n\*?[\wé-]{1,20} ?:/im;
 const phoneNumber = /\d{3}\W{1,4}\d{3}\W{1,3}\d{4}/;
 const shownHost = /^(?:https?:\/\/|(?=www\.))([a-z\d.-]{1,100}\.[a-z]{2,20})(?:[/?]|$)/i;
 const bareSubject =
@@ -40,30 +42,27 @@ const greetedAddress = /\b(?:dear|hello|hi|hallo|ol[aá]|hola|bonjour),? [\w.-]{
 const addressInText = /\b[\w.+-]{1,64}@[a-z\d.-]{1,40}\.[a-z]{2,3}\b/g;
 /** As in `www.example.com.example.net`. Microsoft's link proxy and some CDNs build such names too. */
 const hostInHost = /^www[.-].{1,63}[.-](?:com|co[.-][a-z]{2})\.(?!mcas|cdn\.|s3[.-]|translate\.)[^.]{4,63}\./;
-const riskyFileName = /\.(?:[sx]?html?|exe|scr|pif|lnk|vbs|hta|iso|img)$/i;
+const generatedAddress = /^[a-z]{30}|@$|@[^@' ]*[' ]/;
+const decoratedName = /^[~^`_#!|\u2300-\u2319\u2900-\u2aff]/;
 
 const anyOf = (words: string): string => words.replace(/\s+/g, '|');
 /** Companies whose names fraud borrows most. Their own domains contain the name. */
 const brands =
-  anyOf(`paypal icloud netflix docusign wetransfer dhl fedex usps dpd correios postnl coinbase binance metamask trust.?wallet
-  wells.?fargo american.?express bradesco commerzbank postbank walmart costco lidl cpanel lowe.?s home.?depot walgreens state.?farm geek.?squad`);
+  anyOf(`paypal netflix docusign wetransfer dhl fedex usps dpd correios postnl coinbase binance metamask trust.?wallet
+  wells.?fargo bradesco commerzbank postbank walmart costco lidl cpanel lowe.?s home.?depot walgreens state.?farm`);
 /** People, places and resellers have these in their names too, so they count only alone or before a word such as "Support". */
 const sharedNames = anyOf('amazon apple microsoft ups mcafee norton ledger santander chase fidelity cvs aaa marriott');
 const departments = anyOf('support security billing team account service customer prime member rewards id');
 const brandName = new RegExp(`(?<!via )\\b(${brands})\\b|^(${sharedNames})(?:$| (?:${departments}))`, 'i');
 
 const hasLargeSum = ({ topics, ownText }: Facts): boolean => topics.fortune > 0 || largeSum.test(ownText);
-const leadsAway = ({ foreignLinks, content }: Facts): boolean => foreignLinks.length * 2 > content.links.length;
-const hasFreeMail = ({ senderDomain, content }: Facts): boolean =>
-  isFreeMail(senderDomain) || content.replyTo.some(({ domain }) => isFreeMail(domain));
 
 /** Only the first that matches counts, because a warning about fraud describes several. */
 const shapes: Detectors = [
   ['extortion', ({ topics }) => topics.spying >= 2 && topics.ransom > 0],
   ['advanceFee', isAdvanceFee],
   ['prize', (facts) => facts.topics.prize >= 2 || (facts.topics.prize > 0 && hasLargeSum(facts))],
-  ['phishing', (facts) => facts.topics.accountThreat > 0 && facts.topics.accountDemand > 0 && leadsAway(facts)],
-  ['parcelFee', (facts) => facts.topics.parcel > 0 && facts.topics.parcelDemand > 0 && leadsAway(facts)],
+  ['phishing', isPhishing],
   ['callbackInvoice', isCallbackInvoice],
   ['giftCards', ({ topics }) => topics.giftCard > 0 && topics.errand > 0],
   ['newBankDetails', ({ topics }) => topics.newBankDetails > 0],
@@ -73,6 +72,10 @@ const shapes: Detectors = [
 const disguises: Detectors = [
   ['replyElsewhere', otherReplyDomain],
   ['borrowedName', borrowedName],
+  [
+    'oddSender',
+    ({ content, senderName }) => generatedAddress.test(content.from?.address ?? '') || decoratedName.test(senderName),
+  ],
   ['lyingLink', lyingLink],
   ['hiddenText', hasHiddenText],
   [
@@ -85,7 +88,7 @@ const disguises: Detectors = [
 /** Common in honest mail. None counts without a shape or a disguise. */
 const circumstances: Detectors = [
   ['anonymousLink', anonymousHost],
-  ['riskyAttachment', ({ content }) => content.fileNames.some(isRiskyFile)],
+  ['onlyLinks', ({ content: { text, links } }) => links.length > 0 && text.length < 200],
   ['cheapDomain', ({ senderDomain, content }) => [senderDomain, content.links[0]?.host ?? ''].find(hasCheapEnding)],
   ['undisclosedRecipients', hasNoRecipient],
   ['impersonal', isImpersonal],
@@ -95,18 +98,23 @@ const circumstances: Detectors = [
 
 export function contentHits(content: Content): Hit[] {
   if (content.isReport) return [];
-  const facts = factsOf(content);
-  if (facts.topics.forwarding > 0 && !hasNoRecipient(facts)) return [];
+  const facts = factsOf(withoutForwarded(content));
 
   const hits = hitsOf(shapes, facts).slice(0, 1);
   if (isVagueProposal(facts, hits[0]?.id)) hits.push({ id: 'vagueProposal' });
-  const hasShape = hits.length > 0;
+  // Suppliers do announce new bank details in circulars.
+  const hasShape = hits.some(({ id }) => id !== 'newBankDetails');
   hits.push(...hitsOf(disguises, facts));
   if (hits.length === 0) return [];
 
   // A club's circular may have a reply address, blind copies and a short link.
   const found = hitsOf(circumstances, facts);
   return [...hits, ...(hasShape || hasBait(facts) ? found : found.slice(0, 1))];
+}
+
+/** Judges a message that has no envelope, such as one from a file. */
+export function signalReasons(bytes: Uint8Array, junkScore: number): Reason[] {
+  return reasonsOf(contentHits(readContent(bytes)), junkScore);
 }
 
 function hitsOf(detectors: Detectors, facts: Facts): Hit[] {
@@ -118,14 +126,25 @@ function hitsOf(detectors: Detectors, facts: Facts): Hit[] {
   return hits;
 }
 
+/** The links and the hidden text of a forward or a reply cannot be told from those of the original, so none count. */
+function withoutForwarded(content: Content): Content {
+  const text = content.text.slice(0, textCharactersMax);
+  const headerAt = text.search(forwardedHeader);
+  if (headerAt < 0 && !text.includes('\n> ')) return content;
+
+  const own = headerAt < 0 ? text : text.slice(0, headerAt);
+  return { ...content, text: own, links: [], hiddenText: '', subject: headerAt < 0 ? content.subject : 'Forward' };
+}
+
 function factsOf(content: Content): Facts {
   const { subject, text, from, links, fieldNames } = content;
   const ownText = `${subject}\n${text.slice(0, textCharactersMax)}`.replace(/\n>.*/g, '');
   const senderDomain = from?.domain ?? '';
-  const senderOwner = ownerOf(senderDomain);
-  const foreignHosts = new Set(
-    [...new Set(links.map(({ host }) => host))].filter((host) => ownerOf(host) !== senderOwner),
-  );
+
+  // A company may send from a second domain, and link to the one that has its name.
+  const owners = [ownerOf(senderDomain), from?.name.toLowerCase().replaceAll(' ', '')];
+  const hosts = new Set(links.map(({ host }) => host));
+  const foreignHosts = new Set([...hosts].filter((host) => !owners.includes(ownerOf(host))));
   return {
     content,
     ownText,
@@ -149,14 +168,14 @@ function isVagueProposal({ topics: { deal, approach }, ownText }: Facts, shape: 
 }
 
 function isColdOffer({ topics: { offer, pitch, miracle, ailment, hype } }: Facts): boolean {
-  const areCombined = (one: number, other: number): boolean => one > 0 && other > 0 && one + other >= 3;
-  return areCombined(offer, pitch) || areCombined(ailment, hype) || miracle >= 3;
+  const isPitch = offer > 0 && pitch > 0 && offer + pitch >= 3;
+  return isPitch || (hype > 0 && ailment + hype >= 2) || miracle >= 3;
 }
 
 /** True if the text has at least one of the baits of fraud. */
 function hasBait(facts: Facts): boolean {
-  const { deal, windfall, anonymousGreeting, prize, estate } = facts.topics;
-  return deal + windfall + anonymousGreeting > 0 || prize + estate > 1 || hasLargeSum(facts);
+  const { deal, windfall, prize, estate, endearment } = facts.topics;
+  return deal + windfall + endearment > 0 || prize + estate > 1 || hasLargeSum(facts);
 }
 
 /** An honest sender may have one such link among others. */
@@ -165,9 +184,12 @@ function anonymousHost({ foreignLinks, content }: Facts): string | undefined {
   return found.length * 2 >= content.links.length ? found[0]?.host : undefined;
 }
 
-/** Exchange turns the text after an attachment into a file such as `ATT00001.htm`. */
-function isRiskyFile(name: string): boolean {
-  return riskyFileName.test(name) && !/^ATT\d+\.htm$/.test(name);
+/** A real notice links mostly to its sender. */
+function isPhishing({ topics, foreignLinks, content }: Facts): boolean {
+  const isAboutAccount = topics.accountThreat > 0 && topics.accountDemand > 0;
+  const isAboutParcel = topics.parcel > 0 && topics.parcelDemand > 0;
+  const leadsAway = foreignLinks.length > 0 && foreignLinks.length * 2 >= content.links.length;
+  return (isAboutAccount || isAboutParcel) && leadsAway;
 }
 
 function hasNoRecipient({ content: { recipients, from }, isListPost }: Facts): boolean {
@@ -233,7 +255,7 @@ function hasHiddenText({ content: { text, hiddenText } }: Facts): boolean {
   const hidden = wordsOf(hiddenText);
   if (hidden.size < hiddenWordsMin) return false;
   const visible = wordsOf(text);
-  return [...hidden].filter((word) => !visible.has(word)).length >= Math.max(hiddenWordsMin, visible.size / 2);
+  return [...hidden].filter((word) => !visible.has(word)).length >= Math.max(hiddenWordsMin, visible.size / 3);
 }
 
 function isImpersonal({ topics, ownText, content }: Facts): boolean {
@@ -242,5 +264,5 @@ function isImpersonal({ topics, ownText, content }: Facts): boolean {
   const isFalseReply =
     /^re:/i.test(content.subject) && !content.fieldNames.has('in-reply-to') && !content.fieldNames.has('references');
   if (isShouted || isFalseReply || bareSubject.test(subject) || subject === content.from?.name) return true;
-  return topics.anonymousGreeting > 0 || greetedAddress.test(ownText);
+  return topics.anonymousGreeting + topics.endearment > 0 || greetedAddress.test(ownText);
 }

@@ -33,12 +33,12 @@ export const isShortener = (host: string): boolean => shorteners.has(host);
 /** True for free hosting and a public IPv4 address. */
 export function isAnonymousHost(host: string): boolean {
   if (/^[\d.]+$/.test(host)) return !/^(?:0|10|127|192\.168|172\.(?:1[6-9]|2\d|3[01]))\./.test(host);
-  return freeHosts.has(siteOf(host));
+  return freeHosts.has(siteOf(host)) || /^(?:\d+[.-]){4}|\.cloudapp\.azure\.com$/.test(host);
 }
 
 /** Top-level domains whose first year costs next to nothing. */
 const cheapEndings = setOf(
-  'top xyz icu sbs cfd cyou bond buzz click lat rest quest monster shop site space fun lol mom pw tk ml cf gq',
+  'top xyz icu sbs cfd cyou bond buzz click lat rest quest monster shop site space fun lol mom bar autos beauty hair skin pw tk ml cf gq',
 );
 
 export const hasCheapEnding = (host: string): boolean =>

@@ -35,7 +35,8 @@ const rawTextEnds: ReadonlyMap<string, RegExp> = new Map(
   ['script', 'style', 'title'].map((name) => [name, new RegExp(`</${name}[^<>]*>?`, 'gi')]),
 );
 const tagStart = /<(?:[!?]|\/?[a-z][a-z\d:-]*)/iy;
-const hidingStyle = /display: ?none|visibility: ?hidden|opacity: ?0(?![.\d])|(?:left|top|indent): ?-\d{4}/i;
+const hidingStyle =
+  /display: ?none|visibility: ?hidden|opacity: ?0(?![.\d])|(?:left|top|indent): ?-\d{4}|scale\(0\)|clip: ?rect\(0|clip-path: ?(?:inset\(100|circle\(0)/i;
 const noRoom = /(?<!line-|min-|border-)(?:height|width): ?(?:0(?![.\d])|1px)/i;
 const clipped = /overflow: ?hidden/i;
 const fontSize = /font(?:-size)?:/i;

@@ -1,0 +1,174 @@
+/** The content signals: what they read, the fraud that they find, and the honest mail that they spare. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { readContent } from '../../../../actors/inbound/inspect/signals/content.ts';
+import { signalReasons } from '../../../../actors/inbound/inspect/signals/detect.ts';
+import { countTopics } from '../../../../actors/inbound/inspect/signals/phrases.ts';
+import { reasonsOf, type SignalId } from '../../../../actors/inbound/inspect/signals/table.ts';
+import { inboundWorld } from './inbound-world.ts';
+
+type Fields = Readonly<Record<string, string>>;
+
+function message(body: string, fields: Fields = {}): Buffer {
+  const type = `text/${body.startsWith('<') ? 'html' : 'plain'}; charset=utf-8`;
+  const header = {
+    From: 'Joe <joe@sender.example>',
+    To: 'ann@example.org',
+    Subject: 'A note',
+    'Content-Type': type,
+    ...fields,
+  };
+  const lines = Object.entries(header).map(([name, value]) => `${name}: ${value}`);
+  return Buffer.from([...lines, '', ...body.split('\n'), ''].join('\r\n'));
+}
+
+const idsOf = (body: string, fields?: Fields): string[] =>
+  signalReasons(message(body, fields), 5).map(({ result }) => result);
+const scoreOf = (body: string, fields?: Fields): number =>
+  signalReasons(message(body, fields), 5).reduce((sum, { score = 0 }) => sum + score, 0);
+
+const link = (href: string, text = 'www.bank.example'): string => `<a href="${href}">${text}</a>`;
+const manyWords = Array.from({ length: 80 }, (_, i) => `word${i}`).join(' ');
+const fraud = 'Dear friend, my late client left $9,500,000 and had the same surname. You can stand as next of kin.';
+const warning = 'We saw unusual activity. Please verify your account at';
+const blindCopy = { To: 'undisclosed-recipients:;' };
+const freeReply = { 'Reply-To': 'visitor@gmail.com' };
+
+void test('each signal is found', () => {
+  const cases: readonly (readonly [SignalId, string, Fields?])[] = [
+    ['advanceFee', fraud],
+    ['advanceFee', 'Sie wurden zufällig ausgewählt für eine Spende von 2 Millionen Euro.'],
+    ['extortion', 'I hacked your laptop and recorded you. Pay $900 in Bitcoin.'],
+    ['prize', 'FELICITATIONS, vous avez gagné !'],
+    ['phishing', `${warning} https://example.com/`],
+    ['phishing', 'Unusuаl аctivity! Ver\u200bify your account at https://example.com/'],
+    ['phishing', 'ご利用を制限しました。本人確認 https://example.com/'],
+    ['phishing', 'Your parcel waits for the customs fee: https://example.com/'],
+    ['callbackInvoice', 'You were charged $399. To cancel, call us on (202) 555-0100.'],
+    ['giftCards', 'I am in a meeting. Get five gift cards and send me the codes.'],
+    ['newBankDetails', 'Our bank details have changed.'],
+    ['vagueProposal', 'I have a lucrative deal. Get back to me.'],
+    ['coldOffer', 'I checked your website. We do SEO. May I send a price list?'],
+    ['replyElsewhere', 'Are you there?', freeReply],
+    ['borrowedName', 'Hello', { From: 'Federal Bank <office@gmail.com>' }],
+    ['oddSender', 'Hello', { From: `${'word'.repeat(9)}@example.net` }],
+    ['lyingLink', link('http://example.com/a', 'http://www.bank.example/pay?id=1')],
+    ['lyingLink', link('http://www.bank.example@example.com/')],
+    ['lyingLink', 'https://www.example.com.other.example/'],
+    ['hiddenText', `<p>Buy</p><div style="left:-9999px">${manyWords}</div>`],
+    ['fakeLetters', 'Hello', { Subject: 'Your pаyment' }],
+    ['fakeLetters', 'Hello', { Subject: 'ᴠᴇʀɪғʏ' }],
+    ['anonymousLink', `${warning} http://192.0.2.1/`],
+    ['cheapDomain', `${warning} http://example.top/`],
+    ['onlyLinks', link('http://example.com/')],
+    ['undisclosedRecipients', fraud, blindCopy],
+    ['personalData', `${fraud} Send your full name, age and occupation.`],
+    ['impersonal', fraud],
+    ['largeSum', fraud],
+  ];
+  for (const [id, body, fields] of cases) assert.ok(idsOf(body, fields).includes(id), `${id}: ${body}`);
+  assert.ok(scoreOf(`${fraud}\n\nFrom: a@example.com\nTo: b@example.com`) >= 5);
+});
+
+void test('ordinary mail has no signal', () => {
+  const cases: Readonly<Record<string, readonly [string, Fields?]>> = {
+    lawyer: [
+      `Dear Sir or Madam, as next of kin and a beneficiary of your late father, your inheritance is the sum of £1,200,000.
+      Send your full name, home address and a copy of your passport, and get back to me. Strictly confidential.`,
+    ],
+    bank: [`${warning} https://login.sender.example/`],
+    'bank with two domains': [`${warning} https://oakbank.example/`, { From: 'Oak Bank <a@example.net>' }],
+    invoice: ['You were charged $9. To cancel, call us on 202-555-0100 or see https://sender.example/billing'],
+    'contact form': ['Full name: Cy', { From: 'form@www.example.org', ...freeReply }],
+    'form from its recipient': ['Full name: Cy', { From: 'ann@example.org', ...freeReply }],
+    'ticket system': ['Solved', { 'Reply-To': 'tickets@example.com' }],
+    list: ['Hello', { 'List-Post': '<mailto:list@example.net>', ...freeReply }],
+    circular: ['If you are interested, get back to me: https://bit.ly/x', { Subject: 'PARTY', ...blindCopy }],
+    report: [`--b\n\n${fraud}\n--b--`, { 'Content-Type': 'multipart/report; boundary=b' }],
+    'plain bounce': [`Not delivered.\n\nReturn-Path: <a@example.org>\nSubject: x\n\n${fraud}`],
+    quote: [`Is this real?\n> ${fraud}`],
+    'HTML quote': [`<p>Is this real?<blockquote><p>${fraud}<p>${link('http://192.0.2.1/')}</blockquote>`],
+    forward: [`Echt?\n\nVon: X <x@example.com>\nGesendet: Montag\n\n${fraud}`, { Subject: 'WG: Your pаyment' }],
+    'click tracker': [link(`https://click.example.com/c.php?p=${'a1'.repeat(20)}`)],
+    'safe link': [link('https://safe.example.com/?url=bank.example')],
+    'short link': [link('https://bit.ly/x')],
+    preheader: [`<div style="display:none">This week's news ${'&zwnj;&nbsp;'.repeat(200)}</div>News`],
+    'phone layout': [`<div style="display:none">${manyWords}</div>${manyWords}`],
+    'layout table': [`<td style="font-size:0px"><div style="font-size:14px">${manyWords}</div></td>`],
+    languages: [
+      'Hello',
+      { From: 'Jiří Köhler <j@example.net>', Subject: 'Příliš, PDFфайл в Excelе, 5 μmol, Auf\u200clage, 👩‍💻' },
+    ],
+    surname: ['Hello', { From: 'Chase Norton <chase@gmail.com>' }],
+  };
+  for (const [name, [body, fields]] of Object.entries(cases)) assert.deepEqual(idsOf(body, fields), [], name);
+});
+
+void test('ordinary mail that resembles fraud stays below the threshold', () => {
+  const cases: readonly (readonly [string, Fields?])[] = [
+    [`${warning} https://click.example.com/1. We never need you to buy gift cards, or announce new bank details.`],
+    ['Dear Sir/Madam, please note our new bank details.', { Subject: 'NOTICE', ...blindCopy }],
+    ['Congratulations, you have been selected for the team.', blindCopy],
+    ['Training is off: https://bit.ly/x', { Subject: 'TRAINING', ...freeReply, ...blindCopy }],
+  ];
+  for (const [body, fields] of cases) assert.ok(scoreOf(body, fields) < 5, body);
+});
+
+void test('no signal junks alone, at any threshold or beside an unsure classifier', () => {
+  for (const junkScore of [1, 2, 3, 4, 5, 10]) {
+    const score = reasonsOf([{ id: 'advanceFee' }], junkScore)[0]!.score!;
+    assert.ok(score === 0 || score + 1 < junkScore, `${score} of ${junkScore}`);
+  }
+});
+
+void test('the variants and repeats of a phrase count once, and parts of words never', () => {
+  assert.equal(countTopics('Lottery, LOTTO, lottery').prize, 1);
+  assert.equal(countTopics('lotteryless').prize, 0);
+  assert.equal(countTopics('You have\r\n won the lottery').prize, 2);
+});
+
+void test('the reader returns the shown alternative, and the links of all', () => {
+  const html = `<style>a{}</style><!-- <b> --><a title=">" HREF=' HTTP://Bücher.example./?a&amp;b'>Bo<i style="display:none">x</i>oks</a>`;
+  const body = `--b\n\nSee www.example.com.\n--b\nContent-Type: text/html; charset=utf-8\n\n${html}\n--b--`;
+  const { text, hiddenText, links } = readContent(
+    message(body, { 'Content-Type': 'multipart/alternative; boundary=b' }),
+  );
+  assert.deepEqual([text, hiddenText.trim()], ['Books', 'x']);
+  assert.deepEqual(links, [
+    { href: 'HTTP://Bücher.example./?a&b', host: 'xn--bcher-kva.example', text: 'Books' },
+    { href: 'http://www.example.com', host: 'www.example.com', text: '' },
+  ]);
+});
+
+void test('the reader stops at its limits', () => {
+  const { text, links } = readContent(message('http://example.com/ ü\n'.repeat(20_000)));
+  assert.equal(links.length, 500);
+  assert.ok(text.length <= 128 * 1024 && text.endsWith('ü\r\n'));
+});
+
+void test('no markup or field hides the text before it, or makes the signals throw', () => {
+  const pieces = fc.constantFrom(
+    ...'<|>|</|<!--|<a href=|"|<p style="display:none">|</p>|<style>|&#|http://|@|\u200b|𝐚|=?x?B?|?='.split('|'),
+  );
+  const soup = fc.array(fc.oneof(pieces, fc.string()), { maxLength: 40 }).map((all) => all.join(''));
+  const property = fc.property(soup, soup, (body, field) =>
+    idsOf(`<p>${fraud}</p>${body}`, { From: field, To: field, Subject: field }).includes('advanceFee'),
+  );
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});
+
+void test('the setting decides whether signals score, and allowed clients are spared', async (t) => {
+  const inspect = async (settings: Record<string, string>) => {
+    const { send, last } = await inboundWorld(t, {}, { 'inbound.authentication': 'false', ...settings });
+    assert.match(await send('192.0.2.1', { header: message(fraud).toString() }), /^250/);
+    return JSON.stringify(last().message.inspection);
+  };
+  assert.match(await inspect({ 'spam.signals': 'on' }), /"junk".*advanceFee \+3.5 \(it promises a fortune/);
+  assert.match(
+    await inspect({ 'spam.signals': 'report' }),
+    /"accept".*"score":0,.*advanceFee \(would add 3.5: it promises/,
+  );
+  assert.doesNotMatch(await inspect({ 'spam.signals': 'off' }), /signal/);
+  assert.doesNotMatch(await inspect({ 'spam.signals': 'on', 'inbound.allowClients': '192.0.2.1' }), /signal/);
+});
