@@ -65,7 +65,7 @@ export const settingsSet = adminRow({
     if (/^ldap\.(?:certFile|keyFile|contactFilter)$/.test(name) && value !== null)
       await requireFeature(context, '0.3.0');
     // An older node knows neither domain lists nor bit masks.
-    if (value !== null && (name === 'spam.uribl' || (name === 'spam.dnsbl' && value.includes('&'))))
+    if (value !== null && (name.startsWith('spam.uribl') || (name === 'spam.dnsbl' && value.includes('&'))))
       await requireFeature(context, '0.3.0');
     if (name.startsWith('routes.')) await requireRouteSupport(context, value);
 

@@ -67,7 +67,9 @@ export const spamListSet = adminRow({
     const { name, title, setting } = preset;
     if (zone !== null) {
       if (!change.acceptsTerms) throw termsNotAccepted([preset]);
-      if (setting === 'spam.uribl') await requireFeature(context, '0.3.0');
+      // Without a running node, `setup` has opened a single one, which reports its release level only when it starts.
+      const isRunning = context.endpoints !== undefined;
+      if (setting === 'spam.uribl' && isRunning) await requireFeature(context, '0.3.0');
       await requireWorking(context, preset, zone);
     }
 

@@ -99,4 +99,10 @@ export const clientCheckSettings: SettingTable = {
       'score at most once. "ringpost spam lists" shows well-known lists.',
     permission,
   },
+  'spam.uriblExempt': {
+    is: listOf('domains, such as example.com', 200, (entry) => (entry.includes('@') ? null : canonicalSender(entry))),
+    byDefault: '',
+    does: 'Domains that are not looked up in spam.uribl, such as one that is listed by mistake. An entry covers its whole registered domain.',
+    permission,
+  },
 };

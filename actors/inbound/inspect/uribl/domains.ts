@@ -40,18 +40,18 @@ export function registeredDomain(host: string): string | null {
   return /^(?:[\w-]{1,63}\.)+[\w-]+$/.test(registered) ? registered : null;
 }
 
-/** @param own the registered domains of this cluster, which are left out */
+/** @param isExempt decides for a registered domain whether it is left out */
 export function chooseDomains(
   bytes: Uint8Array,
   reversePath: string,
-  own: ReadonlySet<string>,
+  isExempt: (domain: string) => boolean,
   random: Random,
 ): ChosenDomains {
   const seen = new Set<string>();
   const newDomains = (hosts: Iterable<string>): string[] =>
     [...new Set(hosts)].flatMap((host) => {
       const domain = registeredDomain(host);
-      if (domain === null || own.has(domain) || seen.has(domain)) return [];
+      if (domain === null || seen.has(domain) || isExempt(domain)) return [];
       seen.add(domain);
       return [domain];
     });

@@ -46,8 +46,12 @@ export class UriblInspector implements Inspector {
     const own = await this.#ownDomains();
     if (own === null) return [{ check, result: 'error', detail: 'the hosted domains are unavailable' }];
 
-    const { domains, isComplete } = chooseDomains(bytes, envelope.reversePath, own, this.#context.random);
-    const lists = dnsListsOf(this.#context.setting('spam.uribl')).sort((a, b) => b.weight - a.weight);
+    const { setting, random } = this.#context;
+    const exempt = new Set(setting('spam.uriblExempt').split(' ').map(registeredDomain));
+    const isExempt = (domain: string): boolean => own.has(domain) || exempt.has(domain);
+    const { domains, isComplete } = chooseDomains(bytes, envelope.reversePath, isExempt, random);
+
+    const lists = dnsListsOf(setting('spam.uribl')).sort((a, b) => b.weight - a.weight);
     const zones = Map.groupBy(lists, ({ zone }) => zone);
     const answers = await this.#lookUp([...zones.keys()], domains.length === 0 ? [] : [neverListed, ...domains]);
 

@@ -90,7 +90,7 @@ const indirect: Reasons = {
   },
   setting: {
     'Changes what the scanners see, or how many scans run at once': `
-      spam.bayes, rspamd.controllerUrl, rspamd.password, clamav.scanSubmitted, clamav.concurrency,
+      spam.bayes, spam.uriblExempt, rspamd.controllerUrl, rspamd.password, clamav.scanSubmitted, clamav.concurrency,
       rspamd.scanSubmitted, rspamd.concurrency, milter.scanSubmitted, milter.concurrency, spam.signals`,
     'Changes the sender, signature or source address that other servers judge':
       'sendmail.domain, relay.dkim, pools.senders, pools.streams, domains.<domain>.source',

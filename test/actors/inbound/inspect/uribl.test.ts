@@ -15,7 +15,7 @@ import { parseSetting } from '../../../support/tables.ts';
 import { inboundWorld } from './inbound-world.ts';
 
 const chosenIn = (html: string) =>
-  chooseDomains(Buffer.from(`Content-Type: text/html; charset=utf-8\r\n\r\n${html}`), '', new Set(), systemRandom);
+  chooseDomains(Buffer.from(`Content-Type: text/html; charset=utf-8\r\n\r\n${html}`), '', () => false, systemRandom);
 const link = (host: string, text = 'here'): string => `<a href="https://${host}/">${text}</a>\r\n`;
 const padding = (count: number, text = 'here'): string =>
   Array.from({ length: count }, (_, at) => link(`pad${count}-${at}.com`, text)).join('');
@@ -33,7 +33,11 @@ async function worldWith(t: TestContext, lists: string, zone: Readonly<Record<st
     isOn: () => true,
     load: async (context) => new UriblInspector({ ...context, resolver: { ...context.resolver, addresses } }),
   };
-  const settings = { 'spam.uribl': lists, 'inbound.allowClients': '192.0.2.9' };
+  const settings = {
+    'spam.uribl': lists,
+    'spam.uriblExempt': 'teams.partner.com',
+    'inbound.allowClients': '192.0.2.9',
+  };
   const { world, send, last } = await inboundWorld(t, { inspectors: [allowedClientsRow, row] }, settings);
 
   async function reasonsFor(body: string): Promise<string> {
@@ -98,9 +102,9 @@ void test('padding does not reliably hide a link', () => {
   assert.notDeepEqual(chosenIn(padding(200)).domains, chosenIn(padding(200)).domains);
 });
 
-void test('senders are looked up, but no hosted domain, and nothing for an allowed client', async (t) => {
+void test('senders are looked up, but no hosted or exempt domain, and nothing for an allowed client', async (t) => {
   const { send, asked, last } = await worldWith(t, 'bl.example', { 'reply.com.bl.example': '127.0.1.2' });
-  const header = 'From: a@mail.from.com\r\nReply-To: b@reply.com\r\n\r\nhttps://wiki.example.org/\r\n';
+  const header = 'From: a@mail.from.com\r\nReply-To: b@reply.com\r\n\r\nhttps://wiki.example.org/ www.partner.com\r\n';
   await send('192.0.2.9', { from: 'c@envelope.com', header });
   assert.equal(asked.length, 0);
 
