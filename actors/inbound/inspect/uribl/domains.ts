@@ -19,7 +19,7 @@ export interface ChosenDomains {
 }
 
 export const domainsMax = 30;
-const hostsMax = 2_000;
+const hostsMax = 1_000;
 const hostCharactersMax = 253;
 const textBytesMax = 2 * 1024 * 1024;
 /** Of each kind, this many at either end come before the random choice. */
@@ -31,7 +31,7 @@ const hostInSource = /(?::\/\/|%3a%2f%2f|@|\b(?=www\.))([\p{L}\p{M}\d_.-]{4,253}
 /** Returns null for an IP address, and for a name that cannot exist in the public DNS, such as `wiki.corp`. */
 export function registeredDomain(host: string): string | null {
   // Punycode takes quadratic time.
-  const name = domainToASCII(host.slice(-hostCharactersMax)).replace(/[.-]+$/, '');
+  const name = domainToASCII(host.slice(-hostCharactersMax)).replace(/[.-]{1,5}$/, '');
   const { domain, isIcann } = parse(name, { extractHostname: false });
   if (domain === null || isIcann !== true || /\.(?:arpa|onion)$/.test(domain)) return null;
 
