@@ -31,17 +31,22 @@ export const mayReport = ({ keywords, mailboxIds }: Email): boolean =>
   !keywords.$draft &&
   Object.keys(mailboxIds).every((id) => store.folder(id)?.myRights.mayRemoveItems);
 
+function showOutcome(isNotified: boolean, success: string): void {
+  toast(isNotified ? success : text.notTold, { key: 'phishing', tone: isNotified ? 'good' : 'bad' });
+}
+
 export async function reportPhishing(email: Email): Promise<void> {
+  const args = { accountId: email.accountId, emailId: email.id, reportId: String(Date.now()) };
   const tell = (isWithdrawn: boolean): Promise<boolean> =>
-    jmap([['PhishingReport/set', { accountId: email.accountId, emailId: email.id, isWithdrawn }]], { retries: 2 }).then(
+    jmap([['PhishingReport/set', { ...args, isWithdrawn }]], { retries: 2 }).then(
       ([{ isNotified }]) => isNotified,
       () => false,
     );
   const telling = tell(false);
   const onUndo = async (): Promise<void> => {
-    if (await telling) toast((await tell(true)) ? text.withdrawn : text.notTold, { key: 'phishing' });
+    if (await telling) showOutcome(await tell(true), text.withdrawn);
   };
 
   await act({ emails: [email], folderId: null }, { kind: 'junk', isPhishing: true, onUndo });
-  toast((await telling) ? text.told : text.notTold, { key: 'phishing' });
+  showOutcome(await telling, text.told);
 }

@@ -6,7 +6,10 @@ import { notFound } from '../sending/own-data.ts';
 import { ownAccount } from '../standard-methods.ts';
 
 const emailArguments = z.strictObject({ accountId: idText, emailId: idText });
-const reportArguments = emailArguments.extend({ isWithdrawn: z.boolean().default(false) });
+const reportArguments = emailArguments.extend({
+  reportId: idText.default(''),
+  isWithdrawn: z.boolean().default(false),
+});
 
 async function messageOf(call: Call, account: Account, emailId: string) {
   const [email] = (await readEmails(call, account, [emailId].filter(isId))).emails;
@@ -37,7 +40,7 @@ export const originMethods: MethodTable = {
       const account = await call.account(args.accountId);
       const message = await messageOf(call, account, args.emailId);
       const { reportPhishing } = await import('./phishing-report.ts');
-      return { ...args, isNotified: await reportPhishing(call, account, message, args.isWithdrawn) };
+      return { ...args, isNotified: await reportPhishing(call, account, message, args) };
     },
   },
   'Unsubscribe/set': {

@@ -50,12 +50,12 @@ const withdrawalText = (reporter: string, { mailId }: Message) => ({
   lines: [`${reporter} has withdrawn the report of the message ${mailId}.`],
 });
 
-/** Returns false if no person reads the postmaster's mail. A repetition within a day adds no notice. */
+/** Returns false if no person reads the postmaster's mail. A retry with the same `reportId` adds no notice. */
 export async function reportPhishing(
   call: Call,
   account: Account,
   message: Message,
-  isWithdrawn: boolean,
+  { reportId, isWithdrawn }: { readonly reportId: string; readonly isWithdrawn: boolean },
 ): Promise<boolean> {
   requireWritable(account);
   if (!(isWithdrawn ? mayWithdraw : mayReport)(call))
@@ -74,6 +74,6 @@ export async function reportPhishing(
   const text = (isWithdrawn ? withdrawalText : reportText)(address, message);
   return await notifyPeople(context, `postmaster@${domainOfAddress(owner.address)}`, {
     ...text,
-    key: digest([text.subject, accountId]),
+    key: digest([text.subject, accountId, reportId]),
   });
 }

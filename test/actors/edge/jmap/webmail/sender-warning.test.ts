@@ -197,9 +197,8 @@ void test("a report reaches the domain's postmaster once, can be withdrawn, and 
   };
   const { emailId, mailId } = await bob.append(sampleMessage({ Subject: '=?utf-8?q?Pay=0Aat_https://free.test?=' }));
 
-  for (let count = 0; count < 20; count++)
+  for (let count = 0; count < 19; count++)
     assert.equal((await bob.call('PhishingReport/set', { emailId })).isNotified, true);
-  assert.equal(await bob.error('PhishingReport/set', { emailId }), 'rateLimit');
   const [notice = '', ...more] = await textsOf(ann);
   assert.ok(notice.includes(`ringpost mailbox recall ${mailId} --dry-run`), notice);
   assert.ok(notice.includes('"Pay at https[:]//free.test"'), notice);
@@ -207,4 +206,8 @@ void test("a report reaches the domain's postmaster once, can be withdrawn, and 
 
   await bob.call('PhishingReport/set', { emailId, isWithdrawn: true });
   assert.match((await textsOf(ann)).join(), /bob@example.org has withdrawn/);
+
+  await bob.call('PhishingReport/set', { emailId, reportId: 'again' });
+  assert.equal(await bob.error('PhishingReport/set', { emailId, reportId: 'more' }), 'rateLimit');
+  assert.equal((await textsOf(ann)).length, 3);
 });
