@@ -12,6 +12,10 @@ export type InspectionRecord = {
   readonly helo: string;
   /** For example `spf pass (example.net); dnsbl listed +3 (bl.example 127.0.0.2)`. */
   readonly reasons: string;
+  /** The From address, if it differs from the envelope sender. */
+  readonly headerFrom?: string;
+  /** Present if the verdict is not `accept`, and neither SPF nor DKIM passed for the From address. */
+  readonly authenticated?: false;
 };
 
 /** Adds the record to the trace of the message, in the turn that accepts it. */

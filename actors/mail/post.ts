@@ -46,6 +46,8 @@ export interface Post {
   readonly outgoing: Outgoing;
   /** The cause, if the inspection has found it to be spam. */
   readonly junk?: string;
+  /** With `junk`: the authenticated author, if a member's own allow entry may overrule it. Nodes of earlier releases ignore it. */
+  readonly allowableAuthor?: string;
   /** The mailboxes and outside addresses (as in RCPT TO) that get it as recipients of the same message. They get no second copy. */
   readonly reached: { readonly mailboxIds: readonly string[]; readonly remote: readonly string[] };
 }

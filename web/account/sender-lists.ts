@@ -96,12 +96,9 @@ export function BlocksCard({ revision }: { readonly revision?: unknown }): VNode
   );
 }
 
-function notices({ isApplied, ownScript, isForwarded }: Blocks, reload: () => void): ComponentChildren {
+function notices({ isApplied, ownScript }: Blocks, reload: () => void): ComponentChildren {
   const onClick = (): Promise<unknown> => own('block-apply', { ownScript }).finally(reload);
   const [problem, fix] =
     ownScript === null ? [words.turnedOff, words.turnOn] : [words.ownScript(ownScript), words.addLines];
-  return [
-    !isApplied && h(Notice, { tone: 'warning' }, problem, h(Button, { isSmall: true, onClick }, fix)),
-    isForwarded && h(Notice, null, `${words.forwarded} ${words.forwardedFix}`),
-  ];
+  return !isApplied && h(Notice, { tone: 'warning' }, problem, h(Button, { isSmall: true, onClick }, fix));
 }

@@ -161,12 +161,22 @@ export class EventView {
       ...(domains.isLimited && typeof fields['to'] === 'string' ? ['recipients'] : []),
       ...(domains.ownsAddress(sender) ? [] : isSenderHidden ? senderFields : ['recipients', 'submitter']),
     ];
-    return domains.masked(without(fields, hidden));
+    return domains.masked(without(domains.isLimited ? withoutOwnLists(fields) : fields, hidden));
   }
 }
 
 /** A refused submission belongs to the account that tried it, whichever sender it claimed. */
 const senderOf = ({ account, from }: Fields): unknown => account ?? from;
+
+/** These reasons can be about the lists of a recipient in another domain. */
+function withoutOwnLists(fields: Fields): Fields {
+  const { reasons } = fields;
+  if (typeof reasons !== 'string') return fields;
+  const kept = reasons
+    .split('; ')
+    .filter((reason) => reason !== 'allow account' && !reason.startsWith('correspondent '));
+  return { ...fields, reasons: kept.join('; ') };
+}
 
 const withoutArchive = (actions: unknown): string =>
   String(actions)

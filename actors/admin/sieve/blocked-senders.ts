@@ -1,5 +1,5 @@
 /**
- * The blocked senders of an account. Their mail goes to Junk, and gets no vacation reply and no forward by a filter.
+ * The blocked senders of an account. Their mail goes to Junk, and gets no vacation reply and no forward.
  *
  * They are in a Sieve script of their own, so they use none of the builder's rules. It is either the active script, or the active one
  * includes it first. A script that the user wrote gets that line only on request. Each change is conditional on the state of all scripts.
@@ -12,14 +12,8 @@ import { ScriptStore } from '../../delivery/filter/script-store.ts';
 import { limits } from '../../mail/sieve/limits.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
-import {
-  blockedOfScript,
-  blockScriptName,
-  rulesOfScript,
-  scriptOfBlocked,
-  scriptOfRules,
-  withBlocksIncluded,
-} from './filter-script.ts';
+import { blockedOfScript, blockScriptName, scriptOfBlocked } from '../../mail/sieve/generated-scripts.ts';
+import { rulesOfScript, scriptOfRules, withBlocksIncluded } from './filter-script.ts';
 
 export const blockedMax = 1_000;
 /** Leaves most of the limit on included scripts to the user's own. */

@@ -1,5 +1,5 @@
 /**
- * Compiles the rules of the filter builder and the blocked senders to Sieve scripts, and reads them back.
+ * Compiles the rules of the filter builder to Sieve scripts, and reads them back.
  *
  * The script carries its rules in a comment, so it is the only record and moves with backups and renames. A checksum shows
  * whether it was edited elsewhere. An edited script counts as the user's own work and is never overwritten.
@@ -7,11 +7,9 @@
  * A user's text appears only in quoted strings and in that JSON comment. The script requires neither "variables" nor
  * "encoded-character", so `${…}` in a string has no meaning.
  */
-import { digest } from '../../mail/fingerprint.ts';
+import { blockScriptName, contentOf, list, quoted, sealed } from '../../mail/sieve/generated-scripts.ts';
 import { type FilterAction, type FilterCondition, type FilterRule, filterRules } from './filter-rules.ts';
 
-const notice = '# Written by the account page. If you edit this script, the page will no longer show or change it.';
-const layout = /^[^\n]*\n# checksum: (\S+)\n([^]*)$/;
 const extensions = ['body', 'copy', 'fileinto', 'imap4flags', 'mailbox'];
 
 const headerNames = { from: ['from'], to: ['to', 'cc'], subject: ['subject'], list: ['list-id'] } as const;
@@ -19,18 +17,7 @@ const headerNames = { from: ['from'], to: ['to', 'cc'], subject: ['subject'], li
 /** Flags come first, because `fileinto` stores the flags that are set when it runs (RFC 5232 §5). */
 const actionOrder: readonly FilterAction['kind'][] = ['markRead', 'flag', 'forward', 'move', 'discard'];
 
-export const blockScriptName = 'blocked-senders';
 const includeOfBlocks = `require "include";\ninclude :optional "${blockScriptName}";`;
-
-const sealed = (content: string): string => `${notice}\n# checksum: ${digest([content])}\n${content}\n`;
-
-/** Returns null for a script that was not written here, or that was edited since. */
-function contentOf(source: string): string | null {
-  // An editor that only opens and saves a script may change its line ends.
-  const text = source.replaceAll('\r\n', '\n').trimEnd();
-  const [, checksum, content = ''] = layout.exec(text) ?? [];
-  return text.startsWith(`${notice}\n`) && checksum === digest([content]) ? content : null;
-}
 
 export function scriptOfRules(rules: readonly FilterRule[], includesBlocks = false): string {
   const blocks = rules.filter(({ isEnabled }) => isEnabled).map(blockOf);
@@ -55,36 +42,6 @@ export function rulesOfScript(source: string): readonly FilterRule[] | null {
 export function withActions(source: string, change: (action: FilterAction) => FilterAction): string | null {
   const rules = rulesOfScript(source)?.map((rule) => ({ ...rule, actions: rule.actions.map(change) }));
   return rules === undefined ? null : scriptOfRules(rules, contentOf(source)!.includes(includeOfBlocks));
-}
-
-/**
- * `stop` also ends the script that includes this one (RFC 6609 §3.2).
- * @param senders at least one address, domain (which includes its subdomains) or `*.domain`
- */
-export function scriptOfBlocked(senders: readonly string[]): string {
-  const lines = (texts: readonly string[]): string => `[\n${texts.map(quoted).join(',\n')}\n]`;
-  const addresses = senders.filter((sender) => sender.includes('@'));
-  const domains = senders.filter((sender) => !sender.includes('@'));
-  // These share one line, so that they are not read back as entries.
-  const subdomains = domains.filter((domain) => !domain.startsWith('*')).map((domain) => `*.${domain}`);
-  const tests = [
-    addresses.length > 0 && `address :is "from" ${lines(addresses)}`,
-    domains.length > 0 && `address :domain :matches "from" ${lines(domains)}`,
-    subdomains.length > 0 && `address :domain :matches "from" ${list(subdomains)}`,
-  ].filter((test) => test !== false);
-  return sealed(`# blocked senders
-require ["fileinto", "mailbox", "special-use"];
-if ${tests.length === 1 ? tests[0] : `anyof (${tests.join(', ')})`} {
-  fileinto :specialuse "\\\\Junk" :create "Junk";
-  stop;
-}`);
-}
-
-/** Returns null for any other script, and for one that was edited. */
-export function blockedOfScript(source: string): string[] | null {
-  const lines = contentOf(source)?.split('\n');
-  if (lines?.[0] !== '# blocked senders') return null;
-  return lines.flatMap((line) => /^"(.*)",?$/s.exec(line)?.[1]?.replace(/\\(.)/gs, '$1') ?? []);
 }
 
 /** Adds the include to a valid script that the user wrote, after its `require` commands (RFC 5228 §3.2). */
@@ -137,8 +94,3 @@ function commandOf(action: FilterAction): string {
   if (action.kind === 'discard') return 'discard';
   return `addflag ${quoted(action.kind === 'markRead' ? '\\Seen' : '\\Flagged')}`;
 }
-
-/** RFC 5228 §2.4.2. */
-const quoted = (text: string): string => `"${text.replace(/["\\]/g, '\\$&')}"`;
-
-const list = (texts: readonly string[]): string => `[${texts.map(quoted).join(', ')}]`;

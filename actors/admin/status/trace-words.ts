@@ -4,6 +4,7 @@ import { ruleEventKind } from '../../delivery/rules/protocol.ts';
 import { keptEventKind } from '../../delivery/spool/protocol.ts';
 import { postReasons } from '../../mail/post-events.ts';
 import { quarantineWords } from '../held/quarantine-words.ts';
+import { reasonWords } from './reason-words.ts';
 import type { TraceEvent } from './trace.ts';
 
 type Detail = TraceEvent['detail'];
@@ -79,5 +80,8 @@ function deliveryWords({ account, isByScript, detail }: TraceEvent, checks: Deta
   if (!isJunk || checks?.['enforced'] !== true || checks['verdict'] === 'accept') return where + way;
   const { by, score, reasons } = checks;
   const cause = by === 'score' || by == null ? `its spam score is ${score}` : `the ${by} check classed it as spam`;
-  return `${where}${way}, because ${cause}${reasons ? `: ${reasons}` : ''}`;
+  const all = reasonWords(String(reasons ?? ''));
+  const scored = by === 'score' ? all.filter(({ points }) => points > 0) : [];
+  const why = (scored.length > 0 ? scored : all).map(({ text }) => text).join('; ');
+  return `${where}${way}, because ${cause}${why === '' ? '' : `: ${why}`}`;
 }

@@ -20,6 +20,7 @@ import { ownerOf, searchedAccount } from '../logs/searched-account.ts';
 import { noTrace } from '../codes.ts';
 import { domainPolicy, mainAddressOf, query, targetOf } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { reasonWords } from './reason-words.ts';
 import { type MemberChoice, memberFields, type MemberPage, pageOfMembers } from './trace-members.ts';
 import { describe } from './trace-words.ts';
 
@@ -41,6 +42,10 @@ export interface TraceEvent extends Omit<InspectedEvent, 'atMs' | 'subject'> {
   readonly account?: string;
   /** What happened and why, in words. */
   readonly description?: string;
+  /** The reasons of the inbound checks, in words. */
+  readonly reasons?: readonly string[];
+  /** What the recipient's own block or allow entry did, or why it did not count. */
+  readonly note?: string;
   /** These two outlast the reduction of `detail` for a caller, and are removed before the answer. */
   readonly mailboxId?: string;
   readonly isByScript?: true;
@@ -237,7 +242,11 @@ async function explained(context: AdminContext, view: EventView, one: MessageTra
     await mapBounded(ids, tracesAtOnceMax, async (id) => [id, await ownerOf(context, id)] as const),
   );
   const checks = one.events.find(({ kind }) => kind === 'checked')?.detail;
-  const events = one.events.map(({ mailboxId = '', isByScript, ...event }) => {
+  const notes = await (await import('./trace-entries.ts')).entryNotes(context, view, one);
+  const events = one.events.map(({ mailboxId = '', isByScript, ...stored }, at) => {
+    const note = notes[at];
+    const reasons = reasonWords(String(stored.detail['reasons'] ?? '')).map(({ text }) => text);
+    const event = { ...stored, ...(reasons.length > 0 && { reasons }), ...(note !== undefined && { note }) };
     const account = owners.get(mailboxId);
     const isSeen = account !== undefined && view.domains.ofMessage(one.mailId).ownsAddress(account);
     const named = isSeen ? { ...event, account } : event;
@@ -274,7 +283,7 @@ function formatMembers({ total, outcomes, offset, next, isTruncated }: MemberPag
 
 function formatTrace({ mailId, isWhole, events, members, relayHosts = {} }: MessageTrace): string {
   const width = Math.max(...events.map(({ kind }) => kind.length));
-  const lines = events.map(({ at, kind, detail, account, description: words }) => {
+  const lines = events.map(({ at, kind, detail, account, note, description: words }) => {
     const shown =
       (postEventKinds.has(kind) || kind === ruleEventKind || kind === 'ruleFailed') && words !== undefined
         ? {}
@@ -285,7 +294,8 @@ function formatTrace({ mailId, isWhole, events, members, relayHosts = {} }: Mess
     });
     const named = facts.map(([name, value]) => `${name} ${safeText(String(value))}`);
     const text = [...(words === undefined ? [] : [safeText(words)]), ...named].join(' · ');
-    return `  ${at}  ${kind.padEnd(width)}  ${text}`.trimEnd();
+    const start = `  ${at}  ${kind.padEnd(width)}  `;
+    return (start + text).trimEnd() + (note === undefined ? '' : `\n${' '.repeat(start.length)}${safeText(note)}`);
   });
   const relays = Object.entries(relayHosts).map(
     ([domain, host]) => `  ${domain} is a relay domain; its relay host is ${host}.`,

@@ -3,6 +3,7 @@
  * them. Only the actor's command has an effect, so a batch can fail or be repeated at any point.
  *
  * Mailboxes send the author no report, because it would name a member. Spam reaches local members in Junk, and is held for the others.
+ * The own block and allow entries of a member decide for that member alone.
  */
 import { hash } from 'node:crypto';
 import type { ActorRef, BodyAttachment } from '../../../runtime/actor/actor.ts';
@@ -10,6 +11,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type Group, groups } from '../../directory/group/protocol.ts';
+import { mailboxesBehind } from '../../inbound/inspect/assessment.ts';
 import { hasNonAsciiLocalPart } from '../../mail/address.ts';
 import { nothingWished } from '../../mail/dsn-wishes.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
@@ -26,13 +28,13 @@ import { startRun } from '../filter/filter-copies.ts';
 import { withPlans } from '../filter/plan.ts';
 import type { ListCopier, ListMail } from '../lists/list-copy.ts';
 import { type Treatment, untreated } from '../routing/ruling.ts';
-import { inJunk } from '../routing/branch.ts';
+import { asWanted, inJunk } from '../routing/branch.ts';
 import { localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
 import { withLines } from '../routing/onward-rules.ts';
 import { admissionOf } from '../routing/posting.ts';
 import type { SendLimiter } from '../routing/send-limiter.ts';
 import { type RuledMembers, ruleMembers, type RuledStep } from './member-rules.ts';
-import { options, type Page, readerKey, resolvePage, withoutBlocking } from './members.ts';
+import { options, type Page, readerKey, resolvePage, withoutBlocking, withOwnLists } from './members.ts';
 import {
   type Batch,
   type Copies,
@@ -81,6 +83,7 @@ interface Sending {
   readonly unedited: Form;
   readonly events: PostEvent[];
   readonly readers: Page['readers'];
+  readonly wanting: ReadonlySet<string>;
   readonly isBulk: boolean;
   /** The hashes of the bodies that the actor holds. */
   readonly stored: Set<string>;
@@ -133,15 +136,22 @@ export class Batches {
     const unreached = (mailboxIds: string[]): Promise<readonly string[]> =>
       core.query(ref.actor, { kind: 'unreached', mailId: post.message.mailId, mailboxIds }, options);
     const resolved = await resolvePage(core, step, cursor ?? { after: null }, unreached, list !== null);
-    const page = await withoutBlocking(this.#context, run, resolved);
+    const page = await withOwnLists(
+      this.#context,
+      run,
+      form.bytes,
+      await withoutBlocking(this.#context, run, resolved),
+    );
     const events: PostEvent[] = isStart
       ? [{ kind: 'posted', ...named, ...(step.via === undefined && { given: step.given }) }]
       : [];
     for (const skipped of page.skipped) events.push({ kind: 'skipped', ...skipped, via: step.address });
     const archive = isStart && list === group ? form.archive : null;
     const isSpam = post.junk !== undefined;
-    const members = isSpam ? page.routed.map(withOwnMailbox) : page.routed;
-    const routed = isSpam ? members.map(withoutOutside) : members;
+    const { routed: members, wanting } = page;
+    const routed = members.map((each) =>
+      !isSpam || wantsForward(each, wanting) ? each : withoutOutside(withOwnMailbox(each)),
+    );
     const isWithheld = isSpam && (archive !== null || members.some((each, at) => isOnlyOutside(each, routed[at]!)));
     const ruled = await ruleMembers(
       this.#context,
@@ -160,6 +170,7 @@ export class Batches {
       unedited: form,
       events,
       readers: page.readers,
+      wanting,
       isBulk: Math.max(group.memberCount, run.count) > smallPostMax,
       stored: new Set(run.bodies.map((body) => body.hash)),
       position: run.position,
@@ -214,7 +225,7 @@ export class Batches {
 
   /** Rules, and aliases among the members, can make several commands necessary. */
   async #partsOf(sending: Sending, { branches }: RuledMembers, archive: Recipient | null): Promise<Part[]> {
-    const { ref, run, list, unedited, readers } = sending;
+    const { ref, run, list, unedited, readers, wanting } = sending;
     const { post, step } = run;
     // The fingerprints are those of the post, so they also match a copy that the member got from the sender directly.
     const mail = { message: post.message, contentHash: post.contentHash, dsn: post.outgoing.dsn };
@@ -227,7 +238,8 @@ export class Batches {
         for (const copy of localCopies(mail, [member], () => '', 'INBOX')) {
           const prefix = form.localPrefix(member.normalised, readers.get(readerKey(member.normalised, copy.mailboxId)));
           const own = { ...copy, prefix, via: step.address, wishes: noReports };
-          all.push(junk === undefined ? own : inJunk(own, junk));
+          if (wanting.has(copy.mailboxId)) all.push(treatment.isJunk ? inJunk(own, 'rule') : asWanted(own));
+          else all.push(junk === undefined ? own : inJunk(own, junk));
         }
         for (const { domain, recipients } of remoteShares(mail, [member])) {
           for (const each of recipients) {
@@ -383,6 +395,14 @@ async function outsideCopies(
     events.push({ kind: 'skipped', address: copy.member, via: run.step.address, reason: 'suppressed' });
     return [];
   });
+}
+
+/** True if only accounts that want the post lead it to other servers. */
+function wantsForward(member: RoutedRecipient, wanting: ReadonlySet<string>): boolean {
+  return (
+    member.remote.every(({ forwarder }) => forwarder !== undefined) &&
+    mailboxesBehind(member).every((id) => wanting.has(id))
+  );
 }
 
 /** An account that forwards without a copy gets spam itself. */

@@ -6,8 +6,10 @@ import { accounts } from '../../directory/account/protocol.ts';
 import { groups, membersAtOnce } from '../../directory/group/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { sharedDirectory } from '../../directory/shared-directory/protocol.ts';
+import { mailboxesBehind } from '../../inbound/inspect/assessment.ts';
 import { parseSender } from '../../mail/address.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { withoutBlockedForwards } from '../filter/own-blocks.ts';
 import { originalOf, type RoutedRecipient } from '../routing/copies.ts';
 import { RecipientRouter, remoteAddress, type Route, routeLimits } from '../routing/recipient-router.ts';
 import { copiesAtOnce, type Cursor, type Run, type Step } from './protocol.ts';
@@ -106,6 +108,25 @@ export async function withoutBlocking(
     routed: kept.filter((member) => member !== null),
     dropped: [...page.dropped, ...blocked],
     skipped: [...page.skipped, ...blocked.map(({ normalised }) => ({ address: normalised, reason: 'blocked' }))],
+  };
+}
+
+/** Applies the members' own lists. `wanting` has the mailboxes for which the post is not spam after all. */
+export async function withOwnLists(
+  { core, clock }: { readonly core: CoreApi; readonly clock: Clock },
+  { post: { junk, allowableAuthor } }: Run,
+  bytes: Uint8Array,
+  page: Page,
+): Promise<Page & { readonly wanting: ReadonlySet<string> }> {
+  const asker = { core, clock, options };
+  const routed = await Promise.all(page.routed.map((member) => withoutBlockedForwards(asker, bytes, member)));
+  if (junk === undefined || allowableAuthor === undefined) return { ...page, routed, wanting: new Set() };
+
+  const { mailboxesWanting } = await import('../../inbound/inspect/lists/own-allows.ts');
+  return {
+    ...page,
+    routed,
+    wanting: new Set(await mailboxesWanting(asker, allowableAuthor, routed.flatMap(mailboxesBehind))),
   };
 }
 

@@ -29,6 +29,7 @@ import type {
   StoreAction,
   VacationAction,
 } from '../../mail/sieve/actions.ts';
+import { blockScriptName } from '../../mail/sieve/generated-scripts.ts';
 import { parseSharedName } from '../../user-data/mailbox/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { liveKeepMs } from '../discard-time.ts';
@@ -37,6 +38,7 @@ import { type Arrival, type FilterRun, isSpam, takePlanBytes } from './filtered-
 import { FolderFinder, hasUse } from './folder-finder.ts';
 import { prepareNotification } from './notify.ts';
 import { actionFailed } from './onward-route.ts';
+import { isHiddenAuthorBlocked } from './own-blocks.ts';
 import { isPersonal } from './own-mail.ts';
 import { prepareRedirect } from './redirect.ts';
 import { type OnwardCopies, ruledCopies, type Send } from './ruled-sends.ts';
@@ -98,10 +100,18 @@ export async function plansOf(
   try {
     const filter = await load();
     name = filter.script?.name ?? null;
+    if (await isHiddenAuthorBlocked(run, arrival, filter)) return { filter: await planOfBlock(run, arrival) };
     return await plansOfFilter(run, arrival, filter);
   } catch (error) {
     return { filter: { ...keeping, script: name, problems: [reasonOf(error)] } };
   }
+}
+
+/** Does what the script `blocked-senders` does when it matches. */
+async function planOfBlock(run: FilterRun, { recipient }: Arrival): Promise<FilterPlan> {
+  const specialUse = '\\Junk';
+  const folder = (await FolderFinder.load(run, recipient.mailboxId)).withUse(specialUse)?.name ?? 'Junk';
+  return { ...keeping, script: blockScriptName, stores: [{ folder, creates: true, specialUse, flags: [] }] };
 }
 
 async function plansOfFilter(

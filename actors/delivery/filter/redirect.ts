@@ -21,6 +21,7 @@ import { type Arrival, type FilteredMail, type FilterRun, isSpam, takePlanBytes 
 import { allowsForward, forwardPolicyOf } from './forward-policy.ts';
 import { headerValues } from './header-values.ts';
 import { actionFailed, onwardCopies, routeOnward, withForwarder } from './onward-route.ts';
+import { withoutBlockedForwards } from './own-blocks.ts';
 import type { Send } from './ruled-sends.ts';
 
 /** Over all Ringpost servers that the message has passed. */
@@ -52,7 +53,8 @@ export async function prepareRedirect(
   const wishes = withoutSuccess(recipient.wishes ?? nothingWished);
   // A report names the address that the sender used, and not the target of an earlier redirect.
   const orcpt = recipient.isRedirected ? wishes.orcpt : originalOf(recipient.address);
-  const target = await routeOnward(run, address, { notify: wishes.notify, orcpt });
+  const resolved = await routeOnward(run, address, { notify: wishes.notify, orcpt });
+  const target = await withoutBlockedForwards(run, mail.bytes, resolved);
   const open = await withoutBlocking(run, arrival, target);
   const found = served === undefined ? open : withoutServed(open, served);
   const isOnPath = (id: string): boolean => id === recipient.mailboxId || through.includes(id);

@@ -11,6 +11,7 @@ import { destinationKeys } from '../addressees.ts';
 import { AddressLookup } from '../routing/lookup.ts';
 import { destinationCount } from '../routing/recipient-router.ts';
 import type { FilteredMail, FilterRun } from './filtered-mail.ts';
+import { mailboxesBlocking } from './own-blocks.ts';
 import { planSend, reasonOf, withPlans } from './plan.ts';
 import { prepareRedirect } from './redirect.ts';
 import { senderOf } from './ruled-sends.ts';
@@ -41,7 +42,9 @@ export async function withForward(
       problems.push(`forward to ${address}: ${reasonOf(error)}`);
     }
   };
-  for (const address of forward == null || forward.isPaused ? [] : forward.targets) await sendTo(address);
+  const isForwarded =
+    forward != null && !forward.isPaused && (await mailboxesBlocking(run, mail.bytes, [mailboxId])).size === 0;
+  for (const address of isForwarded ? forward.targets : []) await sendTo(address);
   const isBypassed = forward?.keepsCopy === false && redirects.length + problems.length > 0;
 
   const others = await besideOutsideMembers(run, copy);

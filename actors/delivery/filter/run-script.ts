@@ -36,7 +36,10 @@ const rerunsMax = 3;
 /** Further shared folders that a script tests count as missing. */
 const sharedTestsMax = 16;
 
-export async function loadFilter({ core, options, pacer }: FilterRun, mailboxId: string): Promise<MailboxFilter> {
+export async function loadFilter(
+  { core, options, pacer }: Pick<FilterRun, 'core' | 'options' | 'pacer'>,
+  mailboxId: string,
+): Promise<MailboxFilter> {
   const compiledScripts: ScriptCache = cacheByCore.get(core) ?? new LruCache(cachedMax);
   cacheByCore.set(core, compiledScripts);
   let known = compiledScripts.get(mailboxId);

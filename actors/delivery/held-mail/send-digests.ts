@@ -57,9 +57,14 @@ async function sendDigest(
   { mailboxId, ids, count }: DueDigest,
   wording: Wording,
 ): Promise<string | null> {
-  const { core, principal } = context;
+  const { core, clock, principal } = context;
+  const { activeBlocks, withoutBlockedAuthors } = await import('../filter/own-blocks.ts');
+  const blocks = await activeBlocks({ core, clock, options: { principal } }, mailboxId);
   const found = await Promise.all(ids.map((id) => core.query(partition, { kind: 'find', id }, { principal })));
-  const waiting = found.flatMap((each) => (each?.outcome === null ? [each] : []));
+  const waiting = withoutBlockedAuthors(
+    blocks,
+    found.flatMap((each) => (each?.outcome === null ? [each] : [])),
+  );
   const account = await accountOfMailbox(context, mailboxId);
   if (waiting.length === 0 || account === null) return null;
 

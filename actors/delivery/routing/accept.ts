@@ -29,6 +29,7 @@ import { hiddenCopies, preserveEarly, preserveLate, preserveRefused } from './hi
 import { type Kept, keptCopies, mayBeKept, nothingKept, withKept } from './kept-copies.ts';
 import { hasGroups } from './posting.ts';
 import { checkQuarantineRoom } from './quarantine.ts';
+import { mayBlockForward } from './recipient-router.ts';
 import { hasForwards, type SendLimiter } from './send-limiter.ts';
 import type { Home } from './tracked-home.ts';
 import type { Screened } from './tracker.ts';
@@ -104,7 +105,8 @@ export async function acceptMail(
   const queryOptions = { principal: options.principal, timeoutMs: queryMsMax };
   const context = { core, clock, random, hostname, sendLimiter, sign, options: queryOptions };
   const { origin, virus, assessment, account } = incoming;
-  const routed = resolved.some(hasGroupMailbox) ? await screenMailboxes(context, incoming, resolved) : resolved;
+  const open = resolved.some(mayBlockForward) ? await screenForwards(context, incoming, resolved) : resolved;
+  const routed = open.some(hasGroupMailbox) ? await screenMailboxes(context, incoming, open) : open;
   const isScheduled = incoming.message.envelope.tracking?.notBeforeMs !== undefined;
   const rulesBefore = isScheduled && origin !== undefined ? await currentRules(core) : null;
   const isRuled = origin !== undefined && (virus != null || !hasNoRules(core));
@@ -174,6 +176,17 @@ async function applyLateRules(
 ): Promise<void> {
   if ([...(await currentRules(context.core))].every(([scope, revision]) => before.get(scope) === revision)) return;
   await (await import('./review-scheduled.ts')).reviewMessage(context, mailId);
+}
+
+/** An account does not forward the mail of a sender that it blocks. The server's own mail passes. */
+async function screenForwards(
+  context: Work['context'],
+  { origin, body }: Arrival,
+  routed: readonly RoutedRecipient[],
+): Promise<readonly RoutedRecipient[]> {
+  if (origin === undefined) return routed;
+  const { withoutBlockedForwards } = await import('../filter/own-blocks.ts');
+  return Promise.all(routed.map((recipient) => withoutBlockedForwards(context, body.bytes, recipient)));
 }
 
 const hasGroupMailbox = ({ groupMailboxes }: RoutedRecipient): boolean => groupMailboxes !== undefined;

@@ -1,5 +1,5 @@
 /** Sorts the branches of a message into what goes out now and what waits in a quarantine, with all that follows its release. */
-import { isJunkFor } from '../../inbound/inspect/assessment.ts';
+import { allowableAuthor, type Assessment, isJunkFor, mailboxesBehind } from '../../inbound/inspect/assessment.ts';
 import type { IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { Outcome } from '../../mail/outcome.ts';
 import { destinationKeys } from '../addressees.ts';
@@ -7,7 +7,7 @@ import type { QuarantineNotice, QuarantinePlace } from '../held-mail/protocol.ts
 import { type Branch, type Extras, heldIn, type SpoolCommand } from '../spool/protocol.ts';
 import type { Arrival, Work } from './accept.ts';
 import type * as Archives from './archives.ts';
-import { type Draft, inJunk } from './branch.ts';
+import { asWanted, type Draft, inJunk } from './branch.ts';
 import { deliveredAtOnce } from './copies.ts';
 import { branchOf } from './dispatch.ts';
 import { spamToQuarantine } from './quarantine.ts';
@@ -132,17 +132,43 @@ async function noticeOf(
   return heldIn([place], accept, { ...arrival, sealedFields, signature }, [...new Set(recipients)]);
 }
 
+/** Asks the mailboxes that a rule has added since the inspection whether they want the message. */
+async function withTargetsOfRules(
+  { context, arrival, routed }: Work,
+  copies: readonly Recipient[],
+): Promise<Assessment> {
+  const assessment = arrival.assessment!;
+  const author = allowableAuthor(assessment);
+  const asked = new Set(routed.flatMap(mailboxesBehind));
+  const added = copies.map(({ mailboxId }) => mailboxId).filter((id) => !asked.has(id));
+  if (author === null || added.length === 0) return assessment;
+
+  const { mailboxesWanting } = await import('../../inbound/inspect/lists/own-allows.ts');
+  return { ...assessment, wantedBy: [...assessment.wantedBy, ...(await mailboxesWanting(context, author, added))] };
+}
+
+type Places = ReadonlyMap<Recipient, QuarantinePlace>;
+
+/** The spam of a blocked sender goes to Junk, so that no digest asks the user about it. */
+async function withoutBlocked({ context, arrival }: Work, places: Places): Promise<Places> {
+  const filtered = [...places].flatMap(([copy, { cause }]) =>
+    copy.isFiltered && cause.reason === 'spam' ? copy.mailboxId : [],
+  );
+  if (filtered.length === 0) return places;
+
+  const { mailboxesBlocking } = await import('../filter/own-blocks.ts');
+  const blocking = await mailboxesBlocking(context, arrival.body.bytes, filtered);
+  return new Map([...places].filter(([{ mailboxId }]) => !blocking.has(mailboxId)));
+}
+
 /** Each parcel of a message has the list. */
 const servedMax = 30;
 
 /** Moves the copies for which the inspection has found spam to the quarantine or to Junk. */
 export async function sortOutSpam(work: Work, { drafts, held }: Batch): Promise<void> {
-  const assessment = work.arrival.assessment!;
-  const places = await spamToQuarantine(
-    work.context,
-    assessment,
-    drafts.flatMap(({ local }) => local),
-  );
+  const copies = drafts.flatMap(({ local }) => local);
+  const assessment = await withTargetsOfRules(work, copies);
+  const places = await withoutBlocked(work, await spamToQuarantine(work.context, assessment, copies));
   const served = work.routed.flatMap(destinationKeys).slice(0, servedMax);
   for (const [at, draft] of drafts.entries()) {
     const local: Recipient[] = [];
@@ -156,9 +182,10 @@ export async function sortOutSpam(work: Work, { drafts, held }: Batch): Promise<
           ...notice,
           parcel: served.length > 1 ? { ...parcel, facts: { ...parcel.facts, served } } : parcel,
         });
-      } else {
-        const isSpam = copy.folder === 'INBOX' && isJunkFor(assessment, copy.mailboxId);
-        local.push(isSpam ? inJunk(copy, assessment.decidedBy ?? 'score') : copy);
+      } else if (copy.folder !== 'INBOX') local.push(copy);
+      else {
+        const isSpam = isJunkFor(assessment, copy.mailboxId);
+        local.push(isSpam ? inJunk(copy, assessment.decidedBy ?? 'score') : asWanted(copy));
       }
     }
     drafts[at] = { ...draft, local };

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import type { AskOptions, BodyAttachment, BodyRef } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { type Assessment, isJunkFor, nothingAssessed } from '../../inbound/inspect/assessment.ts';
+import { allowableAuthor, type Assessment, isJunkFor, nothingAssessed } from '../../inbound/inspect/assessment.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import type { IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { PlannedPost, PostTarget } from '../../mail/post.ts';
@@ -56,6 +56,15 @@ export const inJunk = (copy: Recipient, cause: string): Recipient => ({
   createsFolder: true,
   prefix: withJunkField(copy.prefix, cause),
 });
+
+/** Removes the marks of spam from the copy of a user who wants it. A script or a mail client would file it into Junk again. */
+export function asWanted(copy: Recipient): Recipient {
+  const lines = withoutFields(
+    Buffer.from(copy.prefix).toString(),
+    (name) => name === 'x-spam-flag' || name === 'x-spam',
+  );
+  return { ...copy, prefix: headerLines(lines.replace(/^X-Spam-Status: Yes/gm, 'X-Spam-Status: No')) };
+}
 
 export class BranchBuilder {
   readonly #asker: { readonly core: CoreApi; readonly options: AskOptions };
@@ -147,8 +156,17 @@ export class BranchBuilder {
         : { prefix, dsn, smtpUtf8, body: refOf(forwarded.unrenamed) };
     if (targets.length === 0) return { message, local, remote, outgoing, facts };
     const junk = branch.isJunk ? 'rule' : isJunkFor(assessment, null) && (assessment.decidedBy ?? 'score');
+    const author = branch.isJunk ? null : allowableAuthor(assessment);
     const localLines = headerLines(added + received(null));
-    const post = { poster: admitted!.poster, targets, contentHash, localLines, outgoing, ...(junk && { junk }) };
+    const post = {
+      poster: admitted!.poster,
+      targets,
+      contentHash,
+      localLines,
+      outgoing,
+      ...(junk && { junk }),
+      ...(author !== null && { allowableAuthor: author }),
+    };
     return { message, local, remote, outgoing: remote.length === 0 ? null : outgoing, post, facts };
   }
 

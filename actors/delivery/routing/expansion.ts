@@ -66,6 +66,8 @@ interface Gathered {
   hasRoom: boolean;
   /** True if the caller asks who owns the address, not where its mail goes. */
   readonly isOwnership: boolean;
+  /** As in `RouteLimits`. */
+  readonly unforwarded: ReadonlySet<string> | undefined;
 }
 
 /** One target of an alias or forward, parsed and as written. */
@@ -82,7 +84,7 @@ export interface Member {
   readonly origin: Pick<RemoteAddress, 'forwarder'>;
 }
 
-export function startExpansion(first: Address, isOwnership: boolean): Gathered {
+export function startExpansion(first: Address, isOwnership: boolean, unforwarded?: ReadonlySet<string>): Gathered {
   return {
     seen: new Set([first.normalised]),
     mailboxIds: new Set(),
@@ -104,6 +106,7 @@ export function startExpansion(first: Address, isOwnership: boolean): Gathered {
     passesTo: new Map(),
     hasRoom: isOwnership,
     isOwnership,
+    unforwarded,
   };
 }
 
@@ -215,7 +218,7 @@ export function members(
     });
   // An account's forward does not let its targets send as the account. A relay host applies its own forward.
   const stored = target.type === 'mailbox' && !isOwnership && relayAs === undefined ? target.forward : undefined;
-  const forward = stored?.isPaused ? undefined : stored;
+  const forward = stored?.isPaused || gathered.unforwarded?.has(mailboxId ?? '') ? undefined : stored;
   if (relayAs !== undefined && !isOwnership) addRelayed(gathered, key, relayAs, reachedBy, mailboxId);
   else if (mailboxId !== null && forward?.keepsCopy === false) gathered.bypassed.set(key, { mailboxId, full });
   else if (mailboxId !== null) addMailbox(gathered, mailboxId, full);

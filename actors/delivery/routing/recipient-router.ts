@@ -59,6 +59,10 @@ export interface Destinations {
 export const destinationCount = ({ mailboxIds, remote, groups }: Destinations): number =>
   mailboxIds.length + remote.length + (groups?.length ?? 0);
 
+/** Returns false if no account behind the address can have both blocked senders and a forward. */
+export const mayBlockForward = (target: Destinations): boolean =>
+  target.filteredMailboxIds !== undefined && destinationCount(target) + (target.bypassedMailboxIds?.length ?? 0) > 1;
+
 export type RouteRefusal = 'unknownUser' | 'full' | 'aliasLoops' | 'aliasTooWide';
 
 /** Refusals that only a client that may not relay can get. See `RelayVerdict`. */
@@ -77,6 +81,8 @@ export type InboundRoute =
   | { readonly kind: 'refused'; readonly why: InboundRefusal };
 
 export interface RouteLimits {
+  /** The mailboxes whose forwards are not followed. */
+  readonly unforwarded?: ReadonlySet<string>;
   /** The most mailboxes and remote addresses, in total, that one recipient may expand to. */
   readonly aliasMailboxesMax: number;
   readonly aliasDepthMax: number;
@@ -274,7 +280,7 @@ export class RecipientRouter {
    */
   async #expand(lookup: AddressLookup, first: Address, start: FoundTarget, evenFull: boolean): Promise<Route> {
     const { aliasDepthMax, aliasMailboxesMax } = this.#limits;
-    const gathered = startExpansion(first, evenFull);
+    const gathered = startExpansion(first, evenFull, this.#limits.unforwarded);
     const { mailboxIds, remote, groups } = gathered;
     const owners = new Map<string, string>();
     let next = members(first.normalised, start, gathered, {});

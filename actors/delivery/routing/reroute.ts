@@ -25,6 +25,7 @@ import { destinationCount, RecipientRouter, routeLimits } from './recipient-rout
 import { type Ruling, type Treatment, untreatedBranch } from './ruling.ts';
 import { SendLimiter } from './send-limiter.ts';
 import { withoutSpamForwards } from './spam-forwards.ts';
+import { withoutBlockedForwards } from '../filter/own-blocks.ts';
 
 type Context = Work['context'];
 
@@ -136,7 +137,7 @@ async function arrivalOf({ core, clock, options }: Context, { accept, addressing
 /** Leaves out what the edge would: the domains that block the sender, and the forwards of spam. */
 async function screened(
   context: Context,
-  { message, assessment }: Arrival,
+  { message, assessment, body }: Arrival,
   route: RoutedRecipient | null,
   isReviewed: boolean,
 ): Promise<RoutedRecipient | null> {
@@ -145,7 +146,7 @@ async function screened(
   const [open] = claims === undefined ? [route] : await screenOnward(context, claims, route.normalised, [route]);
   if (open == null) return null;
   const kept = assessment === undefined || isReviewed ? open : withoutSpamForwards(assessment, [open]).recipients[0]!;
-  return destinationCount(kept) === 0 ? null : kept;
+  return destinationCount(kept) === 0 ? null : await withoutBlockedForwards(context, body.bytes, kept);
 }
 
 /** The sender of a message that a gateway passes on may be forged. */

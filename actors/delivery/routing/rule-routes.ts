@@ -7,7 +7,7 @@ import { directoryOf } from '../rules/directory.ts';
 import type { MemberRules } from '../rules/protocol.ts';
 import type { RoutedRecipient } from './copies.ts';
 import type { Link, RemoteAddress } from './expansion.ts';
-import { type Destinations, RecipientRouter, remoteAddress, routeLimits } from './recipient-router.ts';
+import { type Destinations, mayBlockForward, RecipientRouter, remoteAddress, routeLimits } from './recipient-router.ts';
 import { isForward, leaves, type Path, type Stage } from './rule-paths.ts';
 import type { RulableMail, RulingContext } from './ruling.ts';
 
@@ -137,9 +137,17 @@ export class RuleRoutes {
     return this.pathsTo(to, path, address, isNear ? [] : [{ address, origin, kind: isOutside ? 'leaving' : 'hosted' }]);
   }
 
+  async #targetOf(address: string): Promise<Destinations | null> {
+    const target = await routeOfRule(this.#context, address);
+    if (target === null || !mayBlockForward(target)) return target;
+    const { withoutBlockedForwards } = await import('../filter/own-blocks.ts');
+    const { normalised } = parseSender(address);
+    return withoutBlockedForwards(this.#context, this.#mail.bytes, { ...target, normalised });
+  }
+
   /** Leaves out the destinations in other hosted domains than that of `from` that block the sender. */
   async route(address: string, from: string): Promise<Destinations | null> {
-    if (!this.#targets.has(address)) this.#targets.set(address, await routeOfRule(this.#context, address));
+    if (!this.#targets.has(address)) this.#targets.set(address, await this.#targetOf(address));
     const target = this.#targets.get(address) ?? null;
     const { claims } = this.#mail.message.envelope;
     if (target === null || claims === undefined) return target;

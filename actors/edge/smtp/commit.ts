@@ -17,7 +17,7 @@ import { unknownPoster } from '../../mail/post.ts';
 import { tlsRequestOfMessage } from '../../mail/tls-request.ts';
 import { acceptMail, type Arrival, RuleRefusal } from '../../delivery/routing/accept.ts';
 import type { RoutedRecipient } from '../../delivery/routing/copies.ts';
-import { screenPost } from '../../delivery/routing/posting.ts';
+import { hasGroups, screenPost } from '../../delivery/routing/posting.ts';
 import { virusToQuarantine } from '../../delivery/routing/quarantine.ts';
 import { withoutDeliveredRecipients } from '../../delivery/routing/seen-by.ts';
 import { withoutSpamForwards } from '../../delivery/routing/spam-forwards.ts';
@@ -78,6 +78,11 @@ export async function commitMail(dialogue: Dialogue, given: Transaction, collect
   try {
     const recipients = withReach(dialogue, routed);
     assessment = await inspection.data({ mailId, envelope, header: header.facts, bytes: received.bytes, recipients });
+    assessment = withHeaderFrom(assessment, mail);
+    if (assessment.objection !== null && assessment.decidedBy === 'score' && hasGroups(routed)) {
+      const { unlessMemberWants } = await import('../../delivery/routing/wanted-posts.ts');
+      assessment = await unlessMemberWants({ ...askerOf(dialogue), clock: edge.clock }, assessment, routed);
+    }
     const screened = isListed ? await screen() : { assessment, recipients: routed };
     if ('code' in screened) return screened;
     const kept = withoutSpamForwards(screened.assessment, screened.recipients);
@@ -156,6 +161,13 @@ async function store(
   edge.stats.acceptedBytes += message.body.sizeBytes;
   edge.stats.deliverySeconds.observe((edge.clock.nowMs() - nowMs) / 1_000);
   return acceptedReply(mailId, copies);
+}
+
+/** The trace compares the author with the lists of each recipient. */
+function withHeaderFrom(assessment: Assessment, { header, envelope }: ReceivedMail): Assessment {
+  const headerFrom = assessment.findings.authenticatedAuthor ?? authorFields(header.facts.from, null).headerFrom;
+  if (headerFrom === undefined || headerFrom === envelope.reversePath) return assessment;
+  return { ...assessment, findings: { ...assessment.findings, headerFrom } };
 }
 
 const isProbe = ({ mailboxIds, remote, groups }: RoutedRecipient): boolean =>

@@ -1,6 +1,6 @@
 /** The combined verdicts on a connection or a message. */
 import type { Findings } from './findings.ts';
-import type { Objection, Reason, Verdict } from './inspector.ts';
+import type { InspectedRecipient, Objection, Reason, Verdict } from './inspector.ts';
 
 export interface Assessment {
   /** The objection that decides the reply. Always null without enforcement. */
@@ -9,7 +9,7 @@ export interface Assessment {
   /** The most severe verdict and its inspector, whether or not it is enforced. */
   readonly verdict: Verdict['kind'];
   readonly decidedBy: string | null;
-  /** Why the message goes to Junk: an inspector's verdict applies to all recipients, the score only where it is not wanted. */
+  /** Why the message goes to Junk: a verdict applies to all recipients. A score, also a spam filter's, applies where it is not wanted. */
   readonly junk: 'verdict' | 'score' | null;
   readonly wantedBy: readonly string[];
   readonly score: number;
@@ -48,7 +48,7 @@ export function withVerdict(before: Assessment, inspector: string, verdict: Verd
     isEnforced,
     verdict: decides ? kind : before.verdict,
     decidedBy: decides ? inspector : before.decidedBy,
-    junk: isEnforced && kind === 'junk' ? 'verdict' : before.junk,
+    junk: isEnforced && kind === 'junk' ? junkAfter(before, inspector, reasons) : before.junk,
     wantedBy: kind === 'accept' ? [...before.wantedBy, ...(verdict.wantedBy ?? [])] : before.wantedBy,
     score: reasons.reduce((sum, { score = 0 }) => sum + score, before.score),
     reasons: [...before.reasons, ...reasons],
@@ -57,6 +57,24 @@ export function withVerdict(before: Assessment, inspector: string, verdict: Verd
     bytes: verdict.bytes ?? before.bytes,
   };
 }
+
+/** The content filters whose mark for spam is a score of their own. */
+export const spamFilters: ReadonlySet<string> = new Set(['rspamd']);
+
+function junkAfter(before: Assessment, inspector: string, reasons: readonly Reason[]): Assessment['junk'] {
+  const isOrder = reasons.some(({ result }) => ['virus', 'discard', 'quarantine'].includes(result));
+  return spamFilters.has(inspector) && !isOrder ? (before.junk ?? 'score') : 'verdict';
+}
+
+/** Returns the author if the message is spam, and a user's own allow entry can keep it out of Junk. */
+export const allowableAuthor = ({ junk, findings }: Assessment): string | null =>
+  junk === 'score' ? (findings.authenticatedAuthor ?? null) : null;
+
+/** Returns the mailboxes whose owners get the mail of a recipient, here or through their forward. */
+export const mailboxesBehind = ({
+  mailboxIds,
+  bypassedMailboxIds = [],
+}: Omit<InspectedRecipient, 'normalised'>): string[] => [...mailboxIds, ...bypassedMailboxIds];
 
 /** True if the message goes to the Junk folder of this mailbox. Null stands for a recipient without one. */
 export function isJunkFor({ junk, wantedBy }: Assessment, mailboxId: string | null): boolean {

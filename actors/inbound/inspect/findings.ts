@@ -19,6 +19,8 @@ export interface Findings {
   readonly unprovenSender?: { readonly domain: string; readonly spf: SpfResult };
   /** The normalised From address, if SPF or DKIM passed for a domain that is aligned with it. Otherwise null. */
   readonly authenticatedAuthor?: string | null;
+  /** For the trace: the From address, if it differs from the envelope sender. */
+  readonly headerFrom?: string;
   /** Set if the author is not authenticated, and a DNS failure may be the cause. */
   readonly isAuthorUncertain?: true;
   /** The signals for an author who poses as someone in the domain of the recipients. */

@@ -5,7 +5,7 @@
 import { allowedClientsRow, allowedSendersRow, dnsblRow, rateLimitsRow } from './client/rows.ts';
 import { greylistRow } from './greylist/row.ts';
 import type { InspectorRow } from './inspector-row.ts';
-import { listedClientsRow, listedSendersRow, usersSendersRow } from './lists/rows.ts';
+import { listedClientsRow, listedSendersRow } from './lists/rows.ts';
 import { scannerRows } from './scanners/rows.ts';
 import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
 
@@ -38,10 +38,9 @@ export const inspectorTable = (...afterAuthentication: InspectorRow[]): readonly
   },
   // An external filter may learn from a message, archive it or report it.
   ...(isRehearsal() ? [] : scannerRows),
-  // These stay last, because they need the final score.
-  usersSendersRow,
+  // This stays last, because it needs the final score.
   {
     isOn: (setting) => setting('inbound.authentication') === 'true',
-    load: async (context) => (await import('./correspondents/inspector.ts')).correspondentsInspector(context),
+    load: async (context) => (await import('./lists/own-allows.ts')).ownAllowsInspector(context),
   },
 ];

@@ -30,6 +30,10 @@ export interface InspectedSender {
 export interface InspectedRecipient {
   readonly normalised: string;
   readonly mailboxIds: readonly string[];
+  /** The mailboxes of accounts that forward without a copy. */
+  readonly bypassedMailboxIds?: readonly string[];
+  /** Present if it leads to groups, whose members are not known yet. */
+  readonly groups?: readonly unknown[];
   /** The hosted addresses to which it leads. Present at the end of data, if domains have lists. */
   readonly reaches?: readonly string[];
 }
@@ -50,6 +54,8 @@ export interface Step {
   readonly findings: Findings;
   /** The sum of the spam scores so far. */
   readonly score: number;
+  /** True if an earlier inspector has given the verdict `junk`. */
+  readonly isJunk?: boolean;
 }
 
 /** One observation, for the trace and the metrics. `check` and `result` are metric labels, so both come from a small fixed set. */
@@ -87,7 +93,7 @@ export type Verdict = Observations &
   (
     | {
         readonly kind: 'accept';
-        /** Mailboxes whose owners want this message. Its spam score does not send it to their Junk folders. */
+        /** Mailboxes whose owners want this message. Neither its score nor a spam filter sends it to their Junk folders. */
         readonly wantedBy?: readonly string[];
       }
     /** Accepts the message into Junk, whatever its score. */

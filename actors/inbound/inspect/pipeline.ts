@@ -79,11 +79,13 @@ const unchecked: Objection = {
 class HookStep implements Step {
   readonly findings: Step['findings'];
   readonly score: number;
+  readonly isJunk: boolean;
   readonly #deadline: AbortController;
 
-  constructor(deadline: AbortController, { findings, score }: Assessment) {
+  constructor(deadline: AbortController, { findings, score, verdict }: Assessment) {
     this.findings = findings;
     this.score = score;
+    this.isJunk = verdict === 'junk';
     this.#deadline = deadline;
   }
 

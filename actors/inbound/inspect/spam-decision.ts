@@ -1,5 +1,5 @@
 /** Turns the spam score of a message into a verdict and a header field. */
-import { type Assessment, withVerdict } from './assessment.ts';
+import { type Assessment, mailboxesBehind, withVerdict } from './assessment.ts';
 import type { InspectedRecipient } from './inspector.ts';
 
 export interface SpamThresholds {
@@ -14,21 +14,26 @@ export function withSpamDecision(
   { junkScore, rejectScore, isEnforced }: SpamThresholds & { readonly isEnforced: boolean },
 ): Assessment {
   if (assessment.objection !== null) return assessment;
-  const { score, wantedBy, findings } = assessment;
-  const mailboxIds = recipients.flatMap((recipient) => recipient.mailboxIds);
-  const isWantedByAll = recipients.every(
-    (recipient) => recipient.mailboxIds.length > 0 && recipient.mailboxIds.every((id) => wantedBy.includes(id)),
-  );
+  const { score, findings, reasons } = assessment;
+  // A filter can report a virus and still let the message pass.
+  const isFinal = assessment.junk === 'verdict' || reasons.some(({ result }) => result === 'virus');
+  const wantedBy = isFinal ? [] : assessment.wantedBy;
+  const isWantedByAll =
+    wantedBy.length > 0 &&
+    recipients.every((recipient) => {
+      const mailboxIds = mailboxesBehind(recipient);
+      return recipient.groups === undefined && mailboxIds.length > 0 && mailboxIds.every((id) => wantedBy.includes(id));
+    });
   const isSpam = score >= junkScore && findings.isAllowed !== true && !isWantedByAll;
   const isFlagged = isSpam || assessment.verdict === 'junk';
   const headerLines = [statusLine(assessment, isFlagged, junkScore), ...(isFlagged ? ['X-Spam-Flag: YES'] : [])];
   if (!isSpam) return withVerdict(assessment, 'score', { kind: 'accept', headerLines }, isEnforced);
   // One reply covers all recipients, so a message that one of them wants is accepted.
-  if (rejectScore !== null && score >= rejectScore && !mailboxIds.some((id) => wantedBy.includes(id))) {
+  if (rejectScore !== null && score >= rejectScore && wantedBy.length === 0) {
     const text = 'Message rejected as spam';
     return withVerdict(assessment, 'score', { kind: 'refuse', enhanced: '5.7.1', text, headerLines }, isEnforced);
   }
-  const junk = assessment.junk ?? (isEnforced ? 'score' : null);
+  const junk = isEnforced ? (isFinal ? 'verdict' : 'score') : assessment.junk;
   return { ...withVerdict(assessment, 'score', { kind: 'junk', headerLines }, isEnforced), junk };
 }
 

@@ -8,6 +8,7 @@ const reasonsCharactersMax = 2_000;
 
 export function traceRecordOf(assessment: Assessment, client: InspectedClient): InspectionRecord {
   const { verdict, isEnforced, decidedBy, score, reasons } = assessment;
+  const { headerFrom, authenticatedAuthor } = assessment.findings;
   // Each recipient may add the same reason.
   const distinct = new Set(reasons.map(formatReason));
   return {
@@ -18,6 +19,8 @@ export function traceRecordOf(assessment: Assessment, client: InspectedClient): 
     client: client.address,
     helo: shortened(client.heloName),
     reasons: shortened([...distinct].join('; '), reasonsCharactersMax),
+    ...(headerFrom !== undefined && { headerFrom: shortened(headerFrom) }),
+    ...(verdict !== 'accept' && authenticatedAuthor === null && { authenticated: false }),
   };
 }
 

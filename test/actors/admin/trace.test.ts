@@ -151,7 +151,7 @@ void describe('a post to 10,000 members', () => {
       'held for all@alpha.example until it is reviewed, because the sender may not post to it',
       `released to ${via} by ${ann}`,
       'not sent to zz@far.test, a member of all@alpha.example, because the member has unsubscribed',
-      'stored in Junk of m0@alpha.example, as a member of all@alpha.example, because its spam score is 7: spf fail',
+      'stored in Junk of m0@alpha.example, as a member of all@alpha.example, because its spam score is 7: SPF forbids this server to send for the domain',
       'Members: 1 skipped, 9999 delivered.',
       'See more with --offset 50',
     ])

@@ -36,7 +36,7 @@ export async function blockSender(address: string): Promise<boolean> {
       await own('block-apply', { ownScript: blocks.ownScript });
     }
     const action = { label: words.account.undo, run: () => unblockSender(address) };
-    toast(`${text.blocked(address)}${blocks.isForwarded ? ` ${text.forwarded}` : ''}`, { action });
+    toast(text.blocked(address), { action });
     return true;
   } catch (error) {
     toastError(error);

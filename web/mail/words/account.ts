@@ -6,15 +6,13 @@ export const account = {
 
   blocks: {
     title: 'Blocked senders',
-    description: 'Their mail goes to Junk, and gets no vacation reply.',
+    description: 'Their mail goes to Junk, is not forwarded, and gets no vacation reply.',
     none: 'No sender is blocked.',
     field: 'Address or domain to block',
     block: 'Block',
     unblock: 'Unblock',
     blocked: (address: string) => `New mail from ${address} will go to Junk.`,
     unblocked: (address: string) => `${address} is no longer blocked.`,
-    forwarded: 'Your forwarding still passes their mail on.',
-    forwardedFix: 'To leave them out, end it and forward with a filter instead.',
     ownScript: (name: string) =>
       `Your mail is sorted by your own Sieve script “${name}”, which does not check blocked senders. Two lines at its top make it do so. The rest stays as it is.`,
     addLines: 'Add the lines',

@@ -9,7 +9,7 @@ import { findRemoved } from '../../account/undelete/removed-accounts.ts';
 import { readSaved } from '../../account/undelete/saved-account.ts';
 import type { AdminContext } from '../../admin-context.ts';
 import { ask, query } from '../../directory.ts';
-import { blockScriptName } from '../../sieve/filter-script.ts';
+import { blockScriptName } from '../../../mail/sieve/generated-scripts.ts';
 import { activeTargets } from '../../sieve/owner-steps.ts';
 
 /** A restore so soon corrects a slip. */

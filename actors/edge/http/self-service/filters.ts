@@ -19,7 +19,8 @@ import { AddressLookup } from '../../../delivery/routing/lookup.ts';
 import { areBlocksApplied } from '../../../admin/sieve/blocked-senders.ts';
 import { type OwnContext, ownEndpoint } from './endpoint.ts';
 import { filterRules } from '../../../admin/sieve/filter-rules.ts';
-import { blockedOfScript, blockScriptName, rulesOfScript, scriptOfRules } from '../../../admin/sieve/filter-script.ts';
+import { blockedOfScript, blockScriptName } from '../../../mail/sieve/generated-scripts.ts';
+import { rulesOfScript, scriptOfRules } from '../../../admin/sieve/filter-script.ts';
 import { forwardPolicy, requireAllowedTarget } from './forwarding.ts';
 import type { FilterAction, FilterRule, Filters } from './shapes.ts';
 

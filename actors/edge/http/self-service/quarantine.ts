@@ -12,6 +12,7 @@ import {
   pageOfHeld,
 } from '../../../admin/held/held-admin.ts';
 import { requireFeature } from '../../../admin/require-feature.ts';
+import { activeBlocks, withoutBlockedAuthors } from '../../../delivery/filter/own-blocks.ts';
 import { heldMailOf, quarantineScopes } from '../../../delivery/held-mail/protocol.ts';
 import { type OwnContext, ownEndpoint } from './endpoint.ts';
 import type { HeldPost } from './shapes.ts';
@@ -37,8 +38,16 @@ export const ownSpamList = ownEndpoint({
   async run(context, { after }): Promise<{ rows: readonly HeldPost[]; next: typeof after; isOn: boolean }> {
     const { mailboxId } = context.account;
     const [partitions, scopes] = [[heldMailOf(mailboxId)], [quarantineScopes.spamOf(mailboxId)]];
-    const page = await pageOfHeld(context, partitions, scopes, { after, withSubjects: true, limit: pageRows });
-    return { ...page, isOn: context.setting('quarantine.spam') === 'true' };
+    const { core, clock, principal } = context;
+    const blocks = await activeBlocks({ core, clock, options: { principal } }, mailboxId);
+
+    for (let from = after; ; ) {
+      const page = await pageOfHeld(context, partitions, scopes, { after: from, withSubjects: true, limit: pageRows });
+      const rows = withoutBlockedAuthors(blocks, page.rows);
+      if (rows.length > 0 || page.next === null)
+        return { ...page, rows, isOn: context.setting('quarantine.spam') === 'true' };
+      from = page.next;
+    }
   },
 });
 

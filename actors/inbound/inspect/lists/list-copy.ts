@@ -95,10 +95,10 @@ export class ListCopy {
     );
   }
 
-  /** Returns true if the owner of the mailbox allows the sender. */
-  async isAllowedBy(mailboxId: string, sender: string): Promise<boolean> {
+  /** Returns the entries with which the owner of the mailbox allows the sender. */
+  ofAccount(mailboxId: string, sender: string): Promise<readonly Entry[]> {
     const probes = senderNames('allow', sender).map((name): Probe => ['allow', everyRecipient, name]);
-    return (await this.#core.query(senderLists.ref(mailboxId), { kind: 'find', probes }, options)).length > 0;
+    return this.#core.query(senderLists.ref(mailboxId), { kind: 'find', probes }, options);
   }
 
   /** Returns true if the lists of different domains have lately disagreed about a message from this envelope sender. */

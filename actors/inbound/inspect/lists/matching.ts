@@ -4,9 +4,7 @@
  * An allow entry never rests on a claim alone: the connection proves a network, and SPF or DKIM proves a sender. A block wins over an
  * allow entry, unless that is narrower and has the same scope. So a domain cannot lift a block of the server.
  */
-import { OperationError } from '../../../../runtime/base/errors.ts';
 import { networkMatcher, parseNetwork } from '../../../../runtime/base/ip-networks.ts';
-import type { SettingReader } from '../../../base/live-settings.ts';
 import { addressesIn } from '../../../mail/authors.ts';
 import { headerBytesMax } from '../../../mail/header-fields.ts';
 import { type Entry, everyRecipient } from '../../sender-lists/protocol.ts';
@@ -27,7 +25,6 @@ export interface Claim {
 const authorsMax = 20;
 /** Longer than any address. Of a malformed one, only the domain at its end counts. */
 const authorCharactersMax = 400;
-const mailboxesMax = 100;
 
 export const envelopeClaim = (client: string, sender: string, { isSpfPass }: Findings): Claim => ({
   client,
@@ -189,32 +186,5 @@ export function listedSenders(lists: ListCopy): Inspector {
         },
       };
     },
-  };
-}
-
-/** Keeps an authenticated author out of the Junk folders of the users who allow it. It queries only for spam. */
-export function usersSenders(lists: ListCopy, setting: SettingReader): Inspector {
-  const isAllowedBy = (mailboxId: string, author: string): Promise<boolean> =>
-    lists.isAllowedBy(mailboxId, author).catch((error: unknown) => {
-      // The list of one user must not delay the mail of the others.
-      if (error instanceof OperationError) return false;
-      throw error;
-    });
-  async function lookUp({ recipients }: InspectedMail, author: string): Promise<Verdict | null> {
-    const mailboxIds = [...new Set(recipients.flatMap((recipient) => recipient.mailboxIds))].slice(0, mailboxesMax);
-    const answers = await Promise.all(mailboxIds.map((mailboxId) => isAllowedBy(mailboxId, author)));
-    const wantedBy = mailboxIds.filter((_, at) => answers[at]);
-    return wantedBy.length === 0
-      ? null
-      : { kind: 'accept', wantedBy, reasons: [{ check: 'allow', result: 'account' }] };
-  }
-  return {
-    name: 'allow',
-    open: () => ({
-      data: (mail, { score, findings: { authenticatedAuthor = null, isAllowed = false } }) =>
-        score >= Number(setting('spam.junkScore')) && !isAllowed && authenticatedAuthor !== null
-          ? lookUp(mail, authenticatedAuthor)
-          : null,
-    }),
   };
 }

@@ -2,17 +2,13 @@
 import { invariant } from '../../../../runtime/base/invariant.ts';
 import type { InspectorRow } from '../inspector-row.ts';
 
-const rowOf = (
-  tally: 'allow' | 'accounts',
-  name: 'listedClients' | 'listedSenders' | 'usersSenders',
-): InspectorRow => ({
-  isOn: (_setting, lists) => lists?.mayHave(tally) === true,
-  async load({ lists, setting }) {
+const rowOf = (name: 'listedClients' | 'listedSenders'): InspectorRow => ({
+  isOn: (_setting, lists) => lists?.mayHave('allow') === true,
+  async load({ lists }) {
     invariant(lists, 'the row is on only where there are lists');
-    return (await import('./matching.ts'))[name](lists, setting);
+    return (await import('./matching.ts'))[name](lists);
   },
 });
 
-export const listedClientsRow = rowOf('allow', 'listedClients');
-export const listedSendersRow = rowOf('allow', 'listedSenders');
-export const usersSendersRow = rowOf('accounts', 'usersSenders');
+export const listedClientsRow = rowOf('listedClients');
+export const listedSendersRow = rowOf('listedSenders');

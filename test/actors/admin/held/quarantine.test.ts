@@ -158,6 +158,17 @@ void test('a digest comes once although its node fails, has only what is new, an
   assert.equal(next.due.find((each) => each.mailboxId === mailboxId)?.count, 3);
 });
 
+void test('the page and the digest leave out a sender who was blocked later, until the block is removed', async () => {
+  const { mailboxId, call, spam, folders } = await user();
+  await spam();
+  await call('block-set', { sender: 'far.example', isBlocked: true });
+  await tendHeldMail(world.admin.context, heldMailOf(mailboxId));
+  assert.deepEqual([(await call('quarantine-list', { after: null })).rows, await folders()], [[], []]);
+
+  await call('block-set', { sender: 'far.example', isBlocked: false });
+  assert.equal((await call('quarantine-list', { after: null })).rows.length, 1);
+});
+
 void test('spam follows a renamed account, and a new person with the address gets nothing of a leaver', async () => {
   const { address, spam } = await user();
   await spam();

@@ -4,13 +4,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { FilterCondition, FilterRule } from '../../../../actors/edge/http/self-service/shapes.ts';
 import { filterRules } from '../../../../actors/admin/sieve/filter-rules.ts';
-import {
-  blockedOfScript,
-  rulesOfScript,
-  scriptOfBlocked,
-  scriptOfRules,
-  withBlocksIncluded,
-} from '../../../../actors/admin/sieve/filter-script.ts';
+import { blockedOfScript, scriptOfBlocked } from '../../../../actors/mail/sieve/generated-scripts.ts';
+import { rulesOfScript, scriptOfRules, withBlocksIncluded } from '../../../../actors/admin/sieve/filter-script.ts';
 import { checkScript } from '../../../../actors/delivery/filter/script-store.ts';
 
 const rule = (condition: FilterCondition, more: Partial<FilterRule> = {}): FilterRule => ({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { correspondents } from '../../../../actors/inbound/correspondents/protocol.ts';
-import { correspondentsInspector } from '../../../../actors/inbound/inspect/correspondents/inspector.ts';
+import { ownAllowsInspector } from '../../../../actors/inbound/inspect/lists/own-allows.ts';
 import type { InspectedClient, InspectedMail, Step } from '../../../../actors/inbound/inspect/inspector.ts';
 import type { RoutedRecipient } from '../../../../actors/delivery/routing/copies.ts';
 import { CorrespondentRecorder } from '../../../../actors/delivery/routing/correspondent-recorder.ts';
@@ -13,7 +13,7 @@ const dayMs = 24 * 3_600_000;
 function world() {
   const [core, clock] = [new BenchCore(), new FakeClock()];
   const recorder = new CorrespondentRecorder(core, clock, silentLog);
-  const hooks = correspondentsInspector({ core, clock, setting: () => '5' }).open({} as InspectedClient);
+  const hooks = ownAllowsInspector({ core, clock, setting: () => '5' }).open({} as InspectedClient);
   const mail = { recipients: [{ mailboxIds: ['ann', 'bob'] }] } as unknown as InspectedMail;
   return {
     core,

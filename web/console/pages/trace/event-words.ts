@@ -76,6 +76,19 @@ export function replyOf(detail: Detail): string {
   return [...codes.filter((code) => code !== '' && !text.includes(code)), text].join(' ').trim();
 }
 
+const verdicts: Readonly<Record<string, string>> = { junk: 'classed as spam', refuse: 'refused', defer: 'deferred' };
+
+/** Describes the event `checked`. */
+export function verdictWords(detail: Detail): string {
+  const verdict = verdicts[textOf(detail, 'verdict')];
+  const by = textOf(detail, 'by');
+  if (verdict === undefined) return 'The message passed the checks.';
+  const outcome = `${verdict} ${by === 'score' ? 'for its score' : `by the ${by} check`}`;
+  return detail['enforced'] === true
+    ? `The message was ${outcome}.`
+    : `With inbound.enforce, the message would be ${outcome}.`;
+}
+
 const labels: Readonly<Record<string, string>> = {
   address: 'to',
   addresses: 'to',
@@ -84,6 +97,7 @@ const labels: Readonly<Record<string, string>> = {
   ip: 'IP',
   tls: 'TLS',
   tlsRequest: 'TLS',
+  score: 'spam score',
   helo: 'HELO',
   headerFrom: 'From field',
   fromName: 'name',
@@ -105,6 +119,10 @@ const hidden = new Set([
   'uid',
   'submitter',
   'messageId',
+  'reasons',
+  'verdict',
+  'enforced',
+  'authenticated',
 ]);
 
 export function factsOf(detail: Detail): string[] {
@@ -114,6 +132,7 @@ export function factsOf(detail: Detail): string[] {
     if (
       hidden.has(name) ||
       text === '' ||
+      (name === 'by' && 'verdict' in detail) ||
       (name === 'recipients' && value === 1) ||
       (name === 'reason' && reply.endsWith(text))
     )

@@ -11,7 +11,7 @@ import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { orNull, pathOf } from '../parts.ts';
-import { describeEvent, factsOf, replyOf, textOf, type Detail } from './event-words.ts';
+import { describeEvent, factsOf, replyOf, textOf, type Detail, verdictWords } from './event-words.ts';
 
 type Trace = Answer<'trace'>[number];
 
@@ -188,7 +188,7 @@ function Timeline({ trace, onOffset }: TimelineProps): VNode<any> {
 /** The server's description of these events has all their facts. */
 const described = /^(?:posted|skipped|stopped|review|kept)/;
 
-function eventView({ kind, at, detail, account, description }: Trace['events'][number]): VNode<any> {
+function eventView({ kind, at, detail, account, description, reasons, note }: Trace['events'][number]): VNode<any> {
   const { tone, title } = describeEvent(kind, detail);
   const isLocal = kind === 'delivered' && !('domain' in detail);
   const words = isLocal || described.test(kind) ? description : undefined;
@@ -208,6 +208,9 @@ function eventView({ kind, at, detail, account, description }: Trace['events'][n
       h('time', { class: 'muted', dateTime: at }, formatTime(at)),
     ),
     words !== undefined && h('div', { class: 'wraps' }, `${capitalized(words)}.`),
+    kind === 'checked' && h('div', null, verdictWords(detail)),
+    reasons?.map((reason) => h('div', { class: 'wraps' }, `• ${capitalized(reason)}`)),
+    note !== undefined && h('div', { class: 'wraps' }, `${note}.`),
     h('small', { class: 'muted' }, facts.join(' · ')),
     reply !== '' && h('pre', null, reply),
   );

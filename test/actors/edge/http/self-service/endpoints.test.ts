@@ -9,7 +9,7 @@ import { callOwn } from '../../../../../actors/edge/http/self-service/call.ts';
 import { ChangeLimit, changesMax } from '../../../../../actors/edge/http/self-service/change-limit.ts';
 import type { OwnContext } from '../../../../../actors/edge/http/self-service/endpoint.ts';
 import { ownEndpoints } from '../../../../../actors/edge/http/self-service/endpoints.ts';
-import { scriptOfBlocked } from '../../../../../actors/admin/sieve/filter-script.ts';
+import { scriptOfBlocked } from '../../../../../actors/mail/sieve/generated-scripts.ts';
 import type { FilterAction, FilterRule, OwnCalls } from '../../../../../actors/edge/http/self-service/shapes.ts';
 import { selfServiceSettings } from '../../../../../actors/edge/http/self-service/settings.ts';
 import { type OperationError, refused } from '../../../../../runtime/base/errors.ts';
