@@ -32,16 +32,17 @@ const textCharactersMax = 4_000;
 const hiddenWordsMin = 40;
 
 const largeSum =
-  /(?:[$€£]|usd|eur|gbp) ?(?:\d{1,3}(?:[,.]\d{3}){2}|\d{3}[,.]000|[\d.,]{1,6} ?m(?:ill?i?on)?\b)|\d[,.]\d00[,.]000/i;
+  /(?:[$€£]|usd|eur|gbp) ?(?:\d{1,3}(?:[,. ]\d{3}){2}|\d{3}[,.]000|[\d.,]{1,6} ?m(?:ill?i?on)?\b)|\d[,. ]\d00[,. ]000|\d{3}\.000(?:,00)? ?€/i;
 const forwardedHeader = /^\*?(?:from|von|de|da|van|return-path) ?:[^@\r\n]{0,100}@.*\r?\n\*?[\wé-]{1,20} ?:/im;
+const bitcoinAddress = /\s(?:bc1[a-z\d]{39}|[13][a-zA-Z1-9]{32,33})\s/;
 const phoneNumber = /\d{3}\W{1,4}\d{3}\W{1,3}\d{4}/;
 const shownHost = /^(?:https?:\/\/|(?=www\.))([a-z\d.-]{1,100}\.[a-z]{2,20})(?:[/?]|$)/i;
 const bareSubject =
-  /^(?:hello|hi|greetings?|urgent|attention(?: please)?|good (?:news|morning)|hallo|hola|bonjour)?[ ,.!]*$/i;
+  /^(?:hello|hi|greetings?|urgent|attention(?: please)?|good (?:news|morning|day)|hallo|hola|bonjour)?[ ,.!]*$/i;
 const greetedAddress = /\b(?:dear|hello|hi|hallo|ol[aá]|hola|bonjour),? [\w.-]{1,40}@/i;
 const addressInText = /\b[\w.+-]{1,64}@[a-z\d.-]{1,40}\.[a-z]{2,3}\b/g;
 /** As in `www.example.com.example.net`. Microsoft's link proxy and some CDNs build such names too. */
-const hostInHost = /^www[.-].{1,63}[.-](?:com|co[.-][a-z]{2})\.(?!mcas|cdn\.|s3[.-]|translate\.)[^.]{4,63}\./;
+const hostInHost = /(?:^www\d?[.-].{1,63}[.-]com|\.co\.(?:jp|uk))\.(?!mcas|cdn\.|s3[.-]|translate\.)[^.]{4,63}\./;
 const generatedAddress = /^[a-z]{30}|@$|@[^@' ]*[' ]/;
 const decoratedName = /^[~^`_#!|\u2300-\u2319\u2900-\u2aff]/;
 
@@ -89,11 +90,11 @@ const disguises: Detectors = [
 const circumstances: Detectors = [
   ['anonymousLink', anonymousHost],
   ['onlyLinks', ({ content: { text, links } }) => links.length > 0 && text.length < 200],
-  ['cheapDomain', ({ senderDomain, content }) => [senderDomain, content.links[0]?.host ?? ''].find(hasCheapEnding)],
+  ['cheapDomain', ({ senderDomain }) => hasCheapEnding(senderDomain) && senderDomain],
   ['undisclosedRecipients', hasNoRecipient],
   ['impersonal', isImpersonal],
   ['personalData', ({ topics }) => topics.personalData >= 3],
-  ['largeSum', hasLargeSum],
+  ['largeSum', (facts) => hasLargeSum(facts) || bitcoinAddress.test(facts.ownText)],
 ];
 
 export function contentHits(content: Content): Hit[] {
@@ -162,8 +163,9 @@ function isAdvanceFee(facts: Facts): boolean {
   return windfall + deal > 0 && windfall + estate > 0 && windfall + deal + estate + (hasLargeSum(facts) ? 2 : 0) >= 4;
 }
 
-function isVagueProposal({ topics: { deal, approach }, ownText }: Facts, shape: SignalId | undefined): boolean {
+function isVagueProposal({ topics: { deal, approach, endearment }, ownText }: Facts, shape: SignalId | undefined): boolean {
   if (shape === 'advanceFee') return deal + approach >= 2;
+  if (endearment > 0 && deal + approach >= 3) return true;
   return deal > 0 && deal + approach >= (ownText.length < 500 ? 2 : 3);
 }
 
@@ -172,15 +174,15 @@ function isColdOffer({ topics: { offer, pitch, miracle, ailment, hype } }: Facts
   return isPitch || (hype > 0 && ailment + hype >= 2) || miracle >= 3;
 }
 
-/** True if the text has at least one of the baits of fraud. */
+/** True if the message has one of the baits of fraud, or a subject that says nothing. */
 function hasBait(facts: Facts): boolean {
   const { deal, windfall, prize, estate, endearment } = facts.topics;
-  return deal + windfall + endearment > 0 || prize + estate > 1 || hasLargeSum(facts);
+  return deal + windfall + endearment > 0 || prize + estate > 1 || bareSubject.test(facts.content.subject) || hasLargeSum(facts);
 }
 
 /** An honest sender may have one such link among others. */
 function anonymousHost({ foreignLinks, content }: Facts): string | undefined {
-  const found = foreignLinks.filter(({ host }) => isShortener(host) || isAnonymousHost(host));
+  const found = foreignLinks.filter(({ host }) => isShortener(host) || isAnonymousHost(host) || hasCheapEnding(host));
   return found.length * 2 >= content.links.length ? found[0]?.host : undefined;
 }
 

@@ -60,7 +60,7 @@ void test('each signal is found', () => {
     ['fakeLetters', 'Hello', { Subject: 'Your pаyment' }],
     ['fakeLetters', 'Hello', { Subject: 'ᴠᴇʀɪғʏ' }],
     ['anonymousLink', `${warning} http://192.0.2.1/`],
-    ['cheapDomain', `${warning} http://example.top/`],
+    ['cheapDomain', fraud, { From: 'joe@example.top' }],
     ['onlyLinks', link('http://example.com/')],
     ['undisclosedRecipients', fraud, blindCopy],
     ['personalData', `${fraud} Send your full name, age and occupation.`],
