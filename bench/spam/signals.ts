@@ -29,7 +29,7 @@ const awkwardShapes: Readonly<Record<string, readonly [string, string]>> = {
   fields: ['', 'A: b\r\n'],
 };
 
-/** A new view of the bytes, because `readContent` remembers its result. */
+/** A new view of the bytes, because the parsed author is cached. */
 const judge = (bytes: Uint8Array) => signalReasons(bytes.subarray(), junkScore);
 
 /** Returns the mean CPU time per message, in the best of three rounds. */

@@ -29,7 +29,7 @@ export const spamCli: readonly CliRow[] = [
     summary: 'Show how the spam classifier and the content signals judge the messages in a file',
     details:
       'Nothing is learned or delivered. The score is what the classifier alone would add to the spam score. ' +
-      'The signals add their own points if spam.signals is on. Those that need the SMTP session, such as impersonation, are left out.',
+      "The signals add their own points if spam.signals is on. Those that need the recipient, such as a colleague's name, are left out.",
     args: [{ name: '<path>', summary: 'an mbox or .eml file, a Maildir, or a directory tree of them' }],
     options: [
       { flags: '--account <address>', summary: 'judge it as mail to this account, with all that it has taught' },

@@ -1,9 +1,9 @@
 /**
  * Reads what a message shows to its reader: names, text and links. Attached messages are not read.
  *
- * It never throws. The time is linear in the size of the message, up to the limits below. Inspectors share one result.
+ * It never throws. The time is linear in the size of the message, up to the limits below.
  */
-import { headerBytesMax, headerFields } from '../../../mail/header-fields.ts';
+import { firstFieldValue } from '../../../mail/header-fields.ts';
 import { structureOf } from '../../../mail/mime/read-structure.ts';
 import type { AddressEntry, Part } from '../../../mail/mime/structure.ts';
 import { fieldCharsetOf, fieldText, partText } from '../../../mail/mime/text.ts';
@@ -33,26 +33,32 @@ export interface Content {
   readonly replyTo: readonly NamedAddress[];
   /** From To and Cc. */
   readonly recipients: readonly NamedAddress[];
-  /** The names of the header fields, in lower case. */
-  readonly fieldNames: ReadonlySet<string>;
+  /** @param name in lower case */
+  hasField(name: string): boolean;
   /** True for a bounce, a read receipt or an abuse report (RFC 6522). */
   readonly isReport: boolean;
   /** The visible text, from one of each set of alternatives. Quoted lines begin with `>`. */
   readonly text: string;
   readonly hiddenText: string;
-  /** From all alternatives. */
+  /** True if the text goes on beyond the limit. */
+  readonly isCut: boolean;
   readonly links: readonly Link[];
 }
 
 interface Body {
+  readonly extent: Extent;
   bytesLeft: number;
   hiddenText: string;
   readonly links: Link[];
 }
 
-const messageBytesMax = 512 * 1024;
-/** For all text parts together, before decoding. */
-const textBytesMax = 128 * 1024;
+type Extent = keyof typeof limits;
+
+/** `textBytes` is for all text parts together, before decoding. */
+const limits = {
+  opening: { messageBytes: 128 * 1024, textBytes: 24 * 1024 },
+  all: { messageBytes: 512 * 1024, textBytes: 128 * 1024 },
+} as const;
 const fieldCharactersMax = 1_000;
 const addressesMax = 50;
 const linksMax = 500;
@@ -60,31 +66,26 @@ const linksMax = 500;
 const urlInText = /\b(?:https?:\/\/|www\.)[^\s<>"'()[\]]{0,2000}[^\s<>"'()[\].,;:!?*]/gi;
 const usualUrl = /^https?:\/\/([a-z\d.-]{1,240}\.[a-z]{2,12})(?:[/?#]|$)/;
 
-const contents = new WeakMap<Uint8Array, Content>();
-
-export function readContent(message: Uint8Array): Content {
-  const known = contents.get(message);
-  if (known !== undefined) return known;
-
-  const bytes = message.subarray(0, messageBytesMax);
+/** @param extent `opening` is cheap enough for every message. `all` also finds the links of alternatives that are not shown. */
+export function readContent(message: Uint8Array, extent: Extent = 'all'): Content {
+  const bytes = message.subarray(0, limits[extent].messageBytes);
   const { envelope, root } = structureOf(bytes);
-  const body: Body = { bytesLeft: textBytesMax, hiddenText: '', links: [] };
+  const body: Body = { extent, bytesLeft: limits[extent].textBytes, hiddenText: '', links: [] };
   const text = readPart(bytes, root, body);
 
   const charset = fieldCharsetOf(root);
-  const content: Content = {
+  return {
     subject: decoded(envelope.subject, charset),
     from: namedAddresses(envelope.from, charset)[0] ?? null,
     replyTo: namedAddresses(envelope.replyTo, charset),
     recipients: namedAddresses([...envelope.to, ...envelope.cc], charset),
-    fieldNames: new Set(headerFields(bytes.subarray(0, headerBytesMax)).fields.map(({ name }) => name)),
+    hasField: (name) => firstFieldValue(bytes, name) !== null,
     isReport: root.type === 'multipart' && root.subtype === 'report',
     text,
     hiddenText: body.hiddenText,
+    isCut: body.bytesLeft === 0,
     links: body.links,
   };
-  contents.set(message, content);
-  return content;
 }
 
 const decoded = (field: string | null, charset: string | null): string =>
@@ -108,8 +109,13 @@ function namedAddresses(entries: readonly AddressEntry[], charset: string | null
 function readPart(bytes: Uint8Array, part: Part, body: Body): string {
   if (part.subtype === 'alternative') {
     // Mail clients show the last alternative (RFC 2046 §5.1.4), so the others must not use up the limit before it.
-    const texts = part.parts.toReversed().map((inner) => readPart(bytes, inner, body));
-    return texts.find((text) => /\S/.test(text)) ?? '';
+    let shown = '';
+    for (const inner of part.parts.toReversed()) {
+      const text = readPart(bytes, inner, body);
+      if (shown === '' && /\S/.test(text)) shown = text;
+      if (shown !== '' && body.extent === 'opening') break;
+    }
+    return shown;
   }
   if (part.parts.length > 0) return part.parts.map((inner) => readPart(bytes, inner, body)).join('\n');
 

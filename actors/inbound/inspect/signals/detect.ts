@@ -7,6 +7,7 @@ import type { Reason } from '../inspector.ts';
 import { type Content, type Link, readContent } from './content.ts';
 import { hasCheapEnding, isAnonymousHost, isFreeMail, isShortener, ownerOf, siteOf } from './domains.ts';
 import { hasFakeLetters, plainLetters } from './fake-letters.ts';
+import { withImpersonation } from './impersonation.ts';
 import { countTopics, type TopicCounts } from './phrases.ts';
 import { type Hit, reasonsOf, type SignalId } from './table.ts';
 
@@ -19,7 +20,6 @@ interface Facts {
   readonly senderDomain: string;
   /** The links that leave the sender's domain. */
   readonly foreignLinks: readonly Link[];
-  readonly isListPost: boolean;
 }
 
 /** Returns true or the evidence if the signal applies. */
@@ -27,7 +27,7 @@ type Detector = (facts: Facts) => boolean | string | undefined;
 type Detectors = readonly (readonly [SignalId, Detector])[];
 
 /** Fraud comes to its point early, and a long text has some phrases of every topic. */
-const textCharactersMax = 4_000;
+const textCharactersMax = 3_000;
 /** A preheader, which mail clients show beside the subject, is shorter. */
 const hiddenWordsMin = 40;
 
@@ -89,7 +89,7 @@ const disguises: Detectors = [
 /** Common in honest mail. None counts without a shape or a disguise. */
 const circumstances: Detectors = [
   ['anonymousLink', anonymousHost],
-  ['onlyLinks', ({ content: { text, links } }) => links.length > 0 && text.length < 200],
+  ['onlyLinks', ({ content: { text, links, isCut } }) => !isCut && links.length > 0 && text.length < 200],
   ['cheapDomain', ({ senderDomain }) => hasCheapEnding(senderDomain) && senderDomain],
   ['undisclosedRecipients', hasNoRecipient],
   ['impersonal', isImpersonal],
@@ -97,7 +97,8 @@ const circumstances: Detectors = [
   ['largeSum', (facts) => hasLargeSum(facts) || bitcoinAddress.test(facts.ownText)],
 ];
 
-export function contentHits(content: Content): Hit[] {
+export function contentHits(bytes: Uint8Array): Hit[] {
+  const content = readContent(bytes, 'opening');
   if (content.isReport) return [];
   const facts = factsOf(withoutForwarded(content));
 
@@ -115,7 +116,7 @@ export function contentHits(content: Content): Hit[] {
 
 /** Judges a message that has no envelope, such as one from a file. */
 export function signalReasons(bytes: Uint8Array, junkScore: number): Reason[] {
-  return reasonsOf(contentHits(readContent(bytes)), junkScore);
+  return reasonsOf(withImpersonation(contentHits(bytes), bytes, {}), junkScore);
 }
 
 function hitsOf(detectors: Detectors, facts: Facts): Hit[] {
@@ -138,7 +139,7 @@ function withoutForwarded(content: Content): Content {
 }
 
 function factsOf(content: Content): Facts {
-  const { subject, text, from, links, fieldNames } = content;
+  const { subject, text, from, links } = content;
   const ownText = `${subject}\n${text.slice(0, textCharactersMax)}`.replace(/\n>.*/g, '');
   const senderDomain = from?.domain ?? '';
 
@@ -153,7 +154,6 @@ function factsOf(content: Content): Facts {
     senderName: from?.name ?? '',
     senderDomain,
     foreignLinks: links.filter(({ host }) => foreignHosts.has(host)),
-    isListPost: fieldNames.has('list-post') || fieldNames.has('mailing-list'),
   };
 }
 
@@ -163,7 +163,10 @@ function isAdvanceFee(facts: Facts): boolean {
   return windfall + deal > 0 && windfall + estate > 0 && windfall + deal + estate + (hasLargeSum(facts) ? 2 : 0) >= 4;
 }
 
-function isVagueProposal({ topics: { deal, approach, endearment }, ownText }: Facts, shape: SignalId | undefined): boolean {
+function isVagueProposal(
+  { topics: { deal, approach, endearment }, ownText }: Facts,
+  shape: SignalId | undefined,
+): boolean {
   if (shape === 'advanceFee') return deal + approach >= 2;
   if (endearment > 0 && deal + approach >= 3) return true;
   return deal > 0 && deal + approach >= (ownText.length < 500 ? 2 : 3);
@@ -177,7 +180,12 @@ function isColdOffer({ topics: { offer, pitch, miracle, ailment, hype } }: Facts
 /** True if the message has one of the baits of fraud, or a subject that says nothing. */
 function hasBait(facts: Facts): boolean {
   const { deal, windfall, prize, estate, endearment } = facts.topics;
-  return deal + windfall + endearment > 0 || prize + estate > 1 || bareSubject.test(facts.content.subject) || hasLargeSum(facts);
+  return (
+    deal + windfall + endearment > 0 ||
+    prize + estate > 1 ||
+    bareSubject.test(facts.content.subject) ||
+    hasLargeSum(facts)
+  );
 }
 
 /** An honest sender may have one such link among others. */
@@ -194,8 +202,12 @@ function isPhishing({ topics, foreignLinks, content }: Facts): boolean {
   return (isAboutAccount || isAboutParcel) && leadsAway;
 }
 
-function hasNoRecipient({ content: { recipients, from }, isListPost }: Facts): boolean {
-  return !isListPost && recipients.every(({ address }) => address === from?.address);
+function isListPost(content: Content): boolean {
+  return content.hasField('list-post') || content.hasField('mailing-list');
+}
+
+function hasNoRecipient({ content }: Facts): boolean {
+  return content.recipients.every(({ address }) => address === content.from?.address) && !isListPost(content);
 }
 
 /** A real invoice links to its sender. */
@@ -207,7 +219,6 @@ function isCallbackInvoice({ topics, ownText, content, foreignLinks }: Facts): b
 /** Ticket systems and newsletters direct replies to a company, not to a free mailbox. */
 function otherReplyDomain(facts: Facts): string | undefined {
   const { content, senderDomain, topics } = facts;
-  if (facts.isListPost) return undefined;
 
   // Addresses in the text matter only if it proposes a deal.
   const inText = topics.deal + topics.windfall > 0 ? (facts.ownText.toLowerCase().match(addressInText) ?? []) : [];
@@ -215,14 +226,14 @@ function otherReplyDomain(facts: Facts): string | undefined {
     .filter((other) => other !== content.from?.address && content.recipients.every(({ address }) => address !== other))
     .map((address) => address.slice(address.lastIndexOf('@') + 1))
     .find(isFreeMail);
-  if (domain === undefined || isFreeMail(senderDomain) || (hasNoRecipient(facts) && hasBait(facts))) return domain;
+  if (domain === undefined || isListPost(content)) return undefined;
+  if (isFreeMail(senderDomain) || (hasNoRecipient(facts) && hasBait(facts))) return domain;
 
   // A contact form writes to its own domain, and names the visitor in Reply-To.
   return content.recipients.some((recipient) => siteOf(recipient.domain) === siteOf(senderDomain)) ? undefined : domain;
 }
 
-function borrowedName({ senderName, senderDomain, isListPost, content, topics }: Facts): string | false {
-  if (isListPost) return false;
+function borrowedName({ senderName, senderDomain, content, topics }: Facts): string | false {
   const name = plainLetters(senderName);
   if (isFreeMail(senderDomain) && countTopics(name).office > 0) return senderDomain;
 
@@ -234,7 +245,7 @@ function borrowedName({ senderName, senderDomain, isListPost, content, topics }:
   // A capital I passes for a small L.
   const match = brandName.exec(name.trim().replace(/(?<=[a-z])I/g, 'l'));
   const brand = (match?.[1] ?? match?.[2])?.toLowerCase().replace(/\W/, '');
-  return brand !== undefined && !siteOf(senderDomain).includes(brand) && senderDomain;
+  return brand !== undefined && !siteOf(senderDomain).includes(brand) && !isListPost(content) && senderDomain;
 }
 
 /** Click trackers and safe-link wrappers carry their target in the URL, as it is or as a long token. */
@@ -264,7 +275,7 @@ function isImpersonal({ topics, ownText, content }: Facts): boolean {
   const subject = content.subject.replace(/^(?:re|fwd?):/i, '').trim();
   const isShouted = /[A-Z]{4}/.test(subject) && !/[\p{Ll}\p{Lo}]/u.test(subject);
   const isFalseReply =
-    /^re:/i.test(content.subject) && !content.fieldNames.has('in-reply-to') && !content.fieldNames.has('references');
+    /^re:/i.test(content.subject) && !content.hasField('in-reply-to') && !content.hasField('references');
   if (isShouted || isFalseReply || bareSubject.test(subject) || subject === content.from?.name) return true;
   return topics.anonymousGreeting + topics.endearment > 0 || greetedAddress.test(ownText);
 }

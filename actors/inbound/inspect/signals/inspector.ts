@@ -1,7 +1,6 @@
 /** Adds the points of the content signals to the spam score. Later inspectors spare correspondents and users' allowed senders. */
 import type { InspectorContext } from '../inspector-row.ts';
 import type { Inspector, Verdict } from '../inspector.ts';
-import { readContent } from './content.ts';
 import { contentHits } from './detect.ts';
 import { withImpersonation } from './impersonation.ts';
 import { type Hit, reasonsOf } from './table.ts';
@@ -24,7 +23,7 @@ export function signalsInspector({ setting }: Pick<InspectorContext, 'setting'>)
     open: () => ({
       data({ bytes }, { findings }) {
         if (findings.isAllowed === true) return null;
-        return verdictOf(withImpersonation(contentHits(readContent(bytes)), bytes, findings));
+        return verdictOf(withImpersonation(contentHits(bytes), bytes, findings));
       },
     }),
   };
