@@ -235,7 +235,7 @@ export default [
       const dns = await startFakeDns(new Map([['A test.multi.uribl.com', ['127.0.0.14']]]));
       const context = { ...office.context, dnsServers: [dns.address] };
       const args = { name: 'uribl', isOn: true, acceptsTerms: true };
-      await spamListSet.handle(context, args, new Uint8Array()).finally(() => dns.stop());
+      await spamListSet.handle(context, args, new Uint8Array()).finally(() => void dns.stop());
     },
     undo: (office) => office.run('spam disable-list uribl'),
     check: async (office) => assert.equal(await settingOf(office.context, 'spam.uribl'), ''),
