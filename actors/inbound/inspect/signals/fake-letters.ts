@@ -11,7 +11,7 @@ const invisible = /[\p{Cf}\p{Mn}]/gu;
 const word = /[\p{L}\p{Cf}\p{Mn}]{3,60}/gu;
 const styled = /[\u{1d400}-\u{1d6a3}]{3}|[ᴀ-ᴢ].?[ᴀ-ᴢ]/u;
 /** One such character may mark a line break or prevent a ligature. */
-const splitTwice = /[a-z][^\p{L}\xad\u0300-\u034e]{1,9}[a-z]{1,2}[^\p{L}\xad\u0300-\u034e]{1,9}[a-z]/iu;
+const splitTwice = /[a-z][^\u0300-\u034e\p{L}\xad]{1,9}[a-z]{1,2}[^\u0300-\u034e\p{L}\xad]{1,9}[a-z]/iu;
 
 export function plainLetters(text: string): string {
   if (!unusual.test(text)) return text;
