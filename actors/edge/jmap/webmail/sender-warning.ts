@@ -101,7 +101,7 @@ async function isKnown({ services: { core, clock }, caller: { facts } }: Call, a
       { kind: 'has', digest: correspondentDigest(mailboxId, address) },
       options,
     ),
-    lists.isAllowedBy(mailboxId, address),
+    lists.ofAccount(mailboxId, address).then((entries) => entries.length > 0),
     lists.ofSender('allow', scopes, address).then((entries) => entries.some(({ network }) => network === undefined)),
   ];
   return (await Promise.all(checks.map((check) => check.catch(fallback(false))))).includes(true);
