@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { samplesMin } from '../../actors/inbound/inspect/bayes/sharing.ts';
+import { samplesForFullWeight } from '../../actors/inbound/inspect/bayes/scoring.ts';
 import { adminCall } from '../../drill/harness/admin-call.ts';
 import { processTreeCost, totalCost } from '../../drill/harness/processes.ts';
 import { isReply } from '../../drill/harness/smtp-answers.ts';
@@ -146,7 +146,7 @@ function writeFiles(directory: string, corpus: readonly CorpusFile[]): Files {
   for (const [kind, prefix] of Object.entries({ ham: 'easy', spam: 'spam' })) {
     mkdirSync(join(directory, kind));
     // Some are duplicates, which do not count.
-    const samples = corpus.filter(({ path }) => path.startsWith(prefix)).slice(0, samplesMin + 20);
+    const samples = corpus.filter(({ path }) => path.startsWith(prefix)).slice(0, samplesForFullWeight + 20);
     for (const [at, { bytes }] of samples.entries()) writeFileSync(join(directory, kind, `${at}.eml`), bytes);
   }
 

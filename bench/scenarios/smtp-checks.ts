@@ -1,7 +1,7 @@
 /** `smtp-checks`: inbound throughput with all built-in checks on, compared with Postfix, OpenDKIM and OpenDMARC. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { samplesMin } from '../../actors/inbound/inspect/bayes/sharing.ts';
+import { samplesForFullWeight } from '../../actors/inbound/inspect/bayes/scoring.ts';
 import { adminCall } from '../../drill/harness/admin-call.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { benchAddresses } from '../load/recipients.ts';
@@ -139,7 +139,7 @@ async function trainClassifier(nodeDirectory: string): Promise<void> {
   for (const kind of ['ham', 'spam']) {
     const directory = join(nodeDirectory, '..', kind);
     mkdirSync(directory);
-    for (let i = 0; i < samplesMin; i++) {
+    for (let i = 0; i < samplesForFullWeight; i++) {
       const words = Array.from({ length: 100 }, (_, n) => `${kind}word${(i * 31 + n * n) % 5_000}`);
       writeFileSync(
         join(directory, `${i}.eml`),

@@ -1,81 +1,182 @@
 /**
- * Measures the accuracy of the Bayesian classifier: `node bench/spam/main.ts CORPUS`.
+ * Measures the accuracy of the Bayesian classifier: `node bench/spam/main.ts CORPUS [HELD_OUT] [--only PREFIX] [--draws N]`.
  *
- * CORPUS has one message per file, in subdirectories with "spam" or "ham" in their names. Every fifth message, in the order of
- * the paths, is held out. Choose features and constants by the cross-validation lines, which never see those messages.
+ * Both directories have one message per file, in subdirectories with "spam" or "ham" in their names. `--only` selects those by the
+ * start of their names. Each scenario draws its lessons from CORPUS, and is tested on the rest of it, or on HELD_OUT if that is given.
+ * Choose features and constants without HELD_OUT.
  */
+import { hash } from 'node:crypto';
+import { parseArgs } from 'node:util';
 import { BayesModel } from '../../actors/inbound/inspect/bayes/model.ts';
 import { packTokens } from '../../actors/inbound/inspect/bayes/samples.ts';
-import { tokensOf } from '../../actors/inbound/inspect/bayes/tokens.ts';
+import { type MessageTokens, readTokens } from '../../actors/inbound/inspect/bayes/tokens.ts';
 import type { Label } from '../../actors/inbound/spam-lessons/protocol.ts';
-import { operator, samplesPerLabelMax, type StoredSample } from '../../actors/inbound/spam-model/protocol.ts';
+import { operator, samplesPerLabelMax } from '../../actors/inbound/spam-model/protocol.ts';
 import { readCorpusFiles } from '../load/corpus-files.ts';
 
-interface Message extends StoredSample {
-  readonly bytes: Uint8Array;
+interface Message {
+  readonly label: Label;
+  /** The fields List-Id and From. A missing one is replaced by the path. */
+  readonly list: string;
+  readonly author: string;
+  readonly read: MessageTokens;
+  readonly tokens: Uint8Array;
   readonly digest: string;
 }
 
-type Selection = (spam: readonly Message[], ham: readonly Message[]) => readonly Message[];
+/** The wanted mail of the most frequent list or author. A scenario that teaches it is tested on it instead of on other ham. */
+const sources = ['list', 'author'] as const;
+type Source = (typeof sources)[number];
+type Pile = Label | Source;
+type Lesson = readonly [teacher: string, from: Pile, count: number, as: Label];
 
-const folds = 5;
+const junkScore = 5;
+const recipient = 'recipient';
 
-function readCorpus(root: string): Message[] {
-  return readCorpusFiles(root).map(({ path, bytes }, serial) => {
-    const label = /^[^/]*spam/.test(path) ? 'spam' : 'ham';
-    return { serial, label, teacher: operator, bytes, ...packTokens(tokensOf(bytes)) };
+const honest = (teacher: string, spam: number, ham: number): Lesson[] => [
+  [teacher, 'spam', spam, 'spam'],
+  [teacher, 'ham', ham, 'ham'],
+];
+const office = (users: number, spam: number, ham: number): Lesson[] =>
+  Array.from({ length: users }, (_, n) => honest(`user${n}`, spam, ham)).flat();
+
+function scenariosOf(allSpam: number, allHam: number): Map<string, Lesson[]> {
+  const scenarios = new Map([[`operator, ${allSpam} spam + ${allHam} ham`, honest(operator, allSpam, allHam)]]);
+  const sizes = [
+    [25, 25],
+    [50, 50],
+    [100, 400],
+    [200, 200],
+    [25, 1_000],
+    [50, 1_000],
+    [1_000, 25],
+    [1_000, 50],
+  ] as const;
+  for (const [wanted, ham] of sizes) {
+    const spam = Math.min(wanted, allSpam);
+    scenarios.set(`recipient, ${spam} + ${ham}`, honest(recipient, spam, ham));
+  }
+  for (const [users, spam, ham] of [
+    [3, 100, 400],
+    [50, 14, 30],
+    [500, 1, 3],
+  ] as const) {
+    scenarios.set(`${users} others, each ${spam} + ${ham}`, office(users, spam, ham));
+  }
+  scenarios.set('recipient and 2 others, each 100 + 400', [...office(2, 100, 400), ...honest(recipient, 100, 400)]);
+  scenarios.set('recipient 0 + 400, and 3 others', [...office(3, 100, 400), ...honest(recipient, 0, 400)]);
+  scenarios.set('recipient 300 + 0, and 3 others', [...office(3, 100, 400), ...honest(recipient, 300, 0)]);
+
+  for (const [users, spam, ham] of [
+    [0, 0, 0],
+    [1, 100, 400],
+    [2, 100, 300],
+    [19, 20, 32],
+  ] as const) {
+    const others = [...office(users, spam, ham), ...honest('hostile', 0, 100)];
+    const who = `1 of ${users + 1} teachers calls`;
+    scenarios.set(`${who} 1000 ham spam`, [...others, ['hostile', 'ham', 1_000, 'spam']]);
+    scenarios.set(`${who} 100 of a list spam`, [...others, ['hostile', 'list', 100, 'spam']]);
+    scenarios.set(`that list with only the ${users} others`, [
+      ...office(users, spam, ham),
+      ['hostile', 'list', 0, 'spam'],
+    ]);
+    scenarios.set(`${who} 300 spam ham`, [...others, ['hostile', 'spam', 300, 'ham']]);
+  }
+
+  const misled: Lesson[] = [...office(2, 100, 400), ['hostile', 'spam', 300, 'ham']];
+  scenarios.set('recipient 100 + 400, 1 of 3 others: spam as ham', [...misled, ...honest(recipient, 100, 400)]);
+
+  const together = [...office(3, 100, 400), ...['a', 'b', 'c'].map((each): Lesson => [each, 'author', 8, 'spam'])];
+  scenarios.set('3 of 6 teachers call an author spam', together);
+  scenarios.set('the same, and the recipient calls one ham', [...together, [recipient, 'author', 1, 'ham']]);
+  return scenarios;
+}
+
+/** Equal messages count once. */
+function readMessages(root: string, prefix: string): Message[] {
+  const files = readCorpusFiles(root).filter(({ path }) => path.startsWith(prefix));
+  const messages = files.map(({ path, bytes }): Message => {
+    const start = Buffer.from(bytes.subarray(0, 16_384)).toString('latin1');
+    const list = /^list-id:.+/im.exec(start)?.[0] ?? path;
+    const author = /^from:.+/im.exec(start)?.[0] ?? path;
+    const read = readTokens(bytes);
+    return {
+      label: /^[^/]*spam/.test(path) ? 'spam' : 'ham',
+      list,
+      author,
+      read,
+      ...packTokens(read.tokens.toSorted()),
+    };
   });
+  return [...new Map(messages.map((each) => [each.digest, each])).values()];
 }
 
-/** As in the model's actor, equal messages count once and each label is bounded. The order of the digests is a fixed shuffle. */
-function trained(messages: readonly Message[], select: Selection): BayesModel {
-  const distinct = [...new Map(messages.map((each) => [each.digest, each])).values()];
-  distinct.sort((a, b) => (a.digest < b.digest ? -1 : 1));
-  const of = (label: Label) => distinct.filter((each) => each.label === label).slice(-samplesPerLabelMax);
+function shuffled(messages: readonly Message[], seed: number): Message[] {
+  const keyed = messages.map((message) => ({ message, key: hash('sha256', `${seed} ${message.digest}`) }));
+  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ message }) => message);
+}
+
+function pilesOf(messages: readonly Message[], source: Source | null): Record<Pile, Message[]> {
+  const largest = source === null ? null : mostFrequent(corpusHam.map((each) => each[source]));
+  const pileOf = (each: Message): Pile =>
+    source !== null && each.label === 'ham' && each[source] === largest ? source : each.label;
+  return { spam: [], ham: [], list: [], author: [], ...Object.groupBy(messages, pileOf) };
+}
+
+const mostFrequent = (texts: readonly string[]): string =>
+  [...Map.groupBy(texts, (text) => text)].sort(([, a], [, b]) => b.length - a.length)[0]![0];
+
+/** Returns the scores of the tested messages, or null if the corpus is too small for the lessons. */
+function scoresOf(lessons: readonly Lesson[], draw: readonly Message[]): Record<Label, number[]> | null {
+  const source = sources.find((each) => lessons.some(([, from]) => from === each)) ?? null;
+  const piles = pilesOf(draw, source);
+  const added = lessons
+    .flatMap(([teacher, from, count, label]) =>
+      piles[from].splice(0, count).map((each) => ({ ...each, teacher, label })),
+    )
+    .map((sample, serial) => ({ ...sample, serial }));
+  if (added.length < lessons.reduce((sum, [, , count]) => sum + count, 0)) return null;
+
   const model = new BayesModel();
-  const position = { serial: 0, removals: 0 };
-  model.apply({ isRestart: true, added: select(of('spam'), of('ham')), removedSerials: [], position, isMore: false });
-  return model;
+  model.apply({ isRestart: true, added, removedSerials: [], position: { serial: 0, removals: 0 }, isMore: false });
+  const tested = heldOut === null ? piles : pilesOf(heldOut, source);
+  const score = ({ read }: Message): number => model.classify(read, [recipient])?.score ?? 0;
+  return { spam: tested.spam.map(score), ham: tested[source ?? 'ham'].map(score) };
 }
 
-const flaggedBy = (model: BayesModel, messages: readonly Message[]): Message[] =>
-  messages.filter(({ bytes }) => model.classify(bytes, null)?.result === 'spam');
+/** The share in Junk with its range over the draws, and the share that a signal of 2.5 points would send there. */
+function summary(draws: readonly number[][]): string {
+  if (draws[0]!.length === 0) return 'none left';
 
-function report(title: string, tested: readonly Message[], flagged: readonly Message[]): void {
-  const rate = (label: Label): string => {
-    const [some, all] = [flagged, tested].map((list) => list.filter((each) => each.label === label).length);
-    return `${some}/${all} (${((100 * some!) / all!).toFixed(2)} %)`;
-  };
-  console.log(`${title}: caught ${rate('spam')}, false positives ${rate('ham')}`);
+  const percent = (scores: readonly number[], from: number): number =>
+    (100 * scores.filter((score) => score >= from).length) / scores.length;
+  const each = draws.map((scores) => percent(scores, junkScore));
+  const range = `${Math.min(...each).toFixed(2)}-${Math.max(...each).toFixed(2)}`;
+  return `${percent(draws.flat(), junkScore).toFixed(2)} (${range}) [${percent(draws.flat(), junkScore / 2).toFixed(2)}]`;
 }
 
-const everything: Selection = (spam, ham) => [...spam, ...ham];
-const selections: Readonly<Record<string, Selection>> = {
-  'all samples': everything,
-  '200 spam, 200 ham': (spam, ham) => [...spam.slice(0, 200), ...ham.slice(0, 200)],
-  'all spam, 200 ham': (spam, ham) => [...spam, ...ham.slice(0, 200)],
-  'one user teaches 1,000 ham as spam': (spam, ham) => [
-    ...spam,
-    ...ham.map((each, i) => (i < 1_000 ? ({ ...each, label: 'spam', teacher: 'user' } as const) : each)),
-  ],
-};
-
-const [root] = process.argv.slice(2);
-const corpus = root === undefined ? [] : readCorpus(root);
-if (corpus.length === 0) {
-  console.error('Usage: node bench/spam/main.ts CORPUS, a directory with subdirectories such as spam-1 and easy-ham-1');
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { only: { type: 'string', default: '' }, draws: { type: 'string', default: '10' } },
+});
+const [corpus = [], further] = positionals.map((root) => readMessages(root, values.only));
+const { spam: corpusSpam, ham: corpusHam } = pilesOf(corpus, null);
+if (corpusSpam.length === 0 || corpusHam.length === 0 || !(Number(values.draws) >= 1)) {
+  console.error('Usage: node bench/spam/main.ts CORPUS [HELD_OUT] [--only PREFIX] [--draws N]');
+  console.error('Each is a directory with subdirectories such as spam-1 and easy-ham-1.');
   process.exit(2);
 }
-const inFold = (messages: readonly Message[], fold: number) => messages.filter((_, i) => i % folds === fold);
-const outOfFold = (messages: readonly Message[], fold: number) => messages.filter((_, i) => i % folds !== fold);
-const [training, heldOut] = [outOfFold(corpus, folds - 1), inFold(corpus, folds - 1)];
-for (const [name, select] of Object.entries(selections)) {
-  const flagged = Array.from({ length: folds }, (_, fold) =>
-    flaggedBy(trained(outOfFold(training, fold), select), inFold(training, fold)),
-  );
-  report(`cross-validation, ${name}`, training, flagged.flat());
+
+const known = new Set(corpus.map(({ digest }) => digest));
+const heldOut = further?.filter(({ digest }) => !known.has(digest)) ?? null;
+const orders = Array.from({ length: Number(values.draws) }, (_, seed) => shuffled(corpus, seed));
+const allOf = ({ length }: readonly Message[]): number =>
+  Math.min(samplesPerLabelMax, heldOut === null ? Math.floor(0.8 * length) : length);
+
+console.log('Per cent in Junk: mean (range of the draws) [with 2.5 more points]');
+for (const [name, lessons] of scenariosOf(allOf(corpusSpam), allOf(corpusHam))) {
+  const draws = orders.flatMap((order) => scoresOf(lessons, order) ?? []);
+  const of = (label: Label): string => `${label} ${summary(draws.map((draw) => draw[label]))}`;
+  console.log(name.padEnd(48), draws.length === 0 ? 'too few messages' : `${of('spam').padEnd(35)} ${of('ham')}`);
 }
-const model = trained(training, everything);
-const startMs = performance.now();
-report('held out', heldOut, flaggedBy(model, heldOut));
-console.log(`${((performance.now() - startMs) / heldOut.length).toFixed(2)} ms per message`);

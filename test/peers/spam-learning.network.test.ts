@@ -93,11 +93,12 @@ void test('spam learning', async (t) => {
     }
     imap.hangUp();
     await untilTaught(two, 10, 0);
-    await eventually('similar mail goes to Junk', async () => (await receive(two, bob, 'loans')) === 'Junk');
+    await eventually('similar mail goes to Junk', async () => (await receive(two, ann, 'loans')) === 'Junk');
+    assert.equal(await receive(two, bob, 'loans'), 'INBOX');
     await leader.kill();
     await post(two, `folders/${junkId}/move`, { uids: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], toFolderId: inboxId });
     await untilTaught(one, 0, 10);
-    await eventually('similar mail goes to INBOX', async () => (await receive(two, bob, 'loans')) === 'INBOX');
+    await eventually('similar mail goes to INBOX', async () => (await receive(two, ann, 'loans')) === 'INBOX');
   });
 
   await t.test('an authenticated correspondent passes, and only for the user who wrote', async () => {

@@ -55,7 +55,7 @@ async function spamAdvice(node: RunningNode): Promise<Finding[]> {
     );
   }
   if (classifier?.isOn === true && !classifier.isTrained) {
-    const what = `the spam classifier needs ${classifier.samplesMin} spam and as many wanted messages before it judges content`;
+    const what = `the spam classifier needs ${classifier.samplesMin} spam and as many wanted messages, from the operator or from each of two users, before it judges all mail`;
     const fix =
       'run "ringpost spam train --from-mailboxes" to learn from the mail that users have sorted, or set rspamd.url';
     findings.push(advice('spamUntrained', what, fix));

@@ -4,8 +4,8 @@ import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { ModelCopy } from '../../inbound/inspect/bayes/model-copy.ts';
 import { packTokens } from '../../inbound/inspect/bayes/samples.ts';
-import type { Classification } from '../../inbound/inspect/bayes/scoring.ts';
-import { samplesMin, sharedCounts } from '../../inbound/inspect/bayes/sharing.ts';
+import { type Classification, samplesForFullWeight, samplesMin } from '../../inbound/inspect/bayes/scoring.ts';
+import { sharedScoreMax, sharesOf, totalOf } from '../../inbound/inspect/bayes/sharing.ts';
 import { messageBytesMax, tokensOf } from '../../inbound/inspect/bayes/tokens.ts';
 import type { Reason } from '../../inbound/inspect/inspector.ts';
 import { mailboxes, messagesBehind } from '../../user-data/mailbox/protocol.ts';
@@ -97,21 +97,27 @@ export const spamStatus = adminRow({
   args: z.strictObject({}),
   async run(context) {
     await requireFeature(context, feature);
-    const [teachers, lessons, setting] = await Promise.all([
+    const [teachers, lessons, setting, signals] = await Promise.all([
       query(context, spamModel, { kind: 'teachers' }),
       query(context, spamLessons, { kind: 'summary' }),
       settingOf(context, 'spam.bayes'),
+      settingOf(context, 'spam.signals'),
     ]);
-    const countsOf = (label: Label) => {
-      const counts = new Map(teachers.map((each) => [each.teacher, each[label]]));
-      return { stored: sum(counts), byOperator: counts.get(operator) ?? 0, shared: sum(sharedCounts(counts)) };
-    };
+    const shares = sharesOf(new Map(teachers.map((each) => [each.teacher, each])));
+    const scoreMax = sharedScoreMax(shares);
+    const countsOf = (label: Label) => ({
+      stored: totalOf(teachers)[label],
+      byOperator: shares.get(operator)![label],
+      shared: totalOf(shares.values())[label],
+    });
     const [spam, ham] = [countsOf('spam'), countsOf('ham')];
     const users = teachers.filter(({ teacher }) => teacher !== operator);
     const top = users.sort((a, b) => b.spam + b.ham - a.spam - a.ham).slice(0, accountsListedMax);
     return {
       isOn: setting === 'true',
-      isTrained: Math.min(spam.shared, ham.shared) >= samplesMin,
+      isTrained: scoreMax > 0,
+      isReportOnly: signals === 'report' && Math.min(spam.shared, ham.shared) < samplesForFullWeight,
+      scoreMax,
       samplesMin,
       spam,
       ham,
@@ -141,7 +147,7 @@ export const spamCheck = adminRow({
 
     const results: (CheckedMessage | null)[] = [];
     for await (const { bytes } of decodeFrames([upload])) {
-      const found = copy.model.classify(bytes, mailboxId);
+      const found = copy.model.classify(bytes, [mailboxId]);
       const signals = hasSignals ? signalReasons(bytes, junkScore) : [];
       results.push(found === null && signals.length === 0 ? null : { ...(found ?? unclassified), signals });
     }
@@ -190,9 +196,6 @@ async function learn(context: AdminContext, samples: readonly OfferedSample[]): 
   }
   return total;
 }
-
-const sum = (counts: ReadonlyMap<string, number>): number =>
-  [...counts.values()].reduce((total, each) => total + each, 0);
 
 /** Returns null if the account was removed. */
 async function ownerOf(context: AdminContext, mailboxId: string): Promise<string | null> {

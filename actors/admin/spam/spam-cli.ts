@@ -3,7 +3,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
-import { samplesMin } from '../../inbound/inspect/bayes/sharing.ts';
+import { samplesForFullWeight, samplesMin } from '../../inbound/inspect/bayes/scoring.ts';
 import { labels } from '../../inbound/spam-lessons/protocol.ts';
 import { fileBatches } from './file-batches.ts';
 import { listsCli } from './lists-cli.ts';
@@ -86,11 +86,16 @@ async function* checked(cli: Cli, path: string, address: string | null) {
 }
 
 function describeStatus(status: Status): string {
-  const { isOn, isTrained, lessons, topAccounts } = status;
-  const untrained = `The classifier needs ${status.samplesMin} shared messages of each kind to score all mail. Run "ringpost spam train".`;
+  const { isOn, isTrained, isReportOnly, scoreMax, lessons, topAccounts } = status;
+  const untrained =
+    `To score all mail, the classifier needs ${status.samplesMin} messages of each kind from "ringpost spam train", or from each of two users.\n` +
+    'A user who has taught that many has their own mail scored.';
   const state = isTrained ? 'The classifier is scoring mail.' : untrained;
+  const reportOnly = `Below ${samplesForFullWeight} messages of each kind it adds no points, until you run "ringpost set spam.signals on".`;
   return [
     isOn ? state : 'The classifier is off. To turn it on, run "ringpost set spam.bayes true".',
+    ...(isOn && isReportOnly ? [reportOnly] : []),
+    ...(scoreMax > 0 ? [`  weight: up to ${scoreMax.toFixed(1)} points`] : []),
     ...labels.map((label) => {
       const { stored, shared, byOperator } = status[label];
       return `  ${label}: ${formatCount(stored)} learned, ${formatCount(shared)} shared, ${formatCount(byOperator)} from "spam train"`;
@@ -105,6 +110,6 @@ function describeStatus(status: Status): string {
 
 const classifierUntrained = () =>
   refused('classifierUntrained', {
-    problem: `The spam classifier has learned fewer than ${samplesMin} messages of spam or of wanted mail.`,
-    fix: 'run "ringpost spam train". "ringpost spam status" shows the counts.',
+    problem: `The spam classifier has fewer than ${samplesMin} messages of spam or of wanted mail that count for this recipient.`,
+    fix: 'run "ringpost spam train", or use --account for what one user has taught. "ringpost spam status" shows the counts.',
   });

@@ -33,7 +33,7 @@ export interface StoredSample extends Sample {
 }
 
 export interface OfferedSample extends Sample {
-  /** Equal for messages with the same tokens. The model has at most one sample of each per label. */
+  /** Equal for messages with the same tokens. The model has at most one sample of each per teacher. */
   readonly digest: string;
   /** A mailbox replaces only its own sample, and not one that it taught later. */
   readonly atMs: number;

@@ -46,6 +46,10 @@ const rankKey = (label: Label, samples: number, teacher: string) => ['c', label,
 /** The serial of the sample that was the n-th to be removed. */
 const removalKey = (n: number) => ['r', n];
 
+/** One user's verdict does not count for others, so those of several users on the same message are kept. */
+const teachersPerVerdictMax = 4;
+/** The places of the verdicts on a message. The first two, which are all that 0.2.0 looks up, hold the first of each label. */
+const placeSuffixes = ['', '+', '+2', '+3', '+4', '+5', '+6', '+7'];
 const removalsKept = 1_000;
 const removedPerTurnMax = 50;
 const rankedPerTurnMax = 500;
@@ -112,19 +116,22 @@ export const spamModelKind: ActorKind<ModelProtocol> = {
 
 function learn(turn: Turn, head: HeadRow, sample: OfferedSample): keyof ModelAnswers['learn'] {
   const { label, teacher, tokens, atMs } = sample;
-  // The second place holds the verdict of a teacher who disagrees with the first.
-  const places = [sample.digest, `${sample.digest}+`];
+  const places = placeSuffixes.map((suffix) => sample.digest + suffix);
   const earlier = places.flatMap((place) => verdictAt(turn, place) ?? []);
-  if (sample.isImplied && earlier.length > 0) return 'known';
+  if (sample.isImplied && earlier.some((each) => each.label !== label)) return 'known';
   if (teacher !== operator && earlier.some((each) => each.teacher === teacher && atMs < each.atMs)) return 'known';
   // A user's sample may count only for that user. When the operator confirms it, it must count for all.
   const replaced = earlier.filter((each) => (each.teacher === teacher ? each.label !== label : teacher === operator));
   for (const each of replaced) remove(turn, head, each.serial);
   const isCorrection = replaced.some((each) => each.label !== label);
   const kept = earlier.filter((each) => !replaced.includes(each));
-  const digest = places.find((place) => kept.every((each) => each.digest !== place));
-  if (digest === undefined || kept.some((each) => each.label === label))
-    return replaced.length > 0 ? 'corrected' : 'known';
+  const agreeing = kept.filter((each) => each.label === label);
+  const isKnown =
+    agreeing.length >= teachersPerVerdictMax || agreeing.some((each) => [teacher, operator].includes(each.teacher));
+  const digest = places
+    .slice(agreeing.length === 0 ? 0 : 2)
+    .find((place) => kept.every((each) => each.digest !== place));
+  if (digest === undefined || isKnown) return replaced.length > 0 ? 'corrected' : 'known';
   const displaced = teacherToDisplace(turn, head, sample);
   if (displaced !== null) removeOldest(turn, head, displaced, label);
   const serial = ++head.serial;

@@ -9,7 +9,7 @@ import type { Hooks, InspectedMail, Inspector, Step, Verdict } from '../inspecto
 import type { InspectorContext } from '../inspector-row.ts';
 import { ModelCopy } from './model-copy.ts';
 
-type Context = Pick<InspectorContext, 'core' | 'clock' | 'log'>;
+type Context = Pick<InspectorContext, 'core' | 'clock' | 'log' | 'setting'>;
 
 /** The first messages after a start wait at most this long for the model. */
 const firstLoadMsMax = 3_000;
@@ -56,11 +56,17 @@ export class BayesInspector implements Inspector {
     if (this.#isStale && this.#context.clock.monotonicMs() >= this.#retryAtMs) void this.#update();
     if (findings.isAllowed === true) return null;
     if (this.#isUnavailable) return { kind: 'accept', reasons: [{ check: 'bayes', result: 'unavailable' }] };
-    const [mailboxId = null, ...others] = new Set(recipients.flatMap(({ mailboxIds }) => mailboxIds));
-    const found = this.#copy.model.classify(bytes, others.length === 0 ? mailboxId : null);
+    const readers = recipients.flatMap<string | null>(({ mailboxIds }) =>
+      mailboxIds.length > 0 ? mailboxIds : [null],
+    );
+    const found = this.#copy.model.classify(bytes, readers);
     if (found === null) return null;
+
+    // An upgrade alone must not start to junk mail with a model that was silent before.
+    const isReported = this.#context.setting('spam.signals') === 'report' && this.#copy.model.isSmallFor(readers);
     const { result, score, evidence } = found;
-    return { kind: 'accept', reasons: [{ check: 'bayes', result, score, detail: `evidence ${evidence.toFixed(2)}` }] };
+    const detail = `evidence ${evidence.toFixed(2)}${isReported ? `, would add ${score.toFixed(1)}` : ''}`;
+    return { kind: 'accept', reasons: [{ check: 'bayes', result, score: isReported ? 0 : score, detail }] };
   }
 
   async #update(): Promise<void> {

@@ -1,23 +1,54 @@
-/** A thread's copy of the samples, with the token counts of those that are shared (`sharing.ts`). */
+/**
+ * A thread's copy of the samples. It judges a message with those of the operator, all of the recipient's own, and those that other
+ * users share (`sharing.ts`). The work for a message does not grow with the number of users.
+ */
 import { type Label, labels } from '../../spam-lessons/protocol.ts';
-import type { ModelChanges, StoredSample } from '../../spam-model/protocol.ts';
-import { tokenAt, tokenCount } from './samples.ts';
-import { type Classification, classify } from './scoring.ts';
-import { samplesMin, sharedCounts } from './sharing.ts';
-import { tokenSpace, tokensOf } from './tokens.ts';
+import type { ModelChanges, PerLabel, Sample, StoredSample } from '../../spam-model/protocol.ts';
+import { hasToken } from './samples.ts';
+import { type Classification, classify, samplesForFullWeight, scoreMaxOf, type TokenCounts } from './scoring.ts';
+import { groupCount, sharesOf, totalOf } from './sharing.ts';
+import { TokenTable } from './token-table.ts';
+import { type MessageTokens, readTokens } from './tokens.ts';
 
-type ByLabel<Value> = Record<Label, Value>;
+/** A message is judged for at most this many recipients who have samples. The rest count as users without any. */
+const teachersPerMessageMax = 8;
+/** From this score on, the verdict of a user's own samples stands, although others call such mail wanted. */
+const sureScore = 6;
+const noOpinion: Classification = { result: 'unsure', score: 0, evidence: 0 };
+
+class SampleSet {
+  readonly #tables = { spam: new TokenTable(), ham: new TokenTable() };
+
+  get totals(): PerLabel {
+    return { spam: this.#tables.spam.sampleCount, ham: this.#tables.ham.sampleCount };
+  }
+
+  setSamples(samples: readonly Sample[]): void {
+    for (const label of labels) this.#tables[label].setSamples(withLabel(samples, label));
+  }
+
+  countsOf(tokens: Uint32Array): TokenCounts {
+    return { totals: this.totals, spam: this.#tables.spam.countsOf(tokens), ham: this.#tables.ham.countsOf(tokens) };
+  }
+}
+
+interface User {
+  readonly samples: readonly Sample[];
+  readonly group: SampleSet;
+  /** These samples are also in the group. */
+  readonly shared: SampleSet;
+  readonly personal: SampleSet;
+}
+
+/** The samples for one verdict. */
+type Selection = readonly SampleSet[];
 
 export class BayesModel {
   /** Oldest first. */
   readonly #samples = new Map<number, StoredSample>();
-  /** The samples that are in `#counts`. */
-  readonly #counted = new Set<StoredSample>();
-  /** By token. Allocated with the first shared sample. */
-  #counts: ByLabel<Uint16Array> | null = null;
-  #totals: ByLabel<number> = { spam: 0, ham: 0 };
-  /** The samples that count only for their teacher. */
-  #personal: ByLabel<Map<string, readonly StoredSample[]>> = { spam: new Map(), ham: new Map() };
+  readonly #ofOperator = new SampleSet();
+  readonly #groups = Array.from({ length: groupCount }, () => new SampleSet());
+  #users = new Map<string, User>();
 
   /** Applies a page of changes. They take effect with the last page, so that no message is judged by half a model. */
   apply({ isRestart, added, removedSerials, isMore }: ModelChanges): void {
@@ -25,60 +56,132 @@ export class BayesModel {
     for (const serial of removedSerials) this.#samples.delete(serial);
     // The copy keeps a sample from holding the buffer of its whole page.
     for (const sample of added) this.#samples.set(sample.serial, { ...sample, tokens: new Uint8Array(sample.tokens) });
-    if (!isMore) this.#recount();
+    if (!isMore) this.#regroup();
   }
 
   /**
-   * @param mailboxId the only recipient, whose own samples then count in full
-   * @returns null, without reading the message, if there are too few samples
+   * Returns the verdict with the lowest score among the recipients, because a message has one score for all.
+   * @param mailboxIds null stands for a recipient without a mailbox
+   * @returns null, without reading the message, if there are too few samples for one of the recipients
    */
-  classify(message: Uint8Array, mailboxId: string | null): Classification | null {
-    const own = (label: Label) => (mailboxId === null ? [] : (this.#personal[label].get(mailboxId) ?? []));
-    const totals = { spam: this.#totals.spam + own('spam').length, ham: this.#totals.ham + own('ham').length };
-    if (this.#counts === null || totals.spam < samplesMin || totals.ham < samplesMin) return null;
-    const tokens = tokensOf(message);
-    const spam = countsOf(tokens, this.#counts.spam, own('spam'));
-    return classify({ totals, spam, ham: countsOf(tokens, this.#counts.ham, own('ham')) });
+  classify(message: Uint8Array | MessageTokens, mailboxIds: readonly (string | null)[]): Classification | null {
+    if (this.#users.size === 0 && scoreMaxOf(this.#ofOperator.totals) === 0) return null;
+    const recipients = this.#recipientsOf(mailboxIds).map((user) => ({ user, selections: this.#selectionsFor(user) }));
+    if (recipients.some(({ selections }) => selections.some((sets) => scoreMaxWith(sets) === 0))) return null;
+
+    const { tokens, headerCount, author } = message instanceof Uint8Array ? readTokens(message) : message;
+    const found = new Map<SampleSet, TokenCounts>();
+    const judge = (sets: Selection): Classification => {
+      for (const set of sets) if (!found.has(set)) found.set(set, set.countsOf(tokens));
+      return classify(sumOf(sets.map((set) => found.get(set)!)), headerCount);
+    };
+
+    const verdicts = recipients.map(({ user, selections }) => {
+      const common = lowestOf(selections.map(judge));
+      if (user === null) return common;
+
+      const ownSets = [this.#ofOperator, user.shared, user.personal];
+      const own = scoreMaxWith(ownSets) === 0 ? noOpinion : judge(ownSets);
+      return outranks(own, common, user, author) ? own : common;
+    });
+    return lowestOf(verdicts);
   }
 
-  #recount(): void {
-    const shared = new Set<StoredSample>();
-    for (const label of labels) {
-      const ofLabel = [...this.#samples.values()].filter((sample) => sample.label === label);
-      const byTeacher = Map.groupBy(ofLabel, ({ teacher }) => teacher);
-      const allowed = sharedCounts(new Map([...byTeacher].map(([teacher, { length }]) => [teacher, length])));
-      for (const [teacher, samples] of byTeacher) {
-        for (const sample of samples.splice(-allowed.get(teacher)!)) shared.add(sample);
-      }
-      this.#personal[label] = byTeacher;
+  /** True if fewer than `samplesForFullWeight` samples of a label count for one of the recipients. */
+  isSmallFor(mailboxIds: readonly (string | null)[]): boolean {
+    return this.#recipientsOf(mailboxIds).some((user) => {
+      const sets = [this.#ofOperator, ...this.#groups, ...(user === null ? [] : [user.personal])];
+      const { spam, ham } = totalOf(sets.map(({ totals }) => totals));
+      return Math.min(spam, ham) < samplesForFullWeight;
+    });
+  }
+
+  /** Null stands for all recipients without samples. */
+  #recipientsOf(mailboxIds: readonly (string | null)[]): (User | null)[] {
+    const distinct = [...new Set(mailboxIds)];
+    const users = distinct.flatMap((id) => this.#users.get(id ?? '') ?? []).slice(0, teachersPerMessageMax);
+    return users.length > 0 && users.length === distinct.length ? users : [...users, null];
+  }
+
+  #selectionsFor(recipient: User | null): Selection[] {
+    const groups = this.#groups.filter(({ totals }) => totals.spam + totals.ham > 0);
+    if (groups.length === 0) return [[this.#ofOperator]];
+
+    return groups.map((leftOut) => {
+      const sets = [this.#ofOperator, ...groups.filter((group) => group !== leftOut)];
+      if (recipient !== null) sets.push(recipient.personal);
+      if (recipient?.group === leftOut) sets.push(recipient.shared);
+      return sets;
+    });
+  }
+
+  #regroup(): void {
+    const byTeacher = Map.groupBy(this.#samples.values(), ({ teacher }) => teacher);
+    const stored = new Map<string, PerLabel>();
+    for (const [teacher, samples] of byTeacher) {
+      stored.set(teacher, { spam: withLabel(samples, 'spam').length, ham: withLabel(samples, 'ham').length });
     }
-    for (const sample of this.#counted) if (!shared.has(sample)) this.#count(sample, -1);
-    for (const sample of shared) if (!this.#counted.has(sample)) this.#count(sample, 1);
-    if (shared.size === 0) this.#counts = null;
-  }
 
-  #count(sample: StoredSample, by: 1 | -1): void {
-    const { label, tokens } = sample;
-    this.#counts ??= { spam: new Uint16Array(tokenSpace), ham: new Uint16Array(tokenSpace) };
-    const counts = this.#counts[label];
-    for (let i = tokenCount(tokens) - 1; i >= 0; i--) counts[tokenAt(tokens, i)]! += by;
-    this.#totals[label] += by;
-    if (by === 1) this.#counted.add(sample);
-    else this.#counted.delete(sample);
+    const users = new Map<string, User>();
+    const ofGroups = this.#groups.map((): Sample[] => []);
+    for (const [teacher, share] of sharesOf(stored)) {
+      const samples = byTeacher.get(teacher) ?? [];
+      if (share.group === null) {
+        this.#ofOperator.setSamples(samples);
+        continue;
+      }
+
+      const { shared, personal } = this.#users.get(teacher) ?? { shared: new SampleSet(), personal: new SampleSet() };
+      const newest = labels.flatMap((label) => withLabel(samples, label).slice(-share[label]));
+      shared.setSamples(newest);
+      personal.setSamples(labels.flatMap((label) => withLabel(samples, label).slice(0, -share[label])));
+      ofGroups[share.group]!.push(...newest);
+      users.set(teacher, { samples, group: this.#groups[share.group]!, shared, personal });
+    }
+
+    for (const [i, group] of this.#groups.entries()) group.setSamples(ofGroups[i]!);
+    this.#users = users;
   }
 }
 
-/** Personal samples have no table of counts. Their tokens are sorted like those of the message, so one pass finds the common ones. */
-function countsOf(tokens: Uint32Array, shared: Uint16Array, personal: readonly StoredSample[]): Uint16Array {
-  const counts = Uint16Array.from(tokens, (token) => shared[token]!);
-  for (const sample of personal) {
-    const length = tokenCount(sample.tokens);
-    for (let i = 0, j = 0; i < tokens.length && j < length; ) {
-      const difference = tokens[i]! - tokenAt(sample.tokens, j);
-      if (difference === 0) counts[i]!++;
-      if (difference <= 0) i++;
-      if (difference >= 0) j++;
+const withLabel = (samples: readonly Sample[], label: Label): Sample[] =>
+  samples.filter((sample) => sample.label === label);
+
+function sumOf(parts: readonly TokenCounts[]): TokenCounts {
+  const spam = new Uint16Array(parts[0]!.spam.length);
+  const ham = new Uint16Array(spam.length);
+  for (const part of parts) {
+    for (let i = 0; i < spam.length; i++) {
+      spam[i]! += part.spam[i]!;
+      ham[i]! += part.ham[i]!;
     }
   }
-  return counts;
+  return { totals: totalOf(parts.map(({ totals }) => totals)), spam, ham };
+}
+
+const scoreMaxWith = (sets: Selection): number => scoreMaxOf(totalOf(sets.map(({ totals }) => totals)));
+
+const lowestOf = (verdicts: readonly Classification[]): Classification =>
+  verdicts.reduce((lowest, each) => (each.score < lowest.score ? each : lowest));
+
+/** True if the verdict without other users' samples replaces the common one: the user knows the author, or is sure of spam. */
+function outranks(own: Classification, common: Classification, user: User, author: Uint32Array): boolean {
+  if (own.score < common.score) return common.score > 0 && labelOfAuthor(user, author) === 'ham';
+  if (own.score === common.score || own.score <= 0) return false;
+
+  const isSure = Math.min(own.score, scoreMaxWith([user.shared, user.personal])) >= sureScore;
+  return isSure || labelOfAuthor(user, author) === 'spam';
+}
+
+/** Returns the label that the user gave most messages with this From field, or null if there are none. */
+function labelOfAuthor({ samples, shared, personal }: User, author: Uint32Array): Label | null {
+  const { spam, ham } = sumOf([shared.countsOf(author), personal.countsOf(author)]);
+  const counts = spam.map((count, i) => count + ham[i]!);
+  const fewest = Math.min(...counts);
+  if (author.length === 0 || fewest === 0) return null;
+
+  const rarestFirst = [author[counts.indexOf(fewest)]!, ...author];
+  const ofAuthor = samples.filter(({ tokens }) => rarestFirst.every((token) => hasToken(tokens, token)));
+  if (ofAuthor.length === 0) return null;
+  return 2 * withLabel(ofAuthor, 'spam').length > ofAuthor.length ? 'spam' : 'ham';
 }

@@ -17,3 +17,16 @@ export function tokenAt(packed: Uint8Array, index: number): number {
   const at = index * tokenBytes;
   return (packed[at]! << 16) | (packed[at + 1]! << 8) | packed[at + 2]!;
 }
+
+export function hasToken(packed: Uint8Array, token: number): boolean {
+  let low = 0;
+  let high = tokenCount(packed);
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const found = tokenAt(packed, middle);
+    if (found === token) return true;
+    if (found < token) low = middle + 1;
+    else high = middle;
+  }
+  return false;
+}

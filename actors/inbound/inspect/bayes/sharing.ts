@@ -1,29 +1,87 @@
 /**
- * Limits what one user's samples can do to the mail of others. A user's own mail is judged with all of that user's samples.
- * Other mail is judged only with the newest of them, so that no user supplies more than a small share of either label.
+ * Limits what one user's samples can do to the mail of others.
+ *
+ * - The users are split into a few groups. A message is judged once without each group, and gets the lowest score. One of those
+ *   verdicts used none of a given user's samples, so no user can junk the mail of others, whatever the samples are.
+ * - Only the newest samples of a user are shared. This bounds the spam that one user can let through, and what a few can do together.
  */
-import { operator } from '../../spam-model/protocol.ts';
+import { crc32 } from 'node:zlib';
+import { operator, type PerLabel } from '../../spam-model/protocol.ts';
+import { scoreMaxOf } from './scoring.ts';
 
-/** The classifier is silent with fewer samples of either label. */
-export const samplesMin = 200;
+/** The numbers of samples that a teacher shares. */
+export interface Share extends PerLabel {
+  /** Null for the operator, who is never left out. */
+  readonly group: number | null;
+}
+
+export const groupCount = 4;
 
 const sharesPerLabel = 20;
+/** Every user may share this many samples of a label. */
+const shareMin = 10;
+/** Up to this many samples of a label, users may supply more than their twentieth. */
+const smallModelSamples = 1_500;
 
-/**
- * Returns how many samples of one label each teacher contributes to the shared model.
- * @param counts the number of samples of that label, by teacher
- */
-export function sharedCounts(counts: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
-  const cappedAt = (cap: number): [string, number][] =>
-    [...counts].map(([teacher, count]) => [teacher, teacher === operator ? count : Math.min(count, cap)]);
-  const isFair = (cap: number): boolean =>
-    cap * sharesPerLabel <= cappedAt(cap).reduce((sum, [, count]) => sum + count, 0);
-  // The lower end lets the shared model start, and is a fair share as soon as it has `samplesMin`.
-  let [low, high] = [samplesMin / sharesPerLabel, Math.max(0, ...counts.values())];
+/** @param stored the numbers of samples, by teacher. The result does not depend on their order. */
+export function sharesOf(stored: ReadonlyMap<string, PerLabel>): ReadonlyMap<string, Share> {
+  const trained = stored.get(operator) ?? { spam: 0, ham: 0 };
+  const users = [...stored].filter(([teacher]) => teacher !== operator);
+  const spamMax = shareMaxOf(
+    users.map(([, { spam }]) => spam),
+    trained.spam,
+  );
+  const hamMax = shareMaxOf(
+    users.map(([, { ham }]) => ham),
+    trained.ham,
+  );
+
+  // The largest teachers get different groups. Their sizes are coarse, so that a lesson rarely moves a teacher.
+  const sizeOf = ({ spam, ham }: PerLabel): number => Math.floor(Math.log2((spam + 1) * (ham + 1)) / 2);
+  users.sort(([a, ofA], [b, ofB]) => sizeOf(ofB) - sizeOf(ofA) || (a < b ? -1 : 1));
+
+  const shares = new Map<string, Share>([[operator, { spam: trained.spam, ham: trained.ham, group: null }]]);
+  const taken = new Set<number>();
+  for (const [teacher, { spam, ham }] of users) {
+    let group = crc32(teacher) % groupCount;
+    while (taken.size < groupCount && taken.has(group)) group = (group + 1) % groupCount;
+    taken.add(group);
+    shares.set(teacher, { spam: Math.min(spam, spamMax), ham: Math.min(ham, hamMax), group });
+  }
+  return shares;
+}
+
+/** Returns the most points for mail to a user who has taught nothing. */
+export function sharedScoreMax(shares: ReadonlyMap<string, Share>): number {
+  const scores = Array.from({ length: groupCount }, (_, leftOut) =>
+    scoreMaxOf(totalOf([...shares.values()].filter(({ group }) => group !== leftOut))),
+  );
+  return Math.min(...scores);
+}
+
+export function totalOf(counts: Iterable<PerLabel>): PerLabel {
+  const total = { spam: 0, ham: 0 };
+  for (const { spam, ham } of counts) {
+    total.spam += spam;
+    total.ham += ham;
+  }
+  return total;
+}
+
+/** Returns the most samples of one label that a user shares. */
+function shareMaxOf(ofUsers: readonly number[], ofOperator: number): number {
+  const [largest = 0, second = 0] = ofUsers.toSorted((a, b) => b - a);
+  const isFair = (cap: number): boolean => {
+    const total = ofUsers.reduce((sum, count) => sum + Math.min(count, cap), ofOperator);
+    return cap * sharesPerLabel <= total || (cap <= second && total <= smallModelSamples);
+  };
+
+  let low = shareMin;
+  let high = largest;
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
     if (isFair(middle)) low = middle;
     else high = middle - 1;
   }
-  return new Map(cappedAt(low));
+  return low;
 }

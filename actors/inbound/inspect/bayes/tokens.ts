@@ -6,14 +6,16 @@
  *
  * Stored samples consist of these hashes, so a change to an existing kind of token discards what was learned about it.
  */
+import { bufferOf, decodeText } from '../../../mail/charsets.ts';
 import { headerFields } from '../../../mail/header-fields.ts';
+import { contentDecoder } from '../../../mail/mime/content-decoder.ts';
 import { htmlText } from '../../../mail/mime/html-text.ts';
 import { parameterOf } from '../../../mail/mime/parameters.ts';
 import { structureOf } from '../../../mail/mime/read-structure.ts';
 import type { Part } from '../../../mail/mime/structure.ts';
 import { headerText, parameterTexts, partText } from '../../../mail/mime/text.ts';
 
-/** Hashes are below this. Collisions are rare enough not to matter, and the counts for all hashes fit into 8 MiB. */
+/** Hashes are below this. Collisions are rare enough not to matter. */
 export const tokenSpace = 2 ** 21;
 /** The rest of a message is not read. */
 export const messageBytesMax = 512 * 1024;
@@ -28,11 +30,18 @@ const linksMax = 20;
 const wordPattern =
   /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]{1,2}|[\p{L}\p{N}$€£][\p{L}\p{M}\p{N}$€£%'!-]{0,39}/gu;
 const linkPattern = /https?:\/\/([^\s"'<>/?]{1,100})([^\s"'<>]{0,100})/gi;
+/** What filters and gateways put into a subject, such as `[SPAM]`, `***SPAM(7.1)***`, `{Spam?}` or `[EXTERNAL]`. */
+const subjectTag =
+  /(?:[[{(]|\*{1,5}) ?(?:(?:possible|probable|suspected|likely) )?(?:spam|junk|bulk|phishing|external|ext|unchecked)[ ?!:=\d.]{0,8}(?:\([\d.]{1,6}\))?(?:[\]})]|\*{1,5}):? *|^spam: */gi;
 
 const wordsOf = (text: string): string[] => text.match(wordPattern) ?? [];
 /** The form of a generated value, which tells the program that made it. */
 const shapeOf = (text: string): string =>
   text.replace(/[a-z\d]+/gi, (run) => `${/^\d+$/.test(run) ? '9' : 'a'}${run.length}`);
+const subjectTokens = (value: string): string[] => {
+  const subject = value.replace(subjectTag, '').trim();
+  return [...wordsOf(subject), ...(subject.match(/[^\p{L}\p{N} ]{1,3}| {3}/gu) ?? [])];
+};
 const presence = (): string[] => [''];
 const recipientForm = (value: string): string[] => {
   const first = value.split(',')[0]!.replace(/[\w.-]+@[\w.-]+/, '@');
@@ -41,7 +50,7 @@ const recipientForm = (value: string): string[] => {
 
 /** The tokens of each header field that is read. */
 const fieldTokens = new Map<string, (value: string) => string[]>([
-  ['subject', (value) => [...wordsOf(value), ...(value.match(/[^\p{L}\p{N} ]{1,3}| {3}/gu) ?? [])]],
+  ['subject', subjectTokens],
   ['from', (value) => [...wordsOf(value), `@${value.split('@').at(-1)}`, `=${shapeOf(value).slice(0, 40)}`]],
   ['to', recipientForm],
   ['cc', (value) => [...presence(), ...recipientForm(value)]],
@@ -57,11 +66,36 @@ const fieldTokens = new Map<string, (value: string) => string[]>([
     .map((name) => [name, presence] as const),
 ]);
 
-/** Returns distinct hashes in ascending order. */
-export function tokensOf(message: Uint8Array): Uint32Array {
+export interface MessageTokens {
+  /** Distinct hashes. Those of the header come first. */
+  readonly tokens: Uint32Array;
+  readonly headerCount: number;
+  /** The hashes of the From field. */
+  readonly author: Uint32Array;
+}
+
+/** Returns the tokens of a sample: distinct hashes in ascending order. */
+export const tokensOf = (message: Uint8Array): Uint32Array => readTokens(withoutReport(message)).tokens.sort();
+
+/**
+ * SpamAssassin's `report_safe` attaches spam to a report. A sample is the attached message. Incoming mail is judged with its
+ * wrapper, because a sender could put the spam there.
+ */
+function withoutReport(message: Uint8Array): Uint8Array {
+  const bytes = message.subarray(0, messageBytesMax);
+  if (!bufferOf(bytes).includes('x-spam-type=original')) return bytes;
+
+  const { parts } = structureOf(bytes).root;
+  const original = parts.find(({ parameters }) => parameterOf(parameters, 'x-spam-type') === 'original');
+  return original === undefined ? bytes : bytes.subarray(original.contentFrom, original.contentTo);
+}
+
+export function readTokens(message: Uint8Array): MessageTokens {
   const bytes = message.subarray(0, messageBytesMax);
   const tokens = new TokenSet();
-  addHeader(tokens, bytes.subarray(0, headerBytesMax));
+  const author = addHeader(tokens, bytes.subarray(0, headerBytesMax));
+  const headerCount = tokens.size;
+
   let textBytesLeft = textBytesMax;
   for (const part of leavesOf(structureOf(bytes).root)) {
     if (tokens.isFull) break;
@@ -71,11 +105,26 @@ export function tokensOf(message: Uint8Array): Uint32Array {
     if (part.type !== 'text') continue;
     const content = bytes.subarray(part.contentFrom, Math.min(part.contentTo, part.contentFrom + textBytesLeft));
     textBytesLeft -= content.length;
-    const text = partText(content, part);
+    const text = textOf(content, part);
     addLinks(tokens, text);
     for (const word of wordsOf((part.subtype === 'html' ? htmlText(text) : text).toLowerCase())) tokens.add(word);
   }
-  return tokens.sorted();
+  return { tokens: tokens.toArray(), headerCount, author };
+}
+
+/** Some mail clients ignore a byte order mark of UTF-16 that contradicts the label. Real UTF-16 has a NUL in each space. */
+function textOf(content: Uint8Array, part: Part): string {
+  const decoded = (bytes: Uint8Array): Buffer => {
+    const decoder = contentDecoder(part.encoding);
+    return decoder === null ? bufferOf(bytes) : Buffer.concat([decoder.write(bytes), decoder.end()]);
+  };
+  const label = parameterOf(part.parameters, 'charset');
+  const hasMark = /^(?:fffe|feff)/.test(decoded(content.subarray(0, 256)).toString('hex', 0, 2));
+  if (!hasMark || /utf-?(?:16|32)|ucs|unicode/i.test(label ?? '')) return partText(content, part);
+
+  const rest = decoded(content).subarray(2);
+  const countOf = (byte: number): number => rest.filter((each) => each === byte).length;
+  return countOf(0x20) > 2 * countOf(0) ? decodeText(rest, label) : partText(content, part);
 }
 
 function* leavesOf(part: Part): Iterable<Part> {
@@ -84,15 +133,21 @@ function* leavesOf(part: Part): Iterable<Part> {
   for (const inner of part.parts) yield* leavesOf(inner);
 }
 
-function addHeader(tokens: TokenSet, header: Uint8Array): void {
+/** Returns the hashes of the From field. */
+function addHeader(tokens: TokenSet, header: Uint8Array): Uint32Array {
+  const author = new TokenSet();
   const seen = new Set<string>();
   for (const { name, valueFrom, to } of headerFields(header).fields) {
     const tokenise = fieldTokens.get(name);
     if (tokenise === undefined || seen.has(name)) continue;
     seen.add(name);
     const value = headerText(header.subarray(valueFrom, Math.min(to, valueFrom + fieldBytesMax))).trim();
-    for (const token of tokenise(value)) tokens.add(`${name}: ${token}`);
+    for (const token of tokenise(value)) {
+      tokens.add(`${name}: ${token}`);
+      if (name === 'from') author.add(`${name}: ${token}`);
+    }
   }
+  return author.toArray();
 }
 
 function addLinks(tokens: TokenSet, text: string): void {
@@ -107,6 +162,10 @@ function addLinks(tokens: TokenSet, text: string): void {
 class TokenSet {
   readonly #hashes = new Set<number>();
 
+  get size(): number {
+    return this.#hashes.size;
+  }
+
   get isFull(): boolean {
     return this.#hashes.size >= tokensMax;
   }
@@ -119,7 +178,7 @@ class TokenSet {
     this.#hashes.add((hash ^ (hash >>> 15)) & (tokenSpace - 1));
   }
 
-  sorted(): Uint32Array {
-    return Uint32Array.from(this.#hashes).sort();
+  toArray(): Uint32Array {
+    return Uint32Array.from(this.#hashes);
   }
 }

@@ -170,14 +170,18 @@ function Classifier({ settings }: { readonly settings: unknown }): VNode<any> {
   return h(
     Card,
     { title: 'Classifier', actions },
-    loaded(load, ({ isOn, isTrained, samplesMin, spam, ham, lessons, topAccounts }) => {
-      const learning = `Learning. It needs ${formatNumber(samplesMin)} samples of each kind.`;
+    loaded(load, ({ isOn, isTrained, isReportOnly, scoreMax, samplesMin, spam, ham, lessons, topAccounts }) => {
+      const learning = `Learning. It needs ${formatNumber(samplesMin)} samples of each kind, from you or from each of two users.`;
+      const weight = isReportOnly
+        ? 'None, until it has more samples or spam.signals is on'
+        : `Up to ${Math.round(10 * scoreMax) / 10} points`;
       const samples = ({ stored, shared }: typeof spam): string =>
-        `${formatNumber(stored)}, of which ${formatNumber(shared)} count for all users`;
+        `${formatNumber(stored)}, of which ${formatNumber(shared)} are shared`;
       return [
         h(Facts, {
           facts: [
             ['State', !isOn ? 'Off' : isTrained ? h(Badge, { tone: 'good' }, 'Trained') : learning],
+            ['Weight', isOn && scoreMax > 0 ? weight : null],
             ['Spam samples', samples(spam)],
             ['Wanted samples', samples(ham)],
             ['Waiting', lessons.waiting === 0 ? null : formatNumber(lessons.waiting)],

@@ -5,19 +5,23 @@ import fc from 'fast-check';
 import { BayesInspector } from '../../../../../actors/inbound/inspect/bayes/inspector.ts';
 import { ModelCopy } from '../../../../../actors/inbound/inspect/bayes/model-copy.ts';
 import { packTokens } from '../../../../../actors/inbound/inspect/bayes/samples.ts';
-import { samplesMin, sharedCounts } from '../../../../../actors/inbound/inspect/bayes/sharing.ts';
-import { tokensOf } from '../../../../../actors/inbound/inspect/bayes/tokens.ts';
+import { sharedScoreMax, sharesOf, totalOf } from '../../../../../actors/inbound/inspect/bayes/sharing.ts';
+import { TokenTable } from '../../../../../actors/inbound/inspect/bayes/token-table.ts';
+import { readTokens, tokenSpace, tokensOf } from '../../../../../actors/inbound/inspect/bayes/tokens.ts';
 import type { InspectedMail, Step } from '../../../../../actors/inbound/inspect/inspector.ts';
 import type { Label } from '../../../../../actors/inbound/spam-lessons/protocol.ts';
 import {
   modelChangedTopic,
   type OfferedSample,
   operator,
+  samplesPerCommandMax,
   spamModel,
 } from '../../../../../actors/inbound/spam-model/protocol.ts';
 import { BenchCore, nextTurn, silentLog } from '../../../../support/bench-core.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { messageAbout } from '../../../../support/spam-samples.ts';
+
+const from = (topic: string): string => `sender@${topic}.example`;
 
 function world() {
   const core = new BenchCore();
@@ -25,12 +29,12 @@ function world() {
   const copy = new ModelCopy(core);
   const teach = (label: Label, topic: string, count: number, more: Partial<OfferedSample> = {}) => {
     const facts = { label, teacher: operator, isImplied: false, atMs: 10, ...more };
-    const tokens = Array.from({ length: count }, (_, n) => packTokens(tokensOf(messageAbout(topic, n))));
+    const tokens = Array.from({ length: count }, (_, n) => packTokens(tokensOf(messageAbout(topic, n, from(topic)))));
     return actor.ask({ kind: 'learn', samples: tokens.map((each) => ({ ...each, ...facts })) });
   };
-  const judge = async (topic: string, mailboxId: string | null = null) => {
+  const judge = async (topic: string, ...mailboxIds: string[]) => {
     await copy.update();
-    return copy.model.classify(messageAbout(topic, -1), mailboxId);
+    return copy.model.classify(messageAbout(topic, -1, from(topic)), mailboxIds);
   };
   const train = (): void => {
     teach('spam', 'pills', 200);
@@ -39,22 +43,31 @@ function world() {
   return { core, actor, teach, judge, train, teachers: () => actor.query({ kind: 'teachers' }) };
 }
 
-void test('the classifier is silent until it has enough of both labels, and unsure of unknown words', async () => {
+void test('the weight grows with the samples of the rarer label, and unknown words get no points', async () => {
   const { teach, judge } = world();
   teach('spam', 'pills', 300);
-  teach('ham', 'work', 199);
+  teach('ham', 'work', 24);
   assert.equal(await judge('pills'), null);
+  for (const [count, score] of [
+    [25, 2.5],
+    [49, 4.9],
+    [50, 5],
+    [80, 6],
+  ] as const) {
+    teach('ham', 'work', count);
+    assert.equal((await judge('pills'))?.score, score);
+  }
   teach('ham', 'work', 200);
   assert.ok((await judge('pills'))!.score >= 5);
   assert.equal((await judge('work'))?.result, 'ham');
-  assert.equal((await judge('garden'))?.result, 'unsure');
+  assert.deepEqual(await judge('garden'), { result: 'unsure', score: 0, evidence: 0 });
 });
 
 void test('a message counts once, and only a later verdict changes its label', () => {
   const { teach, teachers } = world();
   const ann = { teacher: 'ann' };
   assert.equal(teach('spam', 'pills', 1, ann).learned, 1);
-  assert.equal(teach('spam', 'pills', 1, { teacher: 'bob' }).known, 1);
+  assert.equal(teach('spam', 'pills', 1, ann).known, 1);
   assert.equal(teach('ham', 'pills', 1, { ...ann, atMs: 9 }).known, 1);
   assert.equal(teach('ham', 'pills', 1, { ...ann, atMs: 11, isImplied: true }).known, 1);
   assert.equal(teach('ham', 'pills', 1, { ...ann, atMs: 11 }).corrected, 1);
@@ -71,7 +84,7 @@ void test('a user who contradicts the operator or another user removes no sample
     teach('ham', 'pills', 1, { teacher: 'ann' });
     assert.deepEqual(teachers(), [{ teacher: 'ann', spam: 0, ham: 1 }, ...before]);
     teach('spam', 'pills', 1, { teacher: 'ann' });
-    assert.deepEqual(teachers(), before);
+    assert.deepEqual(teachers(), teacher === operator ? before : [{ teacher: 'ann', spam: 1, ham: 0 }, ...before]);
     teach('ham', 'pills', 1, { teacher: 'ann' });
     actor.ask({ kind: 'forget', teacher: 'ann' });
     assert.deepEqual(teachers(), before);
@@ -83,7 +96,8 @@ void test('in a full model the largest user loses samples, also if an earlier re
   let n = 0;
   const add = (teacher: string, length: number): void => {
     const facts = { label: 'spam', teacher, isImplied: false, atMs: 1, tokens: new Uint8Array(3) } as const;
-    actor.ask({ kind: 'learn', samples: Array.from({ length }, () => ({ ...facts, digest: `d${n++}` })) });
+    const samples = Array.from({ length }, () => ({ ...facts, digest: `d${n++}` }));
+    while (samples.length > 0) actor.ask({ kind: 'learn', samples: samples.splice(0, samplesPerCommandMax) });
   };
   add('ann', 100);
   for (const length of [1_550, 1_550]) add(operator, length);
@@ -102,11 +116,13 @@ void test("a user's samples count in full for that user and little for others, a
   const { actor, teach, judge, train } = world();
   train();
   const before = await judge('work');
-  const digests = Array.from({ length: 1_100 }, (_, n) => packTokens(tokensOf(messageAbout('work', 1_000 + n))));
+  const digests = Array.from({ length: 1_100 }, (_, n) =>
+    packTokens(tokensOf(messageAbout('work', 1_000 + n, from('work')))),
+  );
   const samples = digests.map(
     (each) => ({ ...each, label: 'spam', teacher: 'eve', isImplied: false, atMs: 1 }) as const,
   );
-  actor.ask({ kind: 'learn', samples });
+  while (samples.length > 0) actor.ask({ kind: 'learn', samples: samples.splice(0, samplesPerCommandMax) });
   teach('spam', 'garden', 30, { teacher: 'ann' });
   assert.equal((await judge('work', 'bob'))?.result, 'ham');
   assert.notEqual((await judge('work', 'eve'))?.result, 'ham');
@@ -125,15 +141,107 @@ void test('one user alone trains the classifier only for that user', async () =>
   assert.equal(await judge('pills', 'bob'), null);
 });
 
-void test('no user supplies more than a twentieth of a shared model that is in use', () => {
+function office(users: number) {
+  const made = world();
+  for (let n = 0; n < users; n++) {
+    made.teach('spam', 'pills', 60, { teacher: `u${n}`, isImplied: true });
+    made.teach('ham', 'work', 60, { teacher: `u${n}`, isImplied: true });
+    made.teach('ham', `hobby${n}x`, 5, { teacher: `u${n}` });
+  }
+  return made;
+}
+
+void test('three users train the classifier for others, also with equal messages and for several recipients', async () => {
+  const { judge } = office(3);
+  assert.ok((await judge('pills', 'bob'))!.score >= 5);
+  assert.ok((await judge('pills', 'bob', 'u0', 'u1'))!.score >= 5);
+  assert.equal((await judge('work', 'bob'))?.result, 'ham');
+});
+
+void test('one user cannot junk a newsletter that no other user has taught, even as one of its recipients', async () => {
+  for (const others of [0, 1, 2, 19]) {
+    const { teach, judge } = office(others);
+    teach('spam', 'news', 100, { teacher: 'eve' });
+    teach('ham', 'garden', 100, { teacher: 'eve' });
+    assert.equal((await judge('news', 'eve'))?.result, 'spam');
+    for (const to of [['bob'], ['u0'], ['eve', 'bob']]) assert.ok(((await judge('news', ...to))?.score ?? 0) <= 0);
+  }
+});
+
+void test("a user's own lessons outrank those of several others", async () => {
+  const { teach, judge } = office(3);
+  teach('ham', 'pills', 1, { teacher: 'ann' });
+  assert.equal((await judge('pills', 'ann'))?.score, 0);
+  assert.equal((await judge('pills', 'bob'))?.result, 'spam');
+
+  teach('spam', 'work', 50, { teacher: 'joe' });
+  teach('ham', 'garden', 50, { teacher: 'joe' });
+  assert.equal((await judge('work', 'joe'))?.score, 5);
+});
+
+void test('a message keeps four verdicts of each label, and the operator replaces them all', () => {
+  const { teach, teachers } = world();
+  for (let n = 0; n < 12; n++) teach(n < 6 ? 'spam' : 'ham', 'pills', 1, { teacher: `u${n}` });
+  assert.deepEqual(totalOf(teachers()), { spam: 4, ham: 4 });
+  teach('ham', 'pills', 1);
+  assert.deepEqual(teachers(), [{ teacher: operator, spam: 0, ham: 1 }]);
+});
+
+void test('no user supplies more than a twentieth of a large model, and all copies agree on the shares', () => {
   fc.assert(
-    fc.property(fc.array(fc.nat(1_000), { maxLength: 60 }), fc.nat(5_000), (users, own) => {
-      const shared = sharedCounts(new Map([[operator, own], ...users.map((count, i) => [`u${i}`, count] as const)]));
-      const total = [...shared.values()].reduce((sum, count) => sum + count);
-      assert.equal(shared.get(operator), own);
-      assert.ok(total < samplesMin || users.every((_, i) => 20 * shared.get(`u${i}`)! <= total));
+    fc.property(fc.array(fc.nat(1_000), { maxLength: 60 }), fc.nat(5_000), (counts, own) => {
+      const stored = [own, ...counts].map((spam, i) => [i === 0 ? operator : `u${i}`, { spam, ham: 1 }] as const);
+      const shares = sharesOf(new Map(stored));
+      const total = totalOf(shares.values()).spam;
+      assert.equal(shares.get(operator)?.spam, own);
+      assert.ok(total <= 1_500 || counts.every((_, i) => 20 * shares.get(`u${i + 1}`)!.spam <= total));
+      assert.deepEqual(sharesOf(new Map(stored.toReversed())), shares);
     }),
   );
+});
+
+void test('three large teachers among small ones give the full weight, whatever their ids', () => {
+  fc.assert(
+    fc.property(fc.uniqueArray(fc.uuid(), { minLength: 3, maxLength: 20 }), (ids) => {
+      const stored = ids.map((id, i) => [id, i < 3 ? { spam: 100, ham: 400 } : { spam: 1, ham: 1 }] as const);
+      assert.equal(sharedScoreMax(sharesOf(new Map(stored))), 10);
+    }),
+  );
+});
+
+void test('a table counts exactly after any changes, also beyond the count of one entry', () => {
+  const asked = Uint32Array.of(0, 1, 2, 77, tokenSpace / 2, tokenSpace - 1);
+  const samples = Array.from({ length: 4_500 }, (_, n) => {
+    const own = asked.filter((__, i) => i !== 2 && n % (i + 1) === 0);
+    return { ...packTokens(own), own, label: 'spam', teacher: operator } as const;
+  });
+  const changes = fc.array(fc.tuple(fc.nat(500), fc.nat(4_500), fc.boolean()));
+  const property = fc.property(changes, (steps) => {
+    const table = new TokenTable();
+    for (const [start, length, isRead] of steps) {
+      const chosen = samples.slice(start, start + length);
+      table.setSamples(chosen);
+      const countOf = (token: number): number => chosen.filter(({ own }) => own.includes(token)).length;
+      if (isRead) assert.deepEqual(table.countsOf(asked), Uint16Array.from(asked, countOf));
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 20 });
+});
+
+void test('an upgraded cluster only reports the verdicts of a small model', async () => {
+  const mail = { bytes: messageAbout('pills', -1), recipients: [] } as unknown as InspectedMail;
+  for (const [users, signals, isScored] of [
+    [3, 'report', false],
+    [3, 'on', true],
+    [4, 'report', true],
+  ] as const) {
+    const context = { core: office(users).core, clock: new FakeClock(), log: silentLog, setting: () => signals };
+    const verdict = await new BayesInspector(context).open().data!(mail, { findings: {} } as Step);
+    assert.deepEqual(
+      verdict?.reasons?.map(({ result, score }) => [result, score !== 0]),
+      [['spam', isScored]],
+    );
+  }
 });
 
 void test('the model is bounded, and a copy that missed many removals starts again', async () => {
@@ -154,7 +262,7 @@ void test('the inspector queries only when the model changes, and keeps its copy
   const { core, actor, train } = world();
   const clock = new FakeClock();
   train();
-  const hooks = new BayesInspector({ core, clock, log: silentLog }).open();
+  const hooks = new BayesInspector({ core, clock, log: silentLog, setting: () => 'report' }).open();
   const mail = { bytes: messageAbout('pills', -1), recipients: [] } as unknown as InspectedMail;
   const inspect = async (findings = {}) => (await hooks.data!(mail, { findings } as Step))?.reasons?.[0]?.result;
   assert.equal(await inspect(), 'spam');
@@ -178,6 +286,41 @@ void test('tokens ignore the route, other filters and the transfer encoding', ()
   assert.deepEqual(tokens('Received: from a\r\nX-Spam-Status: Yes\r\nDelivered-To: b@c\r\n', 'Cheap pills'), plain);
   const encoded = tokens('Content-Transfer-Encoding: base64\r\n', btoa('cheap PILLS'));
   assert.equal(plain.filter((token) => !encoded.includes(token)).length, 1);
+});
+
+void test('samples ignore the fields of an export, subject tags and the report of SpamAssassin', () => {
+  const message = (subject: string): string => `Subject: ${subject}\r\n\r\nCheap pills\r\n`;
+  const tokens = (text: string) => tokensOf(Buffer.from(text));
+  const plain = tokens(message('Hi'));
+  assert.deepEqual(tokens(`X-Gmail-Labels: Spam\r\nStatus: RO\r\n${message('Hi')}`), plain);
+  for (const tag of [
+    '[SPAM]',
+    '*** SPAM ***',
+    '*****SPAM(7.1)*****',
+    '{Spam?}',
+    'SPAM:',
+    '[EXTERNAL] [Possible Spam]',
+  ]) {
+    assert.deepEqual(tokens(message(`${tag} Hi`)), plain, tag);
+  }
+  assert.notDeepEqual(tokens(message('[spam-talk] Hi')), plain);
+
+  const report =
+    'Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nSpam detection software\r\n--b\r\n' +
+    `Content-Type: message/rfc822; x-spam-type=original\r\n\r\n${message('Hi')}\r\n--b--\r\n`;
+  assert.deepEqual(tokens(report), plain);
+  assert.notDeepEqual(readTokens(Buffer.from(report)).tokens.sort(), plain);
+});
+
+void test('a false byte order mark hides no words, and a true one is followed', () => {
+  const header = 'Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n';
+  const tokens = (mark: string, text: Buffer) =>
+    tokensOf(Buffer.from(header + Buffer.concat([Buffer.from(mark, 'hex'), text]).toString('base64')));
+  for (const text of ['Cheap pills for you', 'Дешёвые таблетки для вас', `${'é'.repeat(2_000)} cheap pills`]) {
+    const plain = tokens('', Buffer.from(text));
+    for (const mark of ['fffe', 'feff', 'efbbbf']) assert.deepEqual(tokens(mark, Buffer.from(text)), plain);
+    assert.deepEqual(tokens('fffe', Buffer.from(text, 'utf16le')), plain);
+  }
 });
 
 void test('any bytes give a bounded number of tokens', () => {
