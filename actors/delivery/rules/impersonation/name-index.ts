@@ -69,7 +69,7 @@ export class NameIndex {
   readonly #unsubscribe: () => void;
   /** When a change was last missed. */
   #missedMs = -Infinity;
-  #following: Promise<void> | null = null;
+  #isFollowing = false;
   #isStopped = false;
 
   constructor(core: CoreApi, clock: Clock, onBug: (error: unknown) => void) {
@@ -174,10 +174,11 @@ export class NameIndex {
     }
 
     this.#changed.add(accountId);
-    this.#following ??= this.#followChanges().catch(this.#onBug);
+    if (!this.#isFollowing) this.#followChanges().catch(this.#onBug);
   }
 
   async #followChanges(): Promise<void> {
+    this.#isFollowing = true;
     try {
       // Iterating a Set also visits what is added meanwhile.
       for (const accountId of this.#changed) {
@@ -191,7 +192,7 @@ export class NameIndex {
         for (const accountIds of [names?.accountIds, names?.next]) if (accountIds) addAccount(accountIds, facts);
       }
     } finally {
-      this.#following = null;
+      this.#isFollowing = false;
     }
   }
 }
