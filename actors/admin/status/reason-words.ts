@@ -44,6 +44,7 @@ const words: ReadonlyMap<string, string> = new Map(
     dnsbl: 'a DNS block list gave no usable answer',
     'dnswl listed': 'the sending server is on a DNS allow list',
     'uribl listed': 'a domain in the message is on a block list',
+    'uribl tooManyDomains': 'the message names too many domains to check them all',
     'uribl none': 'no checked domain is on a block list',
     uribl: 'a domain block list gave no usable answer',
     'bayes spam': 'the text resembles learned spam',

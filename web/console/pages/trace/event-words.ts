@@ -78,7 +78,7 @@ export function replyOf(detail: Detail): string {
 
 const verdicts: Readonly<Record<string, string>> = { junk: 'classed as spam', refuse: 'refused', defer: 'deferred' };
 
-/** Describes the event `checked`. */
+/** Describes the verdict of the inbound checks. */
 export function verdictWords(detail: Detail): string {
   const verdict = verdicts[textOf(detail, 'verdict')];
   const by = textOf(detail, 'by');

@@ -208,7 +208,7 @@ function eventView({ kind, at, detail, account, description, reasons, note }: Tr
       h('time', { class: 'muted', dateTime: at }, formatTime(at)),
     ),
     words !== undefined && h('div', { class: 'wraps' }, `${capitalized(words)}.`),
-    kind === 'checked' && h('div', null, verdictWords(detail)),
+    'verdict' in detail && h('div', null, verdictWords(detail)),
     reasons?.map((reason) => h('div', { class: 'wraps' }, `• ${capitalized(reason)}`)),
     note !== undefined && h('div', { class: 'wraps' }, `${note}.`),
     h('small', { class: 'muted' }, facts.join(' · ')),
