@@ -81,7 +81,7 @@ async function* waitingMail(asker: Asker): AsyncIterable<WaitingMail> {
 }
 
 /** Waits until the messages that are now between two places have arrived. */
-async function awaitNotices({ core }: Asker): Promise<void> {
+export async function awaitNotices({ core }: Asker): Promise<void> {
   for (let hop = 0; hop < hopsMax; hop++) {
     const shards = (await core.inspect('undeliveredNotices', { withinMs: hopMsMax })) as readonly unknown[];
     if (shards.length > 0) throw backlog();

@@ -6,9 +6,9 @@ export default {
   kinds: async () => [(await import('../../actors/delivery/held-mail/held-mail.ts')).heldMailKind],
   rowKeys: {
     'held-mail': {
-      text: 'the addresses, domains, account ids and mailbox ids for which mail is held, and why',
+      text: 'the addresses, domains, account ids and mailbox ids for which mail is held or recalled, why, and the ids of recalled messages',
       hashes: 'message ids with those addresses',
-      parameters: 'address id mailboxId scope',
+      parameters: 'address domain id mailId mailboxId place scope',
     },
   },
   restore: { 'held-mail': async () => (await import('../../actors/delivery/held-mail/restore.ts')).heldMailRestore },
@@ -24,12 +24,20 @@ export default {
   permissions: {
     'held.read': { summary: 'See the senders and recipients of held and quarantined messages', roles: 'all' },
     'held.write': { summary: 'Release and reject held and quarantined messages', roles: ['support', 'domain-admin'] },
+    'recall.write': {
+      summary: 'Take a delivered message out of mailboxes, see who has read it, and put it back',
+      roles: ['domain-admin'],
+    },
   },
   words: {
     held: { task: 'everyday', summary: 'Release or reject mail that waits for a moderator' },
     quarantine: { task: 'everyday', summary: 'Review spam, viruses and the mail that rules hold' },
   },
-  commands: async () => (await import('../../actors/admin/held/held-cli.ts')).heldCli,
+  extendsWords: ['mailbox'],
+  commands: async () => [
+    ...(await import('../../actors/admin/held/held-cli.ts')).heldCli,
+    ...(await import('../../actors/admin/recall/recall-cli.ts')).recallCli,
+  ],
   alerts: async () => (await import('../../actors/admin/held/alerts.ts')).heldMailAlerts,
   async service(context) {
     const { heldMailService } = await import('../../actors/delivery/held-mail/service.ts');
@@ -45,6 +53,7 @@ export default {
   endpoints: async () => [
     ...(await import('../../actors/admin/held/held-admin.ts')).heldAdmin,
     ...(await import('../../actors/admin/held/deleted-admin.ts')).deletedHeldAdmin,
+    ...(await import('../../actors/admin/recall/recall-admin.ts')).recallAdmin,
   ],
   async lifeCycle() {
     const { heldMailHolding, quarantineHolding } = await import('../../actors/admin/held/holdings.ts');

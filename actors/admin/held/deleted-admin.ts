@@ -14,7 +14,9 @@ import { endedImpacts, purgeImpacts } from './impacts.ts';
 async function deletedAmong(context: AdminContext, ids: readonly string[]): Promise<HeldMessage[]> {
   await requireFeature(context, '0.3.0');
   const found = await Promise.all([...new Set(ids)].map((id) => findHeld(context, id)));
-  return found.flatMap((each) => (each.outcome === null ? [] : (each.kept ?? [])));
+  return found
+    .flatMap((each) => (each.outcome === null ? [] : (each.kept ?? [])))
+    .filter(({ recall }) => recall === undefined);
 }
 
 /** @throws {OperationError} `heldOwnerRemoved` if its group or mailbox is gone, unless another one is to get it */

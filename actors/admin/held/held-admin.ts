@@ -101,7 +101,7 @@ function rowOf(context: AdminContext, held: HeldMessage, keepMs: number, withSub
     ...message,
     from: visibleText(message.from),
     subject,
-    expiresMs: (held.deleted?.atMs ?? keptSinceMs) + keepMs,
+    expiresMs: held.recall?.untilMs ?? (held.deleted?.atMs ?? keptSinceMs) + keepMs,
   };
 }
 
@@ -124,7 +124,9 @@ export async function pageOfHeld(
   const keepMs = await retentionMs(context, messages[0]);
   const last = messages[limit - 1];
   return {
-    rows: messages.map((message) => rowOf(context, message, keepMs, withSubjects)),
+    rows: messages
+      .filter(({ recall }) => recall === undefined)
+      .map((message) => rowOf(context, message, keepMs, withSubjects)),
     next: last === undefined ? null : { heldMs: last.heldMs, id: last.id },
   };
 }

@@ -22,15 +22,19 @@ export interface MemberChoice {
 }
 
 const membersPerPage = 50;
-/** The details that mark the event of a member, in a mailbox and in a queue. */
-export const memberFields = ['via', 'viaDomains'];
+/** The details that mark the event of a member, in a mailbox, in a queue and at a recall. */
+export const memberFields = ['via', 'viaDomains', 'isCopy'];
 
 /** These say nothing about where the copy is. */
 const asides = /^(?:vacation|notif|filter|reportDropped)/;
-const goodOutcomes: readonly string[] = ['delivered', 'redirected', 'duplicate'];
+const goodOutcomes: readonly string[] = ['delivered', 'redirected', 'duplicate', 'recallUndone'];
 
 function membersOf({ kind, detail }: TraceEvent): string[] {
-  if (kind === 'posted' || !memberFields.some((field) => field in detail)) return [];
+  const isOfMember = memberFields.some((field) => field in detail);
+  return kind === 'posted' || !isOfMember ? [] : addressesIn(detail);
+}
+
+export function addressesIn(detail: TraceEvent['detail']): string[] {
   const one = detail['address'] ?? detail['to'];
   // A quoted local part can contain the separator.
   return one == null

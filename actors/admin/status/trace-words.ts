@@ -52,6 +52,8 @@ export function describe(event: TraceEvent, checks: Detail | undefined): string 
   if (kind === ruleEventKind) return ruleWords(detail);
   if (kind === keptEventKind)
     return `${detail['reason']}, and kept in the mailbox of ${detail['address']} for "ringpost mailbox undelete ${detail['address']} --discarded"`;
+  if (kind === 'recalled') return `taken from ${event.account ?? detail['address']} into the quarantine`;
+  if (kind === 'recallUndone') return `put back for ${event.account ?? detail['address']}`;
   if (kind === 'ruleFailed') return `${ruleNameOf(detail)} could not ${detail['action']}: its address leads nowhere`;
   if (actor === deliveryDomains.kind) return outboundWords[kind]?.(key);
   if (actor === 'log') return undefined;

@@ -63,7 +63,15 @@ export interface MessageTrace {
 }
 
 /** The descriptions include these details, so they are not printed again. */
-const detailsInWords: ReadonlySet<string> = new Set(['domain', 'verdict', 'enforced', 'isJunk', 'via', 'script']);
+const detailsInWords: ReadonlySet<string> = new Set([
+  'domain',
+  'verdict',
+  'enforced',
+  'isJunk',
+  'via',
+  'script',
+  'isCopy',
+]);
 
 const tracesAtOnceMax = 8;
 /** Mails that a Message-ID may name: a resend after a day, a mail to several spools. */
@@ -153,7 +161,7 @@ async function searchFor(
 }
 
 /** @param subject a message id or a Message-ID */
-async function idsNamedBy(context: AdminContext, subject: string): Promise<readonly string[]> {
+export async function idsNamedBy(context: AdminContext, subject: string): Promise<readonly string[]> {
   if (!isBracketed(subject) && !subject.includes('@')) return [subject];
   // Reading all events takes long, and a hosted address is no Message-ID.
   if (!isBracketed(subject) && (await recentMail(context, subject, 1)) !== null) return [];

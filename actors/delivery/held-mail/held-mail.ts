@@ -43,6 +43,7 @@ import {
   tendEveryMs,
 } from './protocol.ts';
 import * as quarantined from './quarantined.ts';
+import { expireRecalls, queryRecalls, recallCommands } from './recalls.ts';
 import {
   bodiesOf,
   decidedKey,
@@ -70,6 +71,8 @@ const partsOf = (row: HeldRow | undefined): number =>
   row?.parcel.kind === 'mail' ? noticesOf(row.parcel.accept) + row.message.quarantine!.recipientCount - 1 : 1;
 
 const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
+  ...recallCommands,
+
   release(turn, command) {
     const { id, by, force } = command;
     const row = waitingRow(turn, id);
@@ -101,7 +104,7 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
 
   undelete(turn, command) {
     const row = turn.get<HeldRow>(heldKey(command.id));
-    if (row?.message.deleted === undefined) return false;
+    if (row?.message.deleted === undefined || row.message.recall !== undefined) return false;
     undelete(turn, row, command);
     return true;
   },
@@ -150,6 +153,7 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
 
   tend(turn, command) {
     const { keepDeletedMs } = command;
+    if (expireRecalls(turn)) return new Continue(command);
     if (keepDeletedMs !== undefined && eraseOldest(turn, keepDeletedMs)) return new Continue(command);
 
     const to = ['e', Math.max(0, turn.earliestMs - command.keepMs + 1)];
@@ -211,6 +215,7 @@ export const heldMailKind: ActorKind<HeldMailProtocol> = {
 
 function query(view: View, question: HeldMailQuery): HeldMailAnswers[HeldMailQuery['kind']] {
   if (question.kind === 'waiting') return waitingPage(view, 'm', question.after, waitingMailOf);
+  if (question.kind === 'recalls' || question.kind === 'recallPlaces') return queryRecalls(view, question);
   if (question.kind === 'usage') {
     const { address, pool } = question;
     const own = address === undefined ? noUsage : usageOf(view, address, pool);
@@ -254,7 +259,7 @@ const usageOf = (view: View, scope: string, pool?: Pool): HeldUsage =>
   view.get<HeldUsage>(usageKey(scope, pool)) ?? noUsage;
 
 const isEmpty = (view: View): boolean =>
-  ['e', 'n', 'g', 'x'].every((name) => view.range({ prefix: [name], limit: 1 }).length === 0);
+  ['e', 'n', 'g', 'x', 'rx'].every((name) => view.range({ prefix: [name], limit: 1 }).length === 0);
 
 function askToBeTended(turn: Turn): void {
   turn.announce();

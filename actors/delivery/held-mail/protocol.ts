@@ -114,6 +114,8 @@ export interface HeldMessage {
   readonly isRestored: boolean;
   /** Set while it is only kept for an undelete. */
   readonly deleted?: { readonly atMs: number; readonly outcome: Exclude<HeldOutcome, 'released'> };
+  /** Set, with `deleted`, while it is recalled. Only `undoRecall` brings it back. */
+  readonly recall?: { readonly isOfServer: boolean; readonly wasDeleted: boolean; readonly untilMs: number };
   /** Absent for a post. */
   readonly quarantine?: Omit<QuarantinePlace, 'address'> & {
     /** The first of them. */
@@ -183,10 +185,39 @@ export interface Undelete {
   readonly newOwner?: { readonly id: string; readonly address: string };
 }
 
+/** The recall of a message in one domain. It is listed in `heldMailOf(mailId)`, because it can outlast the trace. */
+export interface ListedRecall {
+  readonly mailId: string;
+  readonly domain: string;
+  readonly sender: string;
+  readonly by: string;
+  readonly atMs: number;
+  readonly untilMs: number;
+  /** The number of mailboxes and held messages. */
+  readonly places: number;
+}
+
+/** These need the release level 0.3.0. A place is a mailbox or a held message. */
+export type RecallCommand =
+  | { readonly kind: 'recall'; readonly id: string; readonly isOfServer: boolean; readonly keepMs: number }
+  | { readonly kind: 'undoRecall'; readonly id: string; readonly isOfServer: boolean }
+  | (Pick<ListedRecall, 'mailId' | 'domain' | 'sender' | 'by'> & {
+      readonly kind: 'listRecall';
+      readonly place: string;
+      readonly keepMs: number;
+    })
+  | { readonly kind: 'unlistRecall'; readonly mailId: string; readonly place: string };
+
+/** An empty page is the last. */
+export type RecallQuery =
+  | { readonly kind: 'recalls'; readonly after: Pick<ListedRecall, 'mailId' | 'domain'> | null }
+  | { readonly kind: 'recallPlaces'; readonly mailId: string; readonly after: string | null };
+
 /** Without `keeps` or `keepDeletedMs`, a deletion erases at once. Both need the release level 0.3.0, as do `undelete` and `purge`. */
 export type HeldMailCommand =
   | Release
   | Undelete
+  | RecallCommand
   | { readonly kind: 'purge'; readonly id: string }
   | {
       readonly kind: 'reject';
@@ -208,6 +239,7 @@ export type HeldMailCommand =
 
 export type HeldMailQuery =
   | WaitingQuery
+  | RecallQuery
   /** Newest first. A scope is an address, `@domain` or `allHeldMail` for posts, or one of `quarantineScopes`. */
   | {
       readonly kind: 'list';
@@ -227,6 +259,12 @@ export interface HeldMailAnswers {
   /** False if the message is not among the deleted mail. */
   undelete: boolean;
   purge: boolean;
+  recall: Record<string, never>;
+  undoRecall: Record<string, never>;
+  listRecall: Record<string, never>;
+  unlistRecall: Record<string, never>;
+  recalls: readonly ListedRecall[];
+  recallPlaces: readonly string[];
   discard: { readonly count: number };
   refile: Record<string, never>;
   tend: readonly DueNotice[];

@@ -36,7 +36,8 @@ export function quarantine(turn: Turn, notice: QuarantineNotice): boolean {
   const { mailId, envelope, header, body } = parcel.accept.message;
   const id = quarantineIdOf(notice);
   const earlier = turn.get<HeldRow>(heldKey(id));
-  if (earlier !== undefined && earlier.message.deleted === undefined) return false;
+  if (earlier !== undefined && (earlier.message.deleted === undefined || earlier.message.recall !== undefined))
+    return false;
   // Undeliverable mail can fail again after its release.
   if (turn.get<DecidedRow>(decidedKey(id))?.outcome === 'released' && cause.reason !== 'undeliverable') return false;
   if (earlier !== undefined) leave(turn, earlier);

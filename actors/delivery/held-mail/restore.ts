@@ -4,6 +4,7 @@
  */
 import type { ActorRestore } from '../../../runtime/backup/restore/protocol.ts';
 import type { HeldMailProtocol } from './protocol.ts';
+import { extendRecalls, untilAfterRestore } from './recalls.ts';
 import { bodiesOf, enter, expiryKey, type HeldRow, remind, tendTimer } from './rows.ts';
 
 export const heldMailRestore: ActorRestore = {
@@ -12,7 +13,7 @@ export const heldMailRestore: ActorRestore = {
     for (const name of ['l', 'e', 'u', 'n', 'x']) for await (const { key } of actor.rows([name])) actor.delete(key);
     for await (const { key } of actor.rows(['d'])) actor.put(expiryKey(actor.nowMs, String(key[1])), null);
     for await (const { key, value: row } of actor.rows<HeldRow>(['m'])) {
-      const { mailId, address, sender, quarantine, deleted } = row.message;
+      const { mailId, address, sender, quarantine, deleted, recall } = row.message;
       if (actor.isDamaged && !bodiesOf(row).every(({ body, tag }) => actor.keepBody(body, tag))) {
         actor.delete(key);
         const text = `Held message ${mailId} from <${sender}> to ${address}: its body is lost.`;
@@ -26,10 +27,12 @@ export const heldMailRestore: ActorRestore = {
           keptSinceMs: actor.nowMs,
           isRestored: true,
           ...(deleted && { deleted: { ...deleted, atMs: actor.nowMs } }),
+          ...(recall && { recall: { ...recall, untilMs: untilAfterRestore(actor, recall.untilMs) } }),
         },
       });
       if (deleted === undefined && quarantine?.cause.reason !== 'spam') remind(actor, row.message);
     }
+    await extendRecalls(actor);
     actor.setTimer(tendTimer, actor.nowMs);
   },
 

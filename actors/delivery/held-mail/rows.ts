@@ -49,7 +49,11 @@ export const noticeKey = (address: string) => ['n', address];
 /** Each has the bound of deleted mail to itself, so that spam and bounces displace nothing else. */
 export const deletedPools: readonly string[] = [...pools, 'posts', 'undeliverable', 'passedOn'];
 
-export function deletedPoolOf({ quarantine }: HeldMessage): string {
+/** It has no bound, and is ordered by the time of erasure. */
+export const recalledPool = 'recalled';
+
+export function deletedPoolOf({ quarantine, recall }: HeldMessage): string {
+  if (recall !== undefined) return recalledPool;
   if (quarantine === undefined) return 'posts';
   if (quarantine.cause.reason !== 'undeliverable') return poolOf(quarantine);
   // A user can cause any number of bounces, and mail that was passed on often has no other copy.
@@ -57,7 +61,12 @@ export function deletedPoolOf({ quarantine }: HeldMessage): string {
 }
 
 export const deletedUsageKey = (scope: string) => usageKey(deletedScope(scope));
-const erasureKey = (message: HeldMessage, deletedMs: number) => ['x', deletedPoolOf(message), deletedMs, message.id];
+const erasureKey = (message: HeldMessage, deletedMs: number) => [
+  'x',
+  deletedPoolOf(message),
+  message.recall?.untilMs ?? deletedMs,
+  message.id,
+];
 
 export const tendTimer = 'tend';
 

@@ -220,7 +220,7 @@ export async function keptCopies(asker: Asker, diversion: Diversion): Promise<Ke
         prefix: headerLines(isSender ? '' : lines),
         discard: { ...terms, ...(isForOthers && { isForOthers }), folder, keepMs },
       });
-      events.push({ kind: keptEventKind, detail: { address: owner ?? given, reason: terms.reason } });
+      events.push({ kind: keptEventKind, detail: { address: owner ?? given, mailboxId, reason: terms.reason } });
     }
   }
   return { hidden: [...hidden.values()], events };

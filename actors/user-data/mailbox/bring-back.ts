@@ -7,6 +7,7 @@
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { skipIfCold } from '../../../runtime/store/cold-reads.ts';
+import { isKeyText } from '../../../runtime/store/keys.ts';
 import { messageIdKey } from '../../mail/message-ids.ts';
 import { rowsAsked } from './bulk.ts';
 import { setSpecialUse } from './emails/folder-changes.ts';
@@ -55,7 +56,7 @@ type Query<Kind> = MailboxQuery & { readonly kind: Kind };
 /** Removes the kept row in the same turn, so a repetition finds nothing to do. */
 export function undelete(turn: Turn, { id, into }: Command<'undelete'>): MailboxAnswers['undelete'] {
   const kept = turn.get<KeptRow>(keptKey(id));
-  if (kept === undefined) return { isAdded: false };
+  if (kept === undefined || kept.recall !== undefined) return { isAdded: false };
   const box = openMailbox(turn);
   const { notes } = bringBack(box, id, kept, into === null ? null : () => subscribedFolder(box, into));
   return { isAdded: true, ...noted(notes) };
@@ -65,7 +66,7 @@ const noted = (notes: readonly RecoveryNote[]): { readonly notes?: readonly Reco
   notes.length === 0 ? {} : { notes };
 
 /** @param openOther opens the target, unless that is the former folder */
-function bringBack(
+export function bringBack(
   box: OpenMailbox,
   id: KeptId,
   kept: KeptRow,
@@ -88,7 +89,9 @@ function bringBack(
     if (head.minimumsMs !== undefined) preserveKept(box, id[1], kept);
   }
 
-  addAgain(box, folder, kept.message, 'undelete');
+  // The owner has not caused a recall, so the quota does not apply to its end.
+  if (kept.recall === undefined) addAgain(box, folder, kept.message, 'undelete');
+  else addMessage(box, folder, kept.message);
   removeKept(box, id, kept, true);
   box.save();
   return { folder, notes };
@@ -100,12 +103,21 @@ const intendedFolder = (box: OpenMailbox, { folderName, specialUse }: KeptRow): 
 const isPresent = (view: View, { emailId }: MessageRow): boolean =>
   view.get<EmailRow>(emailKey(emailId))?.[4].some(isVisible) === true;
 
+const isHidden = ({ isWithheld, recall }: KeptRow): boolean => isWithheld === true || recall !== undefined;
+
+function isRecalled(view: View, { mailId, address }: Pick<MessageRow, 'mailId' | 'address'>): boolean {
+  if (address === '' || !isKeyText(mailId)) return false;
+
+  const [entry] = view.range<KeptId>({ prefix: ['rl', mailId], limit: 1 });
+  return entry !== undefined && view.get(keptKey(entry.value)) !== undefined;
+}
+
 const isDraft = ({ specialUse, message }: KeptRow): boolean =>
   specialUse === '\\Drafts' || message.flags.includes('\\Draft');
 
 export function recoverEmail(turn: Turn, { id }: Command<'recoverEmail'>): MailboxAnswers['recoverEmail'] {
   const kept = turn.get<KeptRow>(keptKey(id));
-  if (kept === undefined || kept.isWithheld) return { wasKept: false, folderName: null };
+  if (kept === undefined || isHidden(kept)) return { wasKept: false, folderName: null };
   if (isPresent(turn, kept.message)) return { wasKept: true, folderName: null };
   const box = openMailbox(turn);
   // In the trash it would be deleted again.
@@ -173,6 +185,8 @@ export function restore(
   { folder: name, message, fingerprint, protection }: Command<'restore'>,
 ): MailboxAnswers['restore'] {
   const box = openMailbox(turn);
+  if (isRecalled(turn, message)) return { isAdded: false };
+
   const known = knownDelivery(box, fingerprint);
   if (known !== null && box.folderOrRemains(known[0])?.row.isGone === false) {
     if (turn.get(messageKey(known[0], known[1])) !== undefined) return { isAdded: false };
@@ -221,8 +235,9 @@ export function keptMessages(view: View, { after, limit }: Query<'keptMessages'>
 }
 
 function listed(view: View, id: KeptId, row: KeptRow): KeptMessage {
-  const { folderName, withFolder, message, reason, isWithheld, isForOthers } = row;
+  const { folderName, withFolder, message, reason, isWithheld, isForOthers, recall } = row;
   const facts = { id, folderName, withFolder, emailId: message.emailId, sizeBytes: sizeOf(message) };
+  if (recall !== undefined) return { ...facts, recall };
   if (reason !== undefined)
     return { ...facts, reason, ...(isWithheld && { isWithheld }), ...(isForOthers && { isForOthers }) };
   // Delivered mail has an address, and is no draft wherever it was moved.
@@ -243,7 +258,7 @@ export function deletedEmails(
   const from = after === null ? null : { from: keptKey(after) };
   const rows = view.range<KeptRow>({ prefix: ['k'], ...from, reverse: true, limit: deletedPerPageMax });
   const emails = rows
-    .filter(({ value }) => !value.isWithheld && isDraft(value) === areDrafts && !isPresent(view, value.message))
+    .filter(({ value }) => !isHidden(value) && isDraft(value) === areDrafts && !isPresent(view, value.message))
     .map(({ key, value: { folderName, message, reason } }) => ({
       id: keptIdOf(key),
       key: (areDrafts && message.header.messageId) || message.emailId,

@@ -85,6 +85,7 @@ import {
   summary,
 } from './queries.ts';
 import { warnOfQuota } from './quota-warning.ts';
+import { deliveredCopies, recall, undoRecall } from './recall.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
 import {
   clearIdentity,
@@ -143,6 +144,8 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   setMinimums,
   undelete,
   recoverEmail,
+  recall,
+  undoRecall,
   restore,
   restoreFolder,
   repairBody,
@@ -212,6 +215,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   recentMail,
   keptMessages,
   keptTotals,
+  deliveredCopies,
   preservation,
   preservedMessages,
   releasable,
@@ -285,6 +289,8 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'purge',
       'savePart',
       'purgeKept',
+      'recall',
+      'undoRecall',
       'noteRename',
       'placeHold',
       'endHold',

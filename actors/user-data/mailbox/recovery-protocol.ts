@@ -19,6 +19,24 @@ export interface KeptTerms {
   readonly isWithheld?: true;
   /** The owner is not among its recipients, so an undelete of many mailboxes leaves it out. */
   readonly isForOthers?: true;
+  /** Only `undoRecall` brings it back. With `wasDeleted`, it then is deleted mail again. */
+  readonly recall?: { readonly isOfServer: boolean; readonly wasDeleted: boolean };
+}
+
+/** Selects the delivered copies of one message. Needs the level 0.3.0. */
+export interface CopySearch {
+  readonly mailId: string;
+  /** No copy was stored before this time. */
+  readonly sinceMs: number;
+  readonly from: { readonly since: ModSeq; readonly keptAfter: KeptId } | null;
+}
+
+export interface DeliveredCopy extends Pick<KeptTerms, 'recall'> {
+  readonly folderName: string;
+  readonly flags: readonly string[];
+  readonly subject: string;
+  readonly reversePath: string;
+  readonly isDeleted: boolean;
 }
 
 /** What the sending node adds to a deletion (`retention-target.ts`). */
@@ -65,7 +83,7 @@ interface Noted {
   readonly notes?: readonly RecoveryNote[];
 }
 
-export interface KeptMessage extends Partial<Pick<KeptTerms, 'reason' | 'isWithheld' | 'isForOthers'>> {
+export interface KeptMessage extends Partial<Pick<KeptTerms, 'reason' | 'isWithheld' | 'isForOthers' | 'recall'>> {
   readonly id: KeptId;
   readonly folderName: string;
   /** True if it was removed by the deletion of its folder. */
@@ -104,6 +122,9 @@ export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'mod
 }
 
 export type RecoveryCommand =
+  /** `isOfServer`: the operator is not limited to domains. Only such an operator can then undo it. */
+  | (CopySearch & { readonly kind: 'recall'; readonly isOfServer: boolean; readonly minimumMs: number })
+  | (CopySearch & { readonly kind: 'undoRecall'; readonly isOfServer: boolean })
   /** Applies a changed `mailbox.keepDeleted` to the messages that are already kept. */
   | { readonly kind: 'setRetention'; readonly keepMs: number }
   | { readonly kind: 'purgeKept'; readonly progress?: RecoveryAnswers['purgeKept'] & { readonly after: KeptId } }
@@ -133,6 +154,7 @@ export type RecoveryCommand =
     };
 
 export type RecoveryQuery =
+  | (CopySearch & { readonly kind: 'deliveredCopies' })
   /** Also for a deleted folder while its mail is kept. Needs the level 0.3.0. */
   | { readonly kind: 'folderProtection'; readonly folderId: FolderId }
   /** Needs the level 0.3.0. */
@@ -147,6 +169,9 @@ export type RecoveryQuery =
   | { readonly kind: 'storedMessages'; readonly since: ModSeq; readonly keptAfter: KeptId; readonly limit: number };
 
 export interface RecoveryAnswers {
+  recall: Record<string, never>;
+  undoRecall: Record<string, never>;
+  deliveredCopies: { readonly copies: readonly DeliveredCopy[]; readonly next: CopySearch['from'] };
   setRetention: Record<string, never>;
   purgeKept: { readonly messages: number; readonly sizeBytes: number };
   undelete: Noted & { readonly isAdded: boolean };

@@ -36,6 +36,7 @@ import {
   messageKey,
   type MessageRow,
   type Mutable,
+  recalledKey,
   sizeOf,
 } from './rows.ts';
 import { isFuture, nextCheckMs, skewMsMax } from '../../../runtime/base/time-range.ts';
@@ -131,6 +132,7 @@ export function removeKept(box: OpenMailbox, id: KeptId, row: KeptRow, isRecover
   const { turn, head } = box;
   if (!isRecovered) preserveKept(box, id[1], row);
   turn.delete(keptKey(id));
+  if (row.recall !== undefined) turn.delete(recalledKey(row.message.mailId, id));
   turn.releaseBody(row.message.body.hash, keptTag(id, row));
   head[counterOf(id)] = Math.max(0, (head[counterOf(id)] ?? 0) - (row.countedBytes ?? 0));
 }

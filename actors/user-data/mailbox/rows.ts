@@ -60,6 +60,8 @@ export const sweepKey = (folderId: FolderId): Key => ['z', folderId];
 /** Deleted messages that are kept, by the time of their deletion. */
 export const keptKey = (id: KeptId): Key => ['k', ...id];
 export const keptIdOf = (key: Key): KeptId => [Number(key[1]), Number(key[2]), Number(key[3])];
+/** Recalled copies by their message -> the `KeptId`. */
+export const recalledKey = (mailId: string, [, folderId, uid]: KeptId): Key => ['rl', mailId, folderId, uid];
 /** What protected a deleted folder. */
 export const keptFolderKey = (folderId: FolderId): Key => ['kf', folderId];
 /** A UIDVALIDITY that a folder name has taken over from another server -> the id of that folder. */

@@ -61,7 +61,7 @@ export function storedMessages(
   return { messages: [...live, ...kept], next: rows.length < left ? null : next };
 }
 
-function folderFacts(view: View, folderId: FolderId): Pick<StoredMessage, 'folderName' | 'specialUse'> {
+export function folderFacts(view: View, folderId: FolderId): Pick<StoredMessage, 'folderName' | 'specialUse'> {
   const row = view.get<FolderRow>(folderKey(folderId))!;
   const swept = view.get<SweepRow>(sweepKey(folderId));
   return { folderName: typeof swept === 'string' ? swept : fullNameOf(view, row), specialUse: row.specialUse };

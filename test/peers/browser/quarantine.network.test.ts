@@ -119,5 +119,27 @@ void test('a user releases spam, and only an admin sees a virus', requiresTool('
   await tab.page.getByRole('button', { name: /^Erase/ }).click();
   await tab.page.getByRole('dialog').getByRole('button', { name: 'Erase message' }).click();
   await tab.page.getByText('No message matches').waitFor();
+
+  const delivered = await node.admin<{ messages: any[] }>('mailbox-list', {
+    address: bea,
+    folder: 'INBOX',
+    after: null,
+    limit: 50,
+  });
+  const { mailId } = delivered!.messages.find(({ subject }) => subject === 'Invoice');
+  await tab.page.goto(`${originOf(node)}/console/trace/${mailId}`);
+  await click('Recall');
+  await tab.page.getByRole('dialog').getByText('Unread').waitFor();
+  await checkPage(tab, 'recall-preview');
+  await click('Recall 1 copy');
+  await tab.page.getByRole('button', { name: 'Undo recall' }).waitFor();
+  await checkPage(tab, 'recall-trace');
+  assert.doesNotMatch(await printed(`mailbox list ${bea}`), /Invoice/);
+  await tab.page.getByRole('link', { name: 'Quarantine' }).click();
+  await tab.page.getByRole('heading', { name: 'Recalled mail' }).waitFor();
+  await checkPage(tab, 'recall-list');
+  await click(`Undo the recall of ${mailId}`);
+  await click('Put 1 copy back');
+  await waitFor(`mailbox list ${bea}`, 'Invoice');
   assert.deepEqual(tab.errors, []);
 });

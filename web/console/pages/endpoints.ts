@@ -32,6 +32,7 @@ import type * as pool from '../../../actors/admin/pools/pools.ts';
 import type * as queue from '../../../actors/admin/queue/queue-admin.ts';
 import type { queueChange } from '../../../actors/admin/queue/queue-change.ts';
 import type { queueLimits, queueProviders, queueUnthrottle } from '../../../actors/admin/queue/queue-limits.ts';
+import type * as recall from '../../../actors/admin/recall/recall-admin.ts';
 import type * as reports from '../../../actors/admin/reports/reports-admin.ts';
 import type * as retention from '../../../actors/admin/retention/retention-admin.ts';
 import type * as rule from '../../../actors/admin/rule/rule-admin.ts';
@@ -130,6 +131,10 @@ interface Endpoints {
   logs: (typeof logsAdmin)[number];
   'mailbox-list': typeof mailbox.mailboxList;
   'mailbox-quota': typeof mailbox.mailboxQuota;
+  'mailbox-recall': typeof recall.mailboxRecall;
+  'mailbox-recall-list': typeof recall.recallList;
+  'mailbox-recall-preview': typeof recall.recallPreview;
+  'mailbox-recall-undo': typeof recall.recallUndo;
   'mailbox-summary': typeof mailbox.mailboxSummary;
   'operator-add': typeof operator.operatorAdd;
   'operator-list': typeof operator.operatorList;

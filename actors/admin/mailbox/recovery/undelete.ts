@@ -222,7 +222,7 @@ async function readKept({ cli, sinceMs, isWide }: Run, address: string): Promise
         fix: `run "ringpost set ${keepDeletedKey} 14d" to keep mail that is deleted from now on. For mail that is already deleted, run "ringpost mailbox restore ${address} --from TARGET".`,
       });
     }
-    kept.push(...messages);
+    kept.push(...messages.filter(({ recall }) => recall === undefined));
     if (messages.length > 0) after = messages.at(-1)!.id;
     else if (isDeletingFolder) await sleep(cli.clock, sweepPollMs);
     else return kept;

@@ -59,7 +59,10 @@ export async function historyFor({ core }: ApiContext, caller: Caller, id: strin
   if (!idForm.test(id)) throw noSuchMessage();
   // A part may lack the event that says whose it is, and a program takes 404 for the last word.
   const found = (await core.inspect('events', { subject: id, isWhole: true })) as readonly InspectedEvent[];
-  const events = [...found].sort((a, b) => a.atMs - b.atMs);
+  // These are for operators. They name the targets of forwards, and mail that is withheld from a user.
+  const events = found
+    .filter(({ kind }) => ![keptEventKind, 'recalled', 'recallUndone'].includes(kind))
+    .sort((a, b) => a.atMs - b.atMs);
   const { facts, scopes } = caller;
   const isOwn = ({ detail }: InspectedEvent): boolean => detail['mailboxId'] === facts.mailboxId;
   if (hasScope(scopes, ['submit']) && events.some(({ detail }) => detail['submitter'] === facts.accountId)) {
@@ -83,8 +86,8 @@ function linesForSender(events: readonly InspectedEvent[], ownMailboxId: string 
     const allBut = (names: ReadonlySet<string>): string[] =>
       Object.keys(event.detail).filter((name) => !names.has(name));
     const { via, given } = event.detail;
-    // These name the rules of other domains, and the targets of forwards.
-    if ('rule' in event.detail || event.kind === keptEventKind) return [];
+    // These name the rules of other domains.
+    if ('rule' in event.detail) return [];
     if (postEventKinds.has(event.kind)) {
       // A group counts as one recipient, under the address that the sender gave.
       if (event.kind !== 'posted' || via !== undefined || given === undefined || targets.has(given)) return [];

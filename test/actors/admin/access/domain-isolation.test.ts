@@ -385,6 +385,13 @@ void describe('a domain admin', () => {
       assert.equal((await clean(name, { ids: ['0'.repeat(20)] })).error?.code, 'notAllowed', name);
   });
 
+  // recall.test.ts has a message in both domains.
+  void test('it cannot recall a message that it does not see', async () => {
+    assert.deepEqual((await clean('mailbox-recall-list', {})).answer.rows, []);
+    for (const name of ['mailbox-recall', 'mailbox-recall-preview', 'mailbox-recall-undo'])
+      assert.equal((await clean(name, { id: '0'.repeat(26) })).error?.code, 'nothingToRecall', name);
+  });
+
   void test('the requests above cover every endpoint of the role', () => {
     const usable = [...expectedRoles].filter(([, roles]) => roles.includes('domain-admin')).map(([name]) => name);
     // This one concerns no domain.

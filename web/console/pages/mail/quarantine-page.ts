@@ -21,6 +21,7 @@ import {
   useDeleted,
 } from '../groups/held-page.ts';
 import { askForm, muted, orNull, rowButton, twoLines } from '../parts.ts';
+import { askRecall, RecalledMail } from './recall.ts';
 
 type Listed = Answer<'held-list'>;
 type Row = Listed['rows'][number];
@@ -97,6 +98,7 @@ export function QuarantinePage(): VNode<any> {
   const { deleted, toggle } = useDeleted();
   const mayRead = may('held-show');
   const mayDecide = may('held-release') && !deleted;
+  const mayRecall = may('mailbox-recall') && !deleted;
   const { domains } = useWhoami();
   const needsOperator = ({ quarantine }: Row): boolean =>
     domains !== null && quarantine?.cause.reason === 'rule' && quarantine.cause.rule.domain === null;
@@ -127,6 +129,7 @@ export function QuarantinePage(): VNode<any> {
       mayRead && rowButton('Preview', name, () => preview(row.id, view).finally(load.reload)),
       mayRelease && rowButton('Release', name, () => release(row).finally(load.reload)),
       deleted && may('held-undelete') && deletedButtons(row, load.reload),
+      mayRecall && rowButton('Recall', name, () => askRecall(row.mailId, mayRead).finally(load.reload)),
       mayDecide && rowButton('Reject', name, () => reject(row).finally(load.reload), 'danger'),
     ];
   };
@@ -178,5 +181,6 @@ export function QuarantinePage(): VNode<any> {
         pager(paging, next),
       ]),
     ),
+    h(RecalledMail, { revision: load.value, onChanged: load.reload }),
   );
 }

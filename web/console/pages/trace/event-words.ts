@@ -45,6 +45,8 @@ const wordings: Readonly<Record<string, Wording>> = {
   posted: { tone: 'good', outcome: 'Posted to the group' },
   skipped: { tone: 'warning', outcome: 'Skipped' },
   stopped: { tone: 'bad', outcome: 'Not posted' },
+  recalled: { tone: 'warning', outcome: 'Recalled' },
+  recallUndone: { tone: 'good', outcome: 'Recall undone' },
   reviewHeld: { tone: 'warning', outcome: 'Held for review' },
   reviewReleased: { tone: 'info', outcome: 'Released' },
   reviewRejected: { tone: 'bad', outcome: 'Rejected in review' },

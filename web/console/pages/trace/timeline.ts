@@ -10,6 +10,7 @@ import { Link } from '../../../common/router.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
+import { askRecall, askUndoRecall } from '../mail/recall.ts';
 import { orNull, pathOf } from '../parts.ts';
 import { describeEvent, factsOf, replyOf, textOf, type Detail, verdictWords } from './event-words.ts';
 
@@ -55,7 +56,9 @@ export function Timelines({ subject, empty }: { readonly subject: string; readon
     loaded(load, (traces) =>
       traces.length === 0
         ? (empty ?? h(Card, null, h(Empty, { title, icon: 'search' }, hint)))
-        : traces.map((trace) => h(Timeline, { key: trace.mailId, trace, onOffset })),
+        : traces.map((trace) =>
+            h(Timeline, { key: trace.mailId, trace, onOffset, onChanged: () => setChoice({ ...choice }) }),
+          ),
     ),
   );
 }
@@ -154,7 +157,7 @@ function Members({ trace: { members }, onOffset }: TimelineProps): VNode<any> | 
   );
 }
 
-function Timeline({ trace, onOffset }: TimelineProps): VNode<any> {
+function Timeline({ trace, onOffset, onChanged }: TimelineProps & { readonly onChanged: () => void }): VNode<any> {
   const { mailId, isWhole, events, relayHosts = {} } = trace;
   const first = (name: string): string | null =>
     events.map(({ detail }) => textOf(detail, name)).find((text) => text !== '') ?? null;
@@ -163,7 +166,16 @@ function Timeline({ trace, onOffset }: TimelineProps): VNode<any> {
     { class: 'button small', href: `${pathOf('queue')}?id=${encodeURIComponent(mailId)}` },
     'Show in queue',
   );
-  const actions = useMay()('queue-list') && events.some(({ kind }) => kind === 'queued') && queueLink;
+  const may = useMay();
+  const count = (wanted: string): number => events.filter(({ kind }) => kind === wanted).length;
+  const recallButton = (text: string, ask: typeof askRecall) =>
+    may('mailbox-recall') &&
+    h(Button, { isSmall: true, onClick: () => ask(mailId, may('held-show')).finally(onChanged) }, text);
+  const actions = [
+    may('queue-list') && count('queued') > 0 && queueLink,
+    count('accepted') > 0 && recallButton('Recall', askRecall),
+    count('recalled') > count('recallUndone') && recallButton('Undo recall', askUndoRecall),
+  ];
   const outcomes = latestOutcomes(events).map(({ to, tone, outcome }) =>
     h('div', null, `${to} `, h(Badge, { tone }, outcome)),
   );
@@ -186,7 +198,7 @@ function Timeline({ trace, onOffset }: TimelineProps): VNode<any> {
 }
 
 /** The server's description of these events has all their facts. */
-const described = /^(?:posted|skipped|stopped|review|kept)/;
+const described = /^(?:posted|skipped|stopped|review|kept|recall)/;
 
 function eventView({ kind, at, detail, account, description, reasons, note }: Trace['events'][number]): VNode<any> {
   const { tone, title } = describeEvent(kind, detail);

@@ -195,6 +195,19 @@ export default [
     slip: (office) => office.pass(14 * dayMs + hourMs).then(() => tend(office)),
   },
   {
+    title: 'the wrong message is recalled',
+    covers: ['endpoint mailbox-recall', 'endpoint mailbox-recall-preview', 'endpoint mailbox-recall-undo'],
+    arrange: (office) => office.send(bob, 'Order'),
+    preview: (office, id) => office.preview('mailbox-recall', { id }),
+    shows: /is recalled.*1 message/s,
+    async slip(office, id) {
+      await office.run(`mailbox recall ${id}`);
+      assert.deepEqual(await office.subjects(bob), []);
+    },
+    undo: (office, id) => office.run(`mailbox recall ${id} --undo`),
+    check: async (office) => assert.deepEqual(await office.subjects(bob), ['Order']),
+  },
+  {
     ...heldPost,
     title: 'a purge erases at once, and only the deleted posts that it names',
     covers: ['endpoint held-purge', 'endpoint held-undelete'],
