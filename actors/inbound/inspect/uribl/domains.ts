@@ -21,17 +21,22 @@ export interface ChosenDomains {
 export const domainsMax = 30;
 const hostsMax = 1_000;
 const hostCharactersMax = 253;
+const labelCharactersMax = 63;
 const textBytesMax = 2 * 1024 * 1024;
 /** Of each kind, this many at either end come before the random choice. */
 const endDomains = 3;
 
 /** The host of a URL, also of one inside a redirecting link, or the domain of a mail address. */
-const hostInSource = /(?::\/\/|%3a%2f%2f|@|\b(?=www\.))([\p{L}\p{M}\d_.-]{4,253})/giu;
+const hostInSource = /(?::\/\/|%3a%2f%2f|(?<!\/)@|\b(?=www\.))([\p{L}\p{M}\d_.-]{4,253})/giu;
+/** Chinese and Japanese put no space between a name and the next word. */
+const wordsAfterHost = /(\.[a-zA-Z]{2,24})\P{ASCII}[^.]*\.?$/u;
 
 /** Returns null for an IP address, and for a name that cannot exist in the public DNS, such as `wiki.corp`. */
 export function registeredDomain(host: string): string | null {
-  // Punycode takes quadratic time.
-  const name = domainToASCII(host.slice(-hostCharactersMax)).replace(/[.-]{1,5}$/, '');
+  // Punycode takes quadratic time in the length of a label.
+  const labels = host.slice(-hostCharactersMax).split('.');
+  const usable = labels.slice(labels.findLastIndex((label) => label.length > labelCharactersMax) + 1);
+  const name = domainToASCII(usable.join('.')).replace(/[.-]{1,5}$/, '');
   const { domain, isIcann } = parse(name, { extractHostname: false });
   if (domain === null || isIcann !== true || /\.(?:arpa|onion)$/.test(domain)) return null;
 
@@ -63,7 +68,7 @@ export function chooseDomains(
     [envelopeHost, from?.domain ?? '', ...replyTo.map(({ domain }) => domain)],
     links.filter(({ text }) => /\p{L}/u.test(text)).map(({ host }) => host),
     links.map(({ host }) => host),
-    mentioned,
+    [...mentioned].map((host) => host.replace(wordsAfterHost, '$1')),
   ].map((hosts) => endsFirst(newDomains(hosts), random));
 
   const inTurns = Array.from({ length: domainsMax }, (_, turn) => kinds.flatMap((domains) => domains[turn] ?? []));

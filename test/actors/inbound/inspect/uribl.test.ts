@@ -67,6 +67,10 @@ void test('hosts become registered domains, and addresses and internal names are
     [link('b&#97;d.com'), 'bad.com'],
     [link('hop.com/?u=https%3A%2F%2Fbad.com'), 'hop.com', 'bad.com'],
     ['Write to joe@bad.com. <img src="http://pictures.net/a.png">', 'bad.com', 'pictures.net'],
+    ['请访问http://bad.com了解，或联系joe@worse.net谢谢.', 'bad.com', 'worse.net'],
+    ['joe@mail.bücher.de joe@пример.рф', 'xn--bcher-kva.de', 'xn--e1afmkfd.xn--p1ai'],
+    [link('video.com/@ann.love'), 'video.com'],
+    [`joe@${'中'.repeat(64)}.bad.com`, 'bad.com'],
     ...['192.0.2.1', '3221225985', '[2001:db8::1]', 'wiki', 'wiki.corp', 'a.local', 'nas.home.arpa'].map((host) => [
       link(host),
     ]),
