@@ -14,6 +14,8 @@ export interface CliIo {
   readonly isErrTerminal: boolean;
   /** True when a person can be asked. */
   readonly isInTerminal: boolean;
+  /** Returns false if the output is redirected, the command runs in the background, or input is already waiting. */
+  readonly isTerminalFree?: () => Promise<boolean>;
   /** Returns the terminal of standard output, if it has one. */
   readonly terminal?: () => Terminal | null;
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -28,6 +30,7 @@ export function systemIo(): CliIo {
     stdin: process.stdin as Readable,
     isErrTerminal: process.stderr.isTTY === true,
     isInTerminal: process.stdin.isTTY === true,
+    isTerminalFree: async () => (await import('./free-terminal.ts')).isTerminalFree(),
     terminal: systemTerminal,
     environment: process.env,
   };

@@ -300,6 +300,11 @@ export const allowances: readonly Allowance[] = [
   { place: 'actors/admin/sendmail/connection.ts', effects: ['network'], because: 'it connects to the sendmail socket' },
   { place: 'runtime/cli/lines.ts', effects: ['files'], because: 'it reads the file that a user named' },
   {
+    place: 'runtime/cli/free-terminal.ts',
+    effects: ['files', 'processes'],
+    because: 'it checks who uses the terminal',
+  },
+  {
     place: 'runtime/cli/admin-transport.ts',
     effects: ['network', 'http'],
     because: "it connects to a node's admin API",

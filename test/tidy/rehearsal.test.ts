@@ -9,7 +9,8 @@ const inRehearsal: Readonly<Record<string, string>> = {
   'is not started': `runtime/observe/shipping/syslog-connection.ts actors/operations/alerts/canary-probe.ts actors/edge/smtp/local/
     cluster/discovery/zookeeper/session.ts actors/operations/backup/job-process.ts cluster/membership/gossip/seed-lookup.ts`,
   'only reads': `actors/base/dns/name-servers.ts actors/base/dns/resolver.ts actors/base/dns/wire-query.ts
-    runtime/config/secret-command.ts actors/admin/doctor/network-probes.ts actors/admin/mailbox/sync/sieve-source.ts`,
+    runtime/config/secret-command.ts actors/admin/doctor/network-probes.ts actors/admin/mailbox/sync/sieve-source.ts
+    runtime/cli/free-terminal.ts`,
   'only builds the program': `bin/load-library.mjs`,
   'only listens': `runtime/node/listening.ts actors/edge/listener/ actors/edge/http/http-edge.ts runtime/admin/private-socket.ts
     runtime/admin/socket-server.ts actors/edge/http/http2.ts actors/edge/http/listener-clients.ts`,

@@ -34,7 +34,7 @@ const keyFileBytesMax = 4_096;
  */
 export async function chooseLists(cli: Cli, input: Input, isFirst: boolean): Promise<ChosenList[]> {
   const given = input.option('block-lists');
-  const mayAsk = isFirst && cli.io.isInTerminal && cli.io.isErrTerminal && !cli.isJson && !input.flag('password-stdin');
+  const mayAsk = given === null && isFirst && !input.flag('password-stdin') && (await isInteractive(cli));
   const presets = presetsIn(given ?? (mayAsk ? await askForLists(cli) : ''));
   if (given !== null && presets.length > 0 && !input.flag('accept-terms')) throw termsNotAccepted(presets);
 
@@ -47,6 +47,13 @@ export async function chooseLists(cli: Cli, input: Input, isFirst: boolean): Pro
   const accessKey = (await readLines(keyFile, cli.io, keyFileBytesMax)).join(' ');
   for (const preset of keyed) zoneWithKey(preset, accessKey);
   return presets.map((preset) => ({ name: preset.name, accessKey: keyed.includes(preset) ? accessKey : null }));
+}
+
+/** Scripts for earlier releases expect no question. */
+async function isInteractive({ io, isJson }: Cli): Promise<boolean> {
+  if (isJson || !io.isInTerminal || !io.isErrTerminal) return false;
+  if (io.environment['CI'] !== undefined || io.environment['DEBIAN_FRONTEND'] === 'noninteractive') return false;
+  return (await io.isTerminalFree?.()) ?? true;
 }
 
 function presetsIn(text: string): ListPreset[] {

@@ -100,3 +100,17 @@ void test('setup takes only the lists that are named and accepted, and goes on w
   assert.deepEqual(await chooseLists({ io, clock } as Cli, new Input(new Map(), {}), true), []);
   assert.ok(stdin.destroyed);
 });
+
+void test('setup does not ask in a terminal that a script uses', async () => {
+  for (const [environment, isFree] of [
+    [{ CI: 'true' }, true],
+    [{ DEBIAN_FRONTEND: 'noninteractive' }, true],
+    [{}, false],
+  ] as const) {
+    const captured = capturedIo('systemctl start ringpost\n', true, environment);
+    const io: Cli['io'] = { ...captured.io, isErrTerminal: true, isTerminalFree: async () => isFree };
+
+    assert.deepEqual(await chooseLists({ io, clock: systemClock } as Cli, new Input(new Map(), {}), true), []);
+    assert.equal(captured.written().stderr, '');
+  }
+});
