@@ -47,6 +47,8 @@ const sharesCache = ['unit', 'heavy', 'process', 'sim', 'tools'].includes(suite)
 const env = {
   ...(sharesCache ? { NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/ringpost') } : {}),
   ...process.env,
+  // No test may look for content filters on the machine that runs it.
+  _RINGPOST_LOCAL_FILTERS: '',
   RINGPOST_TEST_FILES: files.filter((file) => entryPointOf(file) !== file).join(),
   ...(part === 'long' ? { RINGPOST_TEST_LONG: '1' } : {}),
 };

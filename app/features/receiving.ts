@@ -28,6 +28,7 @@ export default {
     greylist: { topic: 'incoming', title: 'Greylisting', order: 40 },
     smtp: { topic: 'incoming', title: 'SMTP', order: 50 },
     rspamd: { topic: 'incoming', title: 'Rspamd', order: 60 },
+    spamd: { topic: 'incoming', title: 'SpamAssassin', order: 65 },
     clamav: { topic: 'incoming', title: 'Virus scanning', order: 70 },
     milter: { topic: 'incoming', title: 'Milters', order: 80 },
     sendmail: { topic: 'outgoing', title: 'The sendmail command', order: 60 },

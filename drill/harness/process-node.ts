@@ -105,7 +105,7 @@ export class RingpostNode {
       cwd: repositoryRoot,
       stdio: ['ignore', log, log],
       // Nodes of a quick start would all want the same port for IMAP.
-      env: { ...process.env, RINGPOST_IMAP_LISTEN: 'off', ...spec.environment },
+      env: { ...process.env, RINGPOST_IMAP_LISTEN: 'off', _RINGPOST_LOCAL_FILTERS: '', ...spec.environment },
     });
     closeSync(log);
     this.pid = this.#child.pid ?? 0;

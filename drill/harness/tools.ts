@@ -65,6 +65,7 @@ export const packageOf = {
   slapd: 'slapd',
   'smtp-sink': 'postfix',
   'smtp-source': 'postfix',
+  spamd: 'spamd',
   ss: 'iproute2',
   strace: 'strace',
   swaks: 'swaks',

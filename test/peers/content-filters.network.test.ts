@@ -1,6 +1,7 @@
-/** Real rspamd, clamd and milters give their verdicts through a real node, and each outage does what is configured. */
+/** Real rspamd, spamd, clamd and milters give their verdicts through a real node, and each outage does what is configured. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -15,7 +16,7 @@ import { ImapClient } from '../support/imap-client.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
 import { atEnd, nodeFor, requiresMount } from '../support/process-place.ts';
 import { controllerPassword, type Daemon, ports, startClamd, startOpendkim, startRspamd } from './content-filters.ts';
-import { rspamdStatfiles, startAmavisdMilter, virusMarker } from './content-filters.ts';
+import { rspamdStatfiles, startAmavisdMilter, startSpamd, virusMarker } from './content-filters.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
 enterOwnNetwork();
@@ -129,6 +130,27 @@ async function checkLearning(node: RingpostNode): Promise<void> {
   await until('rspamd learns ham', hasLearned('BAYES_HAM'), waitMsMax);
 }
 
+async function checkSpamd(node: RingpostNode, { directory }: Daemon): Promise<void> {
+  await set(node, { 'spamd.address': `127.0.0.1:${ports.spamd}`, 'spamd.sizeMax': '64KiB' });
+  const wanted = await deliver(node, message('Return-Path: <other@example.net>\r\n'));
+  assert.equal(wanted.folder, 'INBOX');
+  assert.match(await traceOf(node, wanted.reply), /spamd ham .*score 2\.0\/8\.0 TEST_RELAY TEST_SENDER/);
+  assert.match(await stored(node, message('', 'A grand prize'), 'Junk'), /^X-Spam-Status: Yes.*SPAMD_SPAM/ms);
+  const padded = message('', `A grand prize${`\r\n${'x'.repeat(70)}`.repeat(2_000)}`);
+  assert.equal((await deliver(node, padded)).folder, 'Junk');
+
+  await set(node, { 'spamd.learn': 'true', 'spamd.scanSubmitted': 'true' });
+  assert.doesNotMatch(await doctor(node), /filterUnavailable|spamd answers/);
+  const submit = (text: string) => node.cli(['send', '--from', bob, '--to', bob, '--subject', 'Hello'], text);
+  assert.equal((await submit('A grand prize')).status, 0);
+  assert.match((await submit('Please send the fee')).stderr.toString(), /rejected as spam/);
+
+  await imap('SELECT INBOX', `UID MOVE ${wanted.uid} Junk`);
+  const hasLearned = (): boolean => readFileSync(join(directory, 'log'), 'utf8').includes('Tell: Setting local');
+  await until('spamd learns', hasLearned, waitMsMax);
+  await set(node, { 'spamd.address': 'none', 'spamd.learn': 'false', 'spamd.scanSubmitted': 'false' });
+}
+
 async function checkOpendkim(node: RingpostNode, { directory }: Daemon): Promise<void> {
   const args = ['-d', 'remote.example', '-s', 's', '-k', join(directory, 'key.pem')];
   const signed = (): string => {
@@ -156,35 +178,47 @@ async function traceOf(node: RingpostNode, reply: string): Promise<string> {
   return JSON.stringify(await node.admin('trace', { subject: /id=(\w+)/.exec(reply)?.[1], limit: 1 }));
 }
 
-async function startNode(t: TestContext): Promise<RingpostNode> {
+async function startNode(t: TestContext, findsFilters = false): Promise<RingpostNode> {
   execFileSync(findTool('ip')!, ['address', 'replace', `${clientAddress}/32`, 'dev', 'lo']);
   const dns = await startFakeDns();
   atEnd(t, () => dns.stop());
   const sets = [`dns.servers=${dns.address}`, `imap.listen=127.0.0.1:${imapPort}`, 'imap.allowClearAuth=true'];
-  const node = await nodeFor(t, { sets });
+  const candidates = `spamd=127.0.0.1:${ports.spamd} rspamd=http://127.0.0.1:${ports.rspamd} clamd=127.0.0.1:${ports.clamd}`;
+  const node = await nodeFor(t, { sets, environment: { _RINGPOST_LOCAL_FILTERS: findsFilters ? candidates : '' } });
   await addAccount(node, bob);
   await set(node, { 'inbound.enforce': 'true', 'inbound.authentication': 'false' });
   return node;
 }
 
-const needs = { ...requiresMount(), ...requiresTool('rspamd', 'clamd', 'opendkim', 'opendkim-testmsg', 'ip') };
+const needs = { ...requiresMount(), ...requiresTool('rspamd', 'spamd', 'clamd', 'opendkim', 'opendkim-testmsg', 'ip') };
 
 void test('content filters', needs, async (t) => {
   assert.deepEqual(Object.keys(networkInterfaces()), ['lo'], 'the test needs a network namespace of its own');
-  const [node, clamd, rspamd, opendkim] = await Promise.all([
-    startNode(t),
+  const [node, clamd, rspamd, spamd, opendkim] = await Promise.all([
+    startNode(t, true),
     startClamd(t),
     startRspamd(t),
+    startSpamd(t),
     startOpendkim(t),
   ]);
   const [proxy, dkimMilter] = [`inet:${ports.proxy}@127.0.0.1`, `unix:${opendkim.directory}/milter.sock`];
   const filters = [
     ['clamav', 'clamav.address', `127.0.0.1:${ports.clamd}`],
     ['rspamd', 'rspamd.url', `http://127.0.0.1:${ports.rspamd}`],
+    ['spamd', 'spamd.address', `127.0.0.1:${ports.spamd}`],
     ['milter', 'milter.addresses', dkimMilter],
   ] as const;
   const allOn = Object.fromEntries(filters.map(([, key, address]) => [key, address]));
   const allOff = Object.fromEntries(filters.map(([, key]) => [key, 'none']));
+
+  await t.test('doctor finds the filters, and prints the commands that connect them', async () => {
+    const report = await doctor(node);
+    for (const [, key, address] of filters.slice(0, 3)) assert.ok(report.includes(` set ${key} ${address}"`), report);
+  });
+
+  await t.test('spamd marks spam, passes wanted mail, checks submitted mail, and learns', () =>
+    checkSpamd(node, spamd),
+  );
 
   await t.test('clamd refuses a virus and reports its size limit, over TCP and a Unix socket', () =>
     checkClamav(node, clamd),
@@ -212,7 +246,7 @@ void test('content filters', needs, async (t) => {
     ['stopped', 'SIGKILL', '30s', /ECONNREFUSED/],
   ] as const) {
     await t.test(`a ${state} filter defers or accepts, as configured`, async () => {
-      for (const daemon of [clamd, rspamd, opendkim]) daemon.signal(signal);
+      for (const daemon of [clamd, rspamd, spamd, opendkim]) daemon.signal(signal);
       await set(node, allOff);
       for (const [name, key, address] of filters) {
         await set(node, { [`${name}.timeout`]: timeout });
@@ -223,7 +257,7 @@ void test('content filters', needs, async (t) => {
 
   await t.test('the outages show in doctor, in the metrics, and in the log', async () => {
     await set(node, allOn);
-    assert.equal((await doctor(node)).match(/problem: .*ECONNREFUSED.*filterUnavailable/g)?.length, 3);
+    assert.equal((await doctor(node)).match(/problem: .*ECONNREFUSED.*filterUnavailable/g)?.length, 4);
     const metrics = await (await fetch(`http://127.0.0.1:${node.httpPort}/metrics`)).text();
     for (const [name] of filters) {
       assert.match(metrics, new RegExp(`^ringpost_content_filter_failures_total\\{.*"${name}".*\\} 4$`, 'm'));

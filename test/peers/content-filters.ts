@@ -1,4 +1,4 @@
-/** Runs Debian's rspamd, clamd, OpenDKIM and amavisd-milter with configurations that use no outside DNS and download nothing. */
+/** Runs Debian's rspamd, spamd, clamd, OpenDKIM and amavisd-milter with configurations that use no outside DNS and download nothing. */
 import { generateKeyPairSync } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
@@ -12,7 +12,7 @@ import { until } from '../../drill/harness/wait.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
 
 /** The ports are fixed, because the test has a network namespace of its own. */
-export const ports = { clamd: 3310, rspamd: 11333, controller: 11334, proxy: 11332 } as const;
+export const ports = { clamd: 3310, spamd: 783, rspamd: 11333, controller: 11334, proxy: 11332 } as const;
 export const controllerPassword = 'learning-password';
 export const virusMarker = 'RINGPOST-TEST-VIRUS-MARKER';
 
@@ -61,6 +61,29 @@ export function startClamd(t: TestContext): Promise<Daemon> {
       isReady: async () => existsSync(join(directory, 'clamd.sock')) && (await answersTcp(ports.clamd)),
     };
   });
+}
+
+/** It has no packaged rules. TEST_RELAY and TEST_SENDER match if it has understood the facts of the session. */
+export function startSpamd(t: TestContext): Promise<Daemon> {
+  return startDaemon(t, 'spamd', (directory) => ({
+    files: {
+      'plugins.pre': ['Check', 'Bayes'].map((name) => `loadplugin Mail::SpamAssassin::Plugin::${name}\n`).join(''),
+      'rules.cf': String.raw`
+        required_score 8
+        bayes_path ${directory}/bayes
+        body TEST_SPAM /grand prize/
+        score TEST_SPAM 7
+        body TEST_FRAUD /send the fee/
+        score TEST_FRAUD 20
+        header TEST_RELAY X-Spam-Relays-External =~ /^\[ ip=192.0.2.1 rdns= helo=client.example /
+        header TEST_SENDER EnvelopeFrom =~ /^a\@remote.example$/`,
+    },
+    args: [
+      ...['--local', '--nouser-config', '--allow-tell', '--username=nobody', '--max-children=1', '--syslog=stderr'],
+      ...[`--listen=127.0.0.1:${ports.spamd}`, `--configpath=${directory}`, `--siteconfigpath=${directory}`],
+    ],
+    isReady: () => readFileSync(join(directory, 'log'), 'utf8').includes('server successfully spawned'),
+  }));
 }
 
 /** Takes the action that the field X-Action names, reports the client's facts in X-Facts, and removes X-Remove. */

@@ -30,6 +30,7 @@ const unused = [
   'actors/inbound/inspect/greylist/greylisting.ts',
   'actors/inbound/inspect/milter/milter-inspector.ts',
   'actors/inbound/inspect/rspamd/rspamd-inspector.ts',
+  'actors/inbound/inspect/spamd/',
   'actors/mail/footer.ts',
   'actors/mail/sieve/match/',
   'actors/operations/certificates/acme/client.ts',

@@ -1,5 +1,5 @@
-/** The check `filters`: ClamAV, rspamd and the milters answer. The node asks them, since its user and sandbox decide what it can reach. */
-import { OperationError } from '../../../runtime/base/errors.ts';
+/** The check `filters`: the content filters answer. The node asks them, since its user and sandbox decide what it can reach. */
+import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import { spamStatus } from '../spam/spam-admin.ts';
 import { signalsOff } from '../status/suggestions.ts';
 import {
@@ -12,12 +12,12 @@ import {
   skipped,
   warning,
 } from './check.ts';
-import { doctorFilters } from './doctor-admin.ts';
+import { doctorFilters, doctorLocalFilters } from './doctor-admin.ts';
 
 const consequences = {
   defer: 'inbound mail is deferred',
   accept: 'inbound mail is accepted without this check',
-  noLearning: 'rspamd does not learn',
+  noLearning: 'does not learn',
 } as const;
 
 export async function checkFilters({ node }: Pick<CheckContext, 'node'>): Promise<CheckResult> {
@@ -28,14 +28,36 @@ export async function checkFilters({ node }: Pick<CheckContext, 'node'>): Promis
     throw error;
   });
   const next = filters.every(({ setting }) => setting === 'clamav.address') ? await spamAdvice(node) : [];
+  next.push(...(await localFilterAdvice(node)));
   if (filters.length === 0) return { ...skipped('no content filter is set'), findings: next };
   const findings = filters.flatMap(({ setting, address, failure, effect }) => {
     if (failure === null) return [];
-    const what = `${address} (${setting}) failed: ${failure}; ${consequences[effect]}`;
-    const fix = `check that it runs and that the node's user may connect to it, or correct the setting ${setting}`;
+    const learner = effect === 'noLearning' ? `${setting.split('.')[0]} ` : '';
+    const what = `${address} (${setting}) failed: ${failure}; ${learner}${consequences[effect]}`;
+    const fix =
+      setting === 'spamd.learn'
+        ? 'start spamd with --allow-tell, or run "ringpost set spamd.learn false"'
+        : `check that it runs and that the node's user may connect to it, or correct the setting ${setting}`;
     return [(effect === 'noLearning' ? warning : problem)('filterUnavailable', what, fix)];
   });
   return { summary: filters.map(({ address }) => address).join(', '), findings: [...findings, ...next] };
+}
+
+/** Gives the command that connects each filter that runs unused beside the node. */
+async function localFilterAdvice(node: RunningNode): Promise<Finding[]> {
+  // A node of an earlier version does not search.
+  const found = await node.call(doctorLocalFilters, {}).catch(fallback([], 'unknownCommand'));
+
+  return found.map(({ program, setting, address, isPermitted }) => {
+    // A shell would expand the brackets of an IPv6 address.
+    const value = address.includes('[') ? `'${address}'` : address;
+    const connect = `run "ringpost set ${setting} ${value}". In a cluster, first start ${program} on every node that receives mail`;
+    if (isPermitted) return advice('filterFound', `${program} answers at ${address}, but is not in use`, connect);
+
+    const what = `the node's user may not open ${address}, where ${program} usually listens`;
+    const fix = `add that user to a group that may write to the socket, restart the node, and ${connect}`;
+    return advice('filterNotPermitted', what, fix);
+  });
 }
 
 /** Says what to turn on where no external filter looks for spam. */

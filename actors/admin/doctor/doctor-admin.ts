@@ -136,7 +136,7 @@ export const doctorRelay = adminRow({
 export const doctorFilters = adminRow({
   name: 'doctor-filters',
   permission: 'settings.read',
-  summary: 'Show whether this node reaches ClamAV, rspamd and the milters',
+  summary: 'Show whether this node reaches ClamAV, rspamd, spamd and the milters',
   args: z.strictObject({}),
   async run(context) {
     if (isRehearsal()) return [];
@@ -146,6 +146,22 @@ export const doctorFilters = adminRow({
       query(context, clusterSettings, { kind: 'all' }),
     ]);
     return probeFilters((key) => settings[key]?.value ?? '', await readPassword(context.core), context.clock);
+  },
+});
+
+export const doctorLocalFilters = adminRow({
+  name: 'doctor-local-filters',
+  permission: 'settings.read',
+  summary: 'List the content filters that run on the machine of this node and are not in use',
+  args: z.strictObject({}),
+  async run(context) {
+    if (isRehearsal()) return [];
+    const { findLocalFilters } = await import('../../inbound/inspect/scanners/discovery.ts');
+    const settings = await query(context, clusterSettings, { kind: 'all' });
+    // Tests replace the usual addresses with those of their own servers.
+    const candidates = process.env['_RINGPOST_LOCAL_FILTERS'];
+
+    return findLocalFilters((key) => settings[key]?.value ?? '', context.clock, candidates);
   },
 });
 
@@ -180,4 +196,12 @@ export const doctorLmtp = adminRow({
   },
 });
 
-export const doctorAdmin = [doctorProcess, doctorCluster, doctorClients, doctorRelay, doctorFilters, doctorLmtp];
+export const doctorAdmin = [
+  doctorProcess,
+  doctorCluster,
+  doctorClients,
+  doctorRelay,
+  doctorFilters,
+  doctorLocalFilters,
+  doctorLmtp,
+];

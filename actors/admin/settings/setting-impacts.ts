@@ -115,7 +115,7 @@ const fixedRisks: readonly Risk[] = [
     'true',
     above('greylist.delay', hourMs / 2, 'mail from new senders is deferred for that long'),
   ),
-  ...['clamav.address', 'rspamd.url', 'milter.addresses'].flatMap(scannerRisks),
+  ...['clamav.address', 'rspamd.url', 'spamd.address', 'milter.addresses'].flatMap(scannerRisks),
   onlyWith(
     'clamav.address',
     null,

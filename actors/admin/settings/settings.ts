@@ -67,6 +67,8 @@ export const settingsSet = adminRow({
     // An older node knows neither domain lists nor bit masks.
     if (value !== null && (name.startsWith('spam.uribl') || (name === 'spam.dnsbl' && value.includes('&'))))
       await requireFeature(context, '0.3.0');
+    // An older node would accept mail without this filter.
+    if (name.startsWith('spamd.') && value !== null) await requireFeature(context, '0.3.0');
     if (name.startsWith('routes.')) await requireRouteSupport(context, value);
 
     const isDelayed =

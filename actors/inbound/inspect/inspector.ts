@@ -19,6 +19,8 @@ export interface InspectedClient {
   readonly tls: { readonly protocol: string; readonly cipher: string } | null;
   /** The account that submits the message. Only content filters see such mail. */
   readonly user?: string | undefined;
+  /** Set for all submitted mail, also that of a trusted network without an account. */
+  readonly isSubmitting?: true;
 }
 
 export interface InspectedSender {

@@ -65,6 +65,7 @@ function nodeOf(world: World): RunningNode {
   const answers: Record<string, unknown> = {
     'doctor-clients': world.clients,
     'doctor-filters': world.filters,
+    'doctor-local-filters': [],
     'doctor-lmtp': world.lmtp,
     'doctor-relay': { session: world.relaySession },
   };
@@ -140,7 +141,8 @@ void test('doctor advises on spam until a list and the classifier, or a filter, 
     const node: RunningNode = {
       ...nodeOf(healthy()),
       cluster: async () => ({ ...healthy().cluster, dnsbl }),
-      call: async ({ name }) => (name === 'spam-status' ? { isOn: true, isTrained } : filters) as never,
+      call: async ({ name }) =>
+        (name === 'spam-status' ? { isOn: true, isTrained } : name === 'doctor-filters' ? filters : []) as never,
     };
     const { state, findings } = await runCheck('filters', { ...contextOf(healthy()), node }, 60_000);
     return [state, ...findings.map(({ severity, code }) => `${severity} ${code}`)];
@@ -148,6 +150,18 @@ void test('doctor advises on spam until a list and the classifier, or a filter, 
   assert.deepEqual(await reportFor('', false), ['skipped', 'advice noDnsbl', 'advice spamUntrained']);
   assert.deepEqual(await reportFor('bl.example', true), ['skipped']);
   assert.deepEqual(await reportFor('', false, [{ setting: 'rspamd.url', failure: null }]), ['ok']);
+});
+
+void test('doctor says when the socket of a local filter is not permitted', async () => {
+  const found = [{ program: 'clamd', setting: 'clamav.address', address: 'unix:/run/c', isPermitted: false }];
+  const node: RunningNode = {
+    ...nodeOf(healthy()),
+    call: async ({ name }) => (name === 'doctor-local-filters' ? found : []) as never,
+  };
+
+  const { findings } = await runCheck('filters', { ...contextOf(healthy()), node }, 60_000);
+  const { fix } = findings.find(({ code }) => code === 'filterNotPermitted')!;
+  assert.match(fix, /group.*"ringpost set clamav.address unix:\/run\/c".*every node/);
 });
 
 void test('doctor finds nothing on a healthy server', async () => {

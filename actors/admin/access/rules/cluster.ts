@@ -4,7 +4,15 @@ import { rule, type Rules } from './rules.ts';
 
 const monitoring = ['status', 'stats', 'top', 'alerts-list', 'alerts-silence', 'alerts-test', 'log-shipping-test'];
 const settings = ['settings-get', 'settings-all', 'settings-patterns', 'settings-history'];
-const doctor = ['doctor-process', 'doctor-cluster', 'doctor-clients', 'doctor-filters', 'doctor-lmtp', 'doctor-relay'];
+const doctor = [
+  'doctor-process',
+  'doctor-cluster',
+  'doctor-clients',
+  'doctor-filters',
+  'doctor-local-filters',
+  'doctor-lmtp',
+  'doctor-relay',
+];
 const certificates = ['certificate-list', 'certificate-renew'];
 const deadLetters = ['dead-letters-list', 'dead-letters-retry', 'dead-letters-drop'];
 const store = ['store-compact-plan', 'store-compact-start', 'store-compact-state'];

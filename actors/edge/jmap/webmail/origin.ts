@@ -192,6 +192,7 @@ function junkCauseOf(cause: string, checks: readonly Check[], spam: Origin['spam
   if (cause !== 'score') return causeOfInspector.get(cause) ?? null;
   const points = (test: string): number => Number(test.split('=')[1]);
   const [heaviest = ''] = spam?.tests.toSorted((a, b) => points(b) - points(a)) ?? [];
+  if (heaviest.startsWith('SPAMD_')) return 'contentFilter';
   if (heaviest.startsWith('BAYES_')) return 'classifier';
   return heaviest.startsWith('DNSBL_') ? 'blocklist' : 'score';
 }

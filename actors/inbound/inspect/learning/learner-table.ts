@@ -12,4 +12,9 @@ export const learnerTable: readonly LearnerRow[] = [
     isOn: (setting) => setting('rspamd.controllerUrl') !== '',
     load: async (context) => (await import('../rspamd/rspamd-learner.ts')).rspamdLearner(context),
   },
+  {
+    name: 'spamd',
+    isOn: (setting) => setting('spamd.learn') === 'true' && setting('spamd.address') !== '',
+    load: async (context) => (await import('../spamd/spamd-client.ts')).spamdLearner(context),
+  },
 ];

@@ -1,4 +1,4 @@
-/** A connection to clamd or a milter, with one reader. Every failure is a `ScannerError`, and ends the connection. */
+/** A connection to clamd, spamd or a milter, with one reader. Every failure is a `ScannerError`, and ends the connection. */
 import { Socket } from 'node:net';
 import { parseSocketAddress } from './address.ts';
 import { asScannerError, ScannerError } from './scanner-error.ts';
@@ -86,10 +86,10 @@ export class ScannerConnection {
     return bytes;
   }
 
-  /** Reads up to a NUL, and returns the text before it. */
-  async readString(bytesMax: number): Promise<string> {
+  /** Reads up to the byte `terminator`, and returns the text before it. */
+  async readString(bytesMax: number, terminator = 0): Promise<string> {
     for (;;) {
-      const end = this.#unread.subarray(0, bytesMax).indexOf(0);
+      const end = this.#unread.subarray(0, bytesMax).indexOf(terminator);
       if (end >= 0) return (await this.read(end + 1)).toString('latin1', 0, end);
       if (this.#unread.length >= bytesMax) throw new ScannerError(`the answer is longer than ${bytesMax} bytes`);
       await this.#more();

@@ -4,6 +4,7 @@ import type { SettingReader } from '../../../base/live-settings.ts';
 import { pingClamd } from '../clamav/clamd-client.ts';
 import { negotiate, packet } from '../milter/wire.ts';
 import { askRspamd, statusError } from '../rspamd/rspamd-client.ts';
+import { pingSpamd, probeSpamdLearning } from '../spamd/spamd-client.ts';
 import { ScannerConnection } from './connection.ts';
 import { ScannerError } from './scanner-error.ts';
 
@@ -21,18 +22,29 @@ type Probe = (address: string, signal: AbortSignal, password: string) => Promise
 
 const probeMsMax = 5_000;
 
-const probes: readonly { readonly setting: string; readonly policy: string | null; readonly probe: Probe }[] = [
+interface ProbeRow {
+  readonly setting: string;
+  /** For a setting that is a switch, the one that has the address. */
+  readonly addressKey?: string;
+  readonly policy: string | null;
+  readonly probe: Probe;
+}
+
+const probes: readonly ProbeRow[] = [
   { setting: 'clamav.address', policy: 'clamav.onFailure', probe: pingClamd },
   { setting: 'rspamd.url', policy: 'rspamd.onFailure', probe: rspamdProbe('/ping') },
   { setting: 'rspamd.controllerUrl', policy: null, probe: rspamdProbe('/auth') },
+  { setting: 'spamd.address', policy: 'spamd.onFailure', probe: pingSpamd },
+  { setting: 'spamd.learn', addressKey: 'spamd.address', policy: null, probe: probeSpamdLearning },
   { setting: 'milter.addresses', policy: 'milter.onFailure', probe: probeMilter },
 ];
 
 export function probeFilters(read: SettingReader, password: string, clock: Clock): Promise<FilterState[]> {
   const deadline = new AbortController();
   const cancel = clock.after(probeMsMax, () => deadline.abort(new ScannerError(`no answer within ${probeMsMax} ms`)));
-  const states = probes.flatMap(({ setting, policy, probe }) =>
-    (read(setting).match(/\S+/g) ?? []).map(async (address): Promise<FilterState> => {
+  const rows = probes.filter(({ setting, addressKey }) => addressKey === undefined || read(setting) === 'true');
+  const states = rows.flatMap(({ setting, addressKey = setting, policy, probe }) =>
+    (read(addressKey).match(/\S+/g) ?? []).map(async (address): Promise<FilterState> => {
       const failure = await probe(address, AbortSignal.any([deadline.signal]), password).then(() => null, describe);
       const isAccepting = policy !== null && read(policy) === 'accept';
       const defers = !isAccepting && read('inbound.enforce') !== 'false';

@@ -24,6 +24,11 @@ export const scannerRows: readonly ScannerRow[] = [
     load: async (context) => (await import('../rspamd/rspamd-inspector.ts')).rspamdInspector(context),
   },
   {
+    name: 'spamd',
+    isOn: (setting) => setting('spamd.address') !== '',
+    load: async (context) => (await import('../spamd/spamd-inspector.ts')).spamdInspector(context),
+  },
+  {
     name: 'milter',
     isOn: (setting) => setting('milter.addresses') !== '',
     load: async (context) => (await import('../milter/milter-inspector.ts')).milterInspector(context),

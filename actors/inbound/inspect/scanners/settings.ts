@@ -1,10 +1,10 @@
-/** Cluster-wide settings of the external content filters: ClamAV, rspamd and milters. */
+/** Cluster-wide settings of the external content filters: ClamAV, rspamd, spamd and milters. */
 import { choice, count, duration, permission, secret, type SettingKind, size } from '../../../base/setting-kinds.ts';
 import type { SettingTable } from '../../../base/setting-kinds.ts';
 import { formatSocketAddress, parseSocketAddress } from './address.ts';
 
 /** Also the prefix of the filter's settings. */
-export type ScannerName = 'clamav' | 'rspamd' | 'milter';
+export type ScannerName = 'clamav' | 'rspamd' | 'spamd' | 'milter';
 
 const miltersMax = 8;
 const isNone = (text: string): boolean => /^(?:none)?$/i.test(text);
@@ -14,10 +14,10 @@ function canonicalAddress(text: string): string | null {
   return address === null ? null : formatSocketAddress(address);
 }
 
-const addressOrNone: SettingKind = {
-  what: 'HOST:PORT or unix:/PATH, such as 127.0.0.1:3310 or unix:/run/clamav/clamd.ctl, or none',
+const addressOrNone = (example: string): SettingKind => ({
+  what: `HOST:PORT or unix:/PATH, such as ${example}, or none`,
   canonical: (text) => (isNone(text) ? '' : canonicalAddress(text)),
-};
+});
 
 const addressList: SettingKind = {
   what: `up to ${miltersMax} of inet:HOST:PORT, inet:PORT@HOST or unix:/PATH, separated by commas or spaces, or none`,
@@ -74,7 +74,7 @@ function commonSettings(name: ScannerName, peer: string, step: string): SettingT
 
 export const scannerSettings: SettingTable = {
   'clamav.address': {
-    is: addressOrNone,
+    is: addressOrNone('127.0.0.1:3310 or unix:/run/clamav/clamd.ctl'),
     byDefault: '',
     does: 'Where each node reaches clamd. Inbound mail with a virus is refused. With none, mail is not scanned for viruses.',
     permission,
@@ -111,6 +111,25 @@ export const scannerSettings: SettingTable = {
     permission,
   },
   ...commonSettings('rspamd', 'rspamd', 'one message'),
+  'spamd.address': {
+    is: addressOrNone('127.0.0.1:783'),
+    byDefault: '',
+    does: 'Where each node reaches the spamd of SpamAssassin, which then scores inbound mail.',
+    permission,
+  },
+  ...commonSettings('spamd', 'spamd', 'one message'),
+  'spamd.sizeMax': {
+    is: size('a size from 64 KiB to 64 MiB, such as 1MiB', 2 ** 16, 2 ** 26),
+    byDefault: String(2 ** 20),
+    does: 'How much of a message is sent to spamd. A larger message is scored by its start.',
+    permission,
+  },
+  'spamd.learn': {
+    is: choice('true', 'false'),
+    byDefault: 'false',
+    does: 'Whether spamd learns the messages that users move into or out of Junk. It must run with --allow-tell.',
+    permission,
+  },
   'milter.addresses': {
     is: addressList,
     byDefault: '',

@@ -55,7 +55,14 @@ export class SubmittedScanner {
   async scan(mail: SubmittedMail): Promise<Scan> {
     const { mailId, reversePath, user } = mail;
     // As Postfix presents the mail that does not arrive by SMTP.
-    const client: InspectedClient = { trace: mailId, address: '127.0.0.1', heloName: 'localhost', tls: null, user };
+    const client: InspectedClient = {
+      trace: mailId,
+      address: '127.0.0.1',
+      heloName: 'localhost',
+      tls: null,
+      user,
+      isSubmitting: true,
+    };
     const pipeline = new InspectionPipeline(this.#pipeline, client);
     const assessment = await assess(pipeline, mail).finally(() => pipeline.close());
     const inspection = traceRecordOf(assessment, client);

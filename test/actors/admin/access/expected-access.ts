@@ -44,7 +44,8 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ],
   [
     'admin observer',
-    `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-clients doctor-filters doctor-lmtp doctor-relay
+    `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-clients doctor-filters doctor-local-filters
+    doctor-lmtp doctor-relay
      certificate-list spam-status spam-lists dead-letters-list store-compact-state store-status
      backup-status cluster-report cluster-status cluster-listeners drain-status
      objects-status objects-shards

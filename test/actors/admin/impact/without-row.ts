@@ -91,7 +91,8 @@ const indirect: Reasons = {
   setting: {
     'Changes what the scanners see, or how many scans run at once': `
       spam.bayes, spam.uriblExempt, rspamd.controllerUrl, rspamd.password, clamav.scanSubmitted, clamav.concurrency,
-      rspamd.scanSubmitted, rspamd.concurrency, milter.scanSubmitted, milter.concurrency, spam.signals`,
+      rspamd.scanSubmitted, rspamd.concurrency, milter.scanSubmitted, milter.concurrency,
+      spamd.scanSubmitted, spamd.concurrency, spamd.sizeMax, spamd.learn, spam.signals`,
     'Changes the sender, signature or source address that other servers judge':
       'sendmail.domain, relay.dkim, pools.senders, pools.streams, domains.<domain>.source',
     'Changes which mail counts for pauses and suppressions, and for how long': 'events.track, suppression.bounceExpiry',

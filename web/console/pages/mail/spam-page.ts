@@ -36,6 +36,7 @@ const defences: readonly Named[] = [
   ['greylist.enabled', 'Greylisting', 'Defers the first message of an unknown sender.'],
   ['spam.bayes', 'Classifier', 'Learns from the messages that users move to and from Junk.'],
   ['rspamd.url', 'rspamd', 'An external spam filter.'],
+  ['spamd.address', 'SpamAssassin', 'An external spam filter.'],
   ['clamav.address', 'ClamAV', 'An external virus scanner.'],
   ['milter.addresses', 'Milters', 'Other external filters.'],
 ];

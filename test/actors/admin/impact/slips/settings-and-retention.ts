@@ -65,6 +65,8 @@ const refusing: Readonly<Record<string, readonly [string, string]>> = {
   'clamav.sizeMax': ['25MB', '25KB'],
   'rspamd.url': ['http://scan.test:11333', 'http://scan.test:1133'],
   'rspamd.timeout': ['10s', '100ms'],
+  'spamd.address': ['scan.test:783', 'scan.test:78'],
+  'spamd.timeout': ['10s', '100ms'],
   'milter.addresses': ['scan.test:8891', 'scan.test:889'],
   'milter.timeout': ['10s', '100ms'],
   'heldMail.addressMessagesMax': ['100', '1'],
@@ -121,7 +123,13 @@ const refusing: Readonly<Record<string, readonly [string, string]>> = {
 };
 
 const switches = ['inbound.enforce', 'greylist.enabled'];
-const strictByDefault = ['clamav.onFailure', 'rspamd.onFailure', 'milter.onFailure', 'clamav.onOversize'];
+const strictByDefault = [
+  'clamav.onFailure',
+  'rspamd.onFailure',
+  'spamd.onFailure',
+  'milter.onFailure',
+  'clamav.onOversize',
+];
 
 export default [
   {
