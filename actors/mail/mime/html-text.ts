@@ -55,7 +55,7 @@ export const separating: ReadonlySet<string> = new Set(
   footer form h1 h2 h3 h4 h5 h6 header hgroup hr html iframe img input legend li listing main marquee menu nav ol optgroup option
   p plaintext pre section select summary table tbody td textarea tfoot th thead tr ul xmp`.split(/\s+/),
 );
-const hiddenEnds: ReadonlyMap<string, RegExp> = new Map([
+export const hiddenEnds: ReadonlyMap<string, RegExp> = new Map([
   ['<!--', /--!?>/g],
   ...[...invisible].map((name) => [name, new RegExp(`</${name}[^<>]*>?`, 'gi')] as const),
 ]);

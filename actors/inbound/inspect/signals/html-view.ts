@@ -3,7 +3,7 @@
  *
  * Only `style` attributes count. Text that a style sheet or its colour hides is taken as visible.
  */
-import { after, endOfTag, separating, withoutReferences } from '../../../mail/mime/html-text.ts';
+import { after, endOfTag, hiddenEnds, separating, withoutReferences } from '../../../mail/mime/html-text.ts';
 
 interface Anchor {
   readonly href: string;
@@ -31,9 +31,6 @@ const unclosedMax = 8;
 const outside: OpenElement = { name: '', isHidden: false, isTiny: false, isQuoted: false };
 
 const voidElements: ReadonlySet<string> = new Set('area base br col hr img input link meta source wbr'.split(' '));
-const rawTextEnds: ReadonlyMap<string, RegExp> = new Map(
-  ['script', 'style', 'title'].map((name) => [name, new RegExp(`</${name}[^<>]*>?`, 'gi')]),
-);
 const tagStart = /<(?:[!?]|\/?[a-z][a-z\d:-]*)/iy;
 const hidingStyle =
   /display: ?none|visibility: ?hidden|opacity: ?0(?![.\d])|(?:left|top|indent): ?-\d{4}|scale\(0\)|clip: ?rect\(0|clip-path: ?(?:inset\(100|circle\(0)/i;
@@ -76,7 +73,7 @@ export function viewHtml(html: string): HtmlView {
     const isEndTag = html[at + 1] === '/';
     const name = html.slice(at + (isEndTag ? 2 : 1), nameEnd).toLowerCase();
     const skippedTo =
-      name === '!' && html.startsWith('--', nameEnd) ? /--!?>/g : isEndTag ? undefined : rawTextEnds.get(name);
+      name === '!' && html.startsWith('--', nameEnd) ? /--!?>/g : isEndTag ? undefined : hiddenEnds.get(name);
     textFrom = skippedTo === undefined ? endOfTag(html, nameEnd) : after(html, skippedTo, nameEnd);
     if (skippedTo !== undefined || name === '!' || name === '?') continue;
 
