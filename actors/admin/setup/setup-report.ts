@@ -176,7 +176,7 @@ function nextSteps(facts: SetupFacts, command: Command): string[] {
     ...(facts.blockLists.some(({ failure }) => failure === null)
       ? []
       : [`To catch more spam, choose DNS block lists: ${command('spam lists')}`]),
-    `Train the spam classifier with sorted mail, and repeat with ham: ${command('spam train spam FILE')}`,
+    `Train the spam classifier once the mailboxes have sorted mail: ${command('spam train --from-mailboxes')}`,
     `To add a second and a third node, open the mesh port to them and run: ${command('token create')}`,
     url === null
       ? `Open the console with a one-time link: ${command('sign-in-link')}`

@@ -111,5 +111,5 @@ function describeStatus(status: Status): string {
 const classifierUntrained = () =>
   refused('classifierUntrained', {
     problem: `The spam classifier has fewer than ${samplesMin} messages of spam or of wanted mail that count for this recipient.`,
-    fix: 'run "ringpost spam train", or use --account for what one user has taught. "ringpost spam status" shows the counts.',
+    fix: 'run "ringpost spam train --from-mailboxes", or use --account for what one user has taught. "ringpost spam status" shows the counts.',
   });
