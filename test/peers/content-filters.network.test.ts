@@ -143,7 +143,7 @@ async function checkSpamd(node: RingpostNode, { directory }: Daemon): Promise<vo
   assert.doesNotMatch(await doctor(node), /filterUnavailable|spamd answers/);
   const submit = (text: string) => node.cli(['send', '--from', bob, '--to', bob, '--subject', 'Hello'], text);
   assert.equal((await submit('A grand prize')).status, 0);
-  assert.match((await submit('Please send the fee')).stderr.toString(), /rejected as spam/);
+  assert.match((await submit('Please send the fee')).stderr, /rejected as spam/);
 
   await imap('SELECT INBOX', `UID MOVE ${wanted.uid} Junk`);
   const hasLearned = (): boolean => readFileSync(join(directory, 'log'), 'utf8').includes('Tell: Setting local');
