@@ -11,9 +11,11 @@ import type { InspectedMail, Verdict } from '../../../../actors/inbound/inspect/
 import type { InspectorRow } from '../../../../actors/inbound/inspect/inspector-row.ts';
 import { inspectorTable } from '../../../../actors/inbound/inspect/inspector-table.ts';
 import { rspamdVerdict } from '../../../../actors/inbound/inspect/rspamd/rspamd-verdict.ts';
+import { spamdInspector } from '../../../../actors/inbound/inspect/spamd/spamd-inspector.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { silentLog } from '../../../support/bench-core.ts';
 import { operator } from '../../admin/access/access-world.ts';
+import { listen } from '../../inbound/inspect/scanners/scanner-world.ts';
 import { runPosts } from '../fan-out/run-posts.ts';
 import { FilterWorld, options } from '../filter/filter-world.ts';
 
@@ -21,6 +23,7 @@ const eve = 'eve@far.example';
 let world: FilterWorld;
 let edge: SmtpEdge;
 let serial = 0;
+let spamdAddress = '';
 
 const run = (line: string): Promise<any> => world.admin.json(line.split(' '));
 const traceOf = async (id: string): Promise<string> => (await world.admin.cli(['trace', id])).text;
@@ -36,6 +39,12 @@ const rowOf = (name: string, data: (mail: InspectedMail) => Verdict | null): Ins
   load: async () => ({ name, open: () => ({ data }) }),
 });
 
+const spamdRow: InspectorRow = {
+  isOn: () => true,
+  load: async (context) =>
+    spamdInspector({ ...context, setting: (key) => (key === 'spamd.address' ? spamdAddress : context.setting(key)) }),
+};
+
 const inspectors = [
   rowOf('authentication', ({ header: { subject, from } }) => ({
     kind: 'accept',
@@ -50,6 +59,7 @@ const inspectors = [
       true,
     );
   }),
+  spamdRow,
   rowOf('milter', ({ header }) => (header.subject === 'milter' ? { kind: 'junk' } : null)),
   inspectorTable().at(-1)!,
 ];
@@ -216,6 +226,16 @@ void test('an allowed sender follows the forward of the account, and passes spam
   await send([await group([await group([ann, bob])])], 'extreme');
   await send([await group([bob])], 'extreme', { code: 550 });
   assert.deepEqual([await placesOf(ann, bob), (await world.queued('away.example')).length], [['', 'Junk'], 2]);
+});
+
+void test("an allow entry overrides spamd's mark for its owner, unless the author is forged", async (t) => {
+  const answer = 'SPAMD/1.1 0 EX_OK\r\nSpam: True ; 9.0 / 5.0\r\n\r\n';
+  spamdAddress = await listen(t, (socket) => socket.once('data', () => socket.end(answer)));
+  t.after(() => (spamdAddress = ''));
+  const users = [await userWith('allow'), await world.account()];
+
+  for (const finding of ['clean', 'forged'] as const) await send(users, finding);
+  assert.deepEqual(await placesOf(...users), ['INBOX,Junk', 'Junk,Junk']);
 });
 
 void test('the quarantine takes neither allowed nor blocked spam, and a later block stops the forward of a release', async (t) => {

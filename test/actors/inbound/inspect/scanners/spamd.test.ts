@@ -6,8 +6,12 @@ import fc from 'fast-check';
 import type { InspectedMail } from '../../../../../actors/inbound/inspect/inspector.ts';
 import { findLocalFilters } from '../../../../../actors/inbound/inspect/scanners/discovery.ts';
 import { probeFilters } from '../../../../../actors/inbound/inspect/scanners/probes.ts';
+import { ScannerError } from '../../../../../actors/inbound/inspect/scanners/scanner-error.ts';
+import { scanWithSpamd } from '../../../../../actors/inbound/inspect/spamd/spamd-client.ts';
 import { spamdInspector } from '../../../../../actors/inbound/inspect/spamd/spamd-inspector.ts';
+import { refused } from '../../../../../runtime/base/errors.ts';
 import { LoopClock } from '../../../../support/fake-clock.ts';
+import { adminWorld } from '../../../admin/admin-world.ts';
 import { listen, outcomeOf, recipient, scannerWorld, unavailable } from './scanner-world.ts';
 
 const ok = 'SPAMD/1.1 0 EX_OK\r\n';
@@ -79,6 +83,47 @@ void test('an invalid answer of spamd defers, and the trace has the cause', asyn
     assert.equal(outcomeOf(assessment), unavailable);
     assert.match(assessment.reasons[0]!.detail!, cause);
   }
+});
+
+void test('a corrupt answer gives finite figures and printable text, or a ScannerError', async (t) => {
+  const { peer, address } = await spamdWorld(t);
+  const intact = answerOf('True ; 16.0 / 8.0');
+  const noise = fc.string({ unit: fc.constantFrom(...'09-.e:;/ \r\n\0é'.split('')), maxLength: 4 });
+
+  const property = fc.asyncProperty(fc.nat(intact.length), fc.nat(3), noise, async (at, removed, inserted) => {
+    peer.answer = intact.slice(0, at) + inserted + intact.slice(at + removed);
+    const text = await scanWithSpamd(address, Buffer.from('a'), t.signal).then(
+      ({ isSpam, score, threshold, rules }) => {
+        assert.ok(isSpam && Number.isFinite(score + threshold));
+        return rules;
+      },
+      (error: unknown) => {
+        assert.ok(error instanceof ScannerError);
+        return error.message;
+      },
+    );
+    assert.match(text, /^[ -~]*$/);
+  });
+  await fc.assert(property, { seed: 783, numRuns: 200 });
+});
+
+void test('with spamd.onFailure=accept, a failure is recorded and the message passes', async (t) => {
+  const address = await listen(t, (socket) => socket.end());
+  const assessment = await scannerWorld(t, { 'spamd.address': address, 'spamd.onFailure': 'accept' }).send();
+
+  assert.deepEqual([outcomeOf(assessment), assessment.reasons[0]?.result], ['accept', 'error']);
+});
+
+void test('spamd cannot be turned on while an older node would skip it', async (t) => {
+  const { address } = await spamdWorld(t);
+  const world = await adminWorld({
+    requireFeature(level) {
+      if (level === '0.3.0') throw refused('featureOff', 'A node is older.');
+    },
+  });
+  t.after(() => world.stop());
+
+  await assert.rejects(world.json(['set', 'spamd.address', address]), /A node is older/);
 });
 
 void test('spamd does not get the mail of an allowed sender', async (t) => {
