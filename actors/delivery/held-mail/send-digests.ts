@@ -61,17 +61,17 @@ async function sendDigest(
   const { activeBlocks, withoutBlockedAuthors } = await import('../filter/own-blocks.ts');
   const blocks = await activeBlocks({ core, clock, options: { principal } }, mailboxId);
   const found = await Promise.all(ids.map((id) => core.query(partition, { kind: 'find', id }, { principal })));
-  const waiting = withoutBlockedAuthors(
-    blocks,
-    found.flatMap((each) => (each?.outcome === null ? [each] : [])),
-  );
+  const undecided = found.flatMap((each) => (each?.outcome === null ? [each] : []));
+  const waiting = withoutBlockedAuthors(blocks, undecided);
+  // The authors of these are unknown, so they are reported even if all listed ones are blocked.
+  const unlisted = count - ids.length;
   const account = await accountOfMailbox(context, mailboxId);
-  if (waiting.length === 0 || account === null) return null;
+  if (undecided.length === 0 || waiting.length + unlisted === 0 || account === null) return null;
 
   const { address, enabled } = account;
-  const unlisted = count - ids.length;
   const counted = formatPlural(waiting.length + unlisted, 'new message');
-  const expiresMs = Math.min(...waiting.map(({ keptSinceMs }) => keptSinceMs)) + wording.keepMs;
+  const dated = waiting.length > 0 ? waiting : undecided;
+  const expiresMs = Math.min(...dated.map(({ keptSinceMs }) => keptSinceMs)) + wording.keepMs;
   const forOperator = `An operator can release them at ${pageOf(wording, '/console/quarantine')}`;
   const summary = (step: string): string[] => [
     `Some messages to ${address} look like spam, so they were not delivered. Their senders may be forged.`,

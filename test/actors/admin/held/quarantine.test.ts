@@ -158,6 +158,15 @@ void test('a digest comes once although its node fails, has only what is new, an
   assert.equal(next.due.find((each) => each.mailboxId === mailboxId)?.count, 3);
 });
 
+void test('a blocked sender who fills a digest does not hide that older messages wait', async () => {
+  const { mailboxId, call, spam, folders } = await user();
+  await Promise.all(Array.from({ length: 51 }, (_, at) => spam(`Offer ${at}`)));
+  await call('block-set', { sender: 'far.example', isBlocked: true });
+
+  await tendHeldMail(world.admin.context, heldMailOf(mailboxId));
+  assert.deepEqual(await folders(), ['INBOX']);
+});
+
 void test('the page and the digest leave out a sender who was blocked later, until the block is removed', async () => {
   const { mailboxId, call, spam, folders } = await user();
   await spam();
