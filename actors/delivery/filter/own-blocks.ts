@@ -2,7 +2,7 @@
  * Applies the blocked senders of a user where the Sieve script `blocked-senders` cannot: before a forward, in the quarantine, and to an
  * author whom a list or a subaddress hides. A block counts while the active script is that script or includes it.
  */
-import { fallback } from '../../../runtime/base/errors.ts';
+import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { mailboxesBehind } from '../../inbound/inspect/assessment.ts';
 import { parseSender } from '../../mail/address.ts';
@@ -39,12 +39,16 @@ export async function storedBlocks({ core, options }: Asker, mailboxId: string):
   return (stored && blockedOfScript(stored.source)) ?? [];
 }
 
+/** Returns none if the scripts are permanently unreadable: that must not stop the mail of all other senders. */
 export async function activeBlocks(asker: Asker, mailboxId: string): Promise<readonly string[]> {
   const { core, clock, options } = asker;
-  const filter = await loadFilter({ core, options, pacer: new Pacer(clock) }, mailboxId).catch(
-    fallback(null, 'noSuchMailbox'),
-  );
-  return filter !== null && appliesBlocks(filter) ? await storedBlocks(asker, mailboxId) : [];
+  try {
+    const filter = await loadFilter({ core, options, pacer: new Pacer(clock) }, mailboxId);
+    return appliesBlocks(filter) ? await storedBlocks(asker, mailboxId) : [];
+  } catch (error) {
+    if (error instanceof OperationError && !error.data.transient) return [];
+    throw error;
+  }
 }
 
 /** Returns the entry that covers an address. */
@@ -111,7 +115,7 @@ export async function withoutBlockedForwards<Target extends Destinations & { rea
   target: Target,
 ): Promise<Target> {
   if (!mayBlockForward(target) || !target.normalised.includes('@')) return target;
-  const filtered = mailboxesBehind(target).filter((id) => target.filteredMailboxIds?.includes(id));
+  const filtered = mailboxesBehind(target).filter((id) => target.filteredForwarders?.includes(id));
   const blocking = await mailboxesBlocking(asker, bytes, filtered);
   if (blocking.size === 0) return target;
 

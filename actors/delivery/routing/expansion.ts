@@ -33,6 +33,7 @@ interface Gathered {
   readonly seen: Set<string>;
   readonly mailboxIds: Set<string>;
   readonly filtered: Set<string>;
+  readonly filteredForwarders: Set<string>;
   readonly groupMailboxes: GroupMailbox[];
   /** The address through which each mailbox was first reached. */
   readonly mailboxAddresses: Map<string, string>;
@@ -89,6 +90,7 @@ export function startExpansion(first: Address, isOwnership: boolean, unforwarded
     seen: new Set([first.normalised]),
     mailboxIds: new Set(),
     filtered: new Set(),
+    filteredForwarders: new Set(),
     groupMailboxes: [],
     mailboxAddresses: new Map(),
     ends: new Map(),
@@ -219,6 +221,7 @@ export function members(
   // An account's forward does not let its targets send as the account. A relay host applies its own forward.
   const stored = target.type === 'mailbox' && !isOwnership && relayAs === undefined ? target.forward : undefined;
   const forward = stored?.isPaused || gathered.unforwarded?.has(mailboxId ?? '') ? undefined : stored;
+  if (mailboxId !== null && isFiltered === true && forward) gathered.filteredForwarders.add(mailboxId);
   if (relayAs !== undefined && !isOwnership) addRelayed(gathered, key, relayAs, reachedBy, mailboxId);
   else if (mailboxId !== null && forward?.keepsCopy === false) gathered.bypassed.set(key, { mailboxId, full });
   else if (mailboxId !== null) addMailbox(gathered, mailboxId, full);

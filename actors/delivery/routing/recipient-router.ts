@@ -48,6 +48,8 @@ export interface Destinations {
   readonly bypassedMailboxIds?: readonly string[];
   /** The mailboxes that have a Sieve script or a vacation notice. Absent if there is none. */
   readonly filteredMailboxIds?: readonly string[];
+  /** The filtered mailboxes whose accounts forward. Absent if there is none. */
+  readonly filteredForwarders?: readonly string[];
   /** The address of each mailbox that it reaches in another domain, whose rules then apply too. Absent if there is none. */
   readonly crossings?: Readonly<Record<string, string>>;
   /** All aliases and forwards on the way. Absent unless one may be in another domain, whose rules then apply too. */
@@ -60,8 +62,7 @@ export const destinationCount = ({ mailboxIds, remote, groups }: Destinations): 
   mailboxIds.length + remote.length + (groups?.length ?? 0);
 
 /** Returns false if no account behind the address can have both blocked senders and a forward. */
-export const mayBlockForward = (target: Destinations): boolean =>
-  target.filteredMailboxIds !== undefined && destinationCount(target) + (target.bypassedMailboxIds?.length ?? 0) > 1;
+export const mayBlockForward = (target: Destinations): boolean => target.filteredForwarders !== undefined;
 
 export type RouteRefusal = 'unknownUser' | 'full' | 'aliasLoops' | 'aliasTooWide';
 
@@ -328,6 +329,7 @@ export class RecipientRouter {
       remote: [...remote.values()],
       ...bypassed,
       ...filtered,
+      ...(gathered.filteredForwarders.size > 0 && { filteredForwarders: [...gathered.filteredForwarders] }),
       ...posted,
       ...(gathered.groupMailboxes.length > 0 && { groupMailboxes: gathered.groupMailboxes }),
       ...(links && { links }),

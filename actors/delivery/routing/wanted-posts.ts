@@ -3,7 +3,9 @@ import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type Assessment, allowableAuthor } from '../../inbound/inspect/assessment.ts';
-import { mailboxesWanting } from '../../inbound/inspect/lists/own-allows.ts';
+import { ListCopy } from '../../inbound/inspect/lists/list-copy.ts';
+import { isWanting, standingsOf } from '../../inbound/inspect/lists/own-allows.ts';
+import { spamDeferral } from '../../inbound/inspect/spam-decision.ts';
 import { postedGroupIds } from '../../mail/post.ts';
 import { MemberWalk } from './member-walk.ts';
 import type { Destinations } from './recipient-router.ts';
@@ -17,6 +19,9 @@ export async function unlessMemberWants(
   refusal: Assessment,
   recipients: readonly Destinations[],
 ): Promise<Assessment> {
+  // A filter can report a virus and still let the message pass.
+  if (refusal.reasons.some(({ result }) => result === 'virus')) return refusal;
+
   const accepted: Assessment = { ...refusal, objection: null, verdict: 'junk', junk: refusal.junk ?? 'score' };
   const author = allowableAuthor(accepted);
   if (author === null) return refusal;
@@ -34,6 +39,9 @@ export async function unlessMemberWants(
     if (end !== 'complete') break;
   }
 
-  const wanting = await mailboxesWanting(asker, author, mailboxIds.slice(0, membersMax));
-  return wanting.length === 0 ? refusal : accepted;
+  const { core, clock } = asker;
+  const lists = ListCopy.of(core, clock);
+  const standings = await standingsOf({ core, clock, lists }, author, mailboxIds.slice(0, membersMax));
+  if (standings.some(isWanting)) return accepted;
+  return standings.includes('unavailable') ? { ...refusal, objection: spamDeferral, verdict: 'tryLater' } : refusal;
 }

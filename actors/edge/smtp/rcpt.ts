@@ -240,6 +240,7 @@ function take(
     filteredMailboxIds,
     ...mark,
     ...posted,
+    ...(!isElsewhere && route.filteredForwarders && { filteredForwarders: route.filteredForwarders }),
     ...(!isElsewhere && route.groupMailboxes && { groupMailboxes: route.groupMailboxes }),
     ...(!isElsewhere && route.crossings && { crossings: route.crossings }),
     ...(!isElsewhere && route.links && { links: route.links }),

@@ -1,6 +1,13 @@
 /** Turns the spam score of a message into a verdict and a header field. */
 import { type Assessment, mailboxesBehind, withVerdict } from './assessment.ts';
-import type { InspectedRecipient } from './inspector.ts';
+import type { InspectedRecipient, Objection } from './inspector.ts';
+
+/** Replaces the refusal for a score while it is unknown whether a recipient wants the message. */
+export const spamDeferral = {
+  kind: 'tryLater',
+  enhanced: '4.7.1',
+  text: 'The spam check could not be completed, try again later',
+} as const satisfies Objection;
 
 export interface SpamThresholds {
   readonly junkScore: number;
@@ -30,6 +37,8 @@ export function withSpamDecision(
   if (!isSpam) return withVerdict(assessment, 'score', { kind: 'accept', headerLines }, isEnforced);
   // One reply covers all recipients, so a message that one of them wants is accepted.
   if (rejectScore !== null && score >= rejectScore && wantedBy.length === 0) {
+    if (!isFinal && reasons.some(({ check, result }) => check === 'correspondent' && result === 'unavailable'))
+      return withVerdict(assessment, 'score', { ...spamDeferral, headerLines }, isEnforced);
     const text = 'Message rejected as spam';
     return withVerdict(assessment, 'score', { kind: 'refuse', enhanced: '5.7.1', text, headerLines }, isEnforced);
   }

@@ -21,7 +21,7 @@ const mailboxesAtOnce = 100;
 /** No look-up starts after this time, so that unavailable shards do not defer a message to many mailboxes. */
 const lookUpMsMax = 5_000;
 
-const isWanting = (standing: Standing | undefined): boolean => standing === 'allowed' || standing === 'known';
+export const isWanting = (standing: Standing | undefined): boolean => standing === 'allowed' || standing === 'known';
 
 /** The list of one user must not delay the mail of the others. */
 function nullIfUnreadable(error: unknown): null {
@@ -29,7 +29,7 @@ function nullIfUnreadable(error: unknown): null {
   throw error;
 }
 
-async function standingsOf(
+export async function standingsOf(
   { core, clock, lists }: Asker,
   author: string,
   mailboxIds: readonly string[],

@@ -1,7 +1,7 @@
 /** A user's own block and allow entries on each way to the mailbox, through the SMTP listener and the real actors. */
 // Tier: heavy
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, before, type TestContext, test } from 'node:test';
 import { invoke } from '../../../../actors/admin/access/invoke.ts';
 import { reasonWords } from '../../../../actors/admin/status/reason-words.ts';
 import { traceAdmin } from '../../../../actors/admin/status/trace.ts';
@@ -12,8 +12,11 @@ import type { InspectorRow } from '../../../../actors/inbound/inspect/inspector-
 import { inspectorTable } from '../../../../actors/inbound/inspect/inspector-table.ts';
 import { rspamdVerdict } from '../../../../actors/inbound/inspect/rspamd/rspamd-verdict.ts';
 import { spamdInspector } from '../../../../actors/inbound/inspect/spamd/spamd-inspector.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
+import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { silentLog } from '../../../support/bench-core.ts';
+import { onlyInLongRun } from '../../../support/long-run.ts';
 import { operator } from '../../admin/access/access-world.ts';
 import { listen } from '../../inbound/inspect/scanners/scanner-world.ts';
 import { runPosts } from '../fan-out/run-posts.ts';
@@ -31,8 +34,8 @@ const placesOf = (...all: string[]): Promise<string[]> =>
   Promise.all(all.map(async (each) => (await world.places(each)).join()));
 
 /** The subject of a message says what the checks find. */
-type Finding = 'clean' | 'spam' | 'extreme' | 'forged' | 'marked' | 'virus' | 'milter';
-const scores: Readonly<Record<string, number>> = { spam: 7, forged: 7, extreme: 30 };
+type Finding = 'clean' | 'spam' | 'extreme' | 'forged' | 'marked' | 'virus' | 'milter' | 'infected';
+const scores: Readonly<Record<string, number>> = { spam: 7, forged: 7, extreme: 30, infected: 30 };
 
 const rowOf = (name: string, data: (mail: InspectedMail) => Verdict | null): InspectorRow => ({
   isOn: () => true,
@@ -54,7 +57,7 @@ const inspectors = [
   rowOf('rspamd', ({ header: { subject }, bytes }) => {
     const action = subject === 'marked' || subject === 'virus' ? 'add header' : 'no action';
     return rspamdVerdict(
-      JSON.stringify({ action, symbols: subject === 'virus' ? { CLAM_VIRUS: {} } : {} }),
+      JSON.stringify({ action, symbols: subject === 'virus' || subject === 'infected' ? { CLAM_VIRUS: {} } : {} }),
       bytes,
       true,
     );
@@ -108,7 +111,7 @@ async function send(to: readonly string[], finding: Finding, { from = eve, code 
   await client.quit();
   assert.equal(reply.code, code, reply.text);
   await settle();
-  return /[0-9a-z]{26}/.exec(reply.text)![0];
+  return /[0-9a-z]{26}/.exec(reply.text)?.[0] ?? '';
 }
 
 async function userWith(list: 'block' | 'allow'): Promise<string> {
@@ -151,8 +154,12 @@ const ways: Readonly<Record<string, (users: string[]) => Promise<string[]>>> = {
   ],
 };
 
+/** Each of these has code of its own. The other ways are variations. */
+const mainWays = ['mixed recipients', 'a list that replaces From', "a rule's redirect", "a colleague's redirect"];
+const tierOf = (way: string) => (mainWays.includes(way) ? {} : onlyInLongRun);
+
 for (const [name, way] of Object.entries(ways)) {
-  void test(`through ${name}, each entry counts for its owner alone`, async () => {
+  void test(`through ${name}, each entry counts for its owner alone`, tierOf(name), async () => {
     const users = [await userWith('allow'), await userWith('block'), await world.account()];
     const to = await way(users);
 
@@ -169,7 +176,7 @@ for (const [name, way] of Object.entries(ways)) {
     assert.deepEqual(await placesOf(users[0]!), ['INBOX,INBOX,INBOX,Junk,Junk,Junk']);
   });
 
-  void test(`through ${name}, an account does not forward a blocked sender`, async () => {
+  void test(`through ${name}, an account does not forward a blocked sender`, tierOf(name), async () => {
     const users = [await userWith('block'), await world.account()];
     const home = `home${++serial}.example`;
     for (const [at, user] of users.entries()) await run(`account set ${user} --forward u${at}@${home}`);
@@ -195,7 +202,7 @@ const uncheckedWays: Readonly<Record<string, (to: string) => Promise<unknown>>> 
 };
 
 for (const [name, way] of Object.entries(uncheckedWays)) {
-  void test(`after ${name}, only a blocked sender is in Junk, and is not forwarded`, async () => {
+  void test(`after ${name}, only a blocked sender is in Junk, and is not forwarded`, tierOf(name), async () => {
     const users = [await userWith('allow'), await userWith('block'), await world.account()];
     await run(`account set ${users[1]} --forward ${users[2]}`);
 
@@ -251,6 +258,56 @@ void test('the quarantine takes neither allowed nor blocked spam, and a later bl
   await settle();
   await send(users, 'virus');
   assert.deepEqual([await placesOf(...users), await world.queued('later.example')], [['INBOX', 'Junk', 'Junk'], []]);
+});
+
+/** Calls `onQuery` before each query of this kind. An error that it returns fails the query. */
+function intercept(
+  t: TestContext,
+  actor: { readonly kind: string },
+  kind: string,
+  onQuery: () => Error | undefined,
+): void {
+  const { core } = world.admin.context;
+  const query: (...args: any[]) => Promise<unknown> = core.query.bind(core);
+  t.mock.method(core, 'query', (...args: any[]) => {
+    const error = args[0].kind === actor.kind && args[1].kind === kind ? onQuery() : undefined;
+    return error === undefined ? query(...args) : Promise.reject(error);
+  });
+}
+
+void test('an alias without a forward queries each filter once', async (t) => {
+  const to = await alias([await userWith('block'), await world.account('keep;')]);
+  let count = 0;
+  intercept(t, mailboxes, 'filter', () => void count++);
+
+  await send([to], 'clean');
+  assert.equal(count, 2);
+});
+
+void test('unreadable blocks defer a forward during an outage, and otherwise let it pass', async (t) => {
+  const ann = await userWith('block');
+  await run(`account set ${ann} --forward ann@unread.example`);
+  let error = tryLater('testDied', 'no leader');
+  intercept(t, mailboxes, 'filter', () => error);
+  await send([ann], 'clean', { from: 'friend@far.example', code: 451 });
+
+  error = refused('testDied', 'a corrupt row');
+  await send([ann], 'clean', { from: 'friend@far.example' });
+  assert.deepEqual(await world.queued('unread.example'), ['ann@unread.example']);
+});
+
+void test('unreadable correspondents turn the refusal for a score into a deferral', async (t) => {
+  const ann = await world.account();
+  const team = await group([ann]);
+  intercept(t, correspondents, 'has', () => tryLater('testDied', 'no leader'));
+
+  for (const to of [ann, team]) await send([to], 'extreme', { code: 451 });
+  await send([ann], 'spam');
+  assert.deepEqual(await placesOf(ann), ['Junk']);
+});
+
+void test("a member's entry does not lift the refusal of a virus that a filter only reports", async () => {
+  await send([await group([await userWith('allow')])], 'infected', { code: 550 });
 });
 
 void test('the trace says why an entry did not count', async () => {
