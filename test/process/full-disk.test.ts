@@ -148,6 +148,9 @@ void test('full disk: mail can be deleted, and its purge makes room for more', r
   const bob = 'bob@example.org';
   await addAccount(node, bob);
   const { accepted } = await fill(node, bob);
+  const recall = ['mailbox', 'recall', '<1@client.example>'];
+  match(String((await node.cli(recall)).stdout), /Recalled 1 copy/);
+  match(String((await node.cli([...recall, '--undo'])).stdout), /Put 1 copy back/);
   const imap = new ImapClient(imapPort);
   await imap.until(/\* OK/);
   await imap.startTls();

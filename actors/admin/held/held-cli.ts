@@ -1,5 +1,5 @@
 /** `ringpost held …` for the posts that wait for a moderator, and `ringpost quarantine …`. */
-import { refused } from '../../../runtime/base/errors.ts';
+import { fallback, refused } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -7,6 +7,7 @@ import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/unit
 import type { Decision, HeldOutcome, HeldPosition, QuarantineCause } from '../../delivery/held-mail/protocol.ts';
 import { postReasons } from '../../mail/post-events.ts';
 import { withNotes } from '../life-cycle/walk.ts';
+import { recallList } from '../recall/recall-admin.ts';
 import {
   decidedAtOnce,
   heldList,
@@ -110,8 +111,8 @@ const quarantineRows: readonly CliRow[] = [
       'ringpost quarantine list --address ann@example.org --subjects',
     ],
     needs: 'node',
-    run: (cli, input) =>
-      cli.printList<HeldListRow>({
+    async run(cli, input) {
+      await cli.printList<HeldListRow>({
         rows: allHeld(cli, input, { quarantine: true, reason: input.option('reason') as ListArgs['reason'] }),
         columns: [
           { title: 'ID', cell: (row) => row.id },
@@ -123,7 +124,9 @@ const quarantineRows: readonly CliRow[] = [
           ...(input.flag('subjects') ? [{ title: 'SUBJECT', cell: (row: HeldListRow) => row.subject ?? '' }] : []),
         ],
         empty: input.flag('deleted') ? noneDeleted : 'No messages are in quarantine.',
-      }),
+      });
+      if (!cli.isJson) await noteRecalls(cli);
+    },
   },
   {
     name: 'quarantine show',
@@ -168,6 +171,13 @@ const quarantineRows: readonly CliRow[] = [
       decideAll(cli, input, 'rejected', (ids) => cli.node.call(heldReject, { ids, note: input.option('note') })),
   },
 ];
+
+async function noteRecalls(cli: Cli): Promise<void> {
+  // A node of an earlier release does not have the endpoint.
+  const count = (await cli.node.call(recallList, {}).catch(fallback(null)))?.rows.length ?? 0;
+  if (count > 0)
+    cli.note(`Not listed: ${formatPlural(count, 'recalled message')}. See "ringpost quarantine recalled".`);
+}
 
 function deletedRows(word: 'held' | 'quarantine'): CliRow[] {
   const quarantine = word === 'quarantine';

@@ -111,7 +111,7 @@ const commands: CommandTable<Turn, HeldMailCommand, HeldMailAnswers> = {
 
   purge(turn, { id }) {
     const row = turn.get<HeldRow>(heldKey(id));
-    if (row?.message.deleted === undefined) return false;
+    if (row?.message.deleted === undefined || row.message.recall !== undefined) return false;
     erase(turn, row);
     return true;
   },

@@ -35,6 +35,7 @@ type Copy = { readonly message: MessageRow } & (
 );
 
 const rowsPerPage = 100;
+const recallReason = 'recalled';
 
 /** Also finds a removed mailbox while its account can be undeleted. */
 function headOf(view: View): HeadRow | undefined {
@@ -114,7 +115,7 @@ function take(turn: Turn, copy: Copy, { mailId, isOfServer, minimumMs }: Command
   if (copy.kept === null) {
     const box = new OpenMailbox(turn, headOf(turn)!);
     const folder = box.folderOrRemains(copy.folderId)!;
-    const terms = { reason: 'recalled', minimumMs, recall: { isOfServer, wasDeleted: folder.row.isGone } };
+    const terms = { reason: recallReason, minimumMs, recall: { isOfServer, wasDeleted: folder.row.isGone } };
     removeAndKeep(box, folder, folderFacts(turn, folder.id).folderName, copy.uid, copy.message, terms);
     box.save();
   } else {
@@ -138,7 +139,9 @@ function giveBack(turn: Turn, id: KeptId, kept: KeptRow, isOfServer: boolean): v
   if (mark === undefined || (mark.isOfServer && !isOfServer)) return;
 
   if (mark.wasDeleted) {
-    turn.put(keptKey(id), deleted satisfies KeptRow);
+    // A copy that was taken while its folder was being deleted has the terms of the recall.
+    const { reason, minimumMs: _minimum, ...withoutTerms } = deleted;
+    turn.put(keptKey(id), (reason === recallReason ? withoutTerms : deleted) satisfies KeptRow);
     turn.delete(recalledKey(kept.message.mailId, id));
   } else bringBack(new OpenMailbox(turn, headOf(turn)!), id, kept, null);
   record(turn, 'recallUndone', kept.message);

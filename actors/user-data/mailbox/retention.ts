@@ -40,7 +40,7 @@ import {
   sizeOf,
 } from './rows.ts';
 import { isFuture, nextCheckMs, skewMsMax } from '../../../runtime/base/time-range.ts';
-import { dayMs } from '../../../runtime/base/durations.ts';
+import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
@@ -49,6 +49,8 @@ const boundPeriodMs = 30 * dayMs;
 /** A POP3 client passes many times a small quota through its mailbox. A multiple below the default is taken literally. */
 const boundFloor = { bytes: 5 * 2 ** 30, quotasMin: 10 };
 const openDraftsMax = 3;
+/** Behind more recalled copies than this, deleted mail can expire late. */
+const recalledSkippedMax = 400;
 
 /** Takes the place of the quota in the bounds of a mailbox that has none. */
 export const assumedQuotaBytes = 10 * 2 ** 30;
@@ -150,26 +152,44 @@ export function setRetention(turn: Turn, { keepMs }: Command<'setRetention'>): R
 export function expireKept(turn: Turn): void {
   const box = findMailbox(turn);
   if (box === null) return;
-  const { keepDeletedMs = 0, keptUntilMs = 0 } = box.head;
+  const { keptUntilMs = 0 } = box.head;
   // A time that is further ahead comes from a wrong clock.
   if (keptUntilMs > turn.earliestMs && keptUntilMs < turn.latestMs + boundPeriodMs)
     return turn.setTimer(retentionTimer, nextCheckMs(turn, keptUntilMs));
-  const oldest = turn.range<KeptRow>({ prefix: ['k'], limit: rowsRemovedPerTurnMax });
-  let nextMs = oldest.length === rowsRemovedPerTurnMax ? turn.nowMs : null;
-  for (const [removed, { key, value }] of oldest.entries()) {
-    const id = keptIdOf(key);
-    const dueMs = id[0] + Math.max(keepDeletedMs, value.minimumMs ?? 0);
-    if (dueMs > turn.earliestMs) {
-      nextMs = Math.min(nextCheckMs(turn, dueMs), expireAhead(box, rowsRemovedPerTurnMax - removed));
-      break;
-    }
-    removeKept(box, id, value);
-  }
+
+  let nextMs = expireOldest(box);
   if (forgetFolders(turn)) nextMs = turn.nowMs;
   box.head.hasKept = nextMs !== null;
   if (nextMs === null) delete box.head.keptAhead;
   if (nextMs !== null) turn.setTimer(retentionTimer, nextMs);
   box.save();
+}
+
+/** Passes over recalled copies, which can outlast later mail. Returns when to check again, or null if nothing is left. */
+function expireOldest(box: OpenMailbox): number | null {
+  const { turn } = box;
+  const { keepDeletedMs = 0 } = box.head;
+  const limit = rowsRemovedPerTurnMax + turn.range({ prefix: ['rl'], limit: recalledSkippedMax }).length;
+  const oldest = turn.range<KeptRow>({ prefix: ['k'], limit });
+
+  let removed = 0;
+  let nextMs = Number.POSITIVE_INFINITY;
+  for (const { key, value } of oldest) {
+    const id = keptIdOf(key);
+    const dueMs = id[0] + Math.max(keepDeletedMs, value.minimumMs ?? 0);
+    if (dueMs <= turn.earliestMs) {
+      removeKept(box, id, value);
+      if (++removed === rowsRemovedPerTurnMax) return turn.nowMs;
+      continue;
+    }
+
+    nextMs = Math.min(nextMs, nextCheckMs(turn, dueMs));
+    if (value.recall === undefined) break;
+
+    // A later deletion does not set the timer.
+    nextMs = Math.min(nextMs, turn.nowMs + Math.max(hourMs, keepDeletedMs || dayMs));
+  }
+  return removed === oldest.length ? null : Math.min(nextMs, expireAhead(box, rowsRemovedPerTurnMax - removed));
 }
 
 /**
@@ -189,11 +209,15 @@ function expireAhead(box: OpenMailbox, limit: number): number {
   const dueMs = head.keptAhead.seenMs + Math.max(keepDeletedMs, newest!.value.minimumMs ?? 0);
   if (dueMs > turn.earliestMs) return nextCheckMs(turn, dueMs);
   const rows = turn.range<KeptRow>({ prefix: ['k'], from: ['k', turn.latestMs + skewMsMax], limit });
-  for (const { key, value } of rows) removeKept(box, keptIdOf(key), value);
+  for (const { key, value } of rows) {
+    const minimumEndMs = head.keptAhead.seenMs + (value.minimumMs ?? 0);
+    if (minimumEndMs > turn.earliestMs) return nextCheckMs(turn, minimumEndMs);
+    removeKept(box, keptIdOf(key), value);
+  }
   return turn.nowMs;
 }
 
-/** Removes all kept messages now, in a chain of turns. */
+/** Removes the kept messages now, in a chain of turns. Recalled copies stay, because an undo needs them. */
 export function purgeKept(
   turn: Turn,
   { progress }: Command<'purgeKept'>,
@@ -204,6 +228,7 @@ export function purgeKept(
   const from: { readonly from?: Key } = progress === undefined ? {} : { from: keptKey(progress.after) };
   const rows = turn.range<KeptRow>({ prefix: ['k'], ...from, limit: rowsRemovedPerTurnMax });
   for (const { key, value } of rows) {
+    if (value.recall !== undefined) continue;
     removeKept(box, keptIdOf(key), value);
     messages++;
     sizeBytes += sizeOf(value.message);
@@ -220,8 +245,10 @@ export function purgeKept(
 
 export function keptTotals(view: View, { limit }: { readonly limit: number }): MailboxAnswers['keptTotals'] {
   const rows = view.range<KeptRow>({ prefix: ['k'], limit: rowsAsked(limit) });
-  const readBytes = rows.reduce((sum, { value }) => sum + sizeOf(value.message), 0);
   const isLowerBound = rows.length === rowsAsked(limit);
+  // A full page counts completely, so that recalled copies cannot hide the deleted mail behind them.
+  const counted = isLowerBound ? rows : rows.filter(({ value }) => value.recall === undefined);
+  const readBytes = counted.reduce((sum, { value }) => sum + sizeOf(value.message), 0);
   const { keptBytes = 0, discardedBytes = 0 } = (isLowerBound ? view.get<HeadRow>(headKey) : undefined) ?? {};
-  return { messages: rows.length, sizeBytes: Math.max(readBytes, keptBytes + discardedBytes), isLowerBound };
+  return { messages: counted.length, sizeBytes: Math.max(readBytes, keptBytes + discardedBytes), isLowerBound };
 }

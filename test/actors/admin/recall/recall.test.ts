@@ -14,6 +14,7 @@ import { submit } from '../../../../actors/delivery/routing/submit.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
+import { onlyInLongRun } from '../../../support/long-run.ts';
 import { runPosts } from '../../delivery/fan-out/run-posts.ts';
 import { operator } from '../access/access-world.ts';
 import { quarantineMail } from '../held/quarantine-mail.ts';
@@ -106,6 +107,8 @@ void test('it takes the copies of every way, and the undo returns each once, ove
   for (const address of people) assert.deepEqual(await office.subjects(address), []);
   assert.notDeepEqual(await office.subjects(journal), []);
   assert.match(await office.run(`mailbox recall ${id}`), /No copy was recalled/);
+  assert.match((await office.world.cli(['quarantine', 'list'])).err, /1 recalled message.*quarantine recalled/);
+  await office.run('mailbox purge-deleted --all');
   assert.match(await office.run('audit'), new RegExp(`mailbox.recall .*${id}`));
   assert.match(await office.run(`trace ${id}`), /taken from cy@example.org into the quarantine/);
 
@@ -153,7 +156,7 @@ void test('no recovery brings back a recalled copy, whether it was stored, delet
   assert.deepEqual(await office.subjects(bob), ['Phish']);
 });
 
-void test('waiting copies leave the digests and cannot be released, until the undo', async (t) => {
+void test('waiting copies leave the digests and cannot be released, until the undo', onlyInLongRun, async (t) => {
   const office = await open(
     t,
     `group create ${team} ${bob} --posting members --others moderate`,
@@ -180,7 +183,7 @@ void test('waiting copies leave the digests and cannot be released, until the un
   assert.deepEqual(await office.subjects(bob), ['Offer', 'Phish']);
 });
 
-void test('a post that is still on its way is reported, and a repetition takes it', async (t) => {
+void test('a post that is still on its way is reported, and a repetition takes it', onlyInLongRun, async (t) => {
   const office = await open(t, `group create ${team} ${bob} --posting anyone`);
   const id = await office.mail([team]);
 
@@ -190,7 +193,7 @@ void test('a post that is still on its way is reported, and a repetition takes i
   assert.deepEqual(await office.subjects(bob), []);
 });
 
-void test('a failure after any write loses nothing, and a repetition finishes', async (t) => {
+void test('a failure after any write loses nothing, and a repetition finishes', onlyInLongRun, async (t) => {
   const office = await open(t);
   const { core } = office.context;
   const id = await office.mail([ann, bob]);
@@ -257,51 +260,59 @@ void test('a domain admin reaches only own accounts, reads no content, and canno
   assert.deepEqual(await office.subjects(ann), []);
 });
 
-void test('a copy stays with its account through a rename and a removal, and its deleted folder returns', async (t) => {
-  const office = await open(t, `account add ${cy}`);
-  await office.run(`sieve put ${bob} -`, 'require ["fileinto", "mailbox"]; fileinto :create "Bank";');
-  const id = await office.mail([bob, cy]);
-  const before = await office.stored(bob);
-  await office.run(`account remove ${cy} --yes`);
+void test(
+  'a copy stays with its account through a rename and a removal, and its deleted folder returns',
+  onlyInLongRun,
+  async (t) => {
+    const office = await open(t, `account add ${cy}`);
+    await office.run(`sieve put ${bob} -`, 'require ["fileinto", "mailbox"]; fileinto :create "Bank";');
+    const id = await office.mail([bob, cy]);
+    const before = await office.stored(bob);
+    await office.run(`account remove ${cy} --yes`);
 
-  assert.match(await office.run(`mailbox recall ${id}`), /cy@example.org +INBOX of the removed account/);
-  await office.run(`account undelete ${cy}`);
-  assert.deepEqual(await office.subjects(cy), []);
+    assert.match(await office.run(`mailbox recall ${id}`), /cy@example.org +INBOX of the removed account/);
+    await office.run(`account undelete ${cy}`);
+    assert.deepEqual(await office.subjects(cy), []);
 
-  const folders = await query(office.context, await office.boxOf(bob), { kind: 'folders' });
-  await office.deleteAsClient(bob, {
-    kind: 'deleteFolder',
-    folderId: folders.find(({ name }) => name === 'Bank')!.folderId,
-  });
-  for (const line of [`account rename ${bob} rob@example.org`, `address remove ${bob}`, `account add ${bob}`])
-    await office.run(line);
-  await office.run(`mailbox recall ${id} --undo`);
-  assert.deepEqual(await office.stored('rob@example.org'), before);
-  assert.deepEqual([await office.subjects(bob), await office.subjects(cy)], [[], ['Phish']]);
-});
+    const folders = await query(office.context, await office.boxOf(bob), { kind: 'folders' });
+    await office.deleteAsClient(bob, {
+      kind: 'deleteFolder',
+      folderId: folders.find(({ name }) => name === 'Bank')!.folderId,
+    });
+    for (const line of [`account rename ${bob} rob@example.org`, `address remove ${bob}`, `account add ${bob}`])
+      await office.run(line);
+    await office.run(`mailbox recall ${id} --undo`);
+    assert.deepEqual(await office.stored('rob@example.org'), before);
+    assert.deepEqual([await office.subjects(bob), await office.subjects(cy)], [[], ['Phish']]);
+  },
+);
 
-void test('recalled mail outlasts mailbox.keepDeleted, and is then erased unless a legal hold covers it', async (t) => {
-  const office = await open(
-    t,
-    'set mailbox.keepDeleted 1d',
-    `group create ${team} ${bob} --posting members --others moderate`,
-  );
-  const id = await office.mail([ann, bob, team]);
-  await runPosts(office.context);
-  await office.run(`mailbox recall ${id}`);
-  await office.run(`legal-hold add ${bob}`);
+void test(
+  'recalled mail outlasts mailbox.keepDeleted, and is then erased unless a legal hold covers it',
+  onlyInLongRun,
+  async (t) => {
+    const office = await open(
+      t,
+      'set mailbox.keepDeleted 1d',
+      `group create ${team} ${bob} --posting members --others moderate`,
+    );
+    const id = await office.mail([ann, bob, team]);
+    await runPosts(office.context);
+    await office.run(`mailbox recall ${id}`);
+    await office.run(`legal-hold add ${bob}`);
 
-  const custodiansAfter = async (ms: number): Promise<string[]> => {
-    await office.pass(ms);
-    await office.tend();
-    return (await office.json('ediscovery search subject:Phish')).map(({ custodian }: any) => custodian).sort();
-  };
-  assert.deepEqual(await custodiansAfter(13 * dayMs), [ann, bob, team]);
-  assert.deepEqual(await custodiansAfter(2 * dayMs), [bob]);
-  assert.deepEqual(await office.json('quarantine recalled'), []);
-});
+    const custodiansAfter = async (ms: number): Promise<string[]> => {
+      await office.pass(ms);
+      await office.tend();
+      return (await office.json('ediscovery search subject:Phish')).map(({ custodian }: any) => custodian).sort();
+    };
+    assert.deepEqual(await custodiansAfter(13 * dayMs), [ann, bob, team]);
+    assert.deepEqual(await custodiansAfter(2 * dayMs), [bob]);
+    assert.deepEqual(await office.json('quarantine recalled'), []);
+  },
+);
 
-void test('the search skips older mail, and finds a message whose trace has expired', async (t) => {
+void test('the search skips older mail, and finds a message whose trace has expired', onlyInLongRun, async (t) => {
   const office = await open(t);
   const { context } = office;
   const box = await office.boxOf(ann);
@@ -334,7 +345,7 @@ void test('the search skips older mail, and finds a message whose trace has expi
   assert.match(await office.run(`mailbox recall ${id} --undo`), /Put 1 copy back/);
 });
 
-void test('the pages of a slow recall reach each mailbox once', async (t) => {
+void test('the pages of a slow recall reach each mailbox once', onlyInLongRun, async (t) => {
   const people = Array.from({ length: 18 }, (_, at) => `desk${at}@example.org`);
   const office = await open(t, ...people.map((address) => `shared create ${address}`));
   const id = await office.mail(people);

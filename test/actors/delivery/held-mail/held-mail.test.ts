@@ -265,3 +265,22 @@ void test('neither a parcel for other destinations nor a resend after a rejectio
   for (const mailboxId of ['box', 'other']) store.quarantine('m', 'bob', mailboxId);
   assert.equal(store.query({ kind: 'usage', pool: 'inbound' }).all.messages, 2);
 });
+
+void test('a recall outlasts a purge and a late restore, and then leaves nothing behind', async () => {
+  const store = new Store();
+  const id = store.hold('m');
+  store.ask({ kind: 'listRecall', mailId: 'm', domain: 'a.example', sender: '', by: 'ann', place: id, keepMs });
+  store.ask({ kind: 'recall', id, isOfServer: true, keepMs });
+  assert.equal(store.ask({ kind: 'purge', id }), false);
+
+  store.nowMs += 2 * keepMs;
+  await heldMailRestore.actor(store.restoredActor());
+  store.nowMs += 6 * dayMs;
+  store.ask({ kind: 'tend', keepMs, keepDeletedMs: 0 });
+  assert.deepEqual([store.count(), store.holds.size, store.query({ kind: 'recalls', after: null }).length], [0, 1, 1]);
+
+  store.nowMs += 2 * dayMs;
+  store.tend();
+  store.advance(tendEveryMs);
+  assert.deepEqual([store.rows(), store.holds.size, store.timers.size], [[], 0, 0]);
+});
