@@ -20,7 +20,7 @@ const areas = {
 };
 
 /** The main paths, and the guards against scripts in mail, lost drafts and second copies. */
-const quickAreas = ['list', 'read', 'write', 'input', 'outbox'];
+const quickAreas = ['list', 'read', 'write', 'input', 'outbox', 'origin'];
 
 void test('the webmail', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);

@@ -93,9 +93,7 @@ function SenderWarning({ message, email }: MessageProps): VNode<any> | null {
     email && mayReport(email) && h(Button, { isSmall: true, onClick: () => reportPhishing(email) }, text.report),
     mayAllow && h(Button, { isSmall: true, onClick: () => allowSender(address) }, text.allow),
   );
-  return kind === 'relayed'
-    ? notice('neutral', 'info', text.relayedTitle, facts, buttons)
-    : notice('bad', 'alert', text.title, facts, text.advice, buttons);
+  return notice('bad', 'alert', text.title, facts, text.advice, buttons);
 }
 
 export function OriginNotices({ message, email }: MessageProps): VNode<any> {

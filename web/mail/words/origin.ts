@@ -84,11 +84,9 @@ export const origin = {
     `The message claims to be from ${domain}, but failed that domain’s checks. Do not trust its links, attachments or requests.`,
   phishing: {
     title: 'This sender may be an impostor.',
-    relayedTitle: 'Sent from outside.',
     from: 'The message comes from',
     kinds: {
       colleague: 'but uses the name of your colleague',
-      relayed: 'in the name of your colleague',
       domain: 'whose domain only looks like',
       correspondent: 'which only looks like your contact',
       brand: 'but uses the name of',

@@ -41,9 +41,6 @@ const notifiers: ReadonlySet<string> = new Set(
   trello.com zoom.us`.split(/\s+/),
 );
 
-/** True for "Ann Lee via Builders", as lists rewrite From. Anyone can write that, but it does not claim to be Ann's address. */
-export const isRelayed = ({ name }: ShownAuthor): boolean => /[ (]via /i.test(name);
-
 /** Also reads "Ann Lee, Example Ltd" and "Director Ann Lee". */
 function keysOfShown(name: string): string[] {
   const bare = withoutGenericWords(name);

@@ -1,19 +1,31 @@
 /**
  * Finds out for the content signals whether the author imitates a colleague or the domain of the recipients.
  *
- * All recipients share the score and can read its parts, so only what holds for each of their domains counts. An ordinary message
- * waits for nothing, and an unavailable directory gives no finding.
+ * All recipients share the score, so a finding for one of their domains counts. It names no account and no domain, because all can read
+ * it. An ordinary message waits for nothing, and an unavailable domain gives no finding.
  */
 import { waitAtMost } from '../../../../runtime/base/waiting.ts';
+import type { Findings } from '../../../inbound/inspect/findings.ts';
 import type { InspectorContext } from '../../../inbound/inspect/inspector-row.ts';
 import type { Inspector, Verdict } from '../../../inbound/inspect/inspector.ts';
 import { authorOfMessage } from '../../../inbound/inspect/signals/impersonation.ts';
 import { domainOfAddress } from '../../../mail/address.ts';
-import { type Claim, confirm, isRelayed, suspicionOf } from './imitation.ts';
+import { firstFieldValue } from '../../../mail/header-fields.ts';
+import { type Claim, confirm, type Imitation, suspicionOf } from './imitation.ts';
 import { type DomainNames, NameIndex } from './name-index.ts';
 
 const waitMsMax = 100;
-const domainsMax = 10;
+
+/** True for "Ann Lee via Builders", as lists rewrite From. A sender can fake it, so the webmail still warns. */
+const isRewrittenByList = (bytes: Uint8Array): boolean =>
+  /[ (]via /i.test(authorOfMessage(bytes).name) && firstFieldValue(bytes, 'list-id') !== null;
+
+function verdictOf(found: readonly (Imitation | null)[], bytes: Uint8Array): Verdict | null {
+  const imitates: NonNullable<Findings['imitates']>[number][] = [];
+  if (found.some((each) => each?.colleague != null) && !isRewrittenByList(bytes)) imitates.push('colleagueName');
+  if (found.some((each) => each?.domain != null)) imitates.push('lookAlikeDomain');
+  return imitates.length === 0 ? null : { kind: 'accept', findings: { imitates } };
+}
 
 export function impersonationInspector({
   core,
@@ -25,16 +37,9 @@ export function impersonationInspector({
     log.error({ err: error }, 'the names of accounts could not be read'),
   );
 
-  function judge(claim: Claim, domains: readonly DomainNames[]): Promise<Verdict> | null {
-    const suspicions = domains.flatMap((names) => suspicionOf(claim, names) ?? []);
-    if (suspicions.length < domains.length) return null;
-
-    return Promise.all(suspicions.map((each) => confirm(index, each))).then((found) => {
-      const imitates: ('colleagueName' | 'lookAlikeDomain')[] = [];
-      if (found.every((each) => each?.colleague != null) && !isRelayed(claim.author)) imitates.push('colleagueName');
-      if (found.every((each) => each?.domain != null)) imitates.push('lookAlikeDomain');
-      return { kind: 'accept', findings: { imitates } };
-    });
+  function judge(claim: Claim, names: DomainNames): Promise<Imitation | null> | null {
+    const suspicion = suspicionOf(claim, names);
+    return suspicion && confirm(index, suspicion);
   }
 
   /** A small domain is read in time for its first message. */
@@ -48,18 +53,21 @@ export function impersonationInspector({
       data({ bytes, recipients }, { findings }) {
         const addresses = recipients.map(({ normalised }) => normalised).filter((address) => address.includes('@'));
         const domains = [...new Set(addresses.map(domainOfAddress))];
-        if (findings.isAllowed === true || domains.length === 0 || domains.length > domainsMax) return null;
+        if (findings.isAllowed === true || domains.length === 0) return null;
 
         const claim = {
           author: authorOfMessage(bytes),
           isProven: findings.authenticatedAuthor != null,
           comparesNames: setting('webmail.directory') !== 'false',
         };
-        const known = domains.map((domain) => index.of(domain));
-        const verdict = known.some(isJustStarted)
-          ? Promise.all(domains.map((domain) => index.whenRead(domain))).then((read) => judge(claim, read))
-          : judge(claim, known);
-        return verdict && waitAtMost(clock, waitMsMax, verdict);
+        const checks = domains.flatMap((domain) => {
+          const names = index.of(domain);
+          const check = isJustStarted(names)
+            ? index.whenRead(domain).then((read) => judge(claim, read))
+            : judge(claim, names);
+          return check === null ? [] : [waitAtMost(clock, waitMsMax, check)];
+        });
+        return checks.length === 0 ? null : Promise.all(checks).then((found) => verdictOf(found, bytes));
       },
     }),
   };

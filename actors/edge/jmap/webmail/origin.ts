@@ -20,8 +20,7 @@ export interface Check {
 }
 
 export interface SenderWarning {
-  /** `relayed` is a colleague's name with "via", as a list writes it. */
-  readonly kind: 'colleague' | 'relayed' | 'domain' | 'correspondent' | 'brand';
+  readonly kind: 'colleague' | 'domain' | 'correspondent' | 'brand';
   /** The address, domain or brand that the sender resembles. */
   readonly original: string;
   /** The sender's address, in which a look-alike letter of the domain shows as `xn--`. */

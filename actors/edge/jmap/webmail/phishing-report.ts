@@ -22,7 +22,7 @@ const quoted = (text: string): string =>
       .replace(/:(?=\/\/)|(?<=www)\./gi, '[$&]'),
   );
 
-function reportText(reporter: string, { mailId, header, internalDateMs }: Message) {
+function reportText(reporter: string, { mailId, address, header, internalDateMs }: Message) {
   const start = [`${reporter} has reported a message as phishing.`, ''];
   const facts = [
     `  From:     ${quoted(header.from)}`,
@@ -30,7 +30,7 @@ function reportText(reporter: string, { mailId, header, internalDateMs }: Messag
     `  Received: ${readableTime(internalDateMs)}`,
     '',
   ];
-  const steps = [
+  const recallSteps = [
     'To see how it arrived, and which mailboxes have it:',
     '',
     `  ringpost trace ${mailId}`,
@@ -38,6 +38,7 @@ function reportText(reporter: string, { mailId, header, internalDateMs }: Messag
     '',
     'Without --dry-run, the second command moves it from those mailboxes into the quarantine.',
   ];
+  const steps = address === '' ? ['It was imported or saved into the mailbox, so it cannot be recalled.'] : recallSteps;
   return {
     subject: `Phishing reported: ${mailId}`,
     lines: [...start, ...facts, ...steps],

@@ -8,7 +8,7 @@ import { fallback } from '../../../../runtime/base/errors.ts';
 import { waitAtMost } from '../../../../runtime/base/waiting.ts';
 import { FeatureCheck } from '../../../../runtime/node/feature-check.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { type Claim, confirm, isRelayed, suspicionOf } from '../../../delivery/rules/impersonation/imitation.ts';
+import { type Claim, confirm, suspicionOf } from '../../../delivery/rules/impersonation/imitation.ts';
 import { askOptions, NameIndex } from '../../../delivery/rules/impersonation/name-index.ts';
 import { correspondentDigest, correspondents } from '../../../inbound/correspondents/protocol.ts';
 import { ListCopy } from '../../../inbound/inspect/lists/list-copy.ts';
@@ -80,14 +80,13 @@ async function likenessOf(call: Call, claim: Claim): Promise<Likeness | null> {
   const suspicion = suspicionOf(claim, index.of(domain));
   const found = suspicion && (await confirm(index, suspicion));
   if (found?.domain != null) return { kind: 'domain', original: found.domain };
-  if (found?.colleague != null && !isRelayed(author)) return { kind: 'colleague', original: found.colleague };
+  if (found?.colleague != null) return { kind: 'colleague', original: found.colleague };
 
   const brand = brandHit(author);
   if (brand !== null) return { kind: brand.id === 'brandName' ? 'brand' : 'domain', original: brand.evidence };
 
   const correspondent = await imitatedCorrespondent(call, author);
-  if (correspondent !== undefined) return { kind: 'correspondent', original: correspondent };
-  return found?.colleague == null ? null : { kind: 'relayed', original: found.colleague };
+  return correspondent === undefined ? null : { kind: 'correspondent', original: correspondent };
 }
 
 /** True if the reader has written to the address, or the reader or an administrator has allowed it. */

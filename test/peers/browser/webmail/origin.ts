@@ -6,6 +6,7 @@ import { steadyPort } from '../../../../drill/harness/process-ports.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { deliver as transmit } from '../../../../drill/harness/smtp-delivery.ts';
 import { keyRecord, signed } from '../../../actors/inbound/inspect/authentication/world.ts';
+import { isLongRun } from '../../../support/long-run.ts';
 import { until } from '../../../support/smtp-until.ts';
 import { checkView, startWorld } from './world.ts';
 
@@ -64,6 +65,42 @@ export async function run(t: TestContext): Promise<void> {
     return String(all()[count - 1]!.wire);
   }
 
+  await t.test('an impostor is marked, and can be reported or allowed', async () => {
+    await world.newAccount({ address: 'maria@example.org', name: 'María Berg' });
+    await deliver(signed('shop.example', message('Maria Berg <office@shop.example>', address, 'A quick favour')));
+    await page.goto(`${world.origin}/mail`);
+    await open(page, 'A quick favour');
+    await shows(page, 'comes from office@shop.example, but uses the name of your colleague maria@example.org.');
+    equal(await page.locator('.origin-mark').count(), 0);
+    await checkView(tab, 'origin-impostor');
+    await page.locator('.read-to [aria-expanded]').click();
+    await shows(page, 'SIGNAL_COLLEAGUENAME');
+
+    const reported = async () => (await jmap.call('Email/query', { filter: { hasKeyword: '$phishing' } })).ids.length;
+    await page.getByRole('button', { name: 'Report phishing' }).click();
+    await shows(page, 'Reported to your administrator.');
+    await until(async () => (await reported()) === 1);
+    await page.getByRole('button', { name: 'Undo' }).click();
+    await shows(page, 'The report was withdrawn.');
+    equal(await reported(), 0);
+    await page.getByText('Phishing reported:').click();
+    await checkView(tab, 'origin-report');
+
+    const { ids } = await jmap.call('Email/query', { filter: { subject: '"Phishing reported"' } });
+    const { list } = await jmap.call('Email/get', { ids, properties: ['bodyValues'], fetchTextBodyValues: true });
+    const [command] = /mailbox recall \w+ --dry-run/.exec(JSON.stringify(list))!;
+    match(await world.cli(command.split(' ')), /ann@example\.org .*\nWould recall 1 copy/);
+
+    await open(page, 'A quick favour');
+    await page.getByRole('button', { name: 'I know this sender' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Allow' }).click();
+    await page.locator('.origin-notice').waitFor({ state: 'detached' });
+    await page.reload();
+    await page.getByRole('img', { name: 'Verified: sent by shop.example' }).waitFor();
+  });
+
+  if (!isLongRun && process.env.WEBMAIL === undefined) return;
+
   await t.test('a verified list can be left, by a message if its server fails', async () => {
     const list =
       'List-Unsubscribe: <https://missing.shop.example/off>, <mailto:off@shop.example?subject=stop%2017>\n' +
@@ -104,35 +141,6 @@ export async function run(t: TestContext): Promise<void> {
     await open(page, 'Imported');
     await shows(page, 'The reason was not recorded.');
     equal(await page.locator('.origin-mark').count(), 0);
-  });
-
-  await t.test('an impostor is marked, and can be reported or allowed', async () => {
-    await world.newAccount({ address: 'maria@example.org', name: 'María Berg' });
-    await deliver(signed('shop.example', message('Maria Berg <office@shop.example>', address, 'A quick favour')));
-    await page.goto(`${world.origin}/mail`);
-    await open(page, 'A quick favour');
-    await shows(page, 'comes from office@shop.example, but uses the name of your colleague maria@example.org.');
-    equal(await page.locator('.origin-mark').count(), 0);
-    await checkView(tab, 'origin-impostor');
-    await page.locator('.read-to [aria-expanded]').click();
-    await shows(page, 'SIGNAL_COLLEAGUENAME');
-
-    const reported = async () => (await jmap.call('Email/query', { filter: { hasKeyword: '$phishing' } })).ids.length;
-    await page.getByRole('button', { name: 'Report phishing' }).click();
-    await shows(page, 'Reported to your administrator.');
-    await until(async () => (await reported()) === 1);
-    await page.getByRole('button', { name: 'Undo' }).click();
-    await shows(page, 'The report was withdrawn.');
-    equal(await reported(), 0);
-    await page.getByText('Phishing reported:').click();
-    await checkView(tab, 'origin-report');
-
-    await open(page, 'A quick favour');
-    await page.getByRole('button', { name: 'I know this sender' }).click();
-    await page.getByRole('dialog').getByRole('button', { name: 'Allow' }).click();
-    await page.locator('.origin-notice').waitFor({ state: 'detached' });
-    await page.reload();
-    await page.getByRole('img', { name: 'Verified: sent by shop.example' }).waitFor();
   });
 
   await t.test('a sent message follows its recipients', async () => {

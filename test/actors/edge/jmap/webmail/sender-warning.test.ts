@@ -28,10 +28,11 @@ function thread() {
   const clock = new FakeClock();
   const listeners: ((key: unknown) => void)[] = [];
   const queries: Promise<unknown>[] = [];
-  const state = { hangs: false };
+  const state = { hangs: false, slowKey: null as string | null };
   const core = {
     inspect: world.core.inspect.bind(world.core),
     query(...args: Parameters<CoreApi['query']>) {
+      if (args[0].key === state.slowKey) return new Promise(() => {});
       queries.push(state.hangs ? new Promise(() => {}) : world.core.query(...args));
       return queries.at(-1);
     },
@@ -89,8 +90,8 @@ void test("a colleague's name is found in any spelling", async () => {
   assert.deepEqual(await signals('Ann Lee <x@examp1e.org>'), ['colleagueName', 'lookAlikeDomain']);
 });
 
-void test('roles, own domains, notifications and lists are no impostors', async () => {
-  const { warning, signals } = thread();
+void test('roles, own domains and notifications are no impostors', async () => {
+  const { warning } = thread();
   const honest = [
     ...[
       'Customer Support <x@free.test>',
@@ -103,10 +104,28 @@ void test('roles, own domains, notifications and lists are no impostors', async 
     ...['"ann@example.org (Google Agenda)" <calendar-notification@google.com>', '"x@free.test- private" <x@free.test>'],
   ];
   for (const from of honest) assert.equal(await warning(from), null, from);
+});
 
-  const list = `"'Ann Lee' via Builders" <list@free.test>`;
-  assert.equal(await warning(list), 'relayed ann@example.org');
+void test('"via" removes no warning, and spares only list mail the points', async () => {
+  const { warning, signals } = thread();
+  const via = `"'Ann Lee' via Builders" <list@free.test>`;
+  const list = `${via}\r\nList-Id: <list.free.test>`;
+  for (const from of [via, list]) assert.equal(await warning(from), asAnn);
+  assert.deepEqual(await signals(via), ['colleagueName']);
   assert.deepEqual(await signals(list), []);
+});
+
+void test('recipients in other domains remove no points, even if a domain is slow', async () => {
+  const { signals, state, clock, settle } = thread();
+  const many = Array.from({ length: 12 }, (_, at) => `cy@other${at}.test`);
+  for (const others of [['cy@other.test'], many])
+    assert.deepEqual(await signals(impostor, [...others, 'bob@example.org']), ['colleagueName']);
+
+  state.slowKey = 'slow.test';
+  const found = signals(impostor, ['cy@slow.test', 'bob@example.org']);
+  await settle();
+  clock.advance(100);
+  assert.deepEqual(await found, ['colleagueName']);
 });
 
 void test('no field and no unproven address removes the warning', async () => {
@@ -124,7 +143,7 @@ void test('no field and no unproven address removes the warning', async () => {
 void test('names do not pass between domains, or between unrelated customers', async () => {
   const { warning, signals } = thread();
   assert.equal(await warning(impostor, outsider), null);
-  assert.deepEqual(await signals(impostor, ['bob@example.org', 'cy@other.test']), []);
+  assert.deepEqual(await signals(impostor, ['cy@other.test']), []);
   assert.deepEqual(await signals(impostor, ['bob@example.org', 'bob@examples.org']), ['colleagueName']);
 
   await admin.json(['set', 'webmail.directory', 'false']);
@@ -142,6 +161,7 @@ void test('an authenticated correspondent is spared, and a look-alike of one is 
     { principal: { kind: 'node', id: 'test' } },
   );
 
+  assert.equal(await warning('Ann Lee via Builders <lee@supplier.test>'), null);
   assert.equal(await warning('Ann Lee <Lee@supplier.test>'), null);
   assert.equal(await warning('Ann Lee <lee@supplier.test>', bob, 'unproven'), asAnn);
   assert.equal(await warning('Ann Lee <lee@supplier.test>', ann), asAnn);
@@ -195,12 +215,12 @@ void test("a report reaches the domain's postmaster once, can be withdrawn, and 
     const { list } = await user.call('Email/get', { ids, properties: ['bodyValues'], fetchTextBodyValues: true });
     return list.map(({ bodyValues }: any) => Object.values<any>(bodyValues)[0].value);
   };
-  const { emailId, mailId } = await bob.append(sampleMessage({ Subject: '=?utf-8?q?Pay=0Aat_https://free.test?=' }));
+  const { emailId } = await bob.append(sampleMessage({ Subject: '=?utf-8?q?Pay=0Aat_https://free.test?=' }));
 
   for (let count = 0; count < 19; count++)
     assert.equal((await bob.call('PhishingReport/set', { emailId })).isNotified, true);
   const [notice = '', ...more] = await textsOf(ann);
-  assert.ok(notice.includes(`ringpost mailbox recall ${mailId} --dry-run`), notice);
+  assert.match(notice, /imported .* cannot be recalled/);
   assert.ok(notice.includes('"Pay at https[:]//free.test"'), notice);
   assert.deepEqual([more, await textsOf(outsider)], [[], []]);
 
