@@ -112,8 +112,8 @@ export async function senderWarningOf(
   { sender }: Origin,
 ): Promise<SenderWarning | null> {
   if (sender === 'unknown' || sender === 'server' || sender === 'program') return null;
-  const setting = await settingsOf(call);
-  if (setting('spam.signals') === 'off') return null;
+  const setting = await settingsOf(call).catch(fallback(null));
+  if (setting === null || setting('spam.signals') === 'off') return null;
 
   // The operator trusts the gateway or the network from which unchecked mail comes.
   const isProven = sender === 'domain' || sender === 'account' || sender === 'unchecked';

@@ -8,6 +8,7 @@ import type { Origin } from '../../../../../actors/edge/jmap/webmail/origin.ts';
 import { senderWarningOf } from '../../../../../actors/edge/jmap/webmail/sender-warning.ts';
 import { correspondentDigest, correspondents } from '../../../../../actors/inbound/correspondents/protocol.ts';
 import { openBytes } from '../../../../../actors/mail/mime/open-message.ts';
+import { refused } from '../../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../../runtime/threads/core-api.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { type JmapUser, jmapWorld, sampleMessage } from '../jmap-world.ts';
@@ -28,10 +29,11 @@ function thread() {
   const clock = new FakeClock();
   const listeners: ((key: unknown) => void)[] = [];
   const queries: Promise<unknown>[] = [];
-  const state = { hangs: false, slowKey: null as string | null };
+  const state = { hangs: false, fails: false, slowKey: null as string | null };
   const core = {
     inspect: world.core.inspect.bind(world.core),
     query(...args: Parameters<CoreApi['query']>) {
+      if (state.fails) return Promise.reject(refused('unavailable', { problem: 'No leader.', fix: 'wait.' }));
       if (args[0].key === state.slowKey) return new Promise(() => {});
       queries.push(state.hangs ? new Promise(() => {}) : world.core.query(...args));
       return queries.at(-1);
@@ -207,6 +209,14 @@ void test('ordinary mail makes no query, and a directory that hangs holds up no 
   clock.advance(100);
   for (const verdict of verdicts) assert.equal(await verdict, null);
   assert.equal(inspect(impostor, ['cy@other.test']), null);
+});
+
+void test('a message stays readable while the settings are unavailable', async () => {
+  const { warning, state } = thread();
+  state.fails = true;
+  assert.equal(await warning(impostor), null);
+  state.fails = false;
+  assert.equal(await warning(impostor), asAnn);
 });
 
 void test("a report reaches the domain's postmaster once, can be withdrawn, and is limited", async () => {
