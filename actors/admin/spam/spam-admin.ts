@@ -144,10 +144,11 @@ export const spamCheck = adminRow({
     const { signalReasons } = await import('../../inbound/inspect/signals/detect.ts');
     const hasSignals = (await settingOf(context, 'spam.signals')) !== 'off';
     const junkScore = Number(await settingOf(context, 'spam.junkScore'));
+    const isUpgraded = (await settingOf(context, 'spam.signals')) === 'report';
 
     const results: (CheckedMessage | null)[] = [];
     for await (const { bytes } of decodeFrames([upload])) {
-      const found = copy.model.classify(bytes, [mailboxId]);
+      const found = copy.model.classify(bytes, [mailboxId], isUpgraded);
       const signals = hasSignals ? signalReasons(bytes, junkScore) : [];
       results.push(found === null && signals.length === 0 ? null : { ...(found ?? unclassified), signals });
     }

@@ -11,7 +11,7 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import type { signatureLines } from '../../directory/dkim/sign.ts';
-import { isJunkFor } from '../../inbound/inspect/assessment.ts';
+import { isJunkFor, mayBeJunk } from '../../inbound/inspect/assessment.ts';
 import type { Outcome } from '../../mail/outcome.ts';
 import { holdsAgeMsMax } from '../../user-data/legal-holds/protocol.ts';
 import type { HiddenCopy } from '../../user-data/mailbox/protocol.ts';
@@ -120,7 +120,7 @@ export async function acceptMail(
   const builder = new BranchBuilder(context, arrival);
   const work: Work = { context, arrival, builder, routed: ruling === null ? allowed : routed, admitted };
   const kept = ruling !== null || routed.some(mayBeKept) ? await keptFor(work, routed, allowed, ruling) : nothingKept;
-  const isOrdinary = ruling === null && !isScheduled && assessment?.junk == null && !allowed.some(hasScripts);
+  const isOrdinary = ruling === null && !isScheduled && !mayBeJunk(assessment) && !allowed.some(hasScripts);
   // Mail from outside that goes straight into its mailboxes has no hidden copy.
   const mayHide = !isOrdinary || origin != null || routed.some((each) => passedMailboxIds(each).length > 0);
   // With half the time to spare, a message seldom waits for the holds after its commit.
@@ -263,7 +263,7 @@ async function fullPlan(
     recipients: allowed.slice(at, (at += branch.recipients.length)),
   })) ?? [untreatedBranch(allowed)];
   const batch = await batchOf(work, branches, ruling?.archives ?? []);
-  if (arrival.assessment?.junk != null) await sortOutSpam(work, batch);
+  if (mayBeJunk(arrival.assessment)) await sortOutSpam(work, batch);
   const forHolds = await hiddenCopies(work, batch, ruling === null ? named : [...named, ...allowed], isForAll);
   const mayRefuse = batch.drafts.length === 1 && batch.held.length === 0;
   const planned = await withScripts(context, batch.drafts, mayRefuse, options).catch((error: unknown) =>

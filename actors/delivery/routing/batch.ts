@@ -185,7 +185,8 @@ export async function sortOutSpam(work: Work, { drafts, held }: Batch): Promise<
       } else if (copy.folder !== 'INBOX') local.push(copy);
       else {
         const isSpam = isJunkFor(assessment, copy.mailboxId);
-        local.push(isSpam ? inJunk(copy, assessment.decidedBy ?? 'score') : asWanted(copy));
+        if (isSpam) local.push(inJunk(copy, assessment.decidedBy ?? 'score'));
+        else local.push(assessment.junk === null ? copy : asWanted(copy));
       }
     }
     drafts[at] = { ...draft, local };

@@ -83,7 +83,7 @@ export async function spamToQuarantine(
   assessment: Assessment,
   copies: readonly Recipient[],
 ): Promise<ReadonlyMap<Recipient, QuarantinePlace>> {
-  const spam = assessment.junk === null ? [] : copies.filter(({ mailboxId }) => isJunkFor(assessment, mailboxId));
+  const spam = copies.filter(({ mailboxId }) => isJunkFor(assessment, mailboxId));
   const places = new Map<Recipient, QuarantinePlace>();
   if (spam.length === 0) return places;
   const score = Math.round(assessment.score * 10) / 10;

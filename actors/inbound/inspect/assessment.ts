@@ -12,6 +12,8 @@ export interface Assessment {
   /** Why the message goes to Junk: a verdict applies to all recipients. A score, also a spam filter's, applies where it is not wanted. */
   readonly junk: 'verdict' | 'score' | null;
   readonly wantedBy: readonly string[];
+  /** The mailboxes for which the message is spam only with their personal scores. Never empty. */
+  readonly unwantedBy?: readonly string[];
   readonly score: number;
   readonly reasons: readonly Reason[];
   readonly findings: Findings;
@@ -44,6 +46,7 @@ export function withVerdict(before: Assessment, inspector: string, verdict: Verd
     throw new Error(`inspector ${inspector} gave an invalid score`);
   const decides = severity[kind] > severity[before.verdict];
   return {
+    ...before,
     objection: isEnforced && (kind === 'refuse' || kind === 'tryLater') ? verdict : before.objection,
     isEnforced,
     verdict: decides ? kind : before.verdict,
@@ -76,9 +79,14 @@ export const mailboxesBehind = ({
   bypassedMailboxIds = [],
 }: Omit<InspectedRecipient, 'normalised'>): string[] => [...mailboxIds, ...bypassedMailboxIds];
 
+/** False if `isJunkFor` is false for every mailbox. */
+export const mayBeJunk = (assessment: Assessment | undefined): boolean =>
+  assessment?.junk != null || assessment?.unwantedBy !== undefined;
+
 /** True if the message goes to the Junk folder of this mailbox. Null stands for a recipient without one. */
-export function isJunkFor({ junk, wantedBy }: Assessment, mailboxId: string | null): boolean {
-  return junk === 'verdict' || (junk === 'score' && !wantedBy.some((id) => id === mailboxId));
+export function isJunkFor({ junk, wantedBy, unwantedBy }: Assessment, mailboxId: string | null): boolean {
+  if (junk === null) return mailboxId !== null && unwantedBy?.includes(mailboxId) === true;
+  return junk === 'verdict' || !wantedBy.some((id) => id === mailboxId);
 }
 
 /** RFC 5322 §2.2: a name of printable ASCII, and folded lines that are not blank. §2.1.1: at most 998 bytes per line. */

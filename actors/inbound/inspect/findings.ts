@@ -25,6 +25,8 @@ export interface Findings {
   readonly isAuthorUncertain?: true;
   /** The signals for an author who poses as someone in the domain of the recipients. */
   readonly imitates?: readonly ('colleagueName' | 'lookAlikeDomain')[];
+  /** Points that count only for one mailbox, in addition to the score of the message. */
+  readonly personalScores?: readonly { readonly mailboxId: string; readonly points: number }[];
   /** The header fields whose addition would break a signature that verified, in lower case. */
   readonly sealedFields?: readonly string[];
   /** One entry for each From domain that has a DMARC policy and was evaluated without a DNS failure. */

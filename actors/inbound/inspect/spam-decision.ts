@@ -34,7 +34,15 @@ export function withSpamDecision(
   const isSpam = score >= junkScore && findings.isAllowed !== true && !isWantedByAll;
   const isFlagged = isSpam || assessment.verdict === 'junk';
   const headerLines = [statusLine(assessment, isFlagged, junkScore), ...(isFlagged ? ['X-Spam-Flag: YES'] : [])];
-  if (!isSpam) return withVerdict(assessment, 'score', { kind: 'accept', headerLines }, isEnforced);
+  if (!isSpam) {
+    const accepted = withVerdict(assessment, 'score', { kind: 'accept', headerLines }, isEnforced);
+    if (findings.personalScores === undefined || findings.isAllowed === true || !isEnforced) return accepted;
+
+    const unwantedBy = findings.personalScores
+      .filter(({ mailboxId, points }) => score + points >= junkScore && !wantedBy.includes(mailboxId))
+      .map(({ mailboxId }) => mailboxId);
+    return unwantedBy.length === 0 ? accepted : { ...accepted, unwantedBy };
+  }
   // One reply covers all recipients, so a message that one of them wants is accepted.
   if (rejectScore !== null && score >= rejectScore && wantedBy.length === 0) {
     if (!isFinal && reasons.some(({ check, result }) => check === 'correspondent' && result === 'unavailable'))

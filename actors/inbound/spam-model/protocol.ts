@@ -39,6 +39,8 @@ export interface OfferedSample extends Sample {
   readonly atMs: number;
   /** It replaces no sample. */
   readonly isImplied: boolean;
+  /** Set below the level 0.3.0. A leader of 0.2.0 finds only one verdict of each label, and could not correct a further one. */
+  readonly countsOnce?: boolean;
   /**
    * Names the message, if the sample was inferred from the contents of a mailbox. Such samples are the first of their teacher to be
    * displaced. Needs the level 0.3.0.

@@ -127,7 +127,8 @@ function learn(turn: Turn, head: HeadRow, sample: OfferedSample): keyof ModelAns
   const kept = earlier.filter((each) => !replaced.includes(each));
   const agreeing = kept.filter((each) => each.label === label);
   const isKnown =
-    agreeing.length >= teachersPerVerdictMax || agreeing.some((each) => [teacher, operator].includes(each.teacher));
+    agreeing.length >= (sample.countsOnce === true ? 1 : teachersPerVerdictMax) ||
+    agreeing.some((each) => [teacher, operator].includes(each.teacher));
   const digest = places
     .slice(agreeing.length === 0 ? 0 : 2)
     .find((place) => kept.every((each) => each.digest !== place));

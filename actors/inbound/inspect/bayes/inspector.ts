@@ -5,7 +5,7 @@
 import { waitAtMost } from '../../../../runtime/base/waiting.ts';
 import { FeatureCheck } from '../../../../runtime/node/feature-check.ts';
 import { modelChangedTopic } from '../../spam-model/protocol.ts';
-import type { Hooks, InspectedMail, Inspector, Step, Verdict } from '../inspector.ts';
+import type { Hooks, InspectedMail, Inspector, Reason, Step, Verdict } from '../inspector.ts';
 import type { InspectorContext } from '../inspector-row.ts';
 import { ModelCopy } from './model-copy.ts';
 
@@ -59,14 +59,24 @@ export class BayesInspector implements Inspector {
     const readers = recipients.flatMap<string | null>(({ mailboxIds }) =>
       mailboxIds.length > 0 ? mailboxIds : [null],
     );
-    const found = this.#copy.model.classify(bytes, readers);
+    const { model } = this.#copy;
+    const isUpgraded = this.#context.setting('spam.signals') === 'report';
+    const found = model.classify(bytes, readers, isUpgraded);
     if (found === null) return null;
 
     // An upgrade alone must not start to junk mail with a model that was silent before.
-    const isReported = this.#context.setting('spam.signals') === 'report' && this.#copy.model.isSmallFor(readers);
-    const { result, score, evidence } = found;
-    const detail = `evidence ${evidence.toFixed(2)}${isReported ? `, would add ${score.toFixed(1)}` : ''}`;
-    return { kind: 'accept', reasons: [{ check: 'bayes', result, score: isReported ? 0 : score, detail }] };
+    const isReported = isUpgraded && model.isSmallFor(readers);
+    const score = isReported ? 0 : found.score;
+    const detail = `evidence ${found.evidence.toFixed(2)}${isReported ? `, would add ${found.score.toFixed(1)}` : ''}`;
+    const reasons: Reason[] = [{ check: 'bayes', result: found.result, score, detail }];
+    const personalScores = [...(found.higherScores ?? [])]
+      .filter(([mailboxId, own]) => own > score && !(isUpgraded && model.isSmallFor([mailboxId])))
+      .map(([mailboxId, own]) => ({ mailboxId, points: own - score }));
+    if (personalScores.length === 0) return { kind: 'accept', reasons };
+
+    const most = personalScores.reduce((max, { points }) => Math.max(max, points), 0);
+    reasons.push({ check: 'bayes', result: 'personal', detail: `up to ${most.toFixed(1)} more for some recipients` });
+    return { kind: 'accept', reasons, findings: { personalScores } };
   }
 
   async #update(): Promise<void> {

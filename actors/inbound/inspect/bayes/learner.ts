@@ -1,4 +1,5 @@
 /** Adds the message of a lesson to the model. The model ignores a repeated lesson. */
+import { FeatureCheck } from '../../../../runtime/node/feature-check.ts';
 import { spamModel } from '../../spam-model/protocol.ts';
 import type { Learner, LearnerContext } from '../learning/learner.ts';
 import { packTokens } from './samples.ts';
@@ -6,9 +7,10 @@ import { tokensOf } from './tokens.ts';
 
 const options = { principal: { kind: 'node', id: 'bayes' }, timeoutMs: 20_000 } as const;
 
-export const bayesLearner = ({ core }: Pick<LearnerContext, 'core'>): Learner => ({
+export const bayesLearner = ({ core, clock }: Pick<LearnerContext, 'core' | 'clock'>): Learner => ({
   async learn({ mailboxId, label, isImplied, atMs }, bytes) {
-    const sample = { ...packTokens(tokensOf(bytes)), teacher: mailboxId, label, isImplied, atMs };
+    const countsOnce = !(await new FeatureCheck(core, clock, '0.3.0').isOn());
+    const sample = { ...packTokens(tokensOf(bytes)), teacher: mailboxId, label, isImplied, atMs, countsOnce };
     await core.ask(spamModel, { kind: 'learn', samples: [sample] }, options);
   },
 });

@@ -6,14 +6,19 @@ import { type Label, labels } from '../../spam-lessons/protocol.ts';
 import type { ModelChanges, PerLabel, Sample, StoredSample } from '../../spam-model/protocol.ts';
 import { hasToken } from './samples.ts';
 import { type Classification, classify, samplesForFullWeight, scoreMaxOf, type TokenCounts } from './scoring.ts';
-import { groupCount, sharesOf, totalOf } from './sharing.ts';
+import { groupCount, isEstablished, sharesOf, totalOf } from './sharing.ts';
 import { TokenTable } from './token-table.ts';
 import { type MessageTokens, readTokens } from './tokens.ts';
 
-/** A message is judged for at most this many recipients who have samples. The rest count as users without any. */
+/** A message is judged for at most this many recipients who have samples. The rest get the lowest score. */
 const teachersPerMessageMax = 8;
 /** From this score on, the verdict of a user's own samples stands, although others call such mail wanted. */
 const sureScore = 6;
+/**
+ * The lowest of several verdicts misses spam that all samples together catch. An upgraded cluster with an established model
+ * has caught that spam before. There the verdict of all samples stands if each verdict without a group gives this many points.
+ */
+const supportScore = 1;
 const noOpinion: Classification = { result: 'unsure', score: 0, evidence: 0 };
 
 class SampleSet {
@@ -43,12 +48,19 @@ interface User {
 /** The samples for one verdict. */
 type Selection = readonly SampleSet[];
 
+/** The verdict with the lowest score among the recipients. */
+interface MessageVerdict extends Classification {
+  /** The scores of the mailboxes for which it is higher. */
+  readonly higherScores?: ReadonlyMap<string, number>;
+}
+
 export class BayesModel {
   /** Oldest first. */
   readonly #samples = new Map<number, StoredSample>();
   readonly #ofOperator = new SampleSet();
   readonly #groups = Array.from({ length: groupCount }, () => new SampleSet());
   #users = new Map<string, User>();
+  #isEstablished = false;
 
   /** Applies a page of changes. They take effect with the last page, so that no message is judged by half a model. */
   apply({ isRestart, added, removedSerials, isMore }: ModelChanges): void {
@@ -60,14 +72,21 @@ export class BayesModel {
   }
 
   /**
-   * Returns the verdict with the lowest score among the recipients, because a message has one score for all.
    * @param mailboxIds null stands for a recipient without a mailbox
-   * @returns null, without reading the message, if there are too few samples for one of the recipients
+   * @param isUpgraded true while `spam.signals` is `report`
+   * @returns null, without reading the message, if there are too few samples for all of the recipients
    */
-  classify(message: Uint8Array | MessageTokens, mailboxIds: readonly (string | null)[]): Classification | null {
+  classify(
+    message: Uint8Array | MessageTokens,
+    mailboxIds: readonly (string | null)[],
+    isUpgraded = false,
+  ): MessageVerdict | null {
     if (this.#users.size === 0 && scoreMaxOf(this.#ofOperator.totals) === 0) return null;
-    const recipients = this.#recipientsOf(mailboxIds).map((user) => ({ user, selections: this.#selectionsFor(user) }));
-    if (recipients.some(({ selections }) => selections.some((sets) => scoreMaxWith(sets) === 0))) return null;
+    const recipients = this.#recipientsOf(mailboxIds).map((user) => {
+      const selections = this.#selectionsFor(user);
+      return { user, selections, isTrained: selections.every((sets) => scoreMaxWith(sets) > 0) };
+    });
+    if (!recipients.some(({ isTrained }) => isTrained)) return null;
 
     const { tokens, headerCount, author } = message instanceof Uint8Array ? readTokens(message) : message;
     const found = new Map<SampleSet, TokenCounts>();
@@ -76,22 +95,34 @@ export class BayesModel {
       return classify(sumOf(sets.map((set) => found.get(set)!)), headerCount);
     };
 
-    const verdicts = recipients.map(({ user, selections }) => {
-      const common = lowestOf(selections.map(judge));
+    const verdicts = recipients.map(({ user, selections, isTrained }) => {
+      if (!isTrained) return noOpinion;
+
+      const lowest = lowestOf(selections.map(judge));
+      const isSupported =
+        isUpgraded && this.#isEstablished && lowest.result === 'unsure' && lowest.score >= supportScore;
+      const common = isSupported ? judge(this.#allFor(user)) : lowest;
       if (user === null) return common;
 
       const ownSets = [this.#ofOperator, user.shared, user.personal];
       const own = scoreMaxWith(ownSets) === 0 ? noOpinion : judge(ownSets);
       return outranks(own, common, user, author) ? own : common;
     });
-    return lowestOf(verdicts);
+
+    const forAll = lowestOf(verdicts);
+    const higherScores = new Map<string, number>();
+    for (const id of mailboxIds.filter((each) => each !== null)) {
+      const at = recipients.findIndex(({ user }) => user === (this.#users.get(id) ?? null));
+      const score = verdicts[at]?.score ?? forAll.score;
+      if (score > forAll.score) higherScores.set(id, score);
+    }
+    return higherScores.size === 0 ? forAll : { ...forAll, higherScores };
   }
 
   /** True if fewer than `samplesForFullWeight` samples of a label count for one of the recipients. */
   isSmallFor(mailboxIds: readonly (string | null)[]): boolean {
     return this.#recipientsOf(mailboxIds).some((user) => {
-      const sets = [this.#ofOperator, ...this.#groups, ...(user === null ? [] : [user.personal])];
-      const { spam, ham } = totalOf(sets.map(({ totals }) => totals));
+      const { spam, ham } = totalOf(this.#allFor(user).map(({ totals }) => totals));
       return Math.min(spam, ham) < samplesForFullWeight;
     });
   }
@@ -101,6 +132,10 @@ export class BayesModel {
     const distinct = [...new Set(mailboxIds)];
     const users = distinct.flatMap((id) => this.#users.get(id ?? '') ?? []).slice(0, teachersPerMessageMax);
     return users.length > 0 && users.length === distinct.length ? users : [...users, null];
+  }
+
+  #allFor(recipient: User | null): Selection {
+    return [this.#ofOperator, ...this.#groups, ...(recipient === null ? [] : [recipient.personal])];
   }
 
   #selectionsFor(recipient: User | null): Selection[] {
@@ -141,6 +176,7 @@ export class BayesModel {
 
     for (const [i, group] of this.#groups.entries()) group.setSamples(ofGroups[i]!);
     this.#users = users;
+    this.#isEstablished = isEstablished(stored);
   }
 }
 

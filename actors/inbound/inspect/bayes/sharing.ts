@@ -6,8 +6,9 @@
  * - Only the newest samples of a user are shared. This bounds the spam that one user can let through, and what a few can do together.
  */
 import { crc32 } from 'node:zlib';
+import { type Label, labels } from '../../spam-lessons/protocol.ts';
 import { operator, type PerLabel } from '../../spam-model/protocol.ts';
-import { scoreMaxOf } from './scoring.ts';
+import { samplesForFullWeight, scoreMaxOf } from './scoring.ts';
 
 /** The numbers of samples that a teacher shares. */
 export interface Share extends PerLabel {
@@ -22,19 +23,21 @@ const sharesPerLabel = 20;
 const shareMin = 10;
 /** Up to this many samples of a label, users may supply more than their twentieth. */
 const smallModelSamples = 1_500;
+/** An established model does not need large shares, so it allows only those that this many users reach. */
+const establishedPeers = 10;
+
+/** True if the model has its full weight even when each user shares the minimum. */
+export function isEstablished(stored: ReadonlyMap<string, PerLabel>): boolean {
+  return labels.every((label) => sharedWith(stored, label, shareMin) >= samplesForFullWeight);
+}
 
 /** @param stored the numbers of samples, by teacher. The result does not depend on their order. */
 export function sharesOf(stored: ReadonlyMap<string, PerLabel>): ReadonlyMap<string, Share> {
   const trained = stored.get(operator) ?? { spam: 0, ham: 0 };
   const users = [...stored].filter(([teacher]) => teacher !== operator);
-  const spamMax = shareMaxOf(
-    users.map(([, { spam }]) => spam),
-    trained.spam,
-  );
-  const hamMax = shareMaxOf(
-    users.map(([, { ham }]) => ham),
-    trained.ham,
-  );
+  const peers = isEstablished(stored) ? establishedPeers : 2;
+  const spamMax = shareMaxOf(stored, 'spam', peers);
+  const hamMax = shareMaxOf(stored, 'ham', peers);
 
   // The largest teachers get different groups. Their sizes are coarse, so that a lesson rarely moves a teacher.
   const sizeOf = ({ spam, ham }: PerLabel): number => Math.floor(Math.log2((spam + 1) * (ham + 1)) / 2);
@@ -68,16 +71,27 @@ export function totalOf(counts: Iterable<PerLabel>): PerLabel {
   return total;
 }
 
-/** Returns the most samples of one label that a user shares. */
-function shareMaxOf(ofUsers: readonly number[], ofOperator: number): number {
-  const [largest = 0, second = 0] = ofUsers.toSorted((a, b) => b - a);
+/** Returns the number of shared samples if each user shares at most `cap`. */
+function sharedWith(stored: ReadonlyMap<string, PerLabel>, label: Label, cap: number): number {
+  let total = 0;
+  for (const [teacher, counts] of stored) total += teacher === operator ? counts[label] : Math.min(counts[label], cap);
+  return total;
+}
+
+/**
+ * Returns the most samples of one label that a user shares.
+ * @param peers the number of users who must reach a share of more than a twentieth
+ */
+function shareMaxOf(stored: ReadonlyMap<string, PerLabel>, label: Label, peers: number): number {
+  const ofUsers = [...stored].flatMap(([teacher, counts]) => (teacher === operator ? [] : counts[label]));
+  ofUsers.sort((a, b) => b - a);
   const isFair = (cap: number): boolean => {
-    const total = ofUsers.reduce((sum, count) => sum + Math.min(count, cap), ofOperator);
-    return cap * sharesPerLabel <= total || (cap <= second && total <= smallModelSamples);
+    const total = sharedWith(stored, label, cap);
+    return cap * sharesPerLabel <= total || (cap <= (ofUsers[peers - 1] ?? 0) && total <= smallModelSamples);
   };
 
   let low = shareMin;
-  let high = largest;
+  let high = ofUsers[0] ?? 0;
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
     if (isFair(middle)) low = middle;

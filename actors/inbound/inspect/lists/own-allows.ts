@@ -76,8 +76,9 @@ export function ownAllowsInspector(context: Asker & Pick<InspectorContext, 'sett
   return {
     name: 'correspondents',
     open: () => ({
-      data(mail, { score, isJunk, findings: { authenticatedAuthor = null, isAllowed = false } }) {
-        const isSpam = (isJunk === true || score >= Number(context.setting('spam.junkScore'))) && !isAllowed;
+      data(mail, { score, isJunk, findings: { authenticatedAuthor = null, isAllowed = false, personalScores = [] } }) {
+        const highest = score + personalScores.reduce((max, { points }) => Math.max(max, points), 0);
+        const isSpam = (isJunk === true || highest >= Number(context.setting('spam.junkScore'))) && !isAllowed;
         return isSpam && authenticatedAuthor !== null ? lookUp(mail, authenticatedAuthor) : null;
       },
     }),

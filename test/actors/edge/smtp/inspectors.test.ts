@@ -107,6 +107,18 @@ void test('inspect: a score does not affect a mailbox that wants the message, bu
   }
 });
 
+void test('inspect: a personal score sends only the copy of its mailbox to Junk', async (t) => {
+  for (const [mailboxId, folder] of [
+    ['m-ann', 'Junk'],
+    ['m-bob', 'INBOX'],
+  ] as const) {
+    const findings = { personalScores: [{ mailboxId, points: 3 }] };
+    const world = await start(t, [{ data: () => ({ ...scoring(2), findings }) }]);
+    await send(world);
+    assert.equal(world.core.mails[0]?.recipient.folder, folder);
+  }
+});
+
 void test('inspect: without enforcement a message is only annotated', async (t) => {
   const hooks = [{ connect: () => refusal, rcpt: () => refusal, data: () => scoring(9) }, { data: () => refusal }];
   const world = await start(t, hooks, { 'inbound.enforce': 'false' });

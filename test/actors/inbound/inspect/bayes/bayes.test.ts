@@ -2,13 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { isJunkFor, nothingAssessed, withVerdict } from '../../../../../actors/inbound/inspect/assessment.ts';
 import { BayesInspector } from '../../../../../actors/inbound/inspect/bayes/inspector.ts';
+import { BayesModel } from '../../../../../actors/inbound/inspect/bayes/model.ts';
 import { ModelCopy } from '../../../../../actors/inbound/inspect/bayes/model-copy.ts';
 import { packTokens } from '../../../../../actors/inbound/inspect/bayes/samples.ts';
 import { sharedScoreMax, sharesOf, totalOf } from '../../../../../actors/inbound/inspect/bayes/sharing.ts';
 import { TokenTable } from '../../../../../actors/inbound/inspect/bayes/token-table.ts';
 import { readTokens, tokenSpace, tokensOf } from '../../../../../actors/inbound/inspect/bayes/tokens.ts';
 import type { InspectedMail, Step } from '../../../../../actors/inbound/inspect/inspector.ts';
+import { withSpamDecision } from '../../../../../actors/inbound/inspect/spam-decision.ts';
 import type { Label } from '../../../../../actors/inbound/spam-lessons/protocol.ts';
 import {
   modelChangedTopic,
@@ -139,6 +142,60 @@ void test('one user alone trains the classifier only for that user', async () =>
   teach('ham', 'work', 200, { teacher: 'ann' });
   assert.equal((await judge('pills', 'ann'))?.result, 'spam');
   assert.equal(await judge('pills', 'bob'), null);
+});
+
+void test("a further recipient does not switch off a user's lessons, and is not affected by them", async () => {
+  const { core, teach } = world();
+  teach('spam', 'pills', 100, { teacher: 'ann' });
+  teach('ham', 'work', 100, { teacher: 'ann' });
+  const recipients = ['ann', 'bob'].map((id) => ({ normalised: id, mailboxIds: [id] }));
+  const mail = { bytes: messageAbout('pills', -1), recipients } as unknown as InspectedMail;
+
+  for (const [signals, isEnforced, wantedBy, junked] of [
+    ['on', true, [], ['ann']],
+    ['on', true, ['ann'], []],
+    ['on', false, [], []],
+    ['report', true, [], []],
+  ] as const) {
+    const context = { core, clock: new FakeClock(), log: silentLog, setting: () => signals };
+    const verdict = await new BayesInspector(context).open().data!(mail, { findings: {} } as Step);
+    const scored = withVerdict({ ...nothingAssessed, wantedBy }, 'bayes', verdict ?? { kind: 'accept' }, isEnforced);
+    const decided = withSpamDecision(scored, recipients, { junkScore: 5, rejectScore: 5, isEnforced });
+    assert.deepEqual(
+      ['ann', 'bob', null].filter((id) => isJunkFor(decided, id)),
+      junked,
+    );
+    assert.equal(decided.objection, null);
+  }
+});
+
+void test('two users cannot outweigh what the operator trained', () => {
+  const stored = new Map([operator, 'ann', 'eve'].map((teacher) => [teacher, { spam: 200, ham: 200 }] as const));
+  assert.equal(sharesOf(stored).get('eve')?.ham, 11);
+});
+
+void test('an upgraded cluster still catches spam that takes the samples of all groups', () => {
+  const tokens = Uint32Array.of(1, 2, 3, 4, 5, 6, 7, 8);
+  const added = Array.from({ length: 400 }, (_, serial) => ({
+    ...packTokens(tokens.filter((token) => token % 4 === serial)),
+    serial,
+    teacher: `u${10 + (serial % 20)}`,
+    label: serial < 200 ? ('spam' as const) : ('ham' as const),
+  }));
+  const model = new BayesModel();
+  model.apply({ isRestart: true, added, removedSerials: [], position: { serial: 0, removals: 0 }, isMore: false });
+
+  const message = { tokens: tokens.subarray(0, 7), headerCount: 0, author: new Uint32Array(0) };
+  assert.deepEqual(
+    [false, true].map((isUpgraded) => model.classify(message, [], isUpgraded)?.result),
+    ['unsure', 'spam'],
+  );
+});
+
+void test('beside nodes of 0.2.0 a message keeps one verdict of each label', () => {
+  const { teach, teachers } = world();
+  for (let n = 0; n < 4; n++) teach(n < 2 ? 'spam' : 'ham', 'pills', 1, { teacher: `u${n}`, countsOnce: true });
+  assert.deepEqual(totalOf(teachers()), { spam: 1, ham: 1 });
 });
 
 function office(users: number) {
