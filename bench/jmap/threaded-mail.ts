@@ -56,7 +56,7 @@ export function writeThreads({ root, messages }: Store): string {
 
 /** Imports the file and removes it. Returns the id of the inbox, once all background work is done. */
 export async function importThreads(server: RunningServer, mbox: string): Promise<string> {
-  await runOn(server, 'mailbox', 'import', benchAddress(0), mbox, '--folder', 'INBOX');
+  await runOn(server, 'mailbox', 'import', benchAddress(0), mbox, '--folder', 'INBOX', '--no-train');
   rmSync(mbox);
   await runOn(server, 'mailbox', 'index', benchAddress(0), '--wait');
   // A small mailbox is prepared only at its first use.

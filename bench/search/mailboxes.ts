@@ -51,7 +51,7 @@ export async function fillRingpost(filling: Filling): Promise<RingpostLoad> {
       let ms = 0;
       for (const maildir of maildirs(filling, 'ringpost')) {
         const startMs = performance.now();
-        await runOn(server, 'mailbox', 'import', benchAddress(0), maildir, '--folder', 'INBOX');
+        await runOn(server, 'mailbox', 'import', benchAddress(0), maildir, '--folder', 'INBOX', '--no-train');
         ms += performance.now() - startMs;
         rmSync(maildir, { recursive: true });
       }

@@ -119,10 +119,10 @@ export const mailboxImportCli: readonly CliRow[] = [
 
       if (trains && report.total.imported + report.total.repeated > 0) {
         const readFromUid = lacksFlags ? before?.folders.find(({ name }) => name === 'INBOX')?.uidNext : null;
-        if (!isUnwantedInInbox(path, folders)) report.training = await trainFromMailbox(cli, address, readFromUid);
+        if (!isMisfiled(path, folders)) report.training = await trainFromMailbox(cli, address, readFromUid);
         else
           cli.note(
-            'The spam filter was not trained: the name of the source suggests spam or trash, but its mail went to INBOX.',
+            'The spam filter was not trained: the name of the source suggests spam or trash, but its mail went to ordinary folders.',
           );
       }
 
@@ -138,9 +138,9 @@ export const mailboxImportCli: readonly CliRow[] = [
   },
 ];
 
-/** A single file goes to INBOX, even if it is called `Spam.mbox`. */
-const isUnwantedInInbox = (path: string, { names }: SourceFolders): boolean =>
-  names.size === 1 && names.has('INBOX') && suggestsUnwantedMail(parse(path).name.replace(/^\./, ''));
+/** A single file goes to INBOX, even if it is called `Spam.mbox`, and `spam/2025.mbox` goes to the folder 2025. */
+const isMisfiled = (path: string, { names }: SourceFolders): boolean =>
+  suggestsUnwantedMail(parse(path).name.replace(/^\./, '')) && ![...names].some((name) => name.split('/').some(suggestsUnwantedMail));
 
 /** In a Maildir and in Takeout, a message without flags is known to be unread. */
 const hasReadState = ({ message, path }: SourceItem & { readonly kind: 'message' }): boolean =>

@@ -11,7 +11,7 @@ import { query } from '../directory.ts';
 
 export type TrainingContext = Pick<AdminContext, 'core' | 'clock' | 'principal'>;
 
-type Role = 'inbox' | 'archive' | 'filed' | 'junk' | 'sent' | 'ignored';
+type Role = 'inbox' | 'filed' | 'junk' | 'sent' | 'ignored';
 
 /** Both limits apply to each of spam, ham and sent mail. */
 const foldersMax = 50;
@@ -22,11 +22,13 @@ const queriesPerFolderMax = 100;
 /** A message that entered its folder this soon after its arrival was filed by a script. */
 const deliveryMsMax = 60_000;
 
-const rolesByUse: Readonly<Record<string, Role>> = { '\\Junk': 'junk', '\\Sent': 'sent', '\\Archive': 'archive' };
+const rolesByUse: Readonly<Record<string, Role>> = { '\\Junk': 'junk', '\\Sent': 'sent', '\\Archive': 'filed' };
 /** Exchange, Gmail and mail clients keep other things than received mail in these. */
 const notMail = /^(?:outbox|unsent messages|templates|notes|calendar|contacts|tasks|journal|sync issues|chats?)$/i;
 /** "Old spam" and "Not spam" show that such a name can mean either. */
-const doubtfulName = /spam|junk|phish|quarant|virus|\bham\b|false.positive/i;
+const doubtfulName = /spam|junk|phish|quarant|virus/i;
+/** Users report mistakes to another filter through these. */
+const reportsName = /\bham\b|false.positive/i;
 const spamFlag = /^X-Spam-Flag:[ \t]*yes/im;
 const ownVerdict = new RegExp(`^${junkField}:`, 'im');
 
@@ -60,7 +62,7 @@ export class MailboxSampler {
 
   /** @param readFromUid imported mail in INBOX counts as read from this UID on */
   ham(readFromUid: number | null): Promise<readonly Message[]> {
-    return this.#choose(['inbox', 'archive', 'filed'], (message, role) => isWanted(message, role, readFromUid));
+    return this.#choose(['inbox', 'filed'], (message, role) => isWanted(message, role, readFromUid));
   }
 
   async #choose(roles: readonly Role[], accepts: (message: Message, role: Role) => boolean): Promise<Message[]> {
@@ -132,7 +134,7 @@ function roleOf(path: string, uses: ReadonlyMap<string, string | null>): Role {
     const name = parts[depth - 1]!;
     const use = uses.get(parts.slice(0, depth).join('/')) ?? useByName(name);
     if (use !== null) return rolesByUse[use] ?? 'ignored';
-    if (notMail.test(name) || doubtfulName.test(name)) return 'ignored';
+    if (notMail.test(name) || doubtfulName.test(name) || reportsName.test(name)) return 'ignored';
   }
   return path === 'INBOX' ? 'inbox' : 'filed';
 }
@@ -142,7 +144,7 @@ function isWanted(message: Message, role: Role, readFromUid: number | null): boo
   if (hasFlag(message, /^\\Answered$/)) return true;
   // A filter that only marks spam leaves it in the inbox, where people open it.
   if (spamFlag.test(prefixOf(message)) || spamFlag.test(storedFieldsOf(message) ?? '')) return false;
-  if (hasFlag(message, /^\\(?:Seen|Flagged)$/) || role === 'archive') return true;
+  if (hasFlag(message, /^\\(?:Seen|Flagged)$/)) return true;
 
   const isImported = message.prefix.length === 0;
   if (role === 'inbox') return isImported && readFromUid !== null && message.uid >= readFromUid;

@@ -56,6 +56,8 @@ const readsAtOnceMax = 8;
 /** For sent messages whose rows lack the header fields. */
 const headerReadsMax = 500;
 const headerBytesMax = 32 * 1024;
+/** A few mass mailings, as a compromised account sends them, would displace all real correspondents. */
+const recipientsMax = 30;
 const dayMs = 24 * 3_600_000;
 
 export async function learnFromMailbox(
@@ -83,6 +85,9 @@ export async function learnFromMailbox(
 }
 
 const sourceOf = ({ body }: Message): string => body.hash.slice(0, 12);
+
+/** Lets this thread serve other requests between two messages. */
+const yieldThread = ({ context }: Run): Promise<void> => new Promise((resolve) => context.clock.soon(resolve));
 
 async function learnSamples(run: Run, label: Label, candidates: readonly Message[]): Promise<void> {
   if (candidates.length === 0) return;
@@ -122,6 +127,7 @@ function shareOf(teachers: ModelAnswers['teachers'], mailboxId: string, label: L
 async function sampleOf(run: Run, label: Label, message: Message): Promise<OfferedSample | null> {
   const bytes = await readStart(run, message, messageBytesMax);
   if (bytes === null) return null;
+  await yieldThread(run);
 
   // An export from Ringpost has its verdict in the message itself.
   const isImportedSpam = label === 'spam' && message.prefix.length === 0;
@@ -161,6 +167,7 @@ async function learnCorrespondents(run: Run, sent: readonly Message[]): Promise<
   const hosted = new Set(await allDomains(context));
   const latestMs = new Map<string, number>();
   for (const [i, message] of recent.entries()) {
+    await yieldThread(run);
     const header = headers[i] ?? null;
     if (header === null || isAutomatic(message, header)) continue;
     for (const { normalised, domain } of recipientsOf(header)) {
@@ -168,8 +175,6 @@ async function learnCorrespondents(run: Run, sent: readonly Message[]): Promise<
       if (!hosted.has(domain) && !latestMs.has(digest)) latestMs.set(digest, message.internalDateMs);
     }
     if (latestMs.size >= correspondentsMax) break;
-    // This thread also serves other requests.
-    await new Promise<void>((resolve) => context.clock.soon(resolve));
   }
 
   const all = [...latestMs.keys()].slice(0, correspondentsMax);
@@ -192,11 +197,12 @@ function isAutomatic({ header: { subject } }: Message, header: Uint8Array): bool
 }
 
 function recipientsOf(header: Uint8Array): Address[] {
-  return ['to', 'cc', 'bcc']
+  const all = ['to', 'cc', 'bcc']
     .flatMap((name) => addressesOf(firstFieldValue(header, name) ?? ''))
-    .filter(({ host }) => host !== null)
-    .slice(0, rememberedPerCommandMax)
-    .flatMap(({ mailbox, host }) => {
+    .filter(({ host }) => host !== null);
+  if (all.length > recipientsMax) return [];
+
+  return all    .flatMap(({ mailbox, host }) => {
       try {
         return parseAddress(Buffer.from(`${mailbox}@${host}`, 'latin1').toString());
       } catch (error) {

@@ -97,11 +97,26 @@ void test('unread mail in INBOX counts only if the source has no read flags, and
   assert.deepEqual(await imported(t, { 'INBOX.mbox': entry() + entry() }), { ...nothing, ham: 2 });
 });
 
+void test('a source that is named as spam is not learned as ham in any folder, but one named as ham is', async (t) => {
+  const root = await fileTree(t, { 'ham.mbox': entry(), 'spam/2025.mbox': entry(), 'Junk.mbox': entry() });
+  const trainingOf = async (name: string, ...words: string[]) =>
+    (await world.json(['mailbox', 'import', address, join(root, name), ...words])).training;
+
+  const trainings = [
+    await trainingOf('ham.mbox'),
+    await trainingOf('Junk.mbox', '--folder', 'Junk/Old'),
+    await trainingOf('spam'),
+    await trainingOf('Junk.mbox', '--folder', 'Old'),
+  ];
+  assert.deepEqual(trainings, [{ ...nothing, ham: 1 }, { ...nothing, spam: 1 }, undefined, undefined]);
+});
+
 void test('mail that this server has filed teaches nothing', async () => {
   const { core, principal } = world.context;
   const deliveries = [
     ['Junk', 'X-Ringpost-Junk: score'],
     ['Junk', 'X-Spam-Flag: YES'],
+    ['Archive', 'X-Spam-Status: No'],
     ['Lists', 'X-Spam-Status: No'],
     ['Sent', 'X-Spam-Status: No'],
     // A user has moved this one.
@@ -123,6 +138,7 @@ void test('correspondents are the outside recipients of recent mail that a perso
     entry(
       `To: "Lee, Cy" <Cy@example.net>,\n bob@${domain}\nCc: team: dee@example.net;\nBcc: broken@, fay@example.net\n`,
     ),
+    entry(`Bcc: ${Array.from({ length: 31 }, (_, n) => `v${n}@example.net`).join(', ')}\n`),
     entry('To: old@example.net\n', 800),
     entry('To: a@example.net\nAuto-Submitted: auto-replied\n'),
     entry('To: b@example.net\nSubject: Automatic reply: Prize\n'),
