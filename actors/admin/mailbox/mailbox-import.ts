@@ -140,7 +140,8 @@ export const mailboxImportCli: readonly CliRow[] = [
 
 /** A single file goes to INBOX, even if it is called `Spam.mbox`, and `spam/2025.mbox` goes to the folder 2025. */
 const isMisfiled = (path: string, { names }: SourceFolders): boolean =>
-  suggestsUnwantedMail(parse(path).name.replace(/^\./, '')) && ![...names].some((name) => name.split('/').some(suggestsUnwantedMail));
+  suggestsUnwantedMail(parse(path).name.replace(/^\./, '')) &&
+  ![...names].some((name) => name.split('/').some(suggestsUnwantedMail));
 
 /** In a Maildir and in Takeout, a message without flags is known to be unread. */
 const hasReadState = ({ message, path }: SourceItem & { readonly kind: 'message' }): boolean =>

@@ -202,12 +202,12 @@ function recipientsOf(header: Uint8Array): Address[] {
     .filter(({ host }) => host !== null);
   if (all.length > recipientsMax) return [];
 
-  return all    .flatMap(({ mailbox, host }) => {
-      try {
-        return parseAddress(Buffer.from(`${mailbox}@${host}`, 'latin1').toString());
-      } catch (error) {
-        if (!(error instanceof OperationError)) throw error;
-        return [];
-      }
-    });
+  return all.flatMap(({ mailbox, host }) => {
+    try {
+      return parseAddress(Buffer.from(`${mailbox}@${host}`, 'latin1').toString());
+    } catch (error) {
+      if (!(error instanceof OperationError)) throw error;
+      return [];
+    }
+  });
 }

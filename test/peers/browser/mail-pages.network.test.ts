@@ -104,9 +104,15 @@ async function useSpam({ page, tab, node, accepting, directory }: World): Promis
   const mbox = join(directory, 'pills.mbox');
   writeFileSync(mbox, mboxAbout('pills', 3));
   equal((await node.cli(['mailbox', 'import', bob, mbox, '--folder', 'Junk', '--no-train'])).status, 0);
+  equal((await node.cli(['mailbox', 'import', ann, mbox, '--folder', 'Trash', '--no-train'])).status, 0);
+  // The first mailbox fails, and the next is read all the same.
+  const json = { spam: 0, ham: 0, correspondents: 0, error: { code: 'testDied', text: 'It died.' } };
+  await page.route('**/spam-train-mailbox', (route) => route.fulfill({ json }), { times: 1 });
   await button(page, 'Train from mailboxes').click();
   await submit(page, 'Train');
   await shows(page, /^Learned 3 spam/);
+  await shows(page, /Training failed for 1 account, starting with ann.*It died/);
+  await submit(page, 'Cancel');
   await shows(rowsOf(page, 'Accounts that teach most'), bob);
 }
 
