@@ -4,7 +4,7 @@ import { type OperationError, refused, tryLater } from '../../runtime/base/error
 export const noSuchDomain = (domain: string): OperationError =>
   refused('noSuchDomain', {
     problem: `${domain} is not a domain of this server.`,
-    fix: `run "ringpost domain add ${domain}".`,
+    fix: `check the spelling with "ringpost domain list", or run "ringpost domain add ${domain}".`,
   });
 
 export const accountExists = (address: string): OperationError =>

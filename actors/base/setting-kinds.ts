@@ -12,6 +12,8 @@ import { formatHostPort, parseHostPort } from '../mail/host-port.ts';
 export interface Setting {
   readonly is: SettingKind;
   readonly byDefault: string;
+  /** For messages: the value that a new cluster is given instead of the default. */
+  readonly inNewCluster?: string;
   /** What it does, and the cost of raising or lowering it. */
   readonly does: string;
   /** The permission needed to change it. `actors/admin/access/rules/cluster.ts` can require a further one for a key. */

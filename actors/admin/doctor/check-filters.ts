@@ -1,5 +1,6 @@
 /** The check `filters`: the content filters answer. The node asks them, since its user and sandbox decide what it can reach. */
 import { fallback, OperationError } from '../../../runtime/base/errors.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
 import { spamStatus } from '../spam/spam-admin.ts';
 import { signalsOff } from '../status/suggestions.ts';
 import {
@@ -78,9 +79,26 @@ async function spamAdvice(node: RunningNode): Promise<Finding[]> {
   }
   if (classifier?.isOn === true && !classifier.isTrained) {
     const what = `the spam classifier needs ${classifier.samplesMin} spam and as many wanted messages, from the operator or from each of two users, before it judges all mail`;
-    const fix =
-      'run "ringpost spam train --from-mailboxes" to learn from the mail that users have sorted, or set rspamd.url';
-    findings.push(advice('spamUntrained', what, fix));
+    findings.push(advice('spamUntrained', what, trainingFix(classifier)));
   }
   return findings;
+}
+
+function trainingFix({ topAccounts, samplesMin, spam, ham }: Awaited<ReturnType<typeof spamStatus.handle>>): string {
+  if (topAccounts.length === 0)
+    return 'run "ringpost spam train --from-mailboxes" to learn from the mail that users have sorted, or set rspamd.url';
+
+  const account = topAccounts.find((each) => Math.min(each.spam, each.ham) >= samplesMin)?.address ?? null;
+  if (account === null) {
+    return (
+      `it has ${spam.stored} spam and ${ham.stored} wanted messages, and no user has taught enough of both. Import more mailboxes, ` +
+      'or run "ringpost spam train spam PATH" and "ringpost spam train ham PATH" with sorted mail'
+    );
+  }
+
+  const train = (label: string, folder: string): string => commandLine('spam train', [label], { account, folder });
+  return (
+    `only ${account} has taught enough. Import the mailbox of a second user. Or, if the folders of this one are well sorted, ` +
+    `run "${train('spam', 'Junk')}" and "${train('ham', 'INBOX')}"`
+  );
 }

@@ -7,6 +7,8 @@
 import { hash } from 'node:crypto';
 import { parse } from 'node:path';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
+import { commandLine } from '../../../runtime/cli/advice.ts';
+import { safeText } from '../../../runtime/cli/units.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { fallback, OperationError, refused } from '../../../runtime/base/errors.ts';
 import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
@@ -21,6 +23,7 @@ import { unknownFormat } from '../codes.ts';
 import { suggestsUnwantedMail } from '../spam/mailbox-sampling.ts';
 import { trainFromMailbox } from '../spam/mailbox-training-cli.ts';
 import { mailboxSummary } from './mailbox-admin.ts';
+import { useByName } from '../../user-data/mailbox/folder-names.ts';
 import { currentFolderName, type Folder } from '../../user-data/mailbox/protocol.ts';
 
 const batchBytesMax = 4 * 1024 * 1024;
@@ -102,7 +105,10 @@ export const mailboxImportCli: readonly CliRow[] = [
       // The upload reports what is wrong with the address or the node.
       const before = trains ? await cli.node.call(mailboxSummary, { address }).catch(fallback(null)) : null;
       const uids = new ImportedUids(cli, address, report);
-      const { folders, isRecognised, lacksFlags } = await sendAll(readMail(path, format), input.option('folder'), {
+      const onlyFolder = input.option('folder');
+      const isJunk = onlyFolder === null && useByName(sourceNameOf(path)) === '\\Junk';
+      const items = readMail(path, format);
+      const { folders, isRecognised, lacksFlags } = await sendAll(isJunk ? markedAsJunk(items) : items, onlyFolder, {
         clock: cli.clock,
         report,
         uids,
@@ -120,13 +126,12 @@ export const mailboxImportCli: readonly CliRow[] = [
       if (trains && report.total.imported + report.total.repeated > 0) {
         const readFromUid = lacksFlags ? before?.folders.find(({ name }) => name === 'INBOX')?.uidNext : null;
         if (!isMisfiled(path, folders)) report.training = await trainFromMailbox(cli, address, readFromUid);
-        else
-          cli.note(
-            'The spam filter was not trained: the name of the source suggests spam or trash, but its mail went to ordinary folders.',
-          );
+        else cli.note(notTrained(folders));
       }
 
       await report.print(cli);
+      const isFiled = onlyFolder !== null && useByName(onlyFolder) === null;
+      if (isFiled && (report.training?.ham ?? 0) > 0 && !cli.isJson) cli.note(howToUnlearn(address));
       report.requireComplete();
       if (report.sent > 0) return;
       if (!isRecognised && format === null) throw unknownFormat(path);
@@ -138,10 +143,29 @@ export const mailboxImportCli: readonly CliRow[] = [
   },
 ];
 
+const sourceNameOf = (path: string): string => parse(path).name.replace(/^\./, '');
+
 /** A single file goes to INBOX, even if it is called `Spam.mbox`, and `spam/2025.mbox` goes to the folder 2025. */
 const isMisfiled = (path: string, { names }: SourceFolders): boolean =>
-  suggestsUnwantedMail(parse(path).name.replace(/^\./, '')) &&
-  ![...names].some((name) => name.split('/').some(suggestsUnwantedMail));
+  suggestsUnwantedMail(sourceNameOf(path)) && ![...names].some((name) => name.split('/').some(suggestsUnwantedMail));
+
+const notTrained = ({ names }: SourceFolders): string =>
+  `The spam filter was not trained: the name of the source suggests spam or trash, but its mail went to ` +
+  `${names.size === 1 ? safeText([...names][0]!) : 'ordinary folders'}. ` +
+  'If it is spam, delete it there, and repeat the import with --folder Junk.';
+
+const howToUnlearn = (account: string): string =>
+  `If this mail is spam, move it to Junk, then run "${commandLine('spam reset', [], { account })}" to forget all that the ` +
+  `account has taught, and "${commandLine('spam train', [], { 'from-mailboxes': true, account })}".`;
+
+/** Adds `$Junk` to mail that goes to INBOX for lack of a folder, so that no later training takes it for wanted mail. */
+async function* markedAsJunk(items: AsyncIterable<SourceItem>): AsyncIterable<SourceItem> {
+  for await (const item of items) {
+    if (item.kind !== 'message' || item.folder !== null || item.message.labelFolders !== undefined) yield item;
+    else if (item.message.flags.some((flag) => /junk$/i.test(flag))) yield item;
+    else yield { ...item, message: { ...item.message, flags: [...item.message.flags, '$Junk'] } };
+  }
+}
 
 /** In a Maildir and in Takeout, a message without flags is known to be unread. */
 const hasReadState = ({ message, path }: SourceItem & { readonly kind: 'message' }): boolean =>

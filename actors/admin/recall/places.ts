@@ -170,11 +170,8 @@ async function openHeld(context: AdminContext, { domains }: TracedMail, id: stri
   };
 }
 
-async function openMailbox(
-  context: AdminContext,
-  { mailId, sinceMs, domains }: TracedMail,
-  mailboxId: string,
-): ReturnType<typeof openPlace> {
+async function openMailbox(context: AdminContext, mail: TracedMail, mailboxId: string): ReturnType<typeof openPlace> {
+  const { mailId, sinceMs, domains, events } = mail;
   const ref = mailboxes.ref(mailboxId);
   const owner = await ownerOf(context, mailboxId);
   const address = owner ?? (await query(context, ref, { kind: 'removal' }))?.address;
@@ -188,6 +185,10 @@ async function openMailbox(
     copies.push(...page.copies);
     search = { ...search, from: page.next };
   } while (search.from !== null);
+
+  // Later mail that was stored while the clock was behind makes the search start too late.
+  if (copies.length === 0 && sinceMs > 0 && events.some(({ key }) => key === mailboxId))
+    return await openMailbox(context, { ...mail, sinceMs: 0 }, mailboxId);
 
   const isOfServer = !domains.isLimited;
   return {

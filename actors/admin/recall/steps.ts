@@ -252,6 +252,7 @@ export async function recallImpacts(context: AdminContext, mailId: string, impac
       id: impactId,
       effect: 'destroy',
       what: `The message ${mailId} is recalled, and its copies are erased later.`,
+      countsCopies: true,
       counts: { now: count, soon: count, isLowerBound: next !== null },
       domains: context.caller.domains ?? [],
       undo: `run "ringpost mailbox recall ${mailId} --undo"`,

@@ -93,7 +93,7 @@ const rowsOf = (list: ListName): readonly CliRow[] => [
           { title: 'EXPIRES', cell: ({ expiresAtMs }) => (expiresAtMs === null ? 'never' : formatTime(expiresAtMs)) },
           { title: 'NOTE', cell: ({ note }) => note ?? '' },
         ],
-        empty: 'No entries.',
+        empty: noEntries(list, input),
       });
     },
   },
@@ -301,4 +301,12 @@ async function exportCsv(cli: Cli, list: ListName, input: Input): Promise<void> 
   }
   progress.end();
   cli.note(`Exported ${formatPlural(count, 'entry', 'entries')}.`);
+}
+
+function noEntries(list: ListName, input: Input): string {
+  const { account, domain } = ownerOf(input);
+  const owner = account ?? domain;
+  const none = input.argumentOr('search', null) === null ? 'No entries' : 'No matching entries';
+  const where = owner === undefined ? 'lists of the server and its domains' : `list of ${safeText(owner)}`;
+  return `${none} on the ${list} ${where}.${account === undefined ? ' For the list of an account, use --account.' : ''}`;
 }

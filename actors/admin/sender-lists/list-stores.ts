@@ -1,4 +1,5 @@
 /** Gives the three places where entries are stored one interface: the shared actor, a mailbox's actor, and an account's Sieve script. */
+import { refused } from '../../../runtime/base/errors.ts';
 import { parseNetwork } from '../../../runtime/base/ip-networks.ts';
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
 import { badListEntry, parsePattern } from '../../inbound/inspect/lists/patterns.ts';
@@ -13,10 +14,10 @@ import {
   senderLists,
   sharedLists,
 } from '../../inbound/sender-lists/protocol.ts';
-import { parseDomain } from '../../mail/address.ts';
+import { parseAddress, parseDomain } from '../../mail/address.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { accountOf, ask, query, requireDomain } from '../directory.ts';
+import { accountOf, ask, query, requireDomain, targetOf } from '../directory.ts';
 import { runIfOn } from '../life-cycle/holding.ts';
 import { type BlockState, setBlocked } from '../sieve/blocked-senders.ts';
 
@@ -99,6 +100,14 @@ export async function storeOf(context: AdminContext, list: ListName, { domain, a
 
 /** @throws {OperationError} `noSuchAccount` */
 export async function withAccount(context: AdminContext, text: string) {
+  const address = parseAddress(text);
+  if ((await targetOf(context, address))?.type === 'group') {
+    throw refused('noSuchAccount', {
+      problem: `${address.normalised} is a group, and has no block or allow list of its own.`,
+      fix: `use --domain ${address.domain} for all mail to its domain, or --account with the address of a member.`,
+    });
+  }
+
   const { accountId } = await accountOf(context, text);
   return { ...context, account: await query(context, accounts.ref(accountId), { kind: 'facts' }) };
 }

@@ -12,6 +12,10 @@ import { spamTrainCli } from './spam-train.ts';
 
 type Status = Awaited<ReturnType<typeof spamStatus.handle>>;
 
+const checksLeftOut =
+  "Not checked: a colleague's name, a look-alike of your domain, the sending server, authentication, lists and external filters.\n" +
+  'A signal that stands alone gets fewer points, so delivery can score it higher. "ringpost trace" shows the score of a delivered message.';
+
 export const spamCli: readonly CliRow[] = [
   spamTrainCli,
   {
@@ -36,8 +40,8 @@ export const spamCli: readonly CliRow[] = [
     ],
     examples: ['ringpost spam check message.eml', 'ringpost spam check message.eml --account ann@example.org'],
     needs: 'node',
-    run: (cli, input) =>
-      cli.printList({
+    async run(cli, input) {
+      await cli.printList({
         rows: checked(cli, input.argument('path'), input.option('account')),
         columns: [
           { title: 'RESULT', cell: ({ result }) => result },
@@ -49,7 +53,9 @@ export const spamCli: readonly CliRow[] = [
           },
         ],
         empty: 'No messages.',
-      }),
+      });
+      if (!cli.isJson) cli.note(checksLeftOut);
+    },
   },
   {
     name: 'spam reset',

@@ -108,11 +108,12 @@ export class SettingCatalogue {
     if (value !== null) return { key: known.key, value };
     const shown = is.isSecret === true ? '' : ` ${JSON.stringify(given.slice(0, 100))}`;
     const warning = warningOf(known, given);
+    const initial = this.table[known.key]?.inNewCluster;
     const byDefault =
       known.pattern === null ? ` The default is ${is.format?.(known.byDefault) ?? (known.byDefault || 'none')}.` : '';
     throw refused('badSetting', {
       problem: `Invalid value${shown} for ${known.key}.${warning === null ? '' : ` ${warning}`}`,
-      fix: `use ${is.what}.${byDefault}`,
+      fix: `use ${is.what}.${initial === undefined ? byDefault : ` A new cluster starts with ${initial}.`}`,
     });
   }
 

@@ -27,6 +27,7 @@ export const inspectionSettings: SettingTable = {
   'spam.signals': {
     is: choice('on', 'report', 'off'),
     byDefault: 'report',
+    inNewCluster: 'on',
     does:
       'Whether signs of fraud in the content add to the spam score. With report they only appear in traces. A new cluster starts ' +
       'with on.',

@@ -4,10 +4,12 @@ import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { horizonMs, type Impact, isSecret, type ListedImpact, undoMs } from '../impacts/protocol.ts';
 import type { RuleTable } from './rules.ts';
 
-export function impactText({ what, counts }: Impact): string {
+export function impactText({ what, counts, countsCopies }: Impact): string {
   if (counts === undefined || counts.soon === 0) return what;
 
-  const all = `${counts.isLowerBound === true ? 'at least ' : ''}${formatPlural(counts.soon, 'message')}`;
+  const count =
+    countsCopies === true ? formatPlural(counts.soon, 'copy', 'copies') : formatPlural(counts.soon, 'message');
+  const all = `${counts.isLowerBound === true ? 'at least ' : ''}${count}`;
   if (counts.now === counts.soon) return `${what} This concerns ${all}.`;
   return `${what} This concerns ${all} within ${durationInWords(horizonMs)}, ${formatCount(counts.now)} of them now.`;
 }

@@ -18,6 +18,8 @@ export interface Impact {
   readonly effect: 'destroy' | 'refuse';
   /** A sentence without the counts, as in "The rule spam discards all incoming mail." */
   readonly what: string;
+  /** True if the counts are copies of one message. */
+  readonly countsCopies?: boolean;
   /** The stored messages that are due at once, and all that are due within `horizonMs`. Absent if only new mail is concerned. */
   readonly counts?: { readonly now: number; readonly soon: number; readonly isLowerBound?: boolean };
   /** True if it takes all or most mail of a mailbox, a domain or the server. It is then large whatever the counts are. */

@@ -142,7 +142,11 @@ void test('doctor advises on spam until a list and the classifier, or a filter, 
       ...nodeOf(healthy()),
       cluster: async () => ({ ...healthy().cluster, dnsbl }),
       call: async ({ name }) =>
-        (name === 'spam-status' ? { isOn: true, isTrained } : name === 'doctor-filters' ? filters : []) as never,
+        (name === 'spam-status'
+          ? { isOn: true, isTrained, topAccounts: [] }
+          : name === 'doctor-filters'
+            ? filters
+            : []) as never,
     };
     const { state, findings } = await runCheck('filters', { ...contextOf(healthy()), node }, 60_000);
     return [state, ...findings.map(({ severity, code }) => `${severity} ${code}`)];
@@ -150,6 +154,21 @@ void test('doctor advises on spam until a list and the classifier, or a filter, 
   assert.deepEqual(await reportFor('', false), ['skipped', 'advice noDnsbl', 'advice spamUntrained']);
   assert.deepEqual(await reportFor('bl.example', true), ['skipped']);
   assert.deepEqual(await reportFor('', false, [{ setting: 'rspamd.url', failure: null }]), ['ok']);
+});
+
+void test('doctor says what the classifier lacks once a mailbox has taught it', async () => {
+  for (const [spam, expected] of [
+    [70, /second user.*spam train spam --account ann@example.org --folder Junk/],
+    [3, /it has 3 spam and 70 wanted.*spam train spam PATH/],
+  ] as const) {
+    const topAccounts = [{ address: 'ann@example.org', spam, ham: 70 }];
+    const status = { isOn: true, samplesMin: 25, topAccounts, spam: { stored: spam }, ham: { stored: 70 } };
+    const node: RunningNode = {
+      ...nodeOf(healthy()),
+      call: async ({ name }) => (name === 'spam-status' ? status : []) as never,
+    };
+    assert.match(JSON.stringify(await runCheck('filters', { ...contextOf(healthy()), node }, 60_000)), expected);
+  }
 });
 
 void test('doctor says when the socket of a local filter is not permitted', async () => {

@@ -220,3 +220,24 @@ void test('the newest mail of a huge folder is found in either order and behind 
     assert.ok(chosen.length >= 2_000 && rows < 15_000, `${chosen.length} of ${rows} rows`);
   }
 });
+
+void test('spam that is imported into the wrong folder is not learned as wanted, or the undo is shown', async (t) => {
+  const root = await fileTree(t, { '.Junk/cur/1.x:2,S': messageAbout('junk', 1).toString(), 'a.mbox': entry() });
+  const warningOf = async (name: string, ...words: string[]) =>
+    (await world.cli(['mailbox', 'import', address, join(root, name), ...words])).err;
+
+  assert.match(await warningOf('.Junk'), /went to INBOX.*--folder Junk/);
+  assert.deepEqual(await train(), nothing);
+  assert.match(await warningOf('a.mbox', '--folder', 'Jnuk'), /spam reset --account ann@/);
+  assert.match(await warningOf('.Junk', '--folder', 'Jnuk'), /not trained.*went to Jnuk/);
+});
+
+void test('the spam commands explain typing errors, and what a check leaves out', async (t) => {
+  const errorOf = async (line: string) => (await world.cli(line.split(' '))).err;
+  assert.match(await errorOf('set spam.signals true'), /or off. A new cluster starts with on/);
+  assert.match(await errorOf('spam train --from-mailboxes --domain exmaple.org'), /check the spelling/);
+  assert.match(await errorOf('spam check nope.eml'), /nope.eml: no such file or directory. Fix/);
+
+  const root = await fileTree(t, { 'a.eml': 'From: PayPal <a@far.example>\nSubject: Hi\n\nHello\n' });
+  assert.match(await errorOf(`spam check ${root}`), /Not checked: a colleague's name.*fewer points/s);
+});

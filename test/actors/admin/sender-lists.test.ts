@@ -202,3 +202,14 @@ void test("only the admin of the recipient's domain can trace a refusal at RCPT"
   assert.match(await seenBy('a.example'), /block sender/);
   assert.doesNotMatch(await seenBy('b.example'), /block sender/);
 });
+
+void test('a group is pointed to its domain, and an empty result names the list', async () => {
+  await json('group create sales@a.example ann@a.example');
+  assert.match(
+    (await cli('allow add eve@far.example --account sales@a.example')).err,
+    /is a group.*--domain a.example/,
+  );
+
+  const { text, err } = await cli('allow list eve@unlisted.test');
+  assert.match(text + err, /No matching entries on the allow lists of the server.*--account/);
+});

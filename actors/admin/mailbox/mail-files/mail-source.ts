@@ -65,6 +65,9 @@ export async function* readMail(path: string, format: MailFormat | null): Items 
   try {
     tree = (await files.stat(path)).isDirectory() ? await scanTree(path) : null;
   } catch (error) {
+    const failure = error as NodeJS.ErrnoException;
+    if (failure.code === 'ENOENT' && failure.path === path)
+      throw unreadableSource(path, { problem: 'no such file or directory.', fix: 'check that the path exists.' });
     throw unreadableSource(path, explainFailure(path, error));
   }
   yield* tree === null ? readSingleFile(path, format) : readTree(tree, format);

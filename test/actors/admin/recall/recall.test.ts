@@ -14,6 +14,7 @@ import { submit } from '../../../../actors/delivery/routing/submit.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
+import { LocalCore } from '../../../../runtime/threads/local-core.ts';
 import { onlyInLongRun } from '../../../support/long-run.ts';
 import { runPosts } from '../../delivery/fan-out/run-posts.ts';
 import { operator } from '../access/access-world.ts';
@@ -360,4 +361,21 @@ void test('the pages of a slow recall reach each mailbox once', onlyInLongRun, a
     cursor = page.next;
   } while (cursor !== null);
   assert.deepEqual(counts.filter(Boolean), [16, 2]);
+});
+
+void test('a copy is found behind later mail that is dated days earlier', onlyInLongRun, async (t) => {
+  const office = await open(t);
+  const id = await office.mail([ann]);
+  await Promise.all(Array.from({ length: 110 }, (_, at) => office.mail([ann], `Later ${at}`)));
+
+  // A later start of the search has the same effect as earlier dates on the mail.
+  for (const method of ['query', 'ask'] as const) {
+    const original: any = LocalCore.prototype[method];
+    t.mock.method(LocalCore.prototype, method, function (this: LocalCore, ref: any, request: any, options: any) {
+      const shifted = request.sinceMs > 0 ? { ...request, sinceMs: request.sinceMs + 3 * dayMs } : request;
+      return original.call(this, ref, shifted, options);
+    });
+  }
+  assert.match(await office.run(`mailbox recall ${id}`), /Recalled 1 copy/);
+  assert.match(await office.run(`mailbox recall ${id} --undo`), /Put 1 copy back/);
 });

@@ -199,7 +199,7 @@ export default [
     covers: ['endpoint mailbox-recall', 'endpoint mailbox-recall-preview', 'endpoint mailbox-recall-undo'],
     arrange: (office) => office.send(bob, 'Order'),
     preview: (office, id) => office.preview('mailbox-recall', { id }),
-    shows: /is recalled.*1 message/s,
+    shows: /is recalled.*1 copy/s,
     async slip(office, id) {
       await office.run(`mailbox recall ${id}`);
       assert.deepEqual(await office.subjects(bob), []);
