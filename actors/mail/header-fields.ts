@@ -55,6 +55,7 @@ export function firstFieldValue(bytes: Uint8Array, name: string): string | null 
     const lineEnd = endOfLine(header, at);
     if (isEmptyLine(header, at, lineEnd)) break;
     to = endOfField(header, lineEnd);
+    if ((header[at]! | 0x20) !== (name.charCodeAt(0) | 0x20)) continue;
     const nameEnd = at + name.length;
     if (endOfName(header, at, lineEnd) === nameEnd && header.toString('latin1', at, nameEnd).toLowerCase() === name)
       return header.toString('latin1', header.indexOf(colon, nameEnd) + 1, to).trim();

@@ -37,3 +37,16 @@ export function convertInPieces(text: string, boundary: RegExp, convert: (piece:
   }
   return result.text();
 }
+
+let sharedUnits: Buffer | undefined;
+
+/**
+ * Returns the UTF-16 code units of a text, which are valid until the next call. V8 has many representations of strings, and
+ * `charCodeAt` is several times slower than this in a loop that has seen more than four.
+ */
+export function borrowCodeUnits(text: string): Uint16Array {
+  sharedUnits ??= Buffer.allocUnsafeSlow(pieceCharacters);
+  const bytes = 2 * text.length <= sharedUnits.length ? sharedUnits : Buffer.allocUnsafeSlow(2 * text.length);
+  bytes.write(text, 'utf16le');
+  return new Uint16Array(bytes.buffer, 0, text.length);
+}

@@ -84,11 +84,13 @@ class Base64Decoder implements ContentDecoder {
 }
 
 const equals = 0x3d;
+const fourEquals = 0x3d3d3d3d;
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 /** Blanks that are dropped at the end of one line. */
 const paddingMax = 1_000;
 
+const hasZeroByte = (word: number): boolean => ((word - 0x01010101) & ~word & 0x80808080) !== 0;
 const isBlank = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x09;
 
 /**
@@ -124,7 +126,10 @@ function undecidedFrom(bytes: Uint8Array): number {
 
 /** Decodes the bytes before `to`. A line ends at a line feed or at the end of `bytes`. */
 function unescape(bytes: Uint8Array, to: number): Uint8Array {
+  if (to === 0) return nothing;
   const decoded = Buffer.allocUnsafe(to);
+  const source = new DataView(bytes.buffer, bytes.byteOffset, to);
+  const target = new DataView(decoded.buffer, decoded.byteOffset, to);
   let length = 0;
   for (let from = 0; from < to; ) {
     const feed = bytes.indexOf(lineFeed, from);
@@ -135,8 +140,21 @@ function unescape(bytes: Uint8Array, to: number): Uint8Array {
     const isSoft = end > from && bytes[end - 1] === equals;
     end = next > to ? to : end - Number(isSoft);
     for (let at = from; at < end; at++) {
-      const value = bytes[at] === equals ? (digit(bytes[at + 1]) << 4) | digit(bytes[at + 2]) : -1;
-      decoded[length++] = value < 0 ? (bytes[at] as number) : value;
+      // Copies four bytes at a time up to the next escape.
+      for (; at + 4 < end; at += 4) {
+        const word = source.getInt32(at, true);
+        if (hasZeroByte(word ^ fourEquals)) break;
+        target.setInt32(length, word, true);
+        length += 4;
+      }
+
+      const byte = bytes[at] as number;
+      if (byte !== equals) {
+        decoded[length++] = byte;
+        continue;
+      }
+      const value = (digit(bytes[at + 1]) << 4) | digit(bytes[at + 2]);
+      decoded[length++] = value < 0 ? byte : value;
       if (value >= 0) at += 2;
     }
     for (let at = isSoft ? next : lineEnd; at < next; at++) decoded[length++] = bytes[at] as number;

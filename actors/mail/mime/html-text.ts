@@ -38,8 +38,13 @@ export function after(html: string, pattern: RegExp, from: number): number {
   return pattern.test(html) ? pattern.lastIndex : html.length;
 }
 
+const usualTagEnd = /[^>="']*(?:="[^"]*"[^>="']*){0,20}>/y;
+
 /** A quoted attribute value may contain `>`. */
 export function endOfTag(html: string, from: number): number {
+  usualTagEnd.lastIndex = from;
+  if (usualTagEnd.test(html)) return usualTagEnd.lastIndex;
+
   for (let at = from; at < html.length; at++) {
     const char = html.charAt(at);
     if (char === '>') return at + 1;

@@ -24,8 +24,17 @@ const hyphenLine = Buffer.from('\n--');
 /** Some senders omit the semicolon before the first parameter. */
 const missingSemicolon = /^([\w.+-]+\/[\w.+-]+)[ \t]+(?=[\w-]+=)/;
 
+const kept = new WeakMap<Uint8Array, Structure>();
+
 export function structureOf(raw: Uint8Array): Structure {
-  return new StructureReader(raw).mail(0, 0);
+  return kept.get(raw) ?? new StructureReader(raw).mail(0, 0);
+}
+
+/** Also keeps the result for later calls of `structureOf` with the same object, whose bytes must not change any more. */
+export function keptStructureOf(raw: Uint8Array): Structure {
+  const structure = structureOf(raw);
+  kept.set(raw, structure);
+  return structure;
 }
 
 /** Also tells whether the reader stayed within its bounds. Otherwise a mail client may show parts that the structure lacks. */

@@ -4,7 +4,7 @@
  * It never throws. The time is linear in the size of the message, up to the limits below.
  */
 import { firstFieldValue } from '../../../mail/header-fields.ts';
-import { structureOf } from '../../../mail/mime/read-structure.ts';
+import { keptStructureOf } from '../../../mail/mime/read-structure.ts';
 import type { AddressEntry, Part } from '../../../mail/mime/structure.ts';
 import { fieldCharsetOf, fieldText, partText } from '../../../mail/mime/text.ts';
 import { viewHtml } from './html-view.ts';
@@ -68,16 +68,19 @@ const usualUrl = /^https?:\/\/([a-z\d.-]{1,240}\.[a-z]{2,12})(?:[/?#]|$)/;
 
 /** @param extent `opening` is cheap enough for every message. `all` also finds the links of alternatives that are not shown. */
 export function readContent(message: Uint8Array, extent: Extent = 'all'): Content {
-  const bytes = message.subarray(0, limits[extent].messageBytes);
-  const { envelope, root } = structureOf(bytes);
+  const { messageBytes } = limits[extent];
+  const bytes = message.length > messageBytes ? message.subarray(0, messageBytes) : message;
+  // Delivery needs the structure too.
+  const { envelope, root } = keptStructureOf(bytes);
   const body: Body = { extent, bytesLeft: limits[extent].textBytes, hiddenText: '', links: [] };
   const text = readPart(bytes, root, body);
 
   const charset = fieldCharsetOf(root);
+  const authors = namedAddresses(envelope.from, charset);
   return {
     subject: decoded(envelope.subject, charset),
-    from: namedAddresses(envelope.from, charset)[0] ?? null,
-    replyTo: namedAddresses(envelope.replyTo, charset),
+    from: authors[0] ?? null,
+    replyTo: envelope.replyTo === envelope.from ? authors : namedAddresses(envelope.replyTo, charset),
     recipients: namedAddresses([...envelope.to, ...envelope.cc], charset),
     hasField: (name) => firstFieldValue(bytes, name) !== null,
     isReport: root.type === 'multipart' && root.subtype === 'report',
@@ -131,7 +134,9 @@ function readPart(bytes: Uint8Array, part: Part, body: Body): string {
     body.hiddenText += view.hiddenText;
     for (const anchor of view.anchors) addLink(body.links, anchor.href, anchor.text.trim());
   }
-  for (const url of text.match(urlInText) ?? []) addLink(body.links, /^w/i.test(url) ? `http://${url}` : url, '');
+
+  const urls = text.includes('://') || /www\./i.test(text) ? text.match(urlInText) : null;
+  for (const url of urls ?? []) addLink(body.links, /^w/i.test(url) ? `http://${url}` : url, '');
   return text;
 }
 

@@ -18,8 +18,6 @@ interface Facts {
   readonly topics: TopicCounts;
   readonly senderName: string;
   readonly senderDomain: string;
-  /** The links that leave the sender's domain. */
-  readonly foreignLinks: readonly Link[];
 }
 
 /** Returns true or the evidence if the signal applies. */
@@ -131,7 +129,7 @@ function hitsOf(detectors: Detectors, facts: Facts): Hit[] {
 /** The links and the hidden text of a forward or a reply cannot be told from those of the original, so none count. */
 function withoutForwarded(content: Content): Content {
   const text = content.text.slice(0, textCharactersMax);
-  const headerAt = text.search(forwardedHeader);
+  const headerAt = text.includes('@') ? text.search(forwardedHeader) : -1;
   if (headerAt < 0 && !text.includes('\n> ')) return content;
 
   const own = headerAt < 0 ? text : text.slice(0, headerAt);
@@ -139,22 +137,23 @@ function withoutForwarded(content: Content): Content {
 }
 
 function factsOf(content: Content): Facts {
-  const { subject, text, from, links } = content;
-  const ownText = `${subject}\n${text.slice(0, textCharactersMax)}`.replace(/\n>.*/g, '');
-  const senderDomain = from?.domain ?? '';
-
-  // A company may send from a second domain, and link to the one that has its name.
-  const owners = [ownerOf(senderDomain), from?.name.toLowerCase().replaceAll(' ', '')];
-  const hosts = new Set(links.map(({ host }) => host));
-  const foreignHosts = new Set([...hosts].filter((host) => !owners.includes(ownerOf(host))));
+  const { subject, text, from } = content;
+  const ownText = [subject, text.slice(0, textCharactersMax)].join('\n').replace(/\n>.*/g, '');
   return {
     content,
     ownText,
     topics: countTopics(plainLetters(ownText)),
     senderName: from?.name ?? '',
-    senderDomain,
-    foreignLinks: links.filter(({ host }) => foreignHosts.has(host)),
+    senderDomain: from?.domain ?? '',
   };
+}
+
+/** Returns the links that leave the sender's domain. Finding the owner of a host is slow, so detectors ask last. */
+function foreignLinks({ content, senderName, senderDomain }: Facts, links = content.links): Link[] {
+  if (links.length === 0) return [];
+  // A company may send from a second domain, and link to the one that has its name.
+  const owners = [ownerOf(senderDomain), senderName.toLowerCase().replaceAll(' ', '')];
+  return links.filter(({ host }) => !owners.includes(ownerOf(host)));
 }
 
 /** The words of an estate and a large sum are not enough. */
@@ -189,17 +188,17 @@ function hasBait(facts: Facts): boolean {
 }
 
 /** An honest sender may have one such link among others. */
-function anonymousHost({ foreignLinks, content }: Facts): string | undefined {
-  const found = foreignLinks.filter(({ host }) => isShortener(host) || isAnonymousHost(host) || hasCheapEnding(host));
-  return found.length * 2 >= content.links.length ? found[0]?.host : undefined;
+function anonymousHost(facts: Facts): string | undefined {
+  const found = foreignLinks(facts).filter(({ host }) => isShortener(host) || isAnonymousHost(host) || hasCheapEnding(host));
+  return found.length * 2 >= facts.content.links.length ? found[0]?.host : undefined;
 }
 
 /** A real notice links mostly to its sender. */
-function isPhishing({ topics, foreignLinks, content }: Facts): boolean {
+function isPhishing(facts: Facts): boolean {
+  const { topics, content } = facts;
   const isAboutAccount = topics.accountThreat > 0 && topics.accountDemand > 0;
   const isAboutParcel = topics.parcel > 0 && topics.parcelDemand > 0;
-  const leadsAway = foreignLinks.length > 0 && foreignLinks.length * 2 >= content.links.length;
-  return (isAboutAccount || isAboutParcel) && leadsAway;
+  return (isAboutAccount || isAboutParcel) && foreignLinks(facts).length * 2 >= Math.max(1, content.links.length);
 }
 
 function isListPost(content: Content): boolean {
@@ -211,9 +210,10 @@ function hasNoRecipient({ content }: Facts): boolean {
 }
 
 /** A real invoice links to its sender. */
-function isCallbackInvoice({ topics, ownText, content, foreignLinks }: Facts): boolean {
-  const hasOwnLink = content.links.length > foreignLinks.length;
-  return topics.charge > 0 && topics.dispute > 0 && topics.call > 0 && !hasOwnLink && phoneNumber.test(ownText);
+function isCallbackInvoice(facts: Facts): boolean {
+  const { topics, ownText, content } = facts;
+  const asksForCall = topics.charge > 0 && topics.dispute > 0 && topics.call > 0 && phoneNumber.test(ownText);
+  return asksForCall && foreignLinks(facts).length === content.links.length;
 }
 
 /** Ticket systems and newsletters direct replies to a company, not to a free mailbox. */
@@ -221,7 +221,8 @@ function otherReplyDomain(facts: Facts): string | undefined {
   const { content, senderDomain, topics } = facts;
 
   // Addresses in the text matter only if it proposes a deal.
-  const inText = topics.deal + topics.windfall > 0 ? (facts.ownText.toLowerCase().match(addressInText) ?? []) : [];
+  const hasDeal = topics.deal + topics.windfall > 0 && facts.ownText.includes('@');
+  const inText = hasDeal ? (facts.ownText.toLowerCase().match(addressInText) ?? []) : [];
   const domain = [...content.replyTo.map(({ address }) => address), ...inText]
     .filter((other) => other !== content.from?.address && content.recipients.every(({ address }) => address !== other))
     .map((address) => address.slice(address.lastIndexOf('@') + 1))
@@ -249,8 +250,9 @@ function borrowedName({ senderName, senderDomain, content, topics }: Facts): str
 }
 
 /** Click trackers and safe-link wrappers carry their target in the URL, as it is or as a long token. */
-function lyingLink({ foreignLinks }: Facts): string | undefined {
-  for (const { href, host, text } of foreignLinks) {
+function lyingLink(facts: Facts): string | undefined {
+  const suspects = facts.content.links.filter(({ host, text }) => hostInHost.test(host) || shownHost.test(text));
+  for (const { href, host, text } of foreignLinks(facts, suspects)) {
     if (hostInHost.test(host)) return host;
     const shown = shownHost.exec(text)?.[1]?.toLowerCase();
     if (shown === undefined || ownerOf(shown) === ownerOf(host) || isShortener(host)) continue;
@@ -264,6 +266,7 @@ function lyingLink({ foreignLinks }: Facts): string | undefined {
 
 /** A layout for phones hides a second copy of the visible words. */
 function hasHiddenText({ content: { text, hiddenText } }: Facts): boolean {
+  if (hiddenText.length < 4 * hiddenWordsMin) return false;
   const wordsOf = (source: string): Set<string> => new Set(source.slice(0, 4 * textCharactersMax).match(/\w{3,20}/g));
   const hidden = wordsOf(hiddenText);
   if (hidden.size < hiddenWordsMin) return false;

@@ -3,6 +3,7 @@
  *
  * Case, accents, punctuation and filler words are ignored. Words are compared by a 30-bit hash, so that none is copied.
  */
+import { borrowCodeUnits } from '../../../mail/long-text.ts';
 import { fillerWords, type Topic, vocabulary } from './vocabulary.ts';
 
 /** The number of distinct phrases. The variants of one phrase count once. */
@@ -25,10 +26,11 @@ const folded = Uint16Array.from({ length: 0x250 }, (_, code) => {
 });
 
 function wordHashes(text: string): number[] {
+  const codes = borrowCodeUnits(text);
   const hashes: number[] = [];
   let hash = 0;
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
+  for (let at = 0; at < codes.length; at++) {
+    const code = codes[at]!;
     const letter = code < 0x250 ? folded[code]! : 0;
     if (letter !== 0) {
       hash = Math.imul(hash ^ letter, 0x01000193);
@@ -48,6 +50,14 @@ const topics = Object.keys(vocabulary) as Topic[];
 const noCounts = Object.fromEntries(topics.map((topic) => [topic, 0])) as TopicCounts;
 const fillers: ReadonlySet<number> = new Set(wordHashes(fillerWords));
 const root = buildTrie();
+
+/** Indexed by the low bits of a hash. Zero rules out that the word is a filler or starts a phrase, which spares most look-ups. */
+const hints = new Uint8Array(0x2000);
+const hintMask = hints.length - 1;
+const mayBeFiller = 1;
+const mayBeFirst = 2;
+for (const hash of fillers) hints[hash & hintMask] = mayBeFiller;
+for (const hash of root.next!.keys()) hints[hash & hintMask]! |= mayBeFirst;
 
 function buildTrie(): TrieNode {
   const start: TrieNode = { next: null, phrases: [] };
@@ -73,16 +83,21 @@ function buildTrie(): TrieNode {
 }
 
 export function countTopics(text: string): TopicCounts {
-  const words = wordHashes(text).filter((hash) => !fillers.has(hash));
+  const words = wordHashes(text);
   const found = new Set<Phrase>();
   for (let first = 0; first < words.length; first++) {
-    // The longest phrase bounds this loop.
-    let node = root.next!.get(words[first]!);
-    for (let at = first + 1; node !== undefined; at++) {
-      for (const phrase of node.phrases) found.add(phrase);
-      node = at < words.length ? node.next?.get(words[at]!) : undefined;
+    if ((hints[words[first]! & hintMask]! & mayBeFirst) === 0) continue;
+
+    // The longest phrase bounds how often a word is read.
+    let node: TrieNode | undefined = root;
+    for (let at = first; at < words.length && node?.next != null; at++) {
+      const hash = words[at]!;
+      if (at > first && (hints[hash & hintMask]! & mayBeFiller) !== 0 && fillers.has(hash)) continue;
+      node = node.next.get(hash);
+      if (node !== undefined && node.phrases !== root.phrases) for (const phrase of node.phrases) found.add(phrase);
     }
   }
+  if (found.size === 0) return noCounts;
 
   const counts = { ...noCounts };
   for (const { topic } of found) counts[topic]++;
