@@ -104,12 +104,15 @@ export function contentHits(bytes: Uint8Array): Hit[] {
   if (isVagueProposal(facts, hits[0]?.id)) hits.push({ id: 'vagueProposal' });
   // Suppliers do announce new bank details in circulars.
   const hasShape = hits.some(({ id }) => id !== 'newBankDetails');
+  // Creditors and lawyers press for payments too, so that alone makes no circumstance count.
+  const isPressing = hits.length === 0 && facts.topics.transfer > 0 && facts.topics.pressure >= 2;
+  const demand: Hit[] = isPressing ? [{ id: 'urgentPayment' }] : [];
   hits.push(...hitsOf(disguises, facts));
-  if (hits.length === 0) return [];
+  if (hits.length === 0) return demand;
 
   // A club's circular may have a reply address, blind copies and a short link.
   const found = hitsOf(circumstances, facts);
-  return [...hits, ...(hasShape || hasBait(facts) ? found : found.slice(0, 1))];
+  return [...demand, ...hits, ...(hasShape || hasBait(facts) ? found : found.slice(0, 1))];
 }
 
 /** Judges a message that has no envelope, such as one from a file. */

@@ -16,6 +16,7 @@ const signals = {
   callbackInvoice: { points: 3, reason: 'it announces a charge and gives a phone number to dispute it' },
   giftCards: { points: 3, reason: 'it asks the reader to buy gift cards' },
   newBankDetails: { points: 3, reason: 'it announces new bank details' },
+  urgentPayment: { points: 3, reason: 'it presses for a quick or secret transfer of money' },
   vagueProposal: { points: 3.5, reason: 'it hints at a deal and asks for a reply' },
   coldOffer: { points: 3.5, reason: 'it offers a miracle remedy, easy money or services that are typical of spam' },
   replyElsewhere: { points: 2.5, reason: 'replies go to a free mailbox that is not the sender' },

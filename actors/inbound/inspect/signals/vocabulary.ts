@@ -128,6 +128,17 @@ export const vocabulary = {
     need you to get/buy/purchase, keep this/it confidential/between, freirubbeln, mir die codes, moi les codes,
     los códigos`,
 
+  transfer: `wire/bank/urgent/international/swift/sepa/ach transfer/payment,
+    make/process/initiate/arrange/send/set-up payment/transfer/wire, wire/transfer funds/money/00-000/0-000/000-000,
+    pay this/attached invoice, überweisung/überweisen, virement, transferencia, bonifico, overboeking/overmaken`,
+
+  /** Haste, a deadline, secrecy, and a reason not to call. The word "confidential" alone is in many footers. */
+  pressure: `urgent/urgently/asap/right-away/as-soon-as-possible/dringend/dringende/urgente,
+    today/end-of-day/close-of-business/heute/aujourd-hui/hoy/hoje/oggi/vandaag,
+    keep/treat this/it/this-matter confidential/as-confidential/strictly/between/quiet/to-yourself,
+    not/don-t tell-anyone/discuss-this/mention-this, streng-vertraulich/vertraulich-behandeln, rester confidentiel/confidentielle,
+    can-t/cannot/unable-to talk/take-calls/reached, i-am/i-m in meeting`,
+
   newBankDetails: `new/updated bank/banking details/account/information,
     bank/banking details/account/information changed, change/update my/our direct-deposit/bank/banking/payroll,
     neue/geänderte bankverbindung, nouveau rib/iban, nouvelles coordonnées bancaires, nueva/nova cuenta/conta bancaria,

@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { readContent } from '../../../../actors/inbound/inspect/signals/content.ts';
-import { signalReasons } from '../../../../actors/inbound/inspect/signals/detect.ts';
+import { contentHits, signalReasons } from '../../../../actors/inbound/inspect/signals/detect.ts';
+import { withImpersonation } from '../../../../actors/inbound/inspect/signals/impersonation.ts';
 import { countTopics } from '../../../../actors/inbound/inspect/signals/phrases.ts';
 import { reasonsOf, type SignalId } from '../../../../actors/inbound/inspect/signals/table.ts';
+import { structureOf } from '../../../../actors/mail/mime/read-structure.ts';
 import { inboundWorld } from './inbound-world.ts';
 
 type Fields = Readonly<Record<string, string>>;
@@ -113,6 +115,38 @@ void test('ordinary mail that resembles fraud stays below the threshold', () => 
     ['Training is off: https://bit.ly/x', { Subject: 'TRAINING', ...freeReply, ...blindCopy }],
   ];
   for (const [body, fields] of cases) assert.ok(scoreOf(body, fields) < 5, body);
+});
+
+void test('pressure to transfer money is spam under the name of a colleague, but not from an honest sender', () => {
+  const asColleague = (body: string): number => {
+    const bytes = message(body, { From: 'Bob Ray <bob@gmail.com>' });
+    const hits = withImpersonation(contentHits(bytes), bytes, { imitates: ['colleagueName'] });
+    return reasonsOf(hits, 5).reduce((sum, { score = 0 }) => sum + score, 0);
+  };
+  for (const body of [
+    'Please make an urgent wire transfer of 24,000 EUR today, and keep it confidential.',
+    "I need you to process a payment right away. I can't take calls.",
+    'Bitte überweisen Sie noch heute 24.000 EUR. Die Sache ist streng vertraulich.',
+  ]) {
+    assert.ok(asColleague(body) >= 5, body);
+    assert.ok(scoreOf(`Dear Sir/Madam, the price is $1,200,000. ${body}`, blindCopy) < 5, body);
+  }
+  assert.ok(asColleague('Can you make the payment for my expenses today? This email is confidential.') < 5);
+});
+
+void test('each style that hides is found, up to the end of its element', () => {
+  const styles = `DISPLAY: none|visibility:hidden|opacity:0|text-indent:-9999px|transform:scale(0)|clip:rect(0,0,0,0)|
+    clip-path:inset(100%)|height:0;overflow:hidden|font-size:0|font-size: 1.5px`;
+  for (const style of styles.split('|')) {
+    const { text, hiddenText } = readContent(message(`<i style="opacity:0.9">a<B style="${style}"><u>b</b>c`));
+    assert.deepEqual([text.trim(), hiddenText.trim()], ['ac', 'b'], style);
+  }
+});
+
+void test('a judged message is not parsed again', () => {
+  const bytes = message('Hello');
+  contentHits(bytes);
+  assert.equal(structureOf(bytes), structureOf(bytes));
 });
 
 void test('no signal junks alone, at any threshold or beside an unsure classifier', () => {
