@@ -152,10 +152,11 @@ async function ifOn<Result>(
   run: (setting: Settings) => Promise<Result>,
 ): Promise<Result | undefined> {
   try {
-    const setting = await settingsOf(asker);
-    if (setting(key) !== 'true') return undefined;
+    // All spam passes here, and reading every setting costs more than inspecting a message.
+    const { value } = await asker.core.query(clusterSettings, { kind: 'one', key }, asker.options);
+    if (value !== 'true') return undefined;
     await clusterPort.requireFeature.call(asker.core, '0.2.0');
-    return await run(setting);
+    return await run(await settingsOf(asker));
   } catch (error) {
     if (error instanceof OperationError) return undefined;
     throw error;

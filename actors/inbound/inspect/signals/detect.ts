@@ -192,7 +192,9 @@ function hasBait(facts: Facts): boolean {
 
 /** An honest sender may have one such link among others. */
 function anonymousHost(facts: Facts): string | undefined {
-  const found = foreignLinks(facts).filter(({ host }) => isShortener(host) || isAnonymousHost(host) || hasCheapEnding(host));
+  const found = foreignLinks(facts).filter(
+    ({ host }) => isShortener(host) || isAnonymousHost(host) || hasCheapEnding(host),
+  );
   return found.length * 2 >= facts.content.links.length ? found[0]?.host : undefined;
 }
 

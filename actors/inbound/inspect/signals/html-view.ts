@@ -120,7 +120,9 @@ class HtmlReader {
 
   #isMarkup(from: number): boolean {
     const code = this.#codeAt(from);
-    return isLetter(code === slash ? this.#codeAt(from + 1) : code) || code === exclamationMark || code === questionMark;
+    return (
+      isLetter(code === slash ? this.#codeAt(from + 1) : code) || code === exclamationMark || code === questionMark
+    );
   }
 
   /** Returns the index at which text goes on. @param from the index after the opening bracket */
