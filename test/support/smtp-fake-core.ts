@@ -183,6 +183,7 @@ export class FakeCore implements CoreApi {
     if (ref.kind === 'account') return this.#answerOfAccount(ref.key, kind, query.scope ?? 'all');
     if (ref.kind === legalHolds.kind || ref.kind === mailRules.kind) return [];
     if (kind === 'signingKeys') return { keys: [] };
+    if (kind === 'addresses') return { addresses: [], next: null };
     if (ref.kind === 'address') {
       const found = this.#addresses.get(ref.key);
       return found === undefined ? { known: false } : { known: true, ...found };

@@ -30,7 +30,7 @@ export const spamCli: readonly CliRow[] = [
   {
     name: 'spam check',
     permission: spamCheck.permission,
-    summary: 'Show how the spam classifier and the content signals judge the messages in a file',
+    summary: 'Show how the classifier and the content signals judge a mail file',
     details:
       'Nothing is learned or delivered. The score is what the classifier alone would add to the spam score. ' +
       "The signals add their own points if spam.signals is on. Those that need the recipient, such as a colleague's name, are left out.",

@@ -196,6 +196,7 @@ void test('authentication: results are written, and left for later inspectors', 
     clientName: 'client.example',
     isSpfPass: true,
     authenticatedAuthor: 'ceo@bank.example',
+    headerFrom: 'ceo@bank.example',
   });
   assert.deepEqual(dmarc?.[0]?.evaluated, { dkim: 'pass', spf: 'fail' });
   assert.deepEqual(dmarc[0].published.rua, ['mailto:reports@bank.example']);
