@@ -82,7 +82,7 @@ export async function takeSecret(page: Page): Promise<string> {
 }
 
 /** Waits for a refusal in the open dialog. Chromium logs its status as a console error, which is expected here. */
-export async function expectRefusal({ page, tab }: World, text: RegExp): Promise<void> {
+export async function expectRefusal({ page, tab }: Pick<World, 'page' | 'tab'>, text: RegExp): Promise<void> {
   await shows(page.getByRole('dialog').getByRole('alert'), text);
   equal(tab.errors.splice(0).length, 1);
 }

@@ -51,24 +51,32 @@ export async function openTab(browser: Browser): Promise<Tab> {
   return { page, errors };
 }
 
-/** Waits until the page has loaded its data. Fails on a console error or a serious accessibility finding. */
-export async function checkPage({ page, errors }: Tab, name: string): Promise<void> {
+/** Waits until the page has loaded its data, and saves the screenshots if they are asked for. */
+export async function settle(page: Page, name: string): Promise<void> {
   await page.locator('h1').waitFor();
   await page.locator('.loading').first().waitFor({ state: 'detached' });
   const folder = process.env.SCREENSHOTS;
   if (folder !== undefined) await saveScreenshots(page, join(folder, name));
+}
+
+/** Waits until the page has loaded its data. Fails on a console error or a serious accessibility finding. */
+export async function checkPage({ page, errors }: Tab, name: string): Promise<void> {
+  await settle(page, name);
   deepEqual(errors, [], `console errors on ${name}`);
   deepEqual(await seriousFindings(page), [], `accessibility of ${name}`);
 }
 
-export async function seriousFindings(page: Page): Promise<string[]> {
+export const seriousFindings = (page: Page): Promise<string[]> => accessibilityFindings(page, ['serious', 'critical']);
+
+/** @param impacts all by default */
+export async function accessibilityFindings(page: Page, impacts?: readonly axe.ImpactValue[]): Promise<string[]> {
   // The debugging protocol is not subject to the page's content security policy.
   if (await page.evaluate('typeof axe === "undefined"')) await page.evaluate(axe.source);
   const { violations } = await page.evaluate<axe.AxeResults>(
     'axe.run({ resultTypes: ["violations"], preload: false })',
   );
   return violations
-    .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+    .filter(({ impact }) => impacts?.includes(impact ?? null) ?? true)
     .flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`));
 }
 
