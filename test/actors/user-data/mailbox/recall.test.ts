@@ -1,3 +1,4 @@
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mailboxRestore } from '../../../../actors/user-data/mailbox/restore.ts';
