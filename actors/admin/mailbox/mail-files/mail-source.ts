@@ -18,6 +18,7 @@ import { maildirInfo, parseMaildirFlags } from './maildir.ts';
 import { readMbox } from './mbox.ts';
 import { isFromLine, isSeparator } from './mbox-from-line.ts';
 import { beginsWithField, countCommonFields, damageOf, leadingBlankBytes, withoutPreamble } from './message-text.ts';
+import { withOutlookFolders } from './readpst.ts';
 import { explainFailure, notMail, type Skipped, unreadable, unreadableSource } from './skipped.ts';
 import { thunderbirdState } from './thunderbird.ts';
 
@@ -63,7 +64,7 @@ const skip = (skipped: Skipped): SourceItem => ({ kind: 'skipped', skipped });
 export async function* readMail(path: string, format: MailFormat | null): Items {
   let tree: MailTree | null;
   try {
-    tree = (await files.stat(path)).isDirectory() ? await scanTree(path) : null;
+    tree = (await files.stat(path)).isDirectory() ? await withOutlookFolders(await scanTree(path)) : null;
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
     if (failure.code === 'ENOENT' && failure.path === path)

@@ -267,3 +267,32 @@ void test('a file that cannot be opened is rejected with a fix', async (t) => {
   await once(server, 'listening');
   await assert.rejects(read(path), { code: 'badFile', message: /this user may read it/ });
 });
+
+const converted = (subject: string): string =>
+  `Content-Type: multipart/mixed;\n\tboundary="--boundary-LibPST-iamunique-1_-_-"\n${mail(subject)}`;
+const convertedEntry = (subject: string): string => `From "bob@example.net" Thu Nov 20 14:03:07 2025\n${converted(subject)}\n`;
+
+void test('readpst: each layout gives the folders that Outlook showed', async (t) => {
+  const layouts: Record<string, string>[] = [
+    { 'a.pst/Inbox/mbox': 'INBOX', 'a.pst/Inbox/Drafts/mbox': 'INBOX/Drafts', 'a.pst/Junk Email/mbox': 'Junk' },
+    { 'a/b/Posteingang/1.eml': 'INBOX', 'a/b/Gelöschte Elemente/Alt/1': 'Trash/Alt', 'a/b/Kunden/1.eml': 'Kunden' },
+    { 'Sent Items.mbox': 'Sent', '2024-orders.mbox': '2024-orders' },
+    { '.a.pst.directory/.Inbox.directory/Inbox.mbox': 'INBOX' },
+    { 'Archive 2019/Orders/mbox': 'Archive 2019/Orders' },
+    { 'a.pst/Inbox/mbox': 'a.pst/Inbox', 'b.pst/Inbox/mbox': 'b.pst/Inbox' },
+  ];
+  for (const layout of layouts) {
+    const entries = Object.keys(layout).map((path) => [path, (path.endsWith('mbox') ? convertedEntry : converted)(path)]);
+    const { messages, missing } = await read(await fileTree(t, Object.fromEntries(entries)));
+    assert.deepEqual(messages.sort(), Object.entries(layout).map(([path, folder]) => `${folder} ${path}`).sort());
+    assert.deepEqual(missing, []);
+  }
+});
+
+void test('readpst: a detached attachment counts as missing mail, and a mixed tree keeps its names', async (t) => {
+  const detached = await read(await fileTree(t, { 'Inbox/1': converted('one'), 'Inbox/1-offer.pdf': '%PDF' }));
+  assert.match(detached.missing.join(), /1-offer\.pdf: .*readpst -r/);
+
+  const mixed = await read(await fileTree(t, { 'Sent Items.mbox': convertedEntry('one'), 'Work.mbox': entry('two') }));
+  assert.deepEqual(mixed.messages, ['Sent Items one', 'Work two']);
+});
