@@ -106,6 +106,10 @@ async function runHere() {
     const line = [process.execPath, ...process.execArgv, ...flags, script, ...words];
     process.execve(process.execPath, line, environment());
   }
+  if (words[0] === 'health' && (await (await import('./quick-probe.mjs')).isKnownReady(words.slice(1)))) {
+    process.stdout.write('Ready.\n');
+    return;
+  }
   if (process.pid === 1) endOnUnhandledSignals();
   // Any user runs the installed sendmail, often from cron or a web server, and it must leave no files in their home directory.
   if (!(isPackaged && command === 'sendmail')) enableCompileCache();

@@ -9,8 +9,8 @@ import { type LivenessSettings, livenessSettings } from './liveness/settings.ts'
 
 const label = {
   tidy: trimmed,
-  pattern: /^[\w.-]{0,64}$/,
-  form: 'up to 64 letters, digits, dots, hyphens and underscores, or empty',
+  pattern: /^[\w.-]{0,255}$/,
+  form: 'up to 255 letters, digits, dots, hyphens and underscores, or empty',
 };
 
 export const memberConfig = configPart({

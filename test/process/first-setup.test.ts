@@ -5,6 +5,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { isKnownReady } from '../../bin/quick-probe.mjs';
 import { nodeProgram } from '../../drill/harness/child.ts';
 import { programPath, RingpostNode } from '../../drill/harness/process-node.ts';
 import { until } from '../../drill/harness/wait.ts';
@@ -36,7 +37,10 @@ void test('a killed first start is finished by the next, and later starts change
   );
   assert.deepEqual(await Promise.all(values), ['7', 'true', 'false']);
   assert.equal((await node.cli(['health'])).stdout.toString(), 'Ready.\n');
+  assert.equal(await isKnownReady(['--ignore-space', '--data', dataDir]), true);
+  assert.equal(await isKnownReady(['--data', dataDir, '--json']), false);
   await node.stop();
+  assert.equal(await isKnownReady(['--live', '--data', dataDir]), false);
 
   // As after a kill between the creation of the account and the removal of the marker.
   writeFileSync(join(dataDir, 'setup-pending'), '');

@@ -70,6 +70,7 @@ export interface Allowance {
 export const allowances: readonly Allowance[] = [
   { place: 'runtime/base/clock.ts', effects: ['time', 'threads'], because: 'it is the clock of all threads' },
   { place: 'runtime/base/random.ts', effects: ['randomness'], because: 'it is the source of randomness' },
+  { place: 'bin/quick-probe.mjs', effects: ['http'], because: 'it asks the admin socket before any module is loaded' },
   { place: 'bin/program-name.mjs', effects: ['files'], because: 'it looks for the program on the PATH' },
   {
     place: 'runtime/store/data-directory.ts',

@@ -83,6 +83,7 @@ void test('what does not fit is refused with what is allowed', () => {
     'mesh.listen=[{"address":":2580","proxyProtocol":true,"trusted":["10.0.0.1"]}]',
     /mesh does not support the PROXY/,
   );
-  refusedFor('node.zone=a/b', /it must be up to 64 letters/);
+  refusedFor('node.zone=a/b', /it must be up to 255 letters/);
+  refusedFor(`node.host=${'a'.repeat(256)}`, /it must be up to 255 letters/);
   refusedFor(`mesh.seeds=${'n1:1,'.repeat(65)}`, /65 entries, and the limit is 64/);
 });

@@ -29,7 +29,11 @@ const unsupported: readonly (readonly [signature: RegExp, problem: string, fix: 
   [/^PK\x03\x04/, 'it is a ZIP archive.', unpack],
   [/^(7z\xbc\xaf|Rar!\x1a)/, 'it is a 7z or RAR archive.', unpack],
   [/^.{257}ustar(\0|  \0)/s, 'it is a tar archive.', unpack],
-  [/^!BDN/, 'it is an Outlook .pst or .ost file.', 'convert it with "readpst -r -o DIRECTORY FILE", and import that directory.'],
+  [
+    /^!BDN/,
+    'it is an Outlook .pst or .ost file.',
+    'convert it with "readpst -r -o DIRECTORY FILE", and import that directory.',
+  ],
   [/^\xd0\xcf\x11\xe0/, 'it is an Outlook .msg file or another Office file.', convert],
   [/^\xcf\xad\x12\xfe/, 'it is an Outlook Express .dbx file.', convert],
   [/^\x01{4}\r?\n/, 'it is an MMDF mailbox.', convert],

@@ -22,7 +22,8 @@ const messageFile = /^\d+(\.eml)?$/;
 /** `readpst -S` takes the attachments out of their messages. */
 const detachedFile = /^\d+-/;
 
-const inboxNames = `inbox, posteingang, boîte de réception, bandeja de entrada, posta in arrivo, caixa de entrada, postvak in, inkorg,
+const inboxNames =
+  `inbox, posteingang, boîte de réception, bandeja de entrada, posta in arrivo, caixa de entrada, postvak in, inkorg,
   inkorgen, indbakke, innboks, saapuneet, skrzynka odbiorcza, doručená pošta, beérkezett üzenetek, gelen kutusu, входящие, 受信トレイ,
   收件箱, 收件匣, 받은 편지함`.split(/,\s+/);
 

@@ -22,6 +22,7 @@ spec:
   serviceName: {{ $name }}-peers
   # No pod is ready without the others, so starting them in order would never get past the first.
   podManagementPolicy: Parallel
+  # Older versions of Kubernetes ignore this under Parallel. The readiness probe and the preStop hook alone make a rollout safe.
   minReadySeconds: 15
   persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
   selector:
@@ -128,20 +129,21 @@ spec:
             {{- /* JSON keeps a large number out of exponent form. Kubernetes reads $$ as $. */}}
             - {{ printf "--set=%s=%s" $key (kindIs "string" $value | ternary $value (toJson $value)) | replace "$" "$$" | quote }}
             {{- end }}
+          # With --data, a probe of a ready node loads no commands and no configuration.
           # An hour, because a restart would only repeat the recovery of a large store.
           startupProbe:
-            exec: { command: [ringpost, health, --live] }
+            exec: { command: [ringpost, health, --live, --data, /var/lib/ringpost/data] }
             periodSeconds: 5
             timeoutSeconds: 15
             failureThreshold: 720
           livenessProbe:
-            exec: { command: [ringpost, health, --live] }
+            exec: { command: [ringpost, health, --live, --data, /var/lib/ringpost/data] }
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 4
           # The disks fill up together. If all pods left the Service then, no user could delete mail.
           readinessProbe:
-            exec: { command: [ringpost, health, --ignore-space] }
+            exec: { command: [ringpost, health, --ignore-space, --data, /var/lib/ringpost/data] }
             periodSeconds: 10
             timeoutSeconds: 15
             failureThreshold: 2

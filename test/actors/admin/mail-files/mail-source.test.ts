@@ -270,7 +270,8 @@ void test('a file that cannot be opened is rejected with a fix', async (t) => {
 
 const converted = (subject: string): string =>
   `Content-Type: multipart/mixed;\n\tboundary="--boundary-LibPST-iamunique-1_-_-"\n${mail(subject)}`;
-const convertedEntry = (subject: string): string => `From "bob@example.net" Thu Nov 20 14:03:07 2025\n${converted(subject)}\n`;
+const convertedEntry = (subject: string): string =>
+  `From "bob@example.net" Thu Nov 20 14:03:07 2025\n${converted(subject)}\n`;
 
 void test('readpst: each layout gives the folders that Outlook showed', async (t) => {
   const layouts: Record<string, string>[] = [
@@ -282,9 +283,17 @@ void test('readpst: each layout gives the folders that Outlook showed', async (t
     { 'a.pst/Inbox/mbox': 'a.pst/Inbox', 'b.pst/Inbox/mbox': 'b.pst/Inbox' },
   ];
   for (const layout of layouts) {
-    const entries = Object.keys(layout).map((path) => [path, (path.endsWith('mbox') ? convertedEntry : converted)(path)]);
+    const entries = Object.keys(layout).map((path) => [
+      path,
+      (path.endsWith('mbox') ? convertedEntry : converted)(path),
+    ]);
     const { messages, missing } = await read(await fileTree(t, Object.fromEntries(entries)));
-    assert.deepEqual(messages.sort(), Object.entries(layout).map(([path, folder]) => `${folder} ${path}`).sort());
+    assert.deepEqual(
+      messages.sort(),
+      Object.entries(layout)
+        .map(([path, folder]) => `${folder} ${path}`)
+        .sort(),
+    );
     assert.deepEqual(missing, []);
   }
 });
