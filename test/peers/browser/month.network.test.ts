@@ -9,8 +9,11 @@ import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';
 import { isLongRun } from '../../support/long-run.ts';
 import { enterOwnNetwork } from '../own-network.ts';
+import { mailFlowTasks } from './month/mail-flow.ts';
 import { check, type Office, startOffice, type Task } from './month/office.ts';
 import { peopleTasks } from './month/people.ts';
+import { policyTasks } from './month/policies.ts';
+import { serverTasks } from './month/server.ts';
 import { signInWithLink } from './support/sign-in.ts';
 
 enterOwnNetwork();
@@ -18,6 +21,9 @@ enterOwnNetwork();
 const tasks: readonly Task[] = [
   // Tasks do not depend on each other.
   ...peopleTasks,
+  ...mailFlowTasks,
+  ...policyTasks,
+  ...serverTasks,
 ];
 
 const month = [
@@ -81,7 +87,7 @@ void test('every task of the month runs by default', { todo: true, skip: chosen 
   deepEqual(missing(month, quickTasks), []);
 });
 
-void test('the month of an admin', requiresTool('chromium'), async (t) => {
+void test('the month of an admin', requiresTool('chromium', 'oathtool'), async (t) => {
   deepEqual(missing(chosen ?? [], tasks), [], 'TASKS names an unknown task');
   const office = await startOffice(t);
   let signedInAtMs = -Infinity;

@@ -118,8 +118,7 @@ export async function offer({ node }: Office, message: Message): Promise<Deliver
   ];
 
   const client = new SmtpClient({ port: node.smtpPort, localAddress: outside });
-  await client.read();
-  await client.ask('EHLO mx.customer.example');
+  await client.hello('mx.customer.example');
   const delivery = await deliver(client, { from, to: [to] }, Buffer.from([...header, '', body, ''].join('\r\n')));
   await client.quit();
   return delivery;
