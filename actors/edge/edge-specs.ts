@@ -12,7 +12,7 @@ import { adminSocketPath } from '../../runtime/admin/admin-socket.ts';
 import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificateSet } from '../../runtime/threads/control-channel.ts';
 import type { CourierWorkerConfig } from '../delivery/courier/worker.ts';
-import { drainDelayMsOf, isOpenToMail, type MailConfig, uploadBufferBytes } from '../base/config/config.ts';
+import { drainDelayMsOf, isOpenToMail, type MailConfig, uploadBufferBytes, ownOriginOf } from '../base/config/config.ts';
 import type { HttpListener, HttpRole } from '../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
 import type { ImapWorkerConfig } from './imap/worker.ts';
@@ -76,12 +76,6 @@ function smtpListeners({ smtp, submission, submissions }: MailConfig): readonly 
     ...submission.listen.map((each) => ({ ...of(each), role: 'submission' as const, allowsClearAuth })),
     ...submissions.listen.map((each) => ({ ...of(each), role: 'submission' as const })),
   ];
-}
-
-/** Returns the URL of the public HTTPS listener, or ''. Behind a proxy only the operator knows it. */
-export function ownOriginOf({ https, hostname }: MailConfig): string {
-  const listener = https.listen.find(({ port, tls }) => port !== 0 && tls !== 'none');
-  return listener === undefined ? '' : (URL.parse(`https://${hostname}:${listener.port}`)?.origin ?? '');
 }
 
 function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonly SmtpListener[]): SmtpWorkerConfig {

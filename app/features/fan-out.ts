@@ -19,7 +19,7 @@ export default {
   async service({ config, isWitness, clock, log }) {
     if (isWitness) return null;
     const { FanOutService } = await import('../../actors/delivery/fan-out/service.ts');
-    const { ownOriginOf } = await import('../../actors/edge/edge-specs.ts');
+    const { ownOriginOf } = await import('../../actors/base/config/config.ts');
     const { dnsServersOf } = await import('../../runtime/config/host-ports.ts');
     const worker = { dnsServers: dnsServersOf(config), logLevel: config.log.level, ownOrigin: ownOriginOf(config) };
     return new FanOutService({ clock, log, config: worker });

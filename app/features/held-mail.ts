@@ -41,7 +41,7 @@ export default {
   alerts: async () => (await import('../../actors/admin/held/alerts.ts')).heldMailAlerts,
   async service(context) {
     const { heldMailService } = await import('../../actors/delivery/held-mail/service.ts');
-    const { ownOriginOf } = await import('../../actors/edge/edge-specs.ts');
+    const { ownOriginOf } = await import('../../actors/base/config/config.ts');
     const { webOriginOf } = await import('../../actors/base/config/http-listener.ts');
     const { config } = context;
     return heldMailService(context, {

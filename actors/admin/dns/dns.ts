@@ -8,7 +8,7 @@ import { safeText } from '../../../runtime/cli/units.ts';
 import { clientServicesOf } from '../../base/config/client-services.ts';
 import { sharedOrigin } from '../../base/config/http-listener.ts';
 import { ownStsPolicy } from '../../delivery/own-sts-policy.ts';
-import { isOpenToMail, type MailConfig } from '../../base/config/config.ts';
+import { isOpenToMail, type MailConfig, ownOriginOf } from '../../base/config/config.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
@@ -52,6 +52,7 @@ export const dnsAdmin = [dnsRecords, dnsCheck];
 /** This node as its configuration file describes it. A running node may have been started with another configuration. */
 export const plannedNode = z.strictObject({
   hostname: z.string(),
+  ownOrigin: z.string().exactOptional(),
   takesMail: z.boolean(),
   isOpenToMail: z.boolean(),
   clientServices: z.array(
@@ -67,6 +68,7 @@ type PlannedNode = z.output<typeof plannedNode>;
 
 export const plannedNodeOf = (config: MailConfig): PlannedNode => ({
   hostname: config.hostname.toLowerCase(),
+  ownOrigin: ownOriginOf(config),
   takesMail: config.smtp.listen.length > 0,
   isOpenToMail: isOpenToMail(config.smtp.listen),
   clientServices: [...clientServicesOf(config)],

@@ -156,7 +156,6 @@ function dnsSteps(facts: SetupFacts): string[] {
 
 function nextSteps(facts: SetupFacts, command: Command): string[] {
   const { config, isRunning, changedKeys } = facts;
-  const url = consoleUrl(config);
   const open = [...clientListeners(config).values()].flat().filter(({ host }) => !isLoopback(host));
   const ports = [...new Set(open.map(({ port }) => port))].sort((a, b) => a - b);
   const isService = isInstalledData(config.data);
@@ -169,18 +168,26 @@ function nextSteps(facts: SetupFacts, command: Command): string[] {
     ...(ports.length === 0 ? [] : [`Open these TCP ports in the firewall: ${ports.join(', ')}.`]),
     ...(isRunning ? restart : [`Start the node: ${isService ? startCommandFor(config.data) : command('start')}`]),
     `Check the result: ${command('doctor')}`,
-    `Add accounts: ${command('account add ADDRESS')}`,
-    `Encrypt backups with a key from "backup keygen": ${command('set backup.keyFile FILE')}`,
-    `Schedule backups (docs/operate/backup-and-restore.md): ${command('set backup.target TARGET')}`,
-    `Send alerts to an address outside this server: ${command('set alerts.email ADDRESS')}`,
-    ...(facts.blockLists.some(({ failure }) => failure === null)
-      ? []
-      : [`To catch more spam, choose DNS block lists: ${command('spam lists')}`]),
-    `Train the spam classifier once the mailboxes have sorted mail: ${command('spam train --from-mailboxes')}`,
-    `To add a second and a third node, open the mesh port to them and run: ${command('token create')}`,
-    url === null
-      ? `Open the console with a one-time link: ${command('sign-in-link')}`
-      : `Open the console at ${url} with a one-time link: ${command(`sign-in-link --origin ${url.replace(/\/console$/, '')}`)}`,
+    ...consoleSteps(facts, command),
+  ];
+}
+
+/** Follows steps 5 to 13 of the tutorial. */
+function consoleSteps({ config, blockLists }: SetupFacts, command: Command): string[] {
+  const origin = publicOrigin(config);
+  const hasBlockList = blockLists.some(({ failure }) => failure === null);
+  const manual = origin === null ? 'docs/tutorial.md' : `${origin}/help/tutorial`;
+  return [
+    ...(origin === null ? [] : [`Set the address for links in mail: ${command(`set auth.publicUrl ${origin}`)}`]),
+    `Add yourself as an operator, and sign in at ${origin ?? ''}/console: ${command('operator add NAME --role admin')}`,
+    'In the console, add people under Accounts, and addresses for teams under Shared mailboxes and Groups.',
+    ...(hasBlockList ? [] : ['To catch more spam, turn on DNS block lists under Mail > Spam.']),
+    `Create a backup key, then set backup.keyFile and backup.target under System > Backups: ${command('backup keygen FILE')}`,
+    `Keep a copy of the backup key elsewhere, and rehearse a restore as the tutorial shows: ${manual}`,
+    'Under System > Settings, set alerts.email to an address outside this server.',
+    origin === null
+      ? `If you are locked out, open the console with a one-time link: ${command('sign-in-link')}`
+      : `If you are locked out, open ${origin}/console with a one-time link: ${command(`sign-in-link --origin ${origin}`)}`,
   ];
 }
 

@@ -8,7 +8,7 @@
  * cluster. Otherwise this process opens the data directory, without any listener or connection.
  */
 import { resolve } from 'node:path';
-import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { fallback, OperationError, refused } from '../../../runtime/base/errors.ts';
 import { AdminClient } from '../../../runtime/cli/admin-client.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { provideKeyFile } from '../../../runtime/cli/first-store-key.ts';
@@ -115,7 +115,12 @@ async function changeCluster(
   const { config } = configSchema.load({ ...plan.sources, sets: [...(plan.sources.sets ?? []), ...setsOf(challenge)] });
   const blockLists = await enableLists(call, lists);
   const node = plannedNodeOf(config);
-  const account = await call(setupAccount, { address: plan.address.normalised, password, node });
+  const wanted = { address: plan.address.normalised, password };
+  // A running node of 0.2.0 rejects `ownOrigin`, and uses the one that it was started with.
+  const { ownOrigin: _origin, ...earlierNode } = node;
+  const account =
+    (await call(setupAccount, { ...wanted, node }).catch(fallback(null, 'badArguments'))) ??
+    (await call(setupAccount, { ...wanted, node: earlierNode }));
   return { config, settings, account, changedKeys, blockLists };
 }
 

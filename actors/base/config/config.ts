@@ -157,3 +157,9 @@ export function withoutClientListeners<Config extends MailConfig>(config: Config
 /** Whether other servers can deliver to this node. They use only port 25 (RFC 5321 §4.5.4.2). */
 export const isOpenToMail = (smtp: readonly Listener[]): boolean =>
   smtp.some(({ host, port }) => port === 25 && !isLoopback(host));
+
+/** Returns the URL of the public HTTPS listener, or ''. Behind a proxy only the operator knows it. */
+export function ownOriginOf({ https, hostname }: MailConfig): string {
+  const listener = https.listen.find(({ port, tls }) => port !== 0 && tls !== 'none');
+  return listener === undefined ? '' : (URL.parse(`https://${hostname}:${listener.port}`)?.origin ?? '');
+}
